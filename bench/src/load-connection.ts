@@ -61,6 +61,8 @@ export interface LoadConnectionOptions {
   readonly streams: number;
   /** The framed message of the next call; undefined when no call is left. */
   readonly nextBody: () => Uint8Array | undefined;
+  /** While this says no, no call begins; the owner calls `resume` later. Without it, calls begin as soon as they can. */
+  readonly isDue?: () => boolean;
   readonly onAnswer: (latencyMs: number) => void;
 }
 
@@ -104,16 +106,23 @@ export class LoadConnection {
     });
   }
 
+  /** Begins the calls that have become due. */
+  resume(): void {
+    if (!this.#socket.connecting) this.#fill();
+  }
+
   close(): void {
     this.#socket.destroy();
   }
 
   /** Begins calls while streams, window and bodies last; all of them in one write. */
   #fill(): void {
-    const { streams, nextBody, path, host, port } = this.#options;
+    const { streams, nextBody, isDue, path, host, port } = this.#options;
     const out: Uint8Array[] = [];
-    while (this.#calls.size < streams) {
+    let isOver = false;
+    while (this.#calls.size < streams && isDue?.() !== false) {
       const body = this.#waitingBody ?? nextBody();
+      isOver = body === undefined;
       this.#waitingBody = body;
       if (body === undefined || body.length > this.#sendWindow) break;
       this.#waitingBody = undefined;
@@ -126,7 +135,7 @@ export class LoadConnection {
       out.push(frame(FrameType.data, endStream, stream, body));
     }
     if (out.length > 0) this.#socket.write(Buffer.concat(out));
-    else if (this.#calls.size === 0 && this.#waitingBody === undefined) this.#resolve();
+    else if (this.#calls.size === 0 && isOver) this.#resolve();
   }
 
   #receive(chunk: Buffer): void {

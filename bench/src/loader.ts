@@ -20,8 +20,17 @@ export function keyOf(number: number): Buffer {
 
 const value = Buffer.alloc(valueBytes, 'v');
 
+/** A prime: steps of so many keys visit all of them in an order like that of chance. */
+const scatteringStep = 7_368_787;
+const steadyInFlightMax = 200;
+
+export interface LoadSample extends Sample {
+  /** The slowest call. */
+  readonly maxMs: number;
+}
+
 /** Puts keys 0 to `count` - 1, one request each; the revision must rise by `count`. */
-export function loadByPuts(side: Side, count: number, shape: Shape): Promise<Sample> {
+export function loadByPuts(side: Side, count: number, shape: Shape): Promise<LoadSample> {
   return withRevisionCheck(
     side,
     () => putAll(side.endpoint, count, shape),
@@ -29,10 +38,51 @@ export function loadByPuts(side: Side, count: number, shape: Shape): Promise<Sam
   );
 }
 
-function putAll(endpoint: string, count: number, shape: Shape): Promise<Sample> {
+function putAll(endpoint: string, count: number, shape: Shape): Promise<LoadSample> {
   const { path, request } = kvService.put;
   const template = framed(request.encode(PutRequest.create({ key: keyOf(0), value })));
   return callEach({ endpoint, path, template, numberOf: (n) => n }, count, shape);
+}
+
+/** Overwrites scattered keys below `keys` at a fixed rate, for as long as `work` takes. Resolves with the milliseconds of the slowest put. */
+export async function putSteadily(
+  side: Side,
+  keys: number,
+  perSecond: number,
+  work: () => Promise<void>,
+): Promise<number> {
+  const { path, request } = kvService.put;
+  const [host = '', port] = side.endpoint.split(':');
+  let [begun, slowestMs, isOver] = [0, 0, false];
+  const put = async (): Promise<void> => {
+    const startedMs = performance.now();
+    const connection = new LoadConnection({
+      host,
+      port: Number(port),
+      path,
+      streams: steadyInFlightMax,
+      isDue: () => isOver || begun * 1000 < (performance.now() - startedMs) * perSecond,
+      nextBody: () => {
+        if (isOver) return undefined;
+        const key = keyOf((begun++ * scatteringStep) % keys);
+        return framed(request.encode(PutRequest.create({ key, value })));
+      },
+      onAnswer: (latencyMs) => {
+        slowestMs = Math.max(slowestMs, latencyMs);
+      },
+    });
+    const pace = setInterval(() => {
+      connection.resume();
+    }, 1);
+    try {
+      await Promise.all([connection.done, work().finally(() => (isOver = true))]);
+    } finally {
+      clearInterval(pace);
+      connection.close();
+    }
+  };
+  await withRevisionCheck(side, put, () => begun);
+  return slowestMs;
 }
 
 /** Reads so many keys below `keys` in an order like that of chance. The member answers from what it has. */
@@ -46,8 +96,7 @@ export function readScattered(
   const template = framed(
     request.encode(RangeRequest.create({ key: keyOf(0), serializable: true })),
   );
-  const step = 7_368_787;
-  const numberOf = (n: number): number => (n * step) % keys;
+  const numberOf = (n: number): number => (n * scatteringStep) % keys;
   return callEach({ endpoint, path, template, numberOf }, count, shape);
 }
 
@@ -64,7 +113,7 @@ async function callEach(
   { endpoint, path, template, numberOf }: Calls,
   count: number,
   shape: Shape,
-): Promise<Sample> {
+): Promise<LoadSample> {
   const [host = '', port] = endpoint.split(':');
   const latenciesMs = new Float64Array(count);
   const keyAt = template.indexOf(keyOf(0));
@@ -92,7 +141,12 @@ async function callEach(
     for (const connection of connections) connection.close();
   }
   const perSecond = (answered / (performance.now() - startedMs)) * 1000;
-  return { perSecond, p50Ms: quantile(latenciesMs, 0.5), p99Ms: quantile(latenciesMs, 0.99) };
+  return {
+    perSecond,
+    p50Ms: quantile(latenciesMs, 0.5),
+    p99Ms: quantile(latenciesMs, 0.99),
+    maxMs: quantile(latenciesMs, 1),
+  };
 }
 
 /** Puts keys `from` to `to` - 1 in transactions of a hundred. */

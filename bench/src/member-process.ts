@@ -17,6 +17,7 @@ export interface MemberOptions {
   readonly initialCluster: string;
   /** Further flags; they win over the others. */
   readonly flags?: readonly string[] | undefined;
+  readonly env?: Readonly<Record<string, string>> | undefined;
 }
 
 const readyLine = 'ready to serve client requests';
@@ -72,6 +73,7 @@ export class MemberProcess {
     const { executable } = this.#options;
     const child = spawn(executable, flagsOf(this.#options), {
       stdio: ['ignore', 'ignore', 'pipe'],
+      env: { ...process.env, ...this.#options.env },
     });
     this.#process = child;
     let tail = '';

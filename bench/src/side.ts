@@ -28,6 +28,8 @@ export interface SideOptions {
   readonly access?: Access;
   /** Of each member, besides those that all have. */
   readonly flags?: readonly string[];
+  /** Variables of each member, besides those of this process. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 export type Access = 'plain' | 'tls' | 'users';
@@ -42,7 +44,7 @@ export class Side {
   #client: RpcClient | undefined;
 
   constructor(options: SideOptions) {
-    const { name, executable, members, firstPort, access = 'plain', flags } = options;
+    const { name, executable, members, firstPort, access = 'plain', flags, env } = options;
     this.name = name;
     this.#access = access;
     this.#dir = mkdtempSync(join(tmpdir(), 'kv-bench-'));
@@ -62,6 +64,7 @@ export class Side {
           peerPort: peerPort(i),
           initialCluster,
           flags,
+          env,
         }),
     );
   }

@@ -1,18 +1,11 @@
 /** The tail of puts while the store is busy with itself: a compaction, a snapshot that is read to its end, a defragmentation. */
 import { setTimeout as delay } from 'node:timers/promises';
-import {
-  CompactionRequest,
-  DefragmentRequest,
-  SnapshotRequest,
-  SnapshotResponse,
-  kvService,
-  maintenanceService,
-} from '@kv/proto';
 import type { Comparison } from '../comparison.js';
 import { putsInShape } from '../generators.js';
 import { runH2load } from '../h2load.js';
 import { fillByTxns } from '../loader.js';
 import { loadAverage } from '../machine.js';
+import { compact, defragment, readSnapshot } from '../maintenance.js';
 import { latenciesWithin, tailOf } from '../request-log.js';
 import type { RequestLog } from '../request-log.js';
 import { inTurn } from '../rounds.js';
@@ -37,49 +30,10 @@ interface Disturbance {
 }
 
 const disturbances: readonly Disturbance[] = [
-  {
-    name: 'nothing',
-    run: () => delay(nothingMs),
-  },
-  {
-    name: 'a compaction',
-    prepare: (side) => fillByTxns(side, 0, overwrittenKeys),
-    run: async (side) => {
-      const revision = BigInt(await side.revision());
-      await side.client.unary(
-        kvService.compact,
-        CompactionRequest.create({ revision, physical: true }),
-      );
-    },
-  },
-  {
-    name: 'a snapshot',
-    run: async (side) => {
-      let bytes = 0;
-      let total = Number.NaN;
-      await side.client.serverStream(
-        maintenanceService.snapshot,
-        SnapshotRequest.create(),
-        (message) => {
-          const { blob, remainingBytes } = SnapshotResponse.decode(message);
-          bytes += blob.length;
-          if (Number.isNaN(total)) total = blob.length + Number(remainingBytes);
-        },
-      );
-      // The digest of 32 bytes at the end is not part of what the first piece announces.
-      if (bytes < total) {
-        throw new Error(
-          `${side.name}: the snapshot has ${String(bytes)} of ${String(total)} bytes`,
-        );
-      }
-    },
-  },
-  {
-    name: 'a defragmentation',
-    run: async (side) => {
-      await side.client.unary(maintenanceService.defragment, DefragmentRequest.create());
-    },
-  },
+  { name: 'nothing', run: () => delay(nothingMs) },
+  { name: 'a compaction', prepare: (side) => fillByTxns(side, 0, overwrittenKeys), run: compact },
+  { name: 'a snapshot', run: readSnapshot },
+  { name: 'a defragmentation', run: defragment },
 ];
 
 interface Tail {
