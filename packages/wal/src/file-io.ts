@@ -83,6 +83,16 @@ export function syncFileNow(file: FileHandle): void {
   }
 }
 
+/** Removes a file, off this thread where the file system can. */
+export async function removeLarge(fileSystem: FileSystem, path: string): Promise<void> {
+  try {
+    if (fileSystem.removeLarge === undefined) fileSystem.remove(path);
+    else await fileSystem.removeLarge(path);
+  } catch (error) {
+    throw ioError('remove', path, error);
+  }
+}
+
 /** Flushes the names in a directory. */
 export async function syncDirectory(fileSystem: FileSystem, path: string): Promise<void> {
   try {

@@ -33,6 +33,8 @@ export interface FileSystem {
   /** Atomic; replaces an existing target. Durable after `syncDirectory` of the directories concerned. */
   rename(from: string, to: string): void;
   remove(path: string): void;
+  /** `remove` off the calling thread: to free the pages and blocks of 64 MB takes 40 ms. Without it, `remove` is used. */
+  removeLarge?(path: string): Promise<void>;
   /** Bytes that this user may still write to the disk that the directory is on. Without it, there is room for all. */
   freeBytes?(directory: string): number;
   /** Makes created, renamed and removed names of this directory durable. */

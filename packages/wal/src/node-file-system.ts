@@ -75,6 +75,10 @@ export const nodeFileSystem: FileSystem = {
     fs.unlinkSync(path);
   },
 
+  removeLarge(path) {
+    return fs.promises.unlink(path);
+  },
+
   freeBytes(directory) {
     const { bavail, bsize } = fs.statfsSync(directory);
     return bavail * bsize;

@@ -295,6 +295,37 @@ describe('segments', () => {
     expect(recovered.snapshot).toEqual(snapshot(9));
   });
 
+  it('goes on while segments are deleted, deletes each once, and closes after that', async () => {
+    const disk = makeDisk();
+    const asked: string[] = [];
+    let release = (): void => undefined;
+    const released = new Promise<void>((resolve) => (release = resolve));
+    const fileSystem = Object.assign(disk, {
+      async removeLarge(path: string) {
+        asked.push(path);
+        await released;
+        disk.remove(path);
+      },
+    });
+    const wal = await create(fileSystem);
+    for (let i = 1; i <= 15; i++) {
+      wal.append({ entries: [entry(i, 1, new Uint8Array(1500))], hardState: state(1, i) });
+      await wal.sync();
+    }
+    await wal.saveSnapshot(snapshot(9));
+    wal.release(toIndex(15));
+    const before = segmentPaths(disk);
+    const purges = Promise.all([wal.purge(1), wal.purge(1)]);
+    wal.append({ entries: [entry(16)] });
+    await wal.sync();
+    const leftAtClose = wal.close().then(() => segmentPaths(disk));
+    await new Promise(setImmediate);
+    expect(asked).toEqual(before.slice(0, 1));
+    release();
+    expect(await leftAtClose).toEqual(before.slice(2));
+    expect((await purges).map((names) => names.length)).toEqual([2, 0]);
+  });
+
   it('each segment begins with the chain, the metadata and the hard state, as etcd writes them', async () => {
     const disk = makeDisk();
     const wal = await create(disk);

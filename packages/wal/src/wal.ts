@@ -4,7 +4,7 @@
  * One owner calls; calls may overlap only as documented. The state is: the filling buffer and where in which segment
  * it will go (`#target`, `#base`), and what the last records said (`#lastIndex`, `#hardState`).
  */
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { encodeHardState } from '@kv/raft/codec';
 import {
   EMPTY_CONF_STATE,
@@ -18,7 +18,7 @@ import {
 import { invariant } from '@kv/wire';
 import { WalError, ioError } from './errors.js';
 import { attempt, listDirectory, syncDirectory } from './file-io.js';
-import { closeOnFailure, removeOldCopies, removeUnfinished, settingsOf } from './log-directory.js';
+import { closeOnFailure, removeUnfinished, settingsOf } from './log-directory.js';
 import {
   UNSYNCED_BYTES_MAX,
   type OpenOptions,
@@ -27,6 +27,7 @@ import {
   type WalOptions,
 } from './options.js';
 import { encodeSnapshotRecord } from './proto.js';
+import { Purger } from './purger.js';
 import { RecordType } from './record.js';
 import { Retention } from './retention.js';
 import { RecordWriter } from './record-writer.js';
@@ -65,6 +66,7 @@ export class Wal implements AsyncDisposable {
   readonly #writer: SegmentWriter;
   readonly #metadata: Uint8Array;
   readonly #retention: Retention;
+  readonly #purger: Purger;
   #filling: RecordWriter = new RecordWriter();
   #idle: RecordWriter = new RecordWriter();
   /** The segment that the filling buffer goes to, and where in it the buffer begins. */
@@ -100,6 +102,7 @@ export class Wal implements AsyncDisposable {
     this.#hardState = state.hardState;
     const commit = state.hardState?.commit ?? toIndex(0);
     this.#retention = new Retention(state.segments, state.snapshotIndex, commit);
+    this.#purger = new Purger(settings, this.#retention);
     this.#filling.begin(state.chain);
   }
 
@@ -270,27 +273,11 @@ export class Wal implements AsyncDisposable {
 
   /**
    * Deletes released segments, oldest first, while more than `segmentsMax` (at least 1) exist, and with them the copies
-   * that repairs have left of them. Returns the names of the segments.
+   * that repairs have left of them. Returns the names of the segments. Appends and syncs go on meanwhile.
    */
   async purge(segmentsMax: number): Promise<readonly string[]> {
     this.#checkUsable();
-    const { fileSystem, directory } = this.#settings;
-    const removed: string[] = [];
-    for (;;) {
-      const oldest = this.#retention.oldestRemovable(segmentsMax);
-      if (oldest === undefined) break;
-      const name = formatSegmentName(oldest);
-      attempt('remove', join(directory, name), () => {
-        fileSystem.remove(join(directory, name));
-      });
-      this.#retention.removeOldest();
-      removed.push(name);
-    }
-    if (removed.length > 0) {
-      removeOldCopies(fileSystem, directory, this.#retention.segments);
-      await syncDirectory(fileSystem, directory);
-    }
-    return removed;
+    return this.#purger.purge(segmentsMax);
   }
 
   /** Makes durable what was appended, and ends. Idempotent; also after a failure, which it does not repeat. */
@@ -437,6 +424,7 @@ export class Wal implements AsyncDisposable {
         await this.#sync();
       }
     } finally {
+      await this.#purger.idle;
       this.#writer.close();
     }
   }
