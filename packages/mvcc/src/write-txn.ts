@@ -1,5 +1,5 @@
 /** The transaction of a batch of entries: changes of keys request by request, rows of buckets, the consistent index. */
-import { invariant } from '@kv/wire';
+import { invariant, unreachable } from '@kv/wire';
 import type { BucketName, BucketWriter, ReadView, RequestResult, WriteTxn } from './api.js';
 import { WritableBucket } from './bucket.js';
 import { deletedKeyValue } from './codec/record.js';
@@ -51,7 +51,6 @@ export class BatchTxn implements WriteTxn {
     this.expect('between requests');
     this.phase = 'in a request';
     this.core.inRequest = true;
-    this.events = [];
     this.revisionBefore = this.core.state.revision;
   }
 
@@ -92,7 +91,7 @@ export class BatchTxn implements WriteTxn {
         lease,
         encoded: record.keyValue,
       };
-      this.events.push({ type: 'put', kv, isCreate: created === main });
+      this.record({ type: 'put', kv, isCreate: created === main });
       return kv;
     } catch (error) {
       return this.fatal(error);
@@ -203,7 +202,13 @@ export class BatchTxn implements WriteTxn {
     core.index.remove(key, main, seq);
     const record = core.encoder.tombstone(seq, key, main, sub);
     core.append(seq, record);
-    this.events.push({ type: 'delete', kv: deletedKeyValue(key, main), isCreate: false });
+    this.record({ type: 'delete', kv: deletedKeyValue(key, main), isCreate: false });
+  }
+
+  /** Most requests change one key, and `push` would make room for seventeen. */
+  private record(event: StoreEvent): void {
+    if (this.events.length === 0) this.events = [event];
+    else this.events.push(event);
   }
 
   /** The next sequence number; the first change of a request moves the revision on. */
@@ -223,7 +228,7 @@ export class BatchTxn implements WriteTxn {
 
   private expect(phase: Phase): void {
     this.core.guard();
-    invariant(this.phase === phase, `the transaction is ${phase}`, { phase: this.phase });
+    if (this.phase !== phase) unreachable(`the transaction is ${phase}`, { phase: this.phase });
   }
 
   private fatal(error: unknown): never {

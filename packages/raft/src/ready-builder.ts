@@ -87,7 +87,9 @@ export class ReadyBuilder {
 
     return {
       softState,
-      ...unstable,
+      hardState: unstable.hardState,
+      entries: unstable.entries,
+      snapshot: unstable.snapshot,
       readStates,
       committedEntries,
       messages,

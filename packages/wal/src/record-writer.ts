@@ -6,7 +6,7 @@
 import { entrySize, writeEntry } from '@kv/raft/codec';
 import type { Entry } from '@kv/raft';
 import { varintSize, writeVarint } from '@kv/wire';
-import { crc32c } from '@kv/wire/crc32c';
+import { crc32cOfView } from '@kv/wire/crc32c';
 import {
   FRAME_HEADER_BYTES,
   frameBytesOf,
@@ -98,7 +98,7 @@ export class RecordWriter {
 
   /** Sums the data that stands at `at` into the chain and puts the frame around it. */
   #close(type: RecordType, at: number, dataBytes: number): void {
-    this.#crc = crc32c(this.#bytes, at, at + dataBytes, this.#crc);
+    this.#crc = crc32cOfView(this.#view, at, at + dataBytes, this.#crc);
     this.#frame(type, this.#crc, at, dataBytes);
   }
 
@@ -118,7 +118,8 @@ export class RecordWriter {
     }
     const recordBytes = at - this.#length - FRAME_HEADER_BYTES;
     writeFrameHeader(this.#view, this.#length, recordBytes);
-    bytes.fill(0, at, at + paddingOf(recordBytes));
+    // Seven bytes at most: `fill` is a call into the runtime.
+    for (const end = at + paddingOf(recordBytes); at < end; at++) bytes[at] = 0;
     this.#length += frameBytesOf(recordBytes);
   }
 }

@@ -1,7 +1,7 @@
 // Goal: the checksum is CRC-32C and can be computed in parts. Method: vectors of RFC 3720 §B.4, a bitwise model.
 import fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { crc32c } from './crc32c.js';
+import { crc32c, crc32cOfView } from './crc32c.js';
 
 function bitwise(bytes: Uint8Array): number {
   let crc = 0xffff_ffff;
@@ -41,6 +41,15 @@ describe('crc32c', () => {
         expect(crc32c(bytes, cut, bytes.length, crc32c(bytes, from, cut))).toBe(whole);
       }),
     );
+  });
+
+  it('is the same through a view, at every length up to what is folded', () => {
+    const bytes = noise(1100).subarray(3);
+    const view = new DataView(bytes.buffer, bytes.byteOffset);
+    const before = crc32cOfView(view, 0, 5);
+    for (let end = 5; end <= bytes.length; end++) {
+      expect(crc32cOfView(view, 5, end, before)).toBe(bitwise(bytes.subarray(0, end)));
+    }
   });
 
   it.each([1023, 1024, 1039, 32_768, 32_769, 33_792, 100_003])(

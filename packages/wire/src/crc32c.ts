@@ -62,6 +62,41 @@ export function crc32c(bytes: Uint8Array, start = 0, end: number = bytes.length,
   return ofShort(bytes, i, end, sum);
 }
 
+/** As {@link crc32c}, for callers that keep a view of their memory: it reads four bytes at a time, but costs more to make than one use saves. */
+export function crc32cOfView(view: DataView, start: number, end: number, seed = 0): number {
+  if (end - start >= FOLDED_BYTES_MIN) {
+    return crc32c(new Uint8Array(view.buffer, view.byteOffset, end), start, end, seed);
+  }
+  let sum = ~seed;
+  let i = start;
+  for (const last = end - 15; i < last; i += 16) {
+    const a = view.getInt32(i, true) ^ sum;
+    const b = view.getInt32(i + 4, true);
+    const c = view.getInt32(i + 8, true);
+    const d = view.getInt32(i + 12, true);
+    // What depends on the step before comes last, so that the processor begins the rest earlier.
+    sum =
+      at(T0, d >>> 24) ^
+      at(T1, (d >>> 16) & 0xff) ^
+      at(T2, (d >>> 8) & 0xff) ^
+      at(T3, d & 0xff) ^
+      at(T4, c >>> 24) ^
+      at(T5, (c >>> 16) & 0xff) ^
+      at(T6, (c >>> 8) & 0xff) ^
+      at(T7, c & 0xff) ^
+      at(T8, b >>> 24) ^
+      at(T9, (b >>> 16) & 0xff) ^
+      at(T10, (b >>> 8) & 0xff) ^
+      at(T11, b & 0xff) ^
+      at(T12, a >>> 24) ^
+      at(T13, (a >>> 16) & 0xff) ^
+      at(T14, (a >>> 8) & 0xff) ^
+      at(T15, a & 0xff);
+  }
+  for (; i < end; i++) sum = at(T0, (sum ^ view.getUint8(i)) & 0xff) ^ (sum >>> 8);
+  return ~sum >>> 0;
+}
+
 function ofShort(bytes: Uint8Array, start: number, end: number, seed: number): number {
   let sum = ~seed;
   let i = start;

@@ -78,7 +78,7 @@ export function spliceEntry(
   caller?: Caller,
 ): Buffer {
   const identity = caller && encodeCaller(caller);
-  const low = sequence % TWO_32;
+  const low = sequence >>> 0;
   const high = ids.prefix * 0x1_0000 + Math.floor(sequence / TWO_32);
   const headerLength = 1 + halvesSize(low, high) + (identity?.length ?? 0);
   const entry = allocate(

@@ -232,21 +232,21 @@ export class Applier {
 
   #execute(txn: WriteTxn, command: Command, withReads: boolean): Outcome {
     const { lessor, alarms, membership } = this.#state;
-    const bucket: WriteTxn['bucket'] = (name) => txn.bucket(name);
     switch (command.type) {
       case 'put': {
-        const rejection = checkPut(command, () => txn.view(), this.#kv);
-        return rejection === undefined
-          ? this.#request(txn, () => executePut(txn, command))
-          : rejected(rejection);
+        const rejection = checkPut(command, txn.view(), this.#kv);
+        if (rejection !== undefined) return rejected(rejection);
+        txn.beginRequest();
+        return this.#endRequest(txn, executePut(txn, command));
       }
       case 'deleteRange':
-        return this.#request(txn, () => executeDeleteRange(txn, command));
+        txn.beginRequest();
+        return this.#endRequest(txn, executeDeleteRange(txn, command));
       case 'txn': {
         const path = planTxn(command, txn.view(), this.#kv);
-        return 'rejection' in path
-          ? rejected(path.rejection)
-          : this.#request(txn, () => executeTxn(txn, path, withReads));
+        if ('rejection' in path) return rejected(path.rejection);
+        txn.beginRequest();
+        return this.#endRequest(txn, executeTxn(txn, path, withReads));
       }
       case 'compact':
         return this.#compact(txn, command.revision);
@@ -262,21 +262,26 @@ export class Applier {
         return applyLeaseCheckpoint(txn, lessor, command);
       case 'alarm': {
         this.#effects.push({ type: 'alarmsChanged' });
-        const concerned = alarms.apply(command, () => bucket('alarm'));
+        const concerned = alarms.apply(command, () => txn.bucket('alarm'));
         return { type: 'alarm', revision: txn.revision, alarms: concerned };
       }
       case 'clusterVersionSet': {
         const before = membership.clusterVersion;
-        membership.setClusterVersion(command.version, bucket);
-        setStorageVersion(command.version, bucket);
+        membership.setClusterVersion(command.version, bucketsOf(txn));
+        setStorageVersion(command.version, bucketsOf(txn));
         this.#effects.push({ type: 'clusterVersionSet', version: command.version, before });
         return done;
       }
       case 'memberAttributesSet':
-        membership.setAttributes(command.memberId, command.name, command.clientUrls, bucket);
+        membership.setAttributes(
+          command.memberId,
+          command.name,
+          command.clientUrls,
+          bucketsOf(txn),
+        );
         return done;
       case 'downgradeSet':
-        membership.setDowngrade(command, bucket);
+        membership.setDowngrade(command, bucketsOf(txn));
         return done;
       case 'storeFormatSet':
         this.#raiseFormat(command.format);
@@ -327,10 +332,8 @@ export class Applier {
     this.#effects.push({ type: 'formatRaised', format });
   }
 
-  /** Runs an operation as one request of the store: what it changes shares one revision. */
-  #request<T extends Outcome>(txn: WriteTxn, operation: () => T): T {
-    txn.beginRequest();
-    const outcome = operation();
+  /** Ends one request of the store: what it has changed shares one revision. */
+  #endRequest(txn: WriteTxn, outcome: Outcome): Outcome {
     const result = txn.endRequest();
     const { lessor } = this.#state;
     if (lessor.size > 0) followLeases(lessor, result.events);
@@ -368,7 +371,7 @@ export class Applier {
     };
     const problem = membership.check(change.type, id, context);
     if (problem === undefined) {
-      membership.apply(change.type, id, context, (name) => txn.bucket(name));
+      membership.apply(change.type, id, context, bucketsOf(txn));
       this.#confState = this.#ports.applyConfChange(change);
     } else {
       this.#confState = this.#ports.applyConfChange({ ...change, nodeId: 0n as MemberId });
@@ -381,6 +384,10 @@ export class Applier {
       problem,
     });
   }
+}
+
+function bucketsOf(txn: WriteTxn): WriteTxn['bucket'] {
+  return (name) => txn.bucket(name);
 }
 
 function membershipChangeOf(type: ConfChange['type'], isPromotion: boolean): MembershipChange {

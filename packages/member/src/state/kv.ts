@@ -17,13 +17,9 @@ const NO_PAIRS: readonly StoredKeyValue[] = [];
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** Why the put can not be done, looking at the state before it. */
-export function checkPut(
-  put: PutCommand,
-  view: () => ReadView,
-  state: KvState,
-): Rejection | undefined {
+export function checkPut(put: PutCommand, view: ReadView, state: KvState): Rejection | undefined {
   if (put.lease !== 0n && !state.hasLease(put.lease)) return 'leaseNotFound';
-  if ((put.ignoreValue || put.ignoreLease) && !view().has(put.key)) return 'keyNotFound';
+  if ((put.ignoreValue || put.ignoreLease) && !view.has(put.key)) return 'keyNotFound';
   return undefined;
 }
 

@@ -41,7 +41,7 @@ function checkOp(
     case 'range':
       return checkRevision(op.revision, view.revision, state.compactRevision);
     case 'put':
-      return checkPut(op, () => view, state);
+      return checkPut(op, view, state);
     case 'txn':
       invariant(nested !== undefined, 'a nested transaction has a path');
       return checkPath(nested, view, state);

@@ -6,7 +6,7 @@
  */
 import { varintSize, WireReader, WireType, writeVarint, writeVarint64 } from '@kv/wire';
 import type { Key, LeaseId, Revision, StoredKeyValue } from '../model.js';
-import { crc32c } from '@kv/wire/crc32c';
+import { crc32c, crc32cOfView } from '@kv/wire/crc32c';
 import { VarintReader } from './head-numbers.js';
 import { readInt64, readUint32, writeInt64, writeUint32 } from './fixed-integers.js';
 
@@ -45,6 +45,7 @@ export class RecordEncoder {
   /** Where the last record begins. */
   start = 0;
   private used = 0;
+  private view = new DataView(this.slab.buffer);
 
   /** A put. `value` is copied. */
   put(
@@ -94,6 +95,7 @@ export class RecordEncoder {
   private reserve(bytes: number): void {
     if (this.used + bytes <= this.slab.length) return;
     this.slab = new Uint8Array(Math.max(slabBytes, bytes));
+    this.view = new DataView(this.slab.buffer);
     this.used = 0;
   }
 
@@ -104,9 +106,9 @@ export class RecordEncoder {
     end: number,
   ): EncodedRecord {
     const bytes = this.slab;
-    writeUint32(bytes, start + 4, crc32c(bytes, headEnd, end));
+    writeUint32(bytes, start + 4, crc32cOfView(this.view, headEnd, end));
     writeUint32(bytes, start + 8, end - headEnd);
-    const checksum = crc32c(bytes, start + 4, headEnd);
+    const checksum = crc32cOfView(this.view, start + 4, headEnd);
     writeUint32(bytes, start, checksum);
     this.used = end;
     this.start = start;

@@ -12,7 +12,7 @@
 
 const placesMin = 8;
 /** A table that has become empty shrinks if it has more places than this. */
-const placesKept = 1024;
+const placesKept = 4096;
 /** 2^32 divided by the golden ratio: spreads numbers that follow each other. */
 const spread = 0x9e37_79b1;
 
