@@ -25,7 +25,6 @@ export interface MethodContext {
 }
 
 const noMetadata: Metadata = { get: () => undefined, getBinary: () => undefined };
-const okStatus: GrpcStatus = Object.freeze(grpcStatus(RpcCode.ok, ''));
 const internalError = (): RpcError => new RpcError(RpcCode.internal, 'internal error');
 
 function metadataOf(received: GrpcMetadata): Metadata {
@@ -191,7 +190,7 @@ export class GrpcJsUnaryCall extends GrpcJsCall implements UnaryCall {
     if (!this.open) return;
     this.context.observer?.sent(response.length);
     this.wire.sendMessage(response, () => undefined);
-    this.finish(okStatus);
+    this.finish(grpcStatus(RpcCode.ok, ''));
   }
 
   protected override ready(): void {
@@ -294,7 +293,7 @@ export class GrpcJsStreamCall extends GrpcJsCall implements StreamCall {
   }
 
   end(): void {
-    this.finish(okStatus);
+    this.finish(grpcStatus(RpcCode.ok, ''));
   }
 
   #start(): void {

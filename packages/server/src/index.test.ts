@@ -1,0 +1,15 @@
+/** Goal: libraries that most members never use cost them neither memory nor time to start. Method: what a process has loaded. */
+import { execFileSync } from 'node:child_process';
+import { expect, it } from 'vitest';
+
+it('loads grpc-js, YAML, WebSockets, tokens and bcrypt only on demand', () => {
+  const program = `
+    import { registerHooks } from 'node:module';
+    registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });
+    await import(${JSON.stringify(new URL('../dist/index.js', import.meta.url))});`;
+  const loaded = execFileSync(process.execPath, ['--input-type=module', '--eval', program], {
+    encoding: 'utf8',
+  });
+  expect(loaded).toContain('/node_modules/prom-client/');
+  expect(/node_modules\/(@grpc|yaml|ws|jose|@node-rs)\//.exec(loaded)?.[1]).toBeUndefined();
+});
