@@ -25,7 +25,13 @@ import { bufferOver, textOf, utf8 } from '../ports/buffer.js';
 import type { Alarms } from './alarms.js';
 import { applyAuth, applyAuthenticate } from './auth.js';
 import type { ApplyObserver } from './apply-observer.js';
-import type { AuthCommand, AuthenticateCommand, Command } from '../requests/command.js';
+import type {
+  AuthCommand,
+  AuthenticateCommand,
+  Command,
+  PutCommand,
+  TxnCommand,
+} from '../requests/command.js';
 import { decodeCommand, ownSequence } from '../requests/entry-codec.js';
 import { usersAndRoles } from '../requests/features.js';
 import { guard } from './guards.js';
@@ -233,21 +239,13 @@ export class Applier {
   #execute(txn: WriteTxn, command: Command, withReads: boolean): Outcome {
     const { lessor, alarms, membership } = this.#state;
     switch (command.type) {
-      case 'put': {
-        const rejection = checkPut(command, txn.view(), this.#kv);
-        if (rejection !== undefined) return rejected(rejection);
-        txn.beginRequest();
-        return this.#endRequest(txn, executePut(txn, command));
-      }
+      case 'put':
+        return this.#put(txn, command);
       case 'deleteRange':
         txn.beginRequest();
         return this.#endRequest(txn, executeDeleteRange(txn, command));
-      case 'txn': {
-        const path = planTxn(command, txn.view(), this.#kv);
-        if ('rejection' in path) return rejected(path.rejection);
-        txn.beginRequest();
-        return this.#endRequest(txn, executeTxn(txn, path, withReads));
-      }
+      case 'txn':
+        return this.#txn(txn, command, withReads);
       case 'compact':
         return this.#compact(txn, command.revision);
       case 'leaseGrant':
@@ -303,6 +301,20 @@ export class Applier {
       default:
         return assertNever(command, 'a command has a known type');
     }
+  }
+
+  #put(txn: WriteTxn, command: PutCommand): Outcome {
+    const rejection = checkPut(command, txn.view(), this.#kv);
+    if (rejection !== undefined) return rejected(rejection);
+    txn.beginRequest();
+    return this.#endRequest(txn, executePut(txn, command));
+  }
+
+  #txn(txn: WriteTxn, command: TxnCommand, withReads: boolean): Outcome {
+    const path = planTxn(command, txn.view(), this.#kv);
+    if ('rejection' in path) return rejected(path.rejection);
+    txn.beginRequest();
+    return this.#endRequest(txn, executeTxn(txn, path, withReads));
   }
 
   #applyAuth(txn: WriteTxn, command: AuthCommand | AuthenticateCommand): Outcome {
