@@ -581,6 +581,8 @@ it('says while it writes much beside transactions', async () => {
   expect(store.isDiskBusy).toBe(true);
   const [, image] = await Promise.all(writing);
   expect(store.isDiskBusy).toBe(false);
-  await image.close();
+  const closing = image.close();
+  expect(store.isDiskBusy).toBe(true);
+  await closing;
   await store.close();
 });

@@ -270,7 +270,7 @@ export class MvccStore {
     return durable;
   }
 
-  /** Whether a checkpoint or copy writes much beside transactions: until it ends, syncs of other files wait for the disk. */
+  /** Whether a checkpoint or copy writes or frees much beside transactions: until it ends, syncs of other files wait for the disk. */
   get isDiskBusy(): boolean {
     return this.besideCount > 0;
   }
@@ -334,7 +334,8 @@ export class MvccStore {
     for (;;) {
       if (this.installing !== undefined) await this.installing;
       try {
-        return await this.beside(() => exportStoreImage(this.core, signal, form));
+        const image = await this.beside(() => exportStoreImage(this.core, signal, form));
+        return { ...image, close: () => this.beside(() => image.close()) };
       } catch (error) {
         // Of the database that has taken the place of that one, then.
         if (!(error instanceof MvccError && error.code === 'replaced')) throw error;

@@ -10,6 +10,7 @@ export class Purger {
   readonly #settings: SegmentSettings;
   readonly #retention: Retention;
   #idle: Promise<unknown> = Promise.resolve();
+  #isDeleting = false;
 
   constructor(settings: SegmentSettings, retention: Retention) {
     this.#settings = settings;
@@ -19,6 +20,11 @@ export class Purger {
   /** Resolves when all purges so far have ended. Never rejects. */
   get idle(): Promise<unknown> {
     return this.#idle;
+  }
+
+  /** Whether a segment is being deleted: other work of the disk may wait for that. */
+  get isDeleting(): boolean {
+    return this.#isDeleting;
   }
 
   /** As `Wal.purge`. It begins when the one before has ended. */
@@ -35,7 +41,12 @@ export class Purger {
       const oldest = this.#retention.oldestRemovable(segmentsMax);
       if (oldest === undefined) break;
       const name = formatSegmentName(oldest);
-      await removeLarge(fileSystem, join(directory, name));
+      this.#isDeleting = true;
+      try {
+        await removeLarge(fileSystem, join(directory, name));
+      } finally {
+        this.#isDeleting = false;
+      }
       this.#retention.removeOldest();
       removed.push(name);
     }

@@ -318,6 +318,7 @@ describe('segments', () => {
     const purges = Promise.all([wal.purge(1), wal.purge(1)]);
     wal.append({ entries: [entry(16)] });
     await wal.sync();
+    expect(wal.syncNow()).toBe(false);
     const leftAtClose = wal.close().then(() => segmentPaths(disk));
     await new Promise(setImmediate);
     expect(asked).toEqual(before.slice(0, 1));

@@ -234,11 +234,12 @@ export class Wal implements AsyncDisposable {
 
   /**
    * As `sync`, on the calling thread, which it blocks for as long as the disk takes. False, with nothing done, where that
-   * is not possible: while a sync runs, and when a new segment is due. Fails as `sync` does.
+   * is not possible or would take long: while a sync runs or a segment is deleted, and when a new segment is due. Fails as `sync` does.
    */
   syncNow(): boolean {
     this.#checkUsable();
     if (this.#running !== undefined || this.#startsSegment()) return false;
+    if (this.#purger.isDeleting) return false;
     if (this.#filling.length === 0) return true;
     const batch = this.#swap();
     try {

@@ -27,10 +27,10 @@ const LOG_BYTES_MAX: number = 256 * 1024 * 1024;
 /** Bytes of the log that are kept for members that are behind. Beyond that they are left behind (see `log-retention.ts`). */
 const HELD_LOG_BYTES_MAX: number = 512 * 1024 * 1024;
 /**
- * Bytes of committed changes in the store that no checkpoint has moved into the database yet. Puts wait while the disk writes them, and
- * few of them are written less often if there are more.
+ * Bytes of committed changes in the store that no checkpoint has moved into the database yet. Puts wait while the disk writes them: with
+ * four times as many, their p99 is a quarter higher, and no more get through.
  */
-const STORE_LOG_BYTES_MAX: number = 4 * 1024 * 1024;
+const STORE_LOG_BYTES_MAX: number = 1024 * 1024;
 /** Bytes that the log grows by before somebody looks at that, besides at every tick: the more there are, the longer puts wait. */
 const LOOK_BYTES: number = 1024 * 1024;
 

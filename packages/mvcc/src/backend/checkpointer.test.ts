@@ -1,7 +1,8 @@
 // Goal: a checkpoint promises only what a sync of SQLite's log has made durable. Method: stand between the store and the
 // descriptor that it syncs by, for a kill leaves the page cache and would not show a missing sync.
 // Promise: durable
-import { statSync } from 'node:fs';
+import { fdatasync, fstatSync, statSync } from 'node:fs';
+import type * as fs from 'node:fs';
 import type * as promises from 'node:fs/promises';
 import { constants } from 'node:os';
 import Database from 'better-sqlite3';
@@ -32,6 +33,11 @@ vi.mock('node:fs/promises', async (importOriginal) => {
   };
 });
 
+vi.mock('node:fs', async (importOriginal) => {
+  const real = await importOriginal<typeof fs>();
+  return { ...real, fdatasync: vi.fn(real.fdatasync) };
+});
+
 const { path } = scratch();
 
 async function storeWithOneKey(database: string): Promise<MvccStore> {
@@ -56,6 +62,17 @@ describe('a checkpoint', () => {
     expect(await store.checkpoint()).toEqual({ index: 7, term: 2 });
     expect(disk.synced).toEqual([`${database}-wal`]);
     await store.close();
+  });
+
+  it("syncs what it has moved, by a descriptor that stays open as long as SQLite's locks", async () => {
+    const database = path();
+    const store = await storeWithOneKey(database);
+    vi.mocked(fdatasync).mockClear();
+    await store.checkpoint();
+    const descriptor = vi.mocked(fdatasync).mock.lastCall?.[0] ?? -1;
+    expect(fstatSync(descriptor).ino).toBe(statSync(database).ino);
+    await store.close();
+    expect(() => fstatSync(descriptor)).toThrow('EBADF');
   });
 
   it('asked for while one runs is another one, shared by all who ask meanwhile', async () => {

@@ -5,8 +5,10 @@
  * database and starting it over is housekeeping by the worker. A log can start over only when all of it was moved and
  * nobody wrote meanwhile; if writes never pause and the log has grown past its bound, `gate` asks for one pause.
  */
+import { closeSync, fdatasync, openSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
+import { promisify } from 'node:util';
 import { invariant } from '@kv/wire';
 import { MvccError } from '../errors.js';
 import { engineError } from './sqlite-errors.js';
@@ -18,6 +20,8 @@ export class Checkpointer {
   private readonly logBytesMax: number;
   private worker: WorkerHost | undefined;
   private log: FileHandle | undefined;
+  /** A descriptor of the database. To close it drops all locks that this process has on the file, SQLite's included (fcntl(2)). */
+  private database: number | undefined;
   private running: Promise<number> | undefined;
   /** The run after the running one, if anybody waits for it. */
   private next: Promise<number> | undefined;
@@ -62,6 +66,12 @@ export class Checkpointer {
     this.log = undefined;
   }
 
+  /** After `close`, once SQLite has closed the database. */
+  release(): void {
+    if (this.database !== undefined) closeSync(this.database);
+    this.database = undefined;
+  }
+
   private start(commitOpen: () => Promise<void>): Promise<number> {
     this.running = this.runOnce(commitOpen).finally(() => {
       this.running = undefined;
@@ -72,6 +82,7 @@ export class Checkpointer {
   private async runOnce(commitOpen: () => Promise<void>): Promise<number> {
     await this.syncLog();
     const { logFrames, left } = await this.move();
+    await this.syncDatabase();
     if (logFrames * this.pageBytes < this.logBytesMax) return left;
     // Somebody reads an older state, a copy for example: no pause would help before that has ended.
     if (left * this.pageBytes >= this.logBytesMax / 2) return left;
@@ -98,6 +109,19 @@ export class Checkpointer {
       await this.log.datasync();
     } catch (error) {
       throw engineError(error, `${this.path}-wal`, 'sync');
+    }
+  }
+
+  /**
+   * SQLite syncs the database only if nobody wrote during the move. Under steady load that is in the pause, and every put would wait
+   * while the disk takes all that was moved since the pause before.
+   */
+  private async syncDatabase(): Promise<void> {
+    try {
+      this.database ??= openSync(this.path, 'r+');
+      await promisify(fdatasync)(this.database);
+    } catch (error) {
+      throw engineError(error, this.path, 'sync');
     }
   }
 

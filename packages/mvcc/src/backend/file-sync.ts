@@ -3,7 +3,7 @@ import { open } from 'node:fs/promises';
 import type { Checkpointer } from './checkpointer.js';
 import { engineError } from './sqlite-errors.js';
 
-export class FileSync implements Pick<Checkpointer, 'run' | 'gate' | 'close'> {
+export class FileSync implements Pick<Checkpointer, 'run' | 'gate' | 'close' | 'release'> {
   private readonly path: string;
 
   constructor(path: string) {
@@ -19,6 +19,10 @@ export class FileSync implements Pick<Checkpointer, 'run' | 'gate' | 'close'> {
     } catch (error) {
       throw engineError(error, this.path, 'sync');
     }
+  }
+
+  release(): void {
+    // Nothing stays open.
   }
 
   gate(): undefined {

@@ -20,9 +20,9 @@ export function configureConnection(
   if (journal === 'wal') set(database, 'synchronous', 'NORMAL', 1);
   else set(database, 'synchronous', 'OFF', 0);
   set(database, 'wal_autocheckpoint', '0', 0);
-  set(database, 'journal_size_limit', String(logBytesMax), logBytesMax);
+  set(database, 'journal_size_limit', String(keptBytes(logBytesMax)), keptBytes(logBytesMax));
   set(database, 'cache_size', `-${cacheKib}`, -cacheKib);
-  set(database, 'mmap_size', '0', 0);
+  if (!database.memory) set(database, 'mmap_size', '0', 0);
   set(database, 'temp_store', 'MEMORY', 2);
   set(database, 'trusted_schema', 'OFF', 0);
   set(database, 'cell_size_check', 'ON', 1);
@@ -33,12 +33,17 @@ export function writerSettings(logBytesMax: number): readonly string[] {
   return [
     'synchronous = NORMAL',
     'wal_autocheckpoint = 0',
-    `journal_size_limit = ${logBytesMax}`,
+    `journal_size_limit = ${keptBytes(logBytesMax)}`,
     'cache_size = -4096',
     'mmap_size = 0',
     'temp_store = MEMORY',
     'trusted_schema = OFF',
   ];
+}
+
+/** What the log's file is cut to when it starts over. It does so a little past its bound, and to cut that off each time stops the disk. */
+function keptBytes(logBytesMax: number): number {
+  return Math.floor(1.25 * logBytesMax);
 }
 
 function set(database: Database, name: string, value: string, expected: string | number): void {

@@ -68,7 +68,7 @@ const problemsMax = 100;
 export class SqliteBackend extends SqliteContents implements Backend {
   private readonly lock: LockFile | undefined;
   private readonly options: SqliteBackendOptions;
-  private readonly checkpointer: Pick<Checkpointer, 'run' | 'gate' | 'close'>;
+  private readonly checkpointer: Pick<Checkpointer, 'run' | 'gate' | 'close' | 'release'>;
   /** Of every database that has had this name since the first one was opened. */
   private readonly copies: SqliteCopies;
   private closing: Promise<void> | undefined;
@@ -124,6 +124,17 @@ export class SqliteBackend extends SqliteContents implements Backend {
     }
   }
 
+  /** An empty database that ends with this object. It has no file, so it can neither be copied nor replaced. */
+  static inMemory(): SqliteBackend {
+    const name = ':memory:';
+    return SqliteBackend.connect(
+      name,
+      undefined,
+      { isDraft: true },
+      new SqliteCopies(name, freeBytesOf),
+    );
+  }
+
   private static connect(
     path: string,
     lock: LockFile | undefined,
@@ -166,6 +177,7 @@ export class SqliteBackend extends SqliteContents implements Backend {
   }
 
   async checkpoint(commitOpen: () => void = () => undefined): Promise<void> {
+    if (this.connection.database.memory) return;
     await this.copies.keepRoom();
     await this.writer?.idle();
     const left = await this.checkpointer.run(async () => {
@@ -223,6 +235,7 @@ export class SqliteBackend extends SqliteContents implements Backend {
     const { connection } = this;
     return connection.attempt('replacing it', () => {
       connection.close();
+      this.checkpointer.release();
       completeReplacement(this.name);
       const { lock, copies } = this;
       this.closing = Promise.resolve();
@@ -253,6 +266,7 @@ export class SqliteBackend extends SqliteContents implements Backend {
       await this.writer?.close();
       await this.checkpointer.close();
       this.connection.close();
+      this.checkpointer.release();
     } finally {
       this.lock?.release();
     }

@@ -12,6 +12,7 @@ import type { BackendImage, RowAddress } from './backend.js';
 import { DiskSpace } from './disk-space.js';
 import type { FreeBytes } from './disk-space.js';
 import type { ImageForm } from './image-form.js';
+import { flush, largeCopyBytesMin } from './large-copies.js';
 import { CopyFile, writeCopy } from './sqlite-image.js';
 
 /** Copies the store at `path` into the empty file `target`, and returns the rows asked for, as the copy holds them. */
@@ -92,7 +93,8 @@ export class SqliteCopies {
     const room = await this.space.take(bytes);
     let target: string | undefined;
     try {
-      target = await this.createFile();
+      const made = await this.createFile();
+      target = made;
       const found = await write(this.path, target, rows, {
         form,
         room,
@@ -100,6 +102,7 @@ export class SqliteCopies {
           const problem = this.stopped ?? (await this.space.shortage(bytes));
           if (problem !== undefined) throw problem;
           signal?.throwIfAborted();
+          if (bytes >= largeCopyBytesMin) await flush(made);
         },
       });
       const file = await CopyFile.of(target);

@@ -7,6 +7,7 @@ import { MvccError } from '../errors.js';
 import type { RowAddress } from './backend.js';
 import type { CopyRoom } from './disk-space.js';
 import type { ImageForm } from './image-form.js';
+import { largeCopyBytesMin, shrink } from './large-copies.js';
 import { engineError } from './sqlite-errors.js';
 import { WorkerHost } from './worker-host.js';
 
@@ -54,6 +55,7 @@ export class CopyFile {
   private file: FileHandle | undefined;
   /** Why it can not be read any more. */
   private ended: MvccError | undefined;
+  private shrinking: Promise<void> | undefined;
 
   private constructor(path: string, bytes: number) {
     this.path = path;
@@ -89,6 +91,7 @@ export class CopyFile {
   /** Gives its space back; whoever reads it fails with `reason`. Idempotent. */
   async remove(reason?: MvccError): Promise<void> {
     this.ended ??= reason ?? new MvccError('io', `${this.path}: the copy is closed`);
+    if (this.bytes >= largeCopyBytesMin) await (this.shrinking ??= shrink(this.path, this.bytes));
     await rm(this.path, { force: true });
     await this.closeFile();
   }

@@ -1,0 +1,59 @@
+// Goal: the disk gets a large copy in parts, and a small one not at all. Method: sparse copies, and a record of what their files are told.
+import { readdirSync, truncateSync } from 'node:fs';
+import type * as promises from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { beforeEach, expect, it, vi } from 'vitest';
+import { scratch } from '../../test/scratch.js';
+import { largeCopyBytesMin } from './large-copies.js';
+import { SqliteCopies } from './sqlite-copies.js';
+
+const disk = vi.hoisted(() => ({ datasync: vi.fn(), truncate: vi.fn() }));
+vi.mock('node:fs/promises', async (importOriginal) => {
+  const real = await importOriginal<typeof promises>();
+  return {
+    ...real,
+    open: async (path: string, flags: string) => Object.assign(await real.open(path, flags), disk),
+  };
+});
+
+const { path } = scratch();
+beforeEach(() => {
+  vi.resetAllMocks();
+});
+
+const copyInThreeParts = (database: string, bytes: number) =>
+  new SqliteCopies(database, () => Promise.resolve(undefined)).make(
+    bytes,
+    [],
+    undefined,
+    undefined,
+    async (_path, target, _rows, { check }) => {
+      for (let part = 0; part < 3; part++) await check();
+      truncateSync(target, bytes);
+      return [];
+    },
+  );
+
+const copiesBeside = (database: string) =>
+  readdirSync(dirname(database)).filter((name) => name.includes('.image-'));
+
+it.each([
+  [largeCopyBytesMin - 1, 0, 0],
+  [largeCopyBytesMin, 3, 63],
+])('a copy of %i bytes is flushed %i times and cut %i times', async (bytes, flushes, cuts) => {
+  const database = path();
+  const image = await copyInThreeParts(database, bytes);
+  await Promise.all([image.close(), image.close()]);
+  expect(disk.datasync).toHaveBeenCalledTimes(flushes);
+  expect(disk.truncate).toHaveBeenCalledTimes(cuts);
+  expect(copiesBeside(database)).toEqual([]);
+});
+
+it('a copy that the disk has no room for fails, and is removed', async () => {
+  const database = path();
+  disk.datasync.mockRejectedValue(Object.assign(new Error('no space'), { code: 'ENOSPC' }));
+  await expect(copyInThreeParts(database, largeCopyBytesMin)).rejects.toMatchObject({
+    code: 'disk-full',
+  });
+  expect(copiesBeside(database)).toEqual([]);
+});
