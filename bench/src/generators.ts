@@ -30,14 +30,18 @@ export function putsInShape(side: Side, shape: Shape, requests: number): H2loadR
 }
 
 export function putsByH2load(side: Side, shape: Shape, requests: number): Promise<H2loadResult> {
+  return writesByH2load({ ...putsInShape(side, shape, requests), side });
+}
+
+/** Each request must take one revision. */
+export function writesByH2load(run: H2loadRun & { readonly side: Side }): Promise<H2loadResult> {
   return withRevisionCheck(
-    side,
-    () => runH2load(putsInShape(side, shape, requests)),
+    run.side,
+    () => runH2load(run),
     (result) => result.requests,
   );
 }
 
-/** A response that failed has no message, so the bytes of all messages tell whether each response was the expected one. */
 async function getsByH2load(
   side: Side,
   shape: Shape,
@@ -45,9 +49,19 @@ async function getsByH2load(
   serializable: boolean,
 ): Promise<H2loadResult> {
   await side.client.unary(kvService.put, put);
-  const range = RangeRequest.create({ key, serializable });
+  return readsByH2load({ side, shape, requests }, RangeRequest.create({ key, serializable }), 1);
+}
+
+/** A response that failed has no message, so the bytes of all messages tell whether each response had the expected `keys`. */
+export async function readsByH2load(
+  { side, shape, requests }: Pick<H2loadRun, 'shape' | 'requests'> & { readonly side: Side },
+  range: RangeRequest,
+  keys: number,
+): Promise<H2loadResult> {
   const expected = framed(await side.client.unaryBytes(kvService.range, range)).length;
-  if (expected < keyBytes + valueBytes) throw new Error(`${side.name}: the read finds no value`);
+  if (expected < keys * (keyBytes + valueBytes)) {
+    throw new Error(`${side.name}: the read finds too few values`);
+  }
   const message = kvService.range.request.encode(range);
   const run = { side, path: kvService.range.path, message, shape, requests };
   const result = await runH2load(run);

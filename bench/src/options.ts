@@ -7,6 +7,7 @@ export const suiteNames = [
   'durability',
   'shapes',
   'start',
+  'requests',
   'access',
   'tool',
   'disturbance',

@@ -14,6 +14,7 @@ import { accessWorkloads } from './suites/access.js';
 import { compareDisturbances } from './suites/disturbance.js';
 import { checkDurability } from './suites/durability.js';
 import { compareFirstSeconds } from './suites/first-second.js';
+import { requestWorkloads } from './suites/requests.js';
 import { shapeWorkloads } from './suites/shapes.js';
 import { compareStores } from './suites/store.js';
 import { toolWorkloads } from './suites/tool.js';
@@ -66,6 +67,8 @@ export class Run {
     );
     if (members > 1) return;
     await this.#start();
+    const larger = requestWorkloads().filter((w) => isChosen(options, 'requests', w.name));
+    if (larger.length > 0 && this.#hasH2load('requests')) await this.#workloads(larger);
     for (const access of ['tls', 'users'] as const) {
       const workloads = accessWorkloads(access, generator);
       const chosen = workloads.filter((w) => isChosen(options, 'access', w.name));

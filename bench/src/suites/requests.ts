@@ -1,0 +1,54 @@
+/** Requests that are more than one small key: transactions, ranges, large values. h2load only. */
+import { PutRequest, RangeRequest, TxnRequest, kvService } from '@kv/proto';
+import { readsByH2load, valueBytes, writesByH2load } from '../generators.js';
+import { sampleOf } from '../h2load.js';
+import { fillByTxns, keyOf } from '../loader.js';
+import type { Workload } from '../rounds.js';
+import { shapeName } from '../shape.js';
+import type { Shape } from '../shape.js';
+
+const common = { section: 'larger requests', unit: 'requests/s', guessPerSecond: 500 };
+const ten = { connections: 10, streams: 1 };
+const hundred = { connections: 10, streams: 10 };
+const rangeKeys = 1000;
+
+function writes(name: string, shape: Shape, path: string, message: Uint8Array): Workload {
+  return {
+    ...common,
+    name: `${name} ${shapeName(shape)}`,
+    run: async (side, requests) =>
+      sampleOf(await writesByH2load({ side, path, message, shape, requests })),
+  };
+}
+
+function transactions(length: number): Workload {
+  const value = Buffer.alloc(valueBytes, 'v');
+  const success = Array.from({ length }, (_, n) => ({
+    request: { $case: 'requestPut' as const, value: { key: keyOf(n), value } },
+  }));
+  const { path, request } = kvService.txn;
+  return writes(
+    `txn of ${String(length)} puts`,
+    hundred,
+    path,
+    request.encode(TxnRequest.create({ success })),
+  );
+}
+
+const ranges: Workload = {
+  ...common,
+  name: `range of 1,000 keys ${shapeName(ten)}`,
+  run: async (side, requests) => {
+    await fillByTxns(side, 0, rangeKeys);
+    const range = RangeRequest.create({ key: keyOf(0), rangeEnd: keyOf(rangeKeys) });
+    return sampleOf(await readsByH2load({ side, shape: ten, requests }, range, rangeKeys));
+  },
+};
+
+export function requestWorkloads(): Workload[] {
+  const { path, request } = kvService.put;
+  const large = request.encode(
+    PutRequest.create({ key: keyOf(0), value: Buffer.alloc(100_000, 'v') }),
+  );
+  return [transactions(4), transactions(10), ranges, writes('put of 100 kB', ten, path, large)];
+}
