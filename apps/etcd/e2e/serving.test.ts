@@ -226,3 +226,23 @@ describe('a daemon', () => {
     expect(lines[2]).toContain('kvctl --endpoints http://127.0.0.1:21400 put hello world');
   });
 });
+
+describe('the warm-up', () => {
+  it('comes before the member is ready, and shows in neither store nor metrics', async () => {
+    const daemon = start('--log-level=debug');
+    const address = await daemon.ready();
+    expect(daemon.lines.find(({ msg }) => msg === 'warmed up')?.['calls']).toBeGreaterThan(0);
+    const { body } = await http(address, '/metrics');
+    expect(body).toContain('\netcd_debugging_mvcc_current_revision 1\n');
+    expect(body).toContain('\netcd_mvcc_put_total 0\n');
+    expect(body).toContain('\netcd_network_client_grpc_received_bytes_total 0\n');
+  });
+
+  it('is left out with KV_WARM_UP=off', async () => {
+    const args = memberArgs(join(directory.path, 'data'), '--log-level=debug');
+    const daemon = new DaemonProcess({ args, env: { KV_WARM_UP: 'off' } });
+    closers.push(() => daemon.end());
+    await daemon.ready();
+    expect(daemon.lines.map(({ msg }) => msg)).not.toContain('warmed up');
+  });
+});

@@ -1,11 +1,19 @@
 // Goal: code is optimized early, but not at the expense of those who waited for the start. Method: the flags that V8 is given, and when.
 import { setFlagsFromString } from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
-import { optimizeEarly } from './compiler.js';
+import { optimizeEarly, prepareCompiler } from './compiler.js';
 
 vi.mock('node:v8', () => ({ setFlagsFromString: vi.fn() }));
 afterEach(() => {
   vi.useRealTimers();
+});
+
+it('leaves Buffer and performance what they are, without a getter', () => {
+  const before = { Buffer, performance };
+  prepareCompiler();
+  for (const [name, value] of Object.entries(before)) {
+    expect(Object.getOwnPropertyDescriptor(globalThis, name)?.value).toBe(value);
+  }
 });
 
 it('begins after the first second', () => {

@@ -1,8 +1,15 @@
-/** When V8 optimizes the code of the daemon. */
+/** How and when V8 optimizes the code of the daemon. */
 import { setFlagsFromString } from 'node:v8';
 
 /** Those who waited for the start are served by then. Compiling would take the processor from them. */
 const WAITED_MS = 1500;
+
+/** Node has these two behind getters, which optimized code calls at each use: 2 % of a read. Plain properties become constants. */
+export function prepareCompiler(): void {
+  for (const name of ['Buffer', 'performance'] as const) {
+    Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
+  }
+}
 
 /**
  * V8 optimizes a function once it was called 3000 times. With a single client that takes a member ten seconds, in which each of its puts

@@ -20,7 +20,6 @@ import {
   peerRoutes,
   processMetrics,
   systemClock,
-  warmUpTransport,
 } from '@kv/server';
 import type {
   ContinuousBackup,
@@ -50,6 +49,7 @@ import { systemResolver } from './names.js';
 import { StartError, codesOf } from './start-error.js';
 import { describeStart } from './start-log.js';
 import { tracingPort } from './tracing.js';
+import { warmUp } from './warm-up.js';
 
 /** How long calls may take to end once the daemon stops. Watches end only when they are cut. */
 const STOP_GRACE_MS = 500;
@@ -60,6 +60,8 @@ export interface DaemonOptions {
   readonly logger: Logger;
   /** `grpc-js` serves through the second transport, for comparison. */
   readonly transport: 'http2' | 'grpc-js';
+  /** Whether made-up requests are served before the first real ones. */
+  readonly warmsUp: boolean;
   /** Called just before the line that says that clients are served: whoever reads it may send a signal at once. */
   readonly beforeReady: (daemon: Daemon) => void;
 }
@@ -169,12 +171,6 @@ export class Daemon {
     await this.#stopped;
   }
 
-  /** Whether this thread has connections of clients, served by our own transport. */
-  get #isServingHere(): boolean {
-    const { transport, daemon } = this.#options;
-    return transport === 'http2' && (daemon.ioThreads ?? 0) === 0;
-  }
-
   async #serve(): Promise<void> {
     const { member: config, daemon, logger } = this.#options;
     const member = this.#member;
@@ -204,7 +200,7 @@ export class Daemon {
     for (const { address } of this.#listeners.peer) {
       logger.log('info', 'serving peer traffic', { address });
     }
-    const warm = this.#isServingHere ? warmUpTransport() : undefined;
+    const warm = this.#options.warmsUp ? warmUp(logger) : undefined;
     const failure = await Promise.race([member.ready, member.failed]);
     if (failure !== undefined) throw failure;
     await warm;

@@ -56,6 +56,8 @@ function setReducerDelays(firstMs: number, nextMs: number): void {
 if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
   setReducerDelays(1000, 1000);
   setTimeout(setReducerDelays, START_MS, 30_000, 8000).unref();
+  // Left to the compiler's threads, finished jobs pile up behind new ones, and the allocator keeps their memory: up to 40 MiB.
+  setFlagsFromString('--no-maglev-destroy-on-background');
   // V8 takes a process for busy that has never allocated anything for its C++ objects. A script is one.
   new Script('');
 }

@@ -2,7 +2,7 @@
 import { parseConfig, flagListing, goArchOf, usage, versionText } from '@kv/server';
 import type { Logger, ParsedConfig } from '@kv/server';
 import { BANNER_VARIABLE, bannerText } from './banner.js';
-import { optimizeEarly } from './compiler.js';
+import { optimizeEarly, prepareCompiler } from './compiler.js';
 import { Daemon } from './daemon.js';
 import { ExitCode, crash, exitBySignal, fail, openLoggerOrExit, reportProblems } from './exits.js';
 import { packageVersion, readFile } from './files.js';
@@ -56,9 +56,11 @@ async function run({
     const fields = { 'data-dir': member.dataDir };
     logger.log('warn', "'data-dir' was empty; using default", fields);
   }
+  prepareCompiler();
   const transport = env['KV_TRANSPORT'] === 'grpc-js' ? 'grpc-js' : 'http2';
   const daemon = await Daemon.start({
     ...{ member, daemon: config, logger, transport },
+    warmsUp: env['KV_WARM_UP'] !== 'off',
     beforeReady: (started) => {
       stopOnSignals(started, logger);
     },

@@ -3,6 +3,7 @@ export { adoptMember } from '@kv/snapshot';
 export type { AdoptOptions } from '@kv/snapshot';
 export type { MemberHandle, MemberPorts, MemberView, Witness } from './member-handle.js';
 export { Member } from './member.js';
+export { openScratchMember } from './scratch-member.js';
 export { answerPeer, CLUSTER_ID_HEADER } from './peer-api/answer-peer.js';
 export type { PeerApi } from './peer-api/peer-api.js';
 export type { PeerQuestion, PeerReply } from './peer-api/peer-reply.js';

@@ -28,7 +28,7 @@ export type {
 } from './server/forwarding/service-description.js';
 export { remoteAddressOf } from './server/socket-address.js';
 export { warmUp } from './server/warm-up.js';
-export type { WarmUpOptions } from './server/warm-up.js';
+export type { WarmUpMethod, WarmUpOptions, WarmUpTarget } from './server/warm-up.js';
 export { systemAuthorities } from './tls/system-authorities.js';
 export { freeBytes, singleUse } from './http2/single-use.js';
 export { NumberTable } from './server/number-table.js';

@@ -97,6 +97,7 @@ export { autoCertificate } from './tls/auto-tls.js';
 export type { AutoTls, TlsSettings } from './tls/tls-settings.js';
 export { clientCalls, clientTransport } from './transport/client-transport.js';
 export { warmUpTransport } from './transport/http2-client-transport.js';
+export { warmUpMember } from './warm-up.js';
 export { PrometheusMetrics } from './http/prometheus.js';
 export { grpcMetrics } from './http/grpc-metrics.js';
 export { descriptorsMax, processMetrics } from './http/process-metrics.js';

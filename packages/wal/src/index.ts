@@ -23,3 +23,4 @@ export type { WalErrorCode, WalErrorDetail } from './errors.js';
 // For whoever brings another disk, such as a simulator.
 export { nodeFileSystem } from './node-file-system.js';
 export type { FileHandle, FileSystem, OpenMode } from './file-system.js';
+export { volatileFileSystem } from './volatile-file-system.js';

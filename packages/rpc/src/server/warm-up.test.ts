@@ -1,6 +1,7 @@
 /** Goal: the warm-up serves calls as real clients make them, lets others work meanwhile, and ends. */
 import { expect, it, vi } from 'vitest';
 import { huffmanDecode } from '../hpack/huffman.js';
+import { Http2Transport } from './http2-transport.js';
 import { warmUp } from './warm-up.js';
 
 vi.mock('../hpack/huffman.js', { spy: true });
@@ -13,6 +14,23 @@ it('leaves no tables to be built for the first real client', async () => {
   vi.mocked(huffmanDecode).mockClear();
   await warmUp({ calls: 1, durationMsMax: 60_000 });
   expect(huffmanDecode).toHaveReturnedWith('trailers');
+});
+
+it('counts no call that fails, and does not wait for it', async () => {
+  const limits = {
+    receiveMessageBytesMax: 10,
+    concurrentStreamsMax: 1,
+    bufferedBytesPerCallMax: 10,
+    keepaliveIntervalMs: 0,
+    keepaliveTimeoutMs: 0,
+    keepaliveMinTimeMs: 0,
+  };
+  const transport = new Http2Transport({ services: [], limits, onHandlerError: () => undefined });
+  const target = {
+    transport,
+    methods: [{ path: '/no.Such/Method', request: () => Uint8Array.of(1) }],
+  };
+  expect(await warmUp({ calls: 80, durationMsMax: 60_000, target })).toBe(0);
 });
 
 it('ends when its time is over', async () => {

@@ -1,6 +1,6 @@
 /** Our transport for the clients of a member's services, with the limits that users set. */
 import { Http2Transport, warmUp } from '@kv/rpc';
-import type { InProcessCallsOptions, Service, Transport, TransportOptions } from '@kv/rpc';
+import type { InProcessCallsOptions, Service, TransportOptions } from '@kv/rpc';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import type { Logger } from '@kv/member';
 import type { ObserveMethod } from '../http/grpc-metrics.js';
@@ -86,7 +86,7 @@ export async function warmUpTransport(): Promise<void> {
   await warmUp({ calls: WARM_UP_CALLS, durationMsMax: WARM_UP_MS_MAX });
 }
 
-export function http2ClientTransport(options: ClientTransportOptions): Transport {
+export function http2ClientTransport(options: ClientTransportOptions): Http2Transport {
   const { logger, handler } = options;
   return new Http2Transport({
     ...transportOptions(options),

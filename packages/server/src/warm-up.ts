@@ -1,0 +1,61 @@
+/** Runs the commonest requests through a scratch member, from HTTP/2 to the database and back, so that real ones meet compiled code. */
+import { defaultMemberConfig, openScratchMember, silentLogger } from '@kv/member';
+import { Compare_CompareTarget, PutRequest, RangeRequest, TxnRequest, kvService } from '@kv/proto';
+import { warmUp } from '@kv/rpc';
+import type { WarmUpMethod, WarmUpOptions } from '@kv/rpc';
+import { grpcMetrics } from './http/grpc-metrics.js';
+import { PrometheusMetrics } from './http/prometheus.js';
+import { http2ClientTransport } from './transport/http2-client-transport.js';
+
+/** Few enough that each is created, overwritten and read. */
+const KEYS = 61;
+const VALUE_BYTES = 160;
+
+function methodOf(path: string, encode: (key: Uint8Array) => Uint8Array): WarmUpMethod {
+  const requests: Uint8Array[] = [];
+  const keyOf = (n: number): Uint8Array => Buffer.from(`/warm-up/of/key/${String(n)}`);
+  return { path, request: (n) => (requests[n % KEYS] ??= encode(keyOf(n % KEYS))) };
+}
+
+function commonMethods(): readonly WarmUpMethod[] {
+  const { put, range, txn } = kvService;
+  const value = new Uint8Array(VALUE_BYTES);
+  const puts = methodOf(put.path, (key) => put.request.encode(PutRequest.create({ key, value })));
+  const gets = methodOf(range.path, (key) => range.request.encode(RangeRequest.create({ key })));
+  // As Kubernetes creates an object.
+  const txns = methodOf(txn.path, (key) =>
+    txn.request.encode(
+      TxnRequest.create({
+        compare: [
+          {
+            key,
+            target: Compare_CompareTarget.MOD,
+            targetUnion: { $case: 'modRevision', value: 0n },
+          },
+        ],
+        success: [{ request: { $case: 'requestPut', value: { key, value } } }],
+        failure: [{ request: { $case: 'requestRange', value: { key } } }],
+      }),
+    ),
+  );
+  return [puts, gets, txns, puts, puts, puts, puts];
+}
+
+/** Resolves with the number of calls that succeeded. Nothing of them reaches a disk, a socket, the log or the metrics of this process. */
+export async function warmUpMember(options: Omit<WarmUpOptions, 'target'>): Promise<number> {
+  const metrics = new PrometheusMetrics();
+  await using member = await openScratchMember(metrics);
+  const transport = http2ClientTransport({
+    services: member.services,
+    maxRequestBytes: defaultMemberConfig.maxRequestBytes,
+    daemon: {
+      maxConcurrentStreams: 0,
+      grpcKeepaliveIntervalMs: 0,
+      grpcKeepaliveTimeoutMs: 0,
+      grpcKeepaliveMinTimeMs: 0,
+    },
+    observe: grpcMetrics(metrics),
+    logger: silentLogger,
+  });
+  return await warmUp({ ...options, target: { transport, methods: commonMethods() } });
+}
