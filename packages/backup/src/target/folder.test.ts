@@ -1,9 +1,24 @@
 /** Goal: a large file goes to the disk as it is written, not all at once at its end, where others would wait for it. */
-import { mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
+import type * as promises from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, vi } from 'vitest';
 import { FolderTarget } from './folder.js';
+
+const sizesAtSync = vi.hoisted((): number[] => []);
+vi.mock('node:fs/promises', async (importOriginal) => {
+  const real = await importOriginal<typeof promises>();
+  const open = async (path: string, flags: string) => {
+    const file = await real.open(path, flags);
+    file.sync = async () => {
+      const found = await file.stat();
+      if (found.isFile()) sizesAtSync.push(found.size);
+    };
+    return file;
+  };
+  return { ...real, open };
+});
 
 const folder = mkdtempSync(join(tmpdir(), 'kv-backup-folder-'));
 afterAll(() => {
@@ -11,23 +26,12 @@ afterAll(() => {
 });
 
 const MIB = 1024 * 1024;
-const ext4 = 0xef53;
-const isOnExt4 = process.platform === 'linux' && statfsSync(folder).type === ext4;
-
-/** Bytes that this process has written and removed again before they went to the disk. */
-const cancelledBytes = (): number =>
-  Number(/^cancelled_write_bytes: (\d+)$/m.exec(readFileSync('/proc/self/io', 'latin1'))?.[1]);
 
 async function* chunks(mebibytes: number): AsyncGenerator<Uint8Array> {
   for (let n = 0; n < mebibytes; n++) yield await Promise.resolve(new Uint8Array(MIB));
-  throw new Error('no more');
 }
 
-it.skipIf(!isOnExt4)('a few mebibytes wait for the disk at most', async () => {
-  const { signal } = new AbortController();
-  const before = cancelledBytes();
-  await expect(new FolderTarget(folder).write('image', chunks(15), signal)).rejects.toThrow(
-    'no more',
-  );
-  expect(cancelledBytes() - before).toBeLessThan(5 * MIB);
+it('a few mebibytes wait for the disk at most', async () => {
+  await new FolderTarget(folder).write('image', chunks(15), new AbortController().signal);
+  expect(sizesAtSync.map((bytes) => bytes / MIB)).toEqual([4, 8, 12, 15]);
 });
