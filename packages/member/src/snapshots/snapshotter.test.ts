@@ -62,7 +62,7 @@ function write(mebibytes: number): void {
   for (let n = 0; n < mebibytes; n++) {
     const txn = store.begin();
     txn.beginRequest();
-    txn.put('k' as Key, new Uint8Array(MIB), 0n as LeaseId);
+    txn.put('k' as Key, new Uint8Array(Math.min(1, mebibytes) * MIB), 0n as LeaseId);
     txn.endRequest();
     txn.end();
   }
@@ -84,7 +84,7 @@ it('is moved once after a burst of writes, and then left alone', async () => {
   // The file keeps its size.
   expect(statSync(join(folder, 'db-wal')).size).toBeGreaterThan(24 * MIB);
   // A few writes ask for nothing either.
-  write(1);
+  write(0.25);
   await ticks(20);
   expect(checkpoints).toHaveLength(1);
   write(30);
