@@ -10,7 +10,7 @@ import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.
 const mainPath = fileURLToPath(new URL('../dist/main.js', import.meta.url));
 const canMeasure =
   existsSync('/proc/self/smaps_rollup') && Number.parseInt(process.versions.node, 10) >= 26;
-/** It takes 43, and 60 to 80 without the collection. */
+/** It takes 46, and 60 to 80 without the collection. */
 const OWN_MIB_MAX = 55;
 
 it.skipIf(!canMeasure)(

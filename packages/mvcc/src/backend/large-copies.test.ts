@@ -57,3 +57,17 @@ it('a copy that the disk has no room for fails, and is removed', async () => {
   });
   expect(copiesBeside(database)).toEqual([]);
 });
+
+it('a copy whose space the store needs goes at once', async () => {
+  const database = path();
+  let freeBytes = 10 * largeCopyBytesMin;
+  const copies = new SqliteCopies(database, () => Promise.resolve(freeBytes));
+  await copies.make(largeCopyBytesMin, [], undefined, undefined, (_path, target) => {
+    truncateSync(target, largeCopyBytesMin);
+    return Promise.resolve([]);
+  });
+  freeBytes = 0;
+  await copies.keepRoom();
+  expect(disk.truncate).not.toHaveBeenCalled();
+  expect(copiesBeside(database)).toEqual([]);
+});

@@ -91,7 +91,10 @@ export class CopyFile {
   /** Gives its space back; whoever reads it fails with `reason`. Idempotent. */
   async remove(reason?: MvccError): Promise<void> {
     this.ended ??= reason ?? new MvccError('io', `${this.path}: the copy is closed`);
-    if (this.bytes >= largeCopyBytesMin) await (this.shrinking ??= shrink(this.path, this.bytes));
+    // One that is given up for a reason is in the store's way, and goes at once.
+    if (reason === undefined && this.bytes >= largeCopyBytesMin) {
+      await (this.shrinking ??= shrink(this.path, this.bytes));
+    }
     await rm(this.path, { force: true });
     await this.closeFile();
   }
