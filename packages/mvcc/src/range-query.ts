@@ -128,7 +128,7 @@ function sortPairs(query: RangeQuery, kvs: StoredKeyValue[]): void {
  */
 export class RangeTask implements SlicedTask<RangeQueryResult> {
   private readonly query: RangeQuery;
-  private readonly kvs: StoredKeyValue[] = [];
+  private kvs: StoredKeyValue[] = [];
   private readonly fetchMax: number;
   private readonly filtered: boolean;
   private readonly cursor: RangeCursor | undefined;
@@ -157,13 +157,8 @@ export class RangeTask implements SlicedTask<RangeQueryResult> {
     if (cursor === undefined) return { kvs: [], count: this.count, more: false };
     // With a filter, how many pairs must be visited is unknown; without one, exactly what is missing.
     const wanted = this.filtered ? stepKeysMax : this.fetchMax - this.kvs.length;
-    for (const kv of cursor.next(Math.min(wanted, stepKeysMax))) {
-      if (!this.filtered || passes(query, kv)) {
-        this.kvs.push(kv);
-        this.bytes += kv.encoded.length;
-      }
-      if (this.kvs.length >= this.fetchMax) break;
-    }
+    const pairs = cursor.next(Math.min(wanted, stepKeysMax));
+    this.keep(this.filtered ? pairs.filter((kv) => passes(query, kv)) : pairs);
     this.sortOut();
     if (!cursor.done && this.kvs.length < this.fetchMax) return undefined;
     cursor.close();
@@ -182,6 +177,15 @@ export class RangeTask implements SlicedTask<RangeQueryResult> {
 
   close(): void {
     this.cursor?.close();
+  }
+
+  /** Takes the array over, and as many of its pairs as are still missing. */
+  private keep(pairs: StoredKeyValue[]): void {
+    const missing = this.fetchMax - this.kvs.length;
+    if (pairs.length > missing) pairs.length = missing;
+    for (const kv of pairs) this.bytes += kv.encoded.length;
+    if (this.kvs.length === 0) this.kvs = pairs;
+    else for (const kv of pairs) this.kvs.push(kv);
   }
 
   /**

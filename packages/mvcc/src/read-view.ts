@@ -154,10 +154,7 @@ class IndexCursor implements RangeCursor {
     const matches: IndexMatches = { seqs: [], slots: [] };
     this.position = core.index.collect(start, this.end, this.at, matchesMax, visitsMax, matches);
     if (this.keysOnly) this.keysOf(matches, into);
-    else {
-      const keys = matches.slots.map((slot) => core.index.key(slot));
-      core.loadMany(matches.seqs, keys, into);
-    }
+    else core.loadMany(matches, into);
     // A group that ended before its matches were complete visited all it was allowed to.
     return matches.seqs.length < matchesMax ? visitsMax : matchesMax;
   }

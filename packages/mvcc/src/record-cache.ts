@@ -11,6 +11,9 @@ export class RecordCache {
   private young = new Map<number, StoredKeyValue>();
   private old = new Map<number, StoredKeyValue>();
   private youngBytes = 0;
+  /** Groups of pairs that ranges have read lately, as many as one generation would hold. */
+  private readonly groups = new Set<number>();
+  private groupBytes = 0;
   private readonly generationBytesMax: number;
 
   constructor(bytesMax: number) {
@@ -35,6 +38,21 @@ export class RecordCache {
     this.youngBytes = 0;
   }
 
+  /**
+   * Whether the group of pairs that begins with this entry of the index was read so lately that caching it would have paid. Pairs of a
+   * range are cached only then: one that is read once, or is larger than the cache, would drive out all else for nothing.
+   */
+  isRepeated(firstEntry: number): boolean {
+    return this.groups.has(firstEntry);
+  }
+
+  /** Such a group was read for the first time. */
+  groupRead(firstEntry: number, kvs: readonly StoredKeyValue[]): void {
+    this.groups.add(firstEntry);
+    for (const kv of kvs) this.groupBytes += kv.encoded.length + entryOverheadBytes;
+    if (this.groupBytes >= this.generationBytesMax) this.forgetGroups();
+  }
+
   get entries(): number {
     return this.young.size + this.old.size;
   }
@@ -43,5 +61,11 @@ export class RecordCache {
     this.young = new Map();
     this.old = new Map();
     this.youngBytes = 0;
+    this.forgetGroups();
+  }
+
+  private forgetGroups(): void {
+    this.groups.clear();
+    this.groupBytes = 0;
   }
 }

@@ -11,6 +11,7 @@ import { CommitGroup } from './commit-group.js';
 import { corruptError, MvccError } from './errors.js';
 import { firstFormat } from './formats/formats.js';
 import { KeyIndex } from './index/key-index.js';
+import type { IndexMatches } from './index/key-index.js';
 import { JoinedChecksum } from './join-checksums.js';
 import type { MvccLimits } from './limits.js';
 import type { Key, Revision, StoredKeyValue } from './model.js';
@@ -31,6 +32,13 @@ const placeholder: StoredKeyValue = deletedKeyValue('' as Key, 0);
 
 /** Pairs that are read together mostly fit into so much, and are forgotten together. */
 const copiesBytes = 32 * 1024;
+
+/** A record that is not in the cache, and the place of its pair among those that are loaded with it. */
+interface WantedRecord {
+  readonly seq: number;
+  readonly key: Key;
+  readonly place: number;
+}
 
 export class StoreCore {
   backend: Backend;
@@ -175,45 +183,54 @@ export class StoreCore {
     return kv;
   }
 
-  /** As `load`, for many: appended to `into` in order. What is not cached is not cached by this, for it may be large. */
-  loadMany(seqs: readonly number[], keys: readonly Key[], into: StoredKeyValue[]): void {
-    const first = into.length;
-    const missing: number[] = [];
+  /** As `load`, for many: appended to `into` in order. They are cached from the second time on. */
+  loadMany({ seqs, slots }: IndexMatches, into: StoredKeyValue[]): void {
+    const [firstEntry] = slots;
+    if (firstEntry === undefined) return;
+    const isRepeated = this.cache.isRepeated(firstEntry);
+    const loaded: WantedRecord[] = [];
+    const stored: WantedRecord[] = [];
     const copies = new RecordCopies(copiesBytes);
-    for (const [i, seq] of seqs.entries()) {
-      const cached = this.cache.get(seq) ?? this.loadRecent(seq, keys[i], copies);
-      if (cached !== undefined) into.push(cached);
-      else {
-        missing.push(i);
-        into.push(placeholder);
+    for (let i = 0; i < seqs.length; i++) {
+      const seq = seqs[i] ?? 0;
+      let kv = this.cache.get(seq);
+      if (kv === undefined) {
+        const wanted = { seq, key: this.index.key(slots[i] ?? 0), place: into.length };
+        kv = this.loadRecent(seq, wanted.key, copies);
+        if (kv === undefined) stored.push(wanted);
+        if (isRepeated) loaded.push(wanted);
       }
+      into.push(kv ?? placeholder);
     }
-    if (missing.length === 0) return;
-    const run = this.backend.readRecords(missing.map((i) => seqs[i] ?? 0));
+    if (stored.length > 0) this.loadAllStored(stored, into);
+    if (!isRepeated) this.cache.groupRead(firstEntry, into.slice(-seqs.length));
+    for (const { seq, place } of loaded) {
+      const kv = into[place] ?? placeholder;
+      // In memory of its own: one that stays in use would keep all that was read with it.
+      this.cache.put(seq, { ...kv, encoded: Buffer.from(new Uint8Array(kv.encoded).buffer) });
+    }
+  }
+
+  private loadAllStored(wanted: readonly WantedRecord[], into: StoredKeyValue[]): void {
+    const run = this.backend.readRecords(wanted.map(({ seq }) => seq));
     const head = this.headReader;
     const checksum = new JoinedChecksum();
     let at = 0;
-    for (const i of missing) {
-      const seq = seqs[i] ?? 0;
+    for (const { seq, key, place } of wanted) {
       const isThere = head.parse(run, at, run.length) && head.seq === seq;
-      if (!isThere || !isPutOf(head, run, keys[i])) throw this.damageIn(run, missing, seqs, keys);
+      if (!isThere || !isPutOf(head, run, key)) throw this.damageIn(run, wanted);
       checksum.add(head, run, at, true);
-      into[first + i] = this.keyValueAt(run, seq, keys[i]);
+      into[place] = this.keyValueAt(run, seq, key);
       at = head.headEnd + head.tailBytes;
     }
-    if (!checksum.isOf(run)) throw this.damageIn(run, missing, seqs, keys);
+    if (!checksum.isOf(run)) throw this.damageIn(run, wanted);
   }
 
   /** What is wrong with the first damaged record of several that were read together. */
-  private damageIn(
-    run: Uint8Array,
-    places: readonly number[],
-    seqs: readonly number[],
-    keys: readonly Key[],
-  ): MvccError {
+  private damageIn(run: Uint8Array, wanted: readonly WantedRecord[]): MvccError {
     let at = 0;
-    for (const i of places) {
-      this.verifyRecord(run, at, seqs[i] ?? 0, keys[i]);
+    for (const { seq, key } of wanted) {
+      this.verifyRecord(run, at, seq, key);
       at = this.headReader.headEnd + this.headReader.tailBytes;
     }
     return corruptError(this.backend.name, 'the checksums of records do not match');
