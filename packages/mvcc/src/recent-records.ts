@@ -8,6 +8,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { invariant } from '@kv/wire';
+import { copyBytes } from './copy-bytes.js';
 
 const blockBytesMax = 256 * 1024;
 /** Blocks that fill the bound, at least: the oldest goes as a whole. */
@@ -26,14 +27,14 @@ export class RecordCopies {
   }
 
   /** Returns where the copy begins. */
-  add(source: Buffer, start: number, end: number): number {
+  add(source: Uint8Array, start: number, end: number): number {
     const size = end - start;
     if (this.used + size > this.bytes.length) {
       this.bytes = Buffer.allocUnsafeSlow(Math.max(size, this.pieceBytes));
       this.used = 0;
     }
     const at = this.used;
-    source.copy(this.bytes, at, start, end);
+    copyBytes(source, start, end, this.bytes, at);
     this.used += size;
     return at;
   }
@@ -72,7 +73,7 @@ export class RecentRecords {
       at = 0;
       this.blocks.push(block);
     }
-    block.bytes.set(slab.subarray(start, end), at);
+    copyBytes(slab, start, end, block.bytes, at);
     block.ends.push(at + size);
   }
 

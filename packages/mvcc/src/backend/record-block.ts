@@ -1,4 +1,5 @@
 /** Records in memory that two threads see, one behind the other: one thread adds them, the other writes them into the database. */
+import { copyBytes } from '../copy-bytes.js';
 
 export const blockBytes: number = 256 * 1024;
 const recordsMax = 1024;
@@ -33,8 +34,8 @@ export class RecordBlock implements SharedRecords {
     const start = this.startOf(count);
     const headEnd = start + head.length;
     if (count === recordsMax || headEnd + tail.length > this.bytes.length) return false;
-    this.bytes.set(head, start);
-    this.bytes.set(tail, headEnd);
+    copyBytes(head, 0, head.length, this.bytes, start);
+    copyBytes(tail, 0, tail.length, this.bytes, headEnd);
     this.seqs[count] = seq;
     this.ends[2 * count] = headEnd;
     this.ends[2 * count + 1] = headEnd + tail.length;

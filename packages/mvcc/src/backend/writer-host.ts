@@ -16,8 +16,8 @@ import type { WriterFailure, WriterInput, WriterRequest } from './writer-protoco
 
 /** On its way before `gate` asks for a pause. */
 const unwrittenBytesMax = 8 * 1024 * 1024;
-/** Kept to be used again. */
-const spareBlocksMax = 8;
+/** Kept to be used again: as many as can be on their way, since only a collection of the whole heap frees shared memory. */
+const spareBlocksMax = unwrittenBytesMax / blockBytes;
 /** V8's part of what the thread may use; records lie outside, and SQLite's cache comes on top. */
 const heapMebibytesMax = 32;
 /** One transaction may take so long, counted in short waits: a process that was stopped meanwhile has lost one of them. */
