@@ -47,6 +47,12 @@ const laterBlock = Buffer.concat([
   Buffer.of(0x80 | 65, 0x80 | 64, 0x80 | 63, 0x80 | 62),
 ]);
 
+/** `grpc-timeout` of some 100 s, another for each stream. Outside of the dynamic table, so that the blocks above stay right. */
+function timeoutField(stream: number): Buffer {
+  const field = literal(0, 'grpc-timeout', `${String(99_999_999 - (stream % 1_000_000))}u`);
+  return field.fill(0, 0, 1);
+}
+
 function uint32(value: number): Buffer {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32BE(value);
@@ -64,6 +70,8 @@ export interface LoadConnectionOptions {
   /** While this says no, no call begins; the owner calls `resume` later. Without it, calls begin as soon as they can. */
   readonly isDue?: () => boolean;
   readonly onAnswer: (latencyMs: number) => void;
+  /** Each call says how much time it has left, as those of Kubernetes do. */
+  readonly withDeadlines?: boolean;
 }
 
 interface CallUnderWay {
@@ -117,7 +125,7 @@ export class LoadConnection {
 
   /** Begins calls while streams, window and bodies last; all of them in one write. */
   #fill(): void {
-    const { streams, nextBody, isDue, path, host, port } = this.#options;
+    const { streams, nextBody, isDue, path, host, port, withDeadlines = false } = this.#options;
     const out: Uint8Array[] = [];
     let isOver = false;
     while (this.#calls.size < streams && isDue?.() !== false) {
@@ -127,7 +135,8 @@ export class LoadConnection {
       if (body === undefined || body.length > this.#sendWindow) break;
       this.#waitingBody = undefined;
       const stream = this.#nextStream;
-      const block = stream === 1 ? firstBlock(path, `${host}:${String(port)}`) : laterBlock;
+      const fields = stream === 1 ? firstBlock(path, `${host}:${String(port)}`) : laterBlock;
+      const block = withDeadlines ? Buffer.concat([fields, timeoutField(stream)]) : fields;
       this.#nextStream += 2;
       this.#sendWindow -= body.length;
       this.#calls.set(stream, { startedMs: performance.now(), answered: false });

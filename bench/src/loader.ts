@@ -100,6 +100,18 @@ export function readScattered(
   return callEach({ endpoint, path, template, numberOf }, count, shape);
 }
 
+/** Reads key 0 again and again, linearizably, each time with a deadline. */
+export function readWithDeadlines(
+  { endpoint }: Side,
+  count: number,
+  shape: Shape,
+): Promise<Sample> {
+  const { path, request } = kvService.range;
+  const template = framed(request.encode(RangeRequest.create({ key: keyOf(0) })));
+  const calls = { endpoint, path, template, numberOf: () => 0, withDeadlines: true };
+  return callEach(calls, count, shape);
+}
+
 interface Calls {
   readonly endpoint: string;
   readonly path: string;
@@ -107,10 +119,11 @@ interface Calls {
   readonly template: Buffer;
   /** The key of the nth call. */
   readonly numberOf: (n: number) => number;
+  readonly withDeadlines?: boolean;
 }
 
 async function callEach(
-  { endpoint, path, template, numberOf }: Calls,
+  { endpoint, path, template, numberOf, withDeadlines = false }: Calls,
   count: number,
   shape: Shape,
 ): Promise<LoadSample> {
@@ -133,7 +146,16 @@ async function callEach(
   const { streams } = shape;
   const connections = Array.from(
     { length: shape.connections },
-    () => new LoadConnection({ host, port: Number(port), path, streams, nextBody, onAnswer }),
+    () =>
+      new LoadConnection({
+        host,
+        port: Number(port),
+        path,
+        streams,
+        nextBody,
+        onAnswer,
+        withDeadlines,
+      }),
   );
   try {
     await Promise.all(connections.map((connection) => connection.done));

@@ -1,8 +1,8 @@
-/** Requests that are more than one small key: transactions, ranges, large values. h2load only. */
+/** Requests that are more than one small key: transactions, ranges, large values, deadlines. Needs h2load. */
 import { PutRequest, RangeRequest, TxnRequest, kvService } from '@kv/proto';
 import { readsByH2load, valueBytes, writesByH2load } from '../generators.js';
 import { sampleOf } from '../h2load.js';
-import { fillByTxns, keyOf } from '../loader.js';
+import { fillByTxns, keyOf, readWithDeadlines } from '../loader.js';
 import type { Workload } from '../rounds.js';
 import { shapeName } from '../shape.js';
 import type { Shape } from '../shape.js';
@@ -45,10 +45,20 @@ const ranges: Workload = {
   },
 };
 
+const withDeadlines: Workload = {
+  ...common,
+  name: `get with a deadline ${shapeName(hundred)}`,
+  run: async (side, requests) => {
+    await fillByTxns(side, 0, 1);
+    return { ...(await readWithDeadlines(side, requests, hundred)), operations: requests };
+  },
+};
+
 export function requestWorkloads(): Workload[] {
   const { path, request } = kvService.put;
   const large = request.encode(
     PutRequest.create({ key: keyOf(0), value: Buffer.alloc(100_000, 'v') }),
   );
-  return [transactions(4), transactions(10), ranges, writes('put of 100 kB', ten, path, large)];
+  const largePuts = writes('put of 100 kB', ten, path, large);
+  return [withDeadlines, transactions(4), transactions(10), ranges, largePuts];
 }

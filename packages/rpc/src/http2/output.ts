@@ -9,6 +9,8 @@ const chunkBytesMin = 512;
 const chunkBytesMax = 64 * 1024;
 /** A payload from this size on is not copied. */
 const passedBytesMin = 4096;
+/** So few are copied sooner by a loop than by a call: the header blocks of most answers. */
+const loopedBytesMax = 8;
 const noChunk = Buffer.alloc(0);
 
 /** A connection at rest holds no chunk: thousands of them would hold more than all work that is under way. */
@@ -57,7 +59,7 @@ export class Output {
     writeLength(chunk, at, length);
     chunk[at + 3] = type;
     chunk[at + 4] = flags;
-    chunk.writeUInt32BE(streamId, at + 5);
+    writeUint32(chunk, at + 5, streamId);
     this.#at = at + frameHeaderBytes;
     this.#bytes += frameHeaderBytes;
     this.#dataStreamId = 0;
@@ -83,7 +85,7 @@ export class Output {
   /** Appends a number of 32 bits to the frame begun. */
   uint32(value: number): void {
     this.#reserve(4);
-    this.#at = this.#chunk.writeUInt32BE(value, this.#at);
+    this.#at = writeUint32(this.#chunk, this.#at, value);
     this.#bytes += 4;
   }
 
@@ -91,12 +93,16 @@ export class Output {
   messagePrefix(length: number): void {
     this.#reserve(5);
     this.#chunk[this.#at] = 0;
-    this.#at = this.#chunk.writeUInt32BE(length, this.#at + 1);
+    this.#at = writeUint32(this.#chunk, this.#at + 1, length);
     this.#bytes += 5;
   }
 
   /** Appends `payload[start, end)`, which the caller does not change any more. */
   append(payload: Uint8Array, start: number, end: number): void {
+    if (end - start <= loopedBytesMax) {
+      this.#appendFew(payload, start, end);
+      return;
+    }
     const whole = start === 0 && end === payload.length;
     const part = whole ? payload : payload.subarray(start, end);
     if (part.length < passedBytesMin) {
@@ -145,6 +151,15 @@ export class Output {
     return used;
   }
 
+  #appendFew(payload: Uint8Array, start: number, end: number): void {
+    this.#reserve(end - start);
+    const chunk = this.#chunk;
+    let at = this.#at;
+    for (let i = start; i < end; i++) chunk[at++] = payload[i] ?? 0;
+    this.#at = at;
+    this.#bytes += end - start;
+  }
+
   #reserve(bytes: number): void {
     if (this.#chunk.length - this.#at >= bytes) return;
     this.#seal();
@@ -160,6 +175,13 @@ export class Output {
     this.#complete.push(this.#chunk.subarray(this.#start, this.#at));
     this.#start = this.#at;
   }
+}
+
+/** Buffer's own method checks its arguments, for longer than it writes. Returns the place behind the number. */
+function writeUint32(chunk: Buffer, at: number, value: number): number {
+  chunk[at] = value >>> 24;
+  writeLength(chunk, at + 1, value);
+  return at + 4;
 }
 
 /** The first three bytes of a frame. */

@@ -11,6 +11,7 @@ import type { Routes } from './routes.js';
 import { RefusedStream, deadlineExceeded } from './server-call.js';
 import type { CallContext } from './server-call.js';
 import { StreamServerCall } from './stream-server-call.js';
+import { TimedHeads } from './timed-heads.js';
 import { UnaryServerCall } from './unary-server-call.js';
 import { WebStream } from '../web/web-stream.js';
 import type { WebContext } from '../web/web-stream.js';
@@ -45,6 +46,7 @@ export class Dispatcher implements RequestSink {
   /** The block of the last call, and what it asks for: most clients repeat themselves. */
   #lastFields: DecodedBlock;
   #lastHead: RequestHead | undefined;
+  readonly #timed = new TimedHeads();
 
   constructor(heads: RequestHeads, context: DispatcherContext) {
     this.#heads = heads;
@@ -74,7 +76,11 @@ export class Dispatcher implements RequestSink {
   #headOf(fields: NonNullable<DecodedBlock>): RequestHead {
     if (fields === this.#lastFields && this.#lastHead !== undefined) return this.#lastHead;
     this.#lastFields = fields;
-    this.#lastHead = this.#heads.of(fields);
+    this.#lastHead = this.#timed.find(fields);
+    if (this.#lastHead === undefined) {
+      this.#lastHead = this.#heads.of(fields);
+      this.#timed.add(fields, this.#lastHead);
+    }
     return this.#lastHead;
   }
 

@@ -3,6 +3,7 @@
  * lies whole in a frame is handed on in place; the size is judged by the prefix, and memory follows the bytes that have come.
  */
 import { RpcCode, RpcError } from '../../errors.js';
+import { freeBytes } from '../../http2/single-use.js';
 
 export interface MessageSink {
   /** A message, borrowed; false stops the reading behind it. */
@@ -130,7 +131,10 @@ class Piece {
     if (body !== undefined && body.length >= needed) return body;
     const doubled = Math.max(firstBufferBytes, needed, (body?.length ?? 0) * 2);
     const wider = Buffer.allocUnsafeSlow(Math.min(this.messageBytes, doubled));
-    body?.copy(wider, 0, 0, this.#bodyLength);
+    if (body !== undefined) {
+      body.copy(wider, 0, 0, this.#bodyLength);
+      freeBytes(body);
+    }
     this.body = wider;
     return wider;
   }

@@ -1,17 +1,20 @@
 /** The `grpc-timeout` header: at most eight digits and a unit (gRPC over HTTP/2, "Timeout"). */
 
-const unitMs: Readonly<Record<string, number>> = {
-  H: 3_600_000,
-  M: 60_000,
-  S: 1000,
-  m: 1,
-  u: 0.001,
-  n: 0.000_001,
-};
+const units = 'HMSmun';
+const unitsMs: readonly number[] = [3_600_000, 60_000, 1000, 1, 0.001, 0.000_001];
+const digitsMax = 8;
+const zero = 0x30;
 
 /** Milliseconds, possibly a fraction; undefined when the text is no timeout. */
 export function parseTimeoutMs(text: string): number | undefined {
-  const match = /^(\d{1,8})([HMSmun])$/.exec(text);
-  const unit = unitMs[match?.[2] ?? ''];
-  return unit === undefined ? undefined : Number(match?.[1]) * unit;
+  const digits = text.length - 1;
+  if (digits < 1 || digits > digitsMax) return undefined;
+  let count = 0;
+  for (let i = 0; i < digits; i++) {
+    const digit = text.charCodeAt(i) - zero;
+    if (digit < 0 || digit > 9) return undefined;
+    count = 10 * count + digit;
+  }
+  const unitMs = unitsMs[units.indexOf(text.charAt(digits))];
+  return unitMs === undefined ? undefined : count * unitMs;
 }
