@@ -65,6 +65,19 @@ export function writeFully(file: FileHandle, bytes: Uint8Array, position: number
   }
 }
 
+/** As `writeFully`, off this thread where the file can. `bytes` must not change meanwhile. */
+export async function writeLarge(
+  file: FileHandle,
+  bytes: Uint8Array,
+  position: number,
+): Promise<void> {
+  const done = await file.writeLarge?.(bytes, position).catch((error: unknown) => {
+    throw ioError('write', file.path, error);
+  });
+  // A write is short on a full disk: the next one says so.
+  writeFully(file, bytes.subarray(done), position + (done ?? 0));
+}
+
 /** Flushes the file: a failure is `sync-failed` or `no-space`, after which nothing about the file may be assumed. */
 export async function syncFile(file: FileHandle): Promise<void> {
   try {

@@ -15,6 +15,8 @@ export interface FileHandle {
   read(target: Uint8Array, position: number): number;
   /** Writes into the page cache: up to `source.length` bytes, returns how many (short writes happen). */
   write(source: Uint8Array, position: number): number;
+  /** `write` off the calling thread: to fill a mebibyte of new pages takes milliseconds. Without it, `write` is used. */
+  writeLarge?(source: Uint8Array, position: number): Promise<number>;
   /** Cuts, or extends by zeros. */
   truncate(size: number): void;
   /** fdatasync off the calling thread: content and size are durable once this resolves. */

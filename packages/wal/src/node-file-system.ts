@@ -1,6 +1,7 @@
-/** The FileSystem port over node:fs: writes into the page cache on the calling thread, flushes in libuv's pool. */
+/** The FileSystem port over node:fs: small writes into the page cache on the calling thread, large ones and flushes in libuv's pool. */
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { promisify } from 'node:util';
 import { systemCode } from './errors.js';
 import type { FileHandle, FileSystem, OpenMode } from './file-system.js';
 
@@ -8,6 +9,8 @@ const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 
 const FLAGS: Readonly<Record<OpenMode, string>> = { read: 'r', update: 'r+', create: 'w+' };
+
+const writeInPool = promisify(fs.write);
 
 class NodeFile implements FileHandle {
   readonly path: string;
@@ -28,6 +31,10 @@ class NodeFile implements FileHandle {
 
   write(source: Uint8Array, position: number): number {
     return fs.writeSync(this.#descriptor, source, 0, source.length, position);
+  }
+
+  async writeLarge(source: Uint8Array, position: number): Promise<number> {
+    return (await writeInPool(this.#descriptor, source, 0, source.length, position)).bytesWritten;
   }
 
   truncate(size: number): void {

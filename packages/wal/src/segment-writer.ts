@@ -6,7 +6,15 @@
  */
 import { join } from 'node:path';
 import { invariant } from '@kv/wire';
-import { attempt, openFile, syncDirectory, syncFile, syncFileNow, writeFully } from './file-io.js';
+import {
+  attempt,
+  openFile,
+  syncDirectory,
+  syncFile,
+  syncFileNow,
+  writeFully,
+  writeLarge,
+} from './file-io.js';
 import type { FileHandle, FileSystem } from './file-system.js';
 import type { TailPosition } from './recovery.js';
 import { rewriteRecords } from './rewrite.js';
@@ -18,6 +26,8 @@ import { formatSegmentName, type SegmentId } from './segment-name.js';
  */
 const ZEROS: Uint8Array = new Uint8Array(64 * 1024);
 const ZERO_AHEAD_BATCH_MAX: number = ZEROS.length / 2;
+/** From here on a write takes longer than a trip through libuv's pool. */
+const LARGE_BATCH_BYTES_MIN: number = 128 * 1024;
 /** A segment has this name until its header is durable. */
 const UNFINISHED_NAME = '0.tmp';
 
@@ -55,15 +65,21 @@ export class SegmentWriter {
     await this.#syncDirectory();
   }
 
-  /** Writes `bytes` at the end; durable once this resolves. The write is done before this returns. */
+  /** Writes `bytes` at the end; durable once this resolves. They must not change until then. */
   async append(bytes: Uint8Array): Promise<void> {
-    await this.#sync(this.#write(bytes));
+    const file = this.#openFile;
+    if (bytes.length < LARGE_BATCH_BYTES_MIN || file.writeLarge === undefined) this.#write(bytes);
+    else {
+      await writeLarge(file, bytes, this.#end);
+      this.#end += bytes.length;
+    }
+    await this.#sync(file);
   }
 
   /** As `append`, on the calling thread: durable when this returns. */
   appendNow(bytes: Uint8Array): void {
-    const file = this.#write(bytes);
-    if (this.#settings.fsync) syncFileNow(file);
+    this.#write(bytes);
+    if (this.#settings.fsync) syncFileNow(this.#openFile);
   }
 
   /**
@@ -101,13 +117,16 @@ export class SegmentWriter {
     this.#file = undefined;
   }
 
-  #write(bytes: Uint8Array): FileHandle {
-    const file = this.#file;
-    invariant(file !== undefined, 'a segment is open');
+  get #openFile(): FileHandle {
+    invariant(this.#file !== undefined, 'a segment is open');
+    return this.#file;
+  }
+
+  #write(bytes: Uint8Array): void {
+    const file = this.#openFile;
     writeFully(file, bytes, this.#end);
     this.#end += bytes.length;
     if (this.#end > this.#zeroedEnd && bytes.length <= ZERO_AHEAD_BATCH_MAX) this.#zeroAhead(file);
-    return file;
   }
 
   /** Writes what the file already reads as: so nothing depends on whether a crash lets it survive. */

@@ -62,6 +62,15 @@ describe('snapshot files', () => {
     }
   });
 
+  it('are purged off the calling thread where the file system can', async () => {
+    const made = disk();
+    for (const index of [1, 2]) await saveSnapshotFile(DIRECTORY, snap(index), made);
+    const asked: string[] = [];
+    const removeLarge = (path: string): Promise<void> => Promise.resolve(void asked.push(path));
+    await purgeSnapshots(DIRECTORY, 1, Object.assign(made, { removeLarge }));
+    expect(asked).toEqual([`${DIRECTORY}/0000000000000001-0000000000000001.snap`]);
+  });
+
   it('with any bit flipped are refused; the older one serves, and the broken one is kept aside', async () => {
     const made = disk();
     await saveSnapshotFile(DIRECTORY, snap(1), made);

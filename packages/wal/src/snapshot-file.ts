@@ -15,6 +15,7 @@ import {
   listDirectory,
   openFile,
   readFully,
+  removeLarge,
   syncDirectory,
   syncFile,
   withFile,
@@ -150,11 +151,8 @@ export async function purgeSnapshots(
 ): Promise<readonly string[]> {
   const names = listDirectory(fileSystem, directory).filter((name) => PATTERN.test(name));
   const removed = names.sort().slice(0, -Math.max(1, keep));
-  for (const name of removed) {
-    attempt('remove', join(directory, name), () => {
-      fileSystem.remove(join(directory, name));
-    });
-  }
+  // They are small, but a disk that is told of each freed block takes 15 ms for one.
+  for (const name of removed) await removeLarge(fileSystem, join(directory, name));
   if (removed.length > 0) await syncDirectory(fileSystem, directory);
   return removed;
 }
