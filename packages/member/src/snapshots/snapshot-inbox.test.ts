@@ -85,3 +85,19 @@ it('makes a store of a database of etcd first, and leaves nothing of one that is
   });
   expect([converted, disk.list('/snap')]).toEqual([['/snap/db.receiving'], []]);
 });
+
+it('frees the space of one that is damaged off this thread, and takes no other meanwhile', async () => {
+  const asked = Promise.withResolvers<() => void>();
+  Object.assign(disk, {
+    async removeLarge(path: string) {
+      await new Promise<void>(asked.resolve);
+      disk.remove(path);
+    },
+  });
+  const receiving = inbox.receive(message, chunks(1));
+  const free = await asked.promise;
+  await expect(inbox.receive(message, chunks(1))).rejects.toMatchObject({ code: 'refused' });
+  free();
+  await expect(receiving).rejects.toMatchObject({ code: 'corrupt' });
+  expect(disk.list('/snap')).toEqual([]);
+});

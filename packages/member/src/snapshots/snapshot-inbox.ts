@@ -54,10 +54,13 @@ export function receivedName(index: LogIndex): string {
 /** Removes copies that were received, but that of this index, and what SQLite has put beside them. */
 export function removeReceived(fileSystem: FileSystem, snapDir: string, but?: LogIndex): void {
   const kept = but === undefined ? undefined : receivedName(but);
-  for (const name of fileSystem.list(snapDir)) {
-    if (name !== RECEIVING && !name.startsWith(CONVERTED) && !RECEIVED.test(name)) continue;
+  for (const name of fileSystem.list(snapDir).filter(isReceived)) {
     if (name !== kept) fileSystem.remove(join(snapDir, name));
   }
+}
+
+function isReceived(name: string): boolean {
+  return name === RECEIVING || name.startsWith(CONVERTED) || RECEIVED.test(name);
 }
 
 export class SnapshotInbox {
@@ -97,18 +100,15 @@ export class SnapshotInbox {
       { index },
     );
     this.#ready = undefined;
-    return this.#run(
-      install(ready).then(() => {
-        removeReceived(this.#parts.fileSystem, this.#parts.snapDir);
-      }),
-    );
+    return this.#run(install(ready).then(() => this.#removeAll()));
   }
 
   /** Raft has looked at what was delivered: what it did not accept by now is of no use. */
   settle(): void {
     if (this.#ready === undefined) return;
     this.#ready = undefined;
-    removeReceived(this.#parts.fileSystem, this.#parts.snapDir);
+    // `close` waits for it.
+    void this.#run(this.#discard());
   }
 
   #run(work: Promise<void>): Promise<void> {
@@ -154,7 +154,7 @@ export class SnapshotInbox {
         ...fields,
         error: errorOf(error).message,
       });
-      this.#discard();
+      await this.#discard();
       throw isDiskFullError(error)
         ? new PeerError('refused', errorOf(error).message, { reason: 'diskFull', cause: error })
         : error;
@@ -163,17 +163,29 @@ export class SnapshotInbox {
   }
 
   /** What is left of a copy that can not be used takes space that the store may need. */
-  #discard(): void {
+  async #discard(): Promise<void> {
     try {
-      removeReceived(this.#parts.fileSystem, this.#parts.snapDir);
+      await this.#removeAll();
     } catch {
-      // The failure at hand is the one to report. The next copy, or the next start, removes it.
+      // The next copy, or the next start, removes it.
     }
+  }
+
+  async #removeAll(): Promise<void> {
+    const { fileSystem, snapDir } = this.#parts;
+    for (const name of fileSystem.list(snapDir).filter(isReceived)) await this.#remove(name);
+  }
+
+  /** Off this thread where the file system can: to free a gigabyte takes most of an election timeout. */
+  async #remove(name: string): Promise<void> {
+    const { fileSystem, snapDir } = this.#parts;
+    if (fileSystem.removeLarge === undefined) fileSystem.remove(join(snapDir, name));
+    else await fileSystem.removeLarge(join(snapDir, name));
   }
 
   async #save(chunks: AsyncIterable<Uint8Array>, announced: number | undefined): Promise<number> {
     const { fileSystem, snapDir, clock, metrics, assertRoom } = this.#parts;
-    removeReceived(fileSystem, snapDir);
+    await this.#removeAll();
     if (announced !== undefined) await assertRoom(announced);
     const path = join(snapDir, RECEIVING);
     const file = fileSystem.open(path, 'create');
@@ -207,7 +219,7 @@ export class SnapshotInbox {
 
   /** Where etcd's database stands, its message says: entries without effects need not have reached it. */
   async #convert({ snapshot: { meta } }: MsgSnap, bytes: number): Promise<string> {
-    const { fileSystem, snapDir, assertRoom, convert } = this.#parts;
+    const { snapDir, assertRoom, convert } = this.#parts;
     await assertRoom(bytes);
     await convert(
       join(snapDir, RECEIVING),
@@ -219,7 +231,7 @@ export class SnapshotInbox {
       },
       this.#ending.signal,
     );
-    fileSystem.remove(join(snapDir, RECEIVING));
+    await this.#remove(RECEIVING);
     return CONVERTED;
   }
 
