@@ -142,9 +142,7 @@ function txnSize(header: Header, outcome: TxnOutcome): number {
 function writeTxn(into: Buffer, at: number, header: Header, outcome: TxnOutcome): number {
   let end = writeHeader(header, into, at, outcome.revision);
   end = writeCounter(into, end, 2, Number(outcome.succeeded));
-  for (const response of outcome.responses) {
-    end = writeOp(into, writeLengthPrefix(into, end, 3, opSize(response)), response);
-  }
+  for (const response of outcome.responses) end = writeOp(into, end, response);
   return end;
 }
 
@@ -152,9 +150,13 @@ function opSize(op: TxnOpOutcome): number {
   return op.type === 'empty' ? 0 : lengthFieldSize(opField(op), opBodySize(op));
 }
 
+/** As one of the responses of a transaction. */
 function writeOp(into: Buffer, at: number, op: TxnOpOutcome): number {
-  if (op.type === 'empty') return at;
-  const start = writeLengthPrefix(into, at, opField(op), opBodySize(op));
+  if (op.type === 'empty') return writeLengthPrefix(into, at, 3, 0);
+  const field = opField(op);
+  const size = opBodySize(op);
+  const opAt = writeLengthPrefix(into, at, 3, lengthFieldSize(field, size));
+  const start = writeLengthPrefix(into, opAt, field, size);
   switch (op.type) {
     case 'range':
       return writeRange(into, start, 'bare', op);
@@ -171,8 +173,10 @@ function writeOp(into: Buffer, at: number, op: TxnOpOutcome): number {
 
 type FullOpOutcome = Exclude<TxnOpOutcome, { readonly type: 'empty' }>;
 
-function opField(op: FullOpOutcome): number {
-  return { range: 1, put: 2, deleteRange: 3, txn: 4 }[op.type];
+function opField({ type }: FullOpOutcome): number {
+  if (type === 'range') return 1;
+  if (type === 'put') return 2;
+  return type === 'deleteRange' ? 3 : 4;
 }
 
 /** Nested transactions are measured once for each level above them; nesting is bounded by the budget of operations. */
