@@ -1,4 +1,5 @@
 // Goal: code is optimized early, but not at the expense of those who waited for the start. Method: the flags that V8 is given, and when.
+import { execFileSync } from 'node:child_process';
 import { setFlagsFromString } from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
 import { optimizeEarly, prepareCompiler } from './compiler.js';
@@ -14,6 +15,14 @@ it('leaves Buffer and performance what they are, without a getter', () => {
   for (const [name, value] of Object.entries(before)) {
     expect(Object.getOwnPropertyDescriptor(globalThis, name)?.value).toBe(value);
   }
+});
+
+it('has V8 expect freed buffers from the start, so that the first one discards no code', () => {
+  const program = `
+    const { prepareCompiler } = await import(${JSON.stringify(new URL('../dist/compiler.js', import.meta.url))});
+    prepareCompiler();`;
+  const words = ['--trace-protector-invalidation', '--input-type=module', '--eval', program];
+  expect(execFileSync(process.execPath, words, { encoding: 'utf8' })).toContain('Detaching');
 });
 
 it('begins after the first second', () => {

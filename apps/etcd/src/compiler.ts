@@ -4,8 +4,12 @@ import { setFlagsFromString } from 'node:v8';
 /** Those who waited for the start are served by then. Compiling would take the processor from them. */
 const WAITED_MS = 1500;
 
-/** Node has these two behind getters, which optimized code calls at each use: 2 % of a read. Plain properties become constants. */
+/** Before anything is optimized. */
 export function prepareCompiler(): void {
+  // Optimized code relies on no buffer having been freed, until one is: by the first snapshot or large message. Then V8 would discard
+  // nearly all of it under load, and take a second to compile it again.
+  new ArrayBuffer(1).transfer(0);
+  // Node has these two behind getters, which optimized code calls at each use: 2 % of a read. Plain properties become constants.
   for (const name of ['Buffer', 'performance'] as const) {
     Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
   }
