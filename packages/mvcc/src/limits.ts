@@ -7,7 +7,10 @@ export interface MvccLimits {
    * written ones are dropped, and the older half of those read.
    */
   readonly recordCacheBytesMax: number;
-  /** Batches that share one transaction of the backend: what a killed process repeats from the log. */
+  /**
+   * Batches that share one transaction of the backend: what a killed process repeats from the log. The last one waits for the commit, so
+   * with fewer than 100 that is a lone writer's p99.
+   */
   readonly commitBatchesMax: number;
   /** Bytes that one transaction of the backend writes, more only for one batch: bounds the time of a commit. */
   readonly commitBytesMax: number;
@@ -29,7 +32,7 @@ export interface MvccLimits {
 
 export const defaultMvccLimits: MvccLimits = {
   recordCacheBytesMax: 32 * 1024 * 1024,
-  commitBatchesMax: 64,
+  commitBatchesMax: 256,
   commitBytesMax: 1024 * 1024,
   compactionRecordsMax: 1000,
   readKeysPerStepMax: 10_000,
