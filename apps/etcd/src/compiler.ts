@@ -6,7 +6,7 @@ const WAITED_MS = 1500;
 
 /** Before anything is optimized. */
 export function prepareCompiler(): void {
-  // Optimized code relies on no buffer having been freed, until one is: by the first snapshot or large message. Then V8 would discard
+  // Optimized code relies on no buffer having been freed, until one is: by the index of keys, or a large message. Then V8 would discard
   // nearly all of it under load, and take a second to compile it again.
   new ArrayBuffer(1).transfer(0);
   // Node has these two behind getters, which optimized code calls at each use: 2 % of a read. Plain properties become constants.

@@ -8,7 +8,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { invariant } from '@kv/wire';
-import { copyBytes } from './copy-bytes.js';
+import { copyBytes } from './backend/copy-bytes.js';
 
 const blockBytesMax = 256 * 1024;
 /** Blocks that fill the bound, at least: the oldest goes as a whole. */

@@ -87,15 +87,15 @@ it('makes a store of a database of etcd first, and leaves nothing of one that is
 });
 
 it('frees the space of one that is damaged off this thread, and takes no other meanwhile', async () => {
-  const asked = Promise.withResolvers<() => void>();
-  Object.assign(disk, {
-    async removeLarge(path: string) {
-      await new Promise<void>(asked.resolve);
+  const asked = new Promise<() => void>((resolve) => {
+    const removeLarge = async (path: string): Promise<void> => {
+      await new Promise<void>(resolve);
       disk.remove(path);
-    },
+    };
+    Object.assign(disk, { removeLarge });
   });
   const receiving = inbox.receive(message, chunks(1));
-  const free = await asked.promise;
+  const free = await asked;
   await expect(inbox.receive(message, chunks(1))).rejects.toMatchObject({ code: 'refused' });
   free();
   await expect(receiving).rejects.toMatchObject({ code: 'corrupt' });

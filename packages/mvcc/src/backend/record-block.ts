@@ -1,5 +1,5 @@
 /** Records in memory that two threads see, one behind the other: one thread adds them, the other writes them into the database. */
-import { copyBytes } from '../copy-bytes.js';
+import { copyBytes } from './copy-bytes.js';
 
 export const blockBytes: number = 256 * 1024;
 const recordsMax = 1024;
