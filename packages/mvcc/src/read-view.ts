@@ -154,7 +154,10 @@ class IndexCursor implements RangeCursor {
     const matches: IndexMatches = { seqs: [], slots: [] };
     this.position = core.index.collect(start, this.end, this.at, matchesMax, visitsMax, matches);
     if (this.keysOnly) this.keysOf(matches, into);
-    else core.loadMany(matches, into);
+    else {
+      const { seqs, slots } = matches;
+      core.loadMany(seqs, { at: (i) => core.index.key(slots[i] ?? 0) }, into, slots[0]);
+    }
     // A group that ended before its matches were complete visited all it was allowed to.
     return matches.seqs.length < matchesMax ? visitsMax : matchesMax;
   }

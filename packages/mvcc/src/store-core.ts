@@ -11,7 +11,6 @@ import { CommitGroup } from './commit-group.js';
 import { corruptError, MvccError } from './errors.js';
 import { firstFormat } from './formats/formats.js';
 import { KeyIndex } from './index/key-index.js';
-import type { IndexMatches } from './index/key-index.js';
 import { JoinedChecksum } from './join-checksums.js';
 import type { MvccLimits } from './limits.js';
 import type { Key, Revision, StoredKeyValue } from './model.js';
@@ -36,7 +35,7 @@ const copiesBytes = 32 * 1024;
 /** A record that is not in the cache, and the place of its pair among those that are loaded with it. */
 interface WantedRecord {
   readonly seq: number;
-  readonly key: Key;
+  readonly key: Key | undefined;
   readonly place: number;
 }
 
@@ -183,11 +182,18 @@ export class StoreCore {
     return kv;
   }
 
-  /** As `load`, for many: appended to `into` in order. They are cached from the second time on. */
-  loadMany({ seqs, slots }: IndexMatches, into: StoredKeyValue[]): void {
-    const [firstEntry] = slots;
-    if (firstEntry === undefined) return;
-    const isRepeated = this.cache.isRepeated(firstEntry);
+  /**
+   * As `load`, for many: appended to `into` in order. `keys` is asked only for those that are not cached. With `firstEntry`, that of the
+   * first key in the index, they are cached from the second time on.
+   */
+  loadMany(
+    seqs: readonly number[],
+    keys: Pick<readonly Key[], 'at'>,
+    into: StoredKeyValue[],
+    firstEntry?: number,
+  ): void {
+    const first = into.length;
+    const isRepeated = firstEntry !== undefined && this.cache.isRepeated(firstEntry);
     const loaded: WantedRecord[] = [];
     const stored: WantedRecord[] = [];
     const copies = new RecordCopies(copiesBytes);
@@ -195,7 +201,7 @@ export class StoreCore {
       const seq = seqs[i] ?? 0;
       let kv = this.cache.get(seq);
       if (kv === undefined) {
-        const wanted = { seq, key: this.index.key(slots[i] ?? 0), place: into.length };
+        const wanted = { seq, key: keys.at(i), place: first + i };
         kv = this.loadRecent(seq, wanted.key, copies);
         if (kv === undefined) stored.push(wanted);
         if (isRepeated) loaded.push(wanted);
@@ -203,7 +209,8 @@ export class StoreCore {
       into.push(kv ?? placeholder);
     }
     if (stored.length > 0) this.loadAllStored(stored, into);
-    if (!isRepeated) this.cache.groupRead(firstEntry, into.slice(-seqs.length));
+    if (firstEntry !== undefined && !isRepeated)
+      this.cache.groupRead(firstEntry, into.slice(first));
     for (const { seq, place } of loaded) {
       const kv = into[place] ?? placeholder;
       // In memory of its own: one that stays in use would keep all that was read with it.

@@ -348,7 +348,11 @@ describe('space', () => {
     'the log starts over although writes never pause, when %s',
     async (_who, settings) => {
       const database = path();
-      const store = await openStore(database, { logBytesMax: 200_000, ...settings });
+      const store = await openStore(
+        database,
+        { logBytesMax: 200_000, ...settings },
+        { commitBatchesMax: 64 },
+      );
       // The first checkpoint also starts the worker.
       await store.checkpoint();
       let gates = 0;
