@@ -194,3 +194,41 @@ test('a server that was pinged too often is left in peace for twice as long', as
   }
   expect(waitedMs[2]).toBeGreaterThan(390);
 });
+
+test('a reason that was found stands through later attempts, until it no longer holds', async () => {
+  let speaksPlainly = true;
+  const server = createSocketServer((socket) => {
+    socket.on('error', () => undefined);
+    socket.once('data', (bytes) => {
+      if (speaksPlainly && bytes.toString('latin1').startsWith('PRI ')) {
+        socket.end(Buffer.from([0, 0, 0, FrameType.settings, 0, 0, 0, 0, 0]));
+      } else socket.destroy();
+    });
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const { port } = server.address() as AddressInfo;
+  const text = `127.0.0.1:${port}`;
+  const codes: unknown[] = [];
+  const found = (): number => codes.filter((code) => code === 'tlsNotSupported').length;
+  await new Promise<void>((resolve) => {
+    const channel = wireTransport.channel(
+      { text, secure: true, address: { kind: 'tcp', host: '127.0.0.1', port }, authority: text },
+      {
+        ...{ keepAliveMs: 60_000, keepAliveTimeoutMs: 60_000, receiveBytesMax: 1 << 20 },
+        tls: { insecureSkipVerify: true },
+        onState: (state) => {
+          const { code } = (state.kind === 'failed' ? state.error : {}) as { code?: string };
+          codes.push(code);
+          if (found() === 4) speaksPlainly = false;
+          if (found() > 0 && code === undefined) resolve();
+        },
+      },
+    );
+    closers.push(() => {
+      channel.close();
+      server.close();
+    });
+    channel.whenReady(signal).catch(() => undefined);
+  });
+  expect(found()).toBeGreaterThanOrEqual(4);
+});

@@ -54,6 +54,8 @@ class WireChannel implements Channel {
   #retry: NodeJS.Timeout | undefined;
   #isClosed = false;
   #lastError: Error | undefined;
+  /** What a probe has found last. While it is the last error, a failure without a reason does not replace it. */
+  #explained: Error | undefined;
   #failures = 0;
   /** Grows when a server complains. */
   #keepAliveMs: number;
@@ -223,10 +225,11 @@ class WireChannel implements Channel {
     if (this.#isClosed) return;
     const reason = connectionError(error);
     if (!this.isReady) {
-      this.#lastError = reason;
-      this.#options.onState?.({ kind: 'failed', error: reason });
       // The server accepts and hangs up before HTTP/2 begins: it wants TLS, or does not know it.
-      if (reason.code === undefined) this.#explain(reason);
+      const isVague = reason.code === undefined;
+      const explained = this.#lastError === this.#explained ? this.#explained : undefined;
+      this.#showFailure(isVague ? (explained ?? reason) : reason);
+      if (isVague) this.#explain(reason);
     }
     if (!this.#isWanted) return;
     const { random = Math.random, isBackground } = this.#options;
@@ -242,13 +245,20 @@ class WireChannel implements Channel {
     if (isBackground === true) this.#retry.unref();
   }
 
-  /** Replaces the reason by a better one, if there is one and it still matters. */
+  #showFailure(error: Error): void {
+    this.#lastError = error;
+    this.#options.onState?.({ kind: 'failed', error });
+  }
+
+  /** Shows a better reason than this one if there is one, else this one; unless something has happened meanwhile. */
   #explain(reason: Error): void {
+    const shown = this.#lastError;
     explainFailure(this.endpoint, this.#options.tls)
       .then((better) => {
-        if (better?.code === undefined || this.#lastError !== reason) return;
-        this.#lastError = better;
-        this.#options.onState?.({ kind: 'failed', error: better });
+        if (this.#lastError !== shown) return;
+        this.#explained = better?.code === undefined ? undefined : better;
+        const error = this.#explained ?? reason;
+        if (error !== shown) this.#showFailure(error);
       })
       .catch(() => undefined);
   }
