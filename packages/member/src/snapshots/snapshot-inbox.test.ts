@@ -1,5 +1,5 @@
 /** Snapshots that come in. Goal: one that does not fit is refused before it is written, and what can not be used leaves no file. */
-import { MvccError } from '@kv/mvcc';
+import { MvccError, type PreparedStore } from '@kv/mvcc';
 import { EMPTY_CONF_STATE, toIndex, toTerm, type MsgSnap } from '@kv/raft';
 import { FaultyDisk } from '@kv/wal/testing';
 import { beforeEach, expect, it } from 'vitest';
@@ -24,12 +24,14 @@ let freeBytes: number;
 let taken: number;
 let converted: string[];
 let inbox: SnapshotInbox;
+let isWhole: boolean;
 beforeEach(() => {
   disk = new FaultyDisk(() => 0);
   disk.makeDirectory('/snap');
   freeBytes = 30 * MIB;
   taken = 0;
   converted = [];
+  isWhole = false;
   inbox = new SnapshotInbox({
     ...{ fileSystem: disk, snapDir: '/snap', clock: new FakeClock(), logger: silentLogger },
     metrics: snapshotMetrics(noMetrics, () => 0),
@@ -37,12 +39,18 @@ beforeEach(() => {
       converted.push(path);
       return Promise.reject(new MvccError('not-a-store', 'no database'));
     },
-    prepare: () => Promise.reject(new MvccError('corrupt', 'a flipped bit')),
+    prepare: () =>
+      isWhole
+        ? Promise.resolve({ consistentIndex: { index: 5, term: 1 } } as unknown as PreparedStore)
+        : Promise.reject(new MvccError('corrupt', 'a flipped bit')),
     assertRoom: (bytes) =>
       bytes <= freeBytes
         ? Promise.resolve()
         : Promise.reject(new MvccError('disk-full', 'no space left on device')),
-    deliver: () => undefined,
+    // As when Raft's inbox is full.
+    deliver: () => {
+      inbox.settle();
+    },
   });
 });
 
@@ -86,14 +94,32 @@ it('makes a store of a database of etcd first, and leaves nothing of one that is
   expect([converted, disk.list('/snap')]).toEqual([['/snap/db.receiving'], []]);
 });
 
-it('frees the space of one that is damaged off this thread, and takes no other meanwhile', async () => {
-  const asked = new Promise<() => void>((resolve) => {
+/** Resolves, once a file is to be removed off this thread, with what lets that end. */
+function holdRemoval(): Promise<() => void> {
+  return new Promise((resolve) => {
     const removeLarge = async (path: string): Promise<void> => {
       await new Promise<void>(resolve);
       disk.remove(path);
     };
     Object.assign(disk, { removeLarge });
   });
+}
+
+it('takes no other while one that Raft has dropped at once is removed, and closes after that', async () => {
+  isWhole = true;
+  const asked = holdRemoval();
+  await inbox.receive(message, chunks(1));
+  const free = await asked;
+  await new Promise(setImmediate);
+  await expect(inbox.receive(message, chunks(1))).rejects.toMatchObject({ code: 'refused' });
+  const leftAtClose = inbox.close().then(() => disk.list('/snap'));
+  await new Promise(setImmediate);
+  free();
+  expect(await leftAtClose).toEqual([]);
+});
+
+it('frees the space of one that is damaged off this thread, and takes no other meanwhile', async () => {
+  const asked = holdRemoval();
   const receiving = inbox.receive(message, chunks(1));
   const free = await asked;
   await expect(inbox.receive(message, chunks(1))).rejects.toMatchObject({ code: 'refused' });

@@ -112,18 +112,20 @@ export class SnapshotInbox {
   }
 
   #run(work: Promise<void>): Promise<void> {
-    this.#running = work
+    const running = work
       .catch(() => undefined)
       .finally(() => {
-        this.#running = undefined;
+        // A copy that Raft drops at once is discarded before its reception has ended.
+        if (this.#running === running) this.#running = undefined;
       });
+    this.#running = running;
     return work;
   }
 
   /** Waits for what is under way, which ends with its connection. */
   async close(): Promise<void> {
     this.#ending.abort(new PeerError('closed', 'the member is closing'));
-    await this.#running;
+    while (this.#running !== undefined) await this.#running;
   }
 
   async #receive(
