@@ -113,6 +113,18 @@ const ofSomeFields = [
     to: 'decode(input: WireReader | Uint8Array, length?: number, into?: T): T;',
     left: /BinaryReader|__tsProto/,
   },
+  {
+    why: 'TypeScript 7.1 refuses this type, in the programs of our users as well',
+    from: /Exact<P, I extends P>([^;]*?)I\[K\]/g,
+    to: 'Exact<P, I>$1K extends keyof I ? I[K] : unknown',
+    left: /I extends P>/,
+  },
+  {
+    why: 'callers are held to it by the interface; within a message it can not be passed on to the next',
+    from: /fromPartial<I extends Exact<DeepPartial<(\w+)>, I>>\(\s*object: I,?\s*\): \1 \{/g,
+    to: 'fromPartial(object: DeepPartial<$1>): $1 {',
+    left: /object: I,?\s*\): \w+ \{/,
+  },
 ];
 
 const importOfRuntime =

@@ -21,7 +21,7 @@ const nodeFloor = '22.12.0';
 const managers = ['pnpm@10', 'yarn@1', 'yarn4@npm:@yarnpkg/cli-dist@4'];
 const entries = ['@kv/client', '@kv/client/raw', '@kv/client/grpc-js'];
 /** Minor releases, newest last. */
-const typescripts = ['5.8', '5.9', '6.0', '7.0'];
+const typescripts = ['5.8', '5.9', '6.0', '7.0', '7.1'];
 
 async function run(command: string, words: readonly string[], cwd: string): Promise<string> {
   const { stdout } = await execute(command, words, { cwd, maxBuffer: 1 << 26, timeout: 300_000 });
