@@ -18,6 +18,7 @@ catalog:
   '@types/better-sqlite3': ^9.6.0
   '@types/node': 26.6.6
   '@types/ws': 8.18.2
+  '@typescript/native': npm:typescript@7.1.2
   better-sqlite3: 13.2.0
   classic-level: 3.0.0
   commander: 15.1.0
@@ -31,7 +32,7 @@ catalog:
   ts-proto: 2.18.0
   turbo: 2.11.11
   typedoc: 0.28.20
-  typescript: 6.0.3
+  typescript: npm:@typescript/typescript6@6.0.2
   typescript-eslint: 8.73.0
   vitest: 5.1.1
   ws: 8.23.4

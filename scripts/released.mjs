@@ -17,6 +17,7 @@ const WAIT_MS_MAX = 20 * 60_000;
 const INSTALL_MS_MAX = 3 * 60_000;
 /** The daemon and what it is made of, without the packages that only its tests need. */
 const parts = ['--filter-prod', '@kv/etcd...'];
+const compiler = join(root, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
 const stamp = `node ${NODE_VERSION} ${process.platform}-${process.arch}\n`;
 
 function end(code, reason) {
@@ -62,7 +63,9 @@ function build(commit, folder) {
     run(...pnpm(...install), NOT_AVAILABLE, reason, INSTALL_MS_MAX);
   }
   run(...pnpm('--if-present', 'run', 'generate'), 1, `${commit} can not be generated`);
-  run(...pnpm('run', 'build'), 1, `${commit} can not be built`);
+  // Its types were checked when it was released.
+  const compile = [compiler, '--build', '--noCheck', join('apps', 'etcd')];
+  run(nodeBin, compile, folder, 1, `${commit} can not be built`);
   writeFileSync(complete, stamp);
 }
 

@@ -61,7 +61,8 @@ test('there is an example for each runner', () => {
 });
 
 test('the examples compile', { timeout: 90_000 }, async () => {
-  await node(require.resolve('typescript/bin/tsc'), '-p', '.');
+  const typescript = dirname(require.resolve('@typescript/native/package.json'));
+  await node(join(typescript, 'bin', 'tsc'), '-p', '.');
 });
 
 test('those for vitest pass', { timeout: 120_000 }, async () => {
