@@ -7,5 +7,7 @@ if (word === 'gateway' || word === 'grpc-proxy') {
 } else {
   // First, and apart: the modules of a member are read, and fill the heap, before any of them runs.
   await import('./heap.js');
-  await import('./serve.js');
+  const { loadOwnModules } = await import('./own-modules.js');
+  const { serveMember } = await loadOwnModules(() => import('./serve.js'));
+  await serveMember();
 }

@@ -74,23 +74,25 @@ async function run({
   fail(logger, failure, 'member failed');
 }
 
-const parsed = parseConfig(process.argv.slice(2), env, readFile);
-switch (parsed.type) {
-  case 'version':
-    process.stdout.write(
-      versionText({ ...process, nodeVersion: process.version, packageVersion: packageVersion() }),
-    );
-    break;
-  case 'help':
-    process.stderr.write(usage);
-    process.stdout.write(flagListing());
-    break;
-  case 'usage':
-    endWith(ExitCode.usage, [parsed.text, parsed.hint, usage].filter(Boolean).join('\n'));
-    break;
-  case 'problems':
-    reportProblems(parsed);
-    break;
-  case 'run':
-    await run(parsed);
+export async function serveMember(): Promise<void> {
+  const parsed = parseConfig(process.argv.slice(2), env, readFile);
+  switch (parsed.type) {
+    case 'version':
+      process.stdout.write(
+        versionText({ ...process, nodeVersion: process.version, packageVersion: packageVersion() }),
+      );
+      break;
+    case 'help':
+      process.stderr.write(usage);
+      process.stdout.write(flagListing());
+      break;
+    case 'usage':
+      endWith(ExitCode.usage, [parsed.text, parsed.hint, usage].filter(Boolean).join('\n'));
+      break;
+    case 'problems':
+      reportProblems(parsed);
+      break;
+    case 'run':
+      await run(parsed);
+  }
 }

@@ -4,7 +4,8 @@ import type { Logger } from '@kv/server';
 
 /** Enough for V8's first optimizing compiler; twice as many changed nothing. */
 const CALLS = 2000;
-const DURATION_MS_MAX = 500;
+/** A slow machine needs most of it, and there a warm-up that is cut short is of little use. */
+const DURATION_MS_MAX = 1000;
 
 /** Never rejects: a member that is not warm is slower at first, and no less right. */
 export async function warmUp(logger: Logger): Promise<void> {

@@ -60,7 +60,7 @@ export class DeferredCommitIndex {
       }
     }
     this.isHeld = this.#held.size > 0;
-    sent.push(...this.due(entriesFollow));
+    for (const message of this.due(entriesFollow)) sent.push(message);
     return sent;
   }
 

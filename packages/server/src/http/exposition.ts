@@ -51,7 +51,7 @@ abstract class Labelled<T> implements Family {
   /** The numbers of these label values, in the order of the label names. */
   child(...values: readonly string[]): T {
     if (this.#last !== undefined && areSame(this.#last.values, values)) return this.#last.of;
-    const key = values.join('\u0000');
+    const key = values.length === 1 ? (values[0] ?? '') : values.join('\u0000');
     let found = this.#children.get(key);
     if (found === undefined) {
       found = { values, labels: undefined, of: this.empty() };

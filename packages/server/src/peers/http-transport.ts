@@ -69,7 +69,7 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
       local: () => (this.#closed ? undefined : this.#linkParts?.local),
       receiver: () => this.#linkParts?.receiver,
       attach: (id, kind, sink, takes) => this.#attach(id, kind, sink, takes),
-      received: (id, bytes) => this.#linkParts?.metrics.received(id, bytes),
+      received: (id, bytes) => this.#linkParts?.metrics.bytesOf(id).received(bytes),
       findLacking: (from, features) => {
         if (this.#links.has(from)) this.#features.heard(from, features);
         return this.#features.lacking(features);

@@ -29,7 +29,7 @@ import { STATUS_INSUFFICIENT_STORAGE } from './limits.js';
 import { LinkStatus } from './link-status.js';
 import { OutgoingStream, type StreamSink } from './outgoing-stream.js';
 import { PeerLoss } from './peer-loss.js';
-import type { PeerMetrics } from './peer-metrics.js';
+import type { PeerBytes, PeerMetrics } from './peer-metrics.js';
 import { Pipeline } from './pipeline.js';
 import { LogThrottle } from './log-throttle.js';
 import { RoundTripProbe } from './round-trip.js';
@@ -61,8 +61,9 @@ export class PeerLink {
   readonly #outgoing = new Map<StreamKind, OutgoingStream>();
   readonly #pipeline: Pipeline;
   readonly #probe: RoundTripProbe;
-  /** Since the last `flush`, by the stream that they go to. */
+  readonly #bytes: PeerBytes;
   readonly #ending = new AbortController();
+  /** Since the last `flush`, by the stream that they go to. */
   #appends: Message[] = [];
   #others: Message[] = [];
   #closed = false;
@@ -73,6 +74,7 @@ export class PeerLink {
     const { local, client, clock, logger, metrics, receiver, features } = parts;
     this.#id = id;
     this.#parts = parts;
+    this.#bytes = metrics.bytesOf(id);
     this.#urls = new UrlRotation(urls);
     this.#status = new LinkStatus(id, clock, logger, (isReached) => {
       metrics.reached(id, isReached);
@@ -99,9 +101,6 @@ export class PeerLink {
       const receive = (message: Message): void => {
         receiver.receive(message);
       };
-      const received = (bytes: number): void => {
-        metrics.received(id, bytes);
-      };
       return new IncomingStream({
         ...link,
         kind,
@@ -109,7 +108,7 @@ export class PeerLink {
         clock,
         logger,
         receive,
-        received,
+        received: this.#bytes.received,
         removed,
         refusals,
         loss: this.#loss,
@@ -120,9 +119,7 @@ export class PeerLink {
     });
     this.#pipeline = new Pipeline({
       ...link,
-      sent: (bytes) => {
-        metrics.sent(id, bytes);
-      },
+      sent: this.#bytes.sent,
       failed: () => {
         this.#lost();
       },
@@ -174,7 +171,7 @@ export class PeerLink {
           isFull ? { reason: 'diskFull' } : undefined,
         );
       }
-      metrics.sent(this.#id, body.bytes);
+      this.#bytes.sent(body.bytes);
     } catch (error) {
       this.#urls.failed(url);
       metrics.sendFailed(this.#id);
@@ -270,7 +267,7 @@ export class PeerLink {
       return;
     }
     const bytes = stream.send(messages);
-    if (bytes !== undefined) this.#parts.metrics.sent(this.#id, bytes);
+    if (bytes !== undefined) this.#bytes.sent(bytes);
     else {
       this.#parts.logger.log('warn', 'dropped internal Raft message since sending buffer is full', {
         'remote-peer-id': this.#id,

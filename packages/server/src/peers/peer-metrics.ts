@@ -2,6 +2,12 @@
 import { doublingBuckets, hexOf } from '@kv/member';
 import type { Counter, Gauge, Histogram, MemberId, Metrics } from '@kv/member';
 
+/** Counts the bytes between this member and one other. */
+export interface PeerBytes {
+  readonly sent: (bytes: number) => void;
+  readonly received: (bytes: number) => void;
+}
+
 export class PeerMetrics {
   readonly #sent: Counter;
   readonly #received: Counter;
@@ -69,12 +75,17 @@ export class PeerMetrics {
     this.#malformed.inc(1, hexOf(from));
   }
 
-  sent(to: MemberId, bytes: number): void {
-    this.#sent.inc(bytes, hexOf(to));
-  }
-
-  received(from: MemberId, bytes: number): void {
-    this.#received.inc(bytes, hexOf(from));
+  /** To be kept by who counts each message: the label is made once. */
+  bytesOf(peer: MemberId): PeerBytes {
+    const label = hexOf(peer);
+    return {
+      sent: (bytes) => {
+        this.#sent.inc(bytes, label);
+      },
+      received: (bytes) => {
+        this.#received.inc(bytes, label);
+      },
+    };
   }
 
   sendFailed(to: MemberId): void {
