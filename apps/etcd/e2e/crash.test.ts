@@ -47,7 +47,7 @@ it(
     let daemon: DaemonProcess | undefined;
     try {
       for (let round = 0; round < rounds; round += 1) {
-        daemon = new DaemonProcess({ args: [...memberArgs(dataDir), QUOTA] });
+        daemon = new DaemonProcess({ args: [...memberArgs(dataDir), QUOTA], warmsUp: true });
         const address = await daemon.ready();
         const kv = new TestClient(address);
         for (const [key, last] of acknowledged) {

@@ -31,6 +31,8 @@ export interface DaemonOptions {
   /** Another program with the same flags: the reference. */
   readonly program?: string;
   readonly stdout?: 'pipe' | 'ignore';
+  /** As users start it. Default: no, for it takes up to a second of processor time, and tests start hundreds. */
+  readonly warmsUp?: boolean;
 }
 
 /** A directory of its own for each test. */
@@ -75,6 +77,7 @@ export class DaemonProcess {
       env: {
         PATH: process.env['PATH'],
         ...(program === undefined && storageEngine && { ETCD_STORAGE_ENGINE: storageEngine }),
+        ...(options.warmsUp !== true && { KV_WARM_UP: 'off' }),
         ...env,
       },
       stdio: ['ignore', options.stdout ?? 'pipe', 'pipe'],

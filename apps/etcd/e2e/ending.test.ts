@@ -27,7 +27,7 @@ afterEach(async () => {
 });
 
 function start(options: DaemonOptions): DaemonProcess {
-  const daemon = new DaemonProcess(options);
+  const daemon = new DaemonProcess({ warmsUp: true, ...options });
   running.push(daemon);
   return daemon;
 }

@@ -19,6 +19,7 @@ it.skipIf(!canMeasure)(
     const directory = temporaryDirectory();
     const daemon = new DaemonProcess({
       program: process.execPath,
+      warmsUp: true,
       args: ['--trace-gc', mainPath, ...memberArgs(directory.path)],
     });
     try {

@@ -24,6 +24,7 @@ async function byMany(call: () => Promise<boolean>): Promise<void> {
 it('a member whose heap is nearly full refuses data and says why; what makes room still works', async () => {
   const directory = temporaryDirectory();
   const daemon = new DaemonProcess({
+    warmsUp: true,
     args: memberArgs(directory.path, '--unsafe-no-fsync'),
     env: { NODE_OPTIONS: '--max-old-space-size=32' },
   });

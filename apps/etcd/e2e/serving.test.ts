@@ -21,7 +21,8 @@ afterEach(async () => {
 });
 
 function start(...more: readonly string[]): DaemonProcess {
-  const daemon = new DaemonProcess({ args: memberArgs(join(directory.path, 'data'), ...more) });
+  const args = memberArgs(join(directory.path, 'data'), ...more);
+  const daemon = new DaemonProcess({ args, warmsUp: true });
   closers.push(() => daemon.end());
   return daemon;
 }
@@ -240,7 +241,7 @@ describe('the warm-up', () => {
 
   it('is left out with KV_WARM_UP=off', async () => {
     const args = memberArgs(join(directory.path, 'data'), '--log-level=debug');
-    const daemon = new DaemonProcess({ args, env: { KV_WARM_UP: 'off' } });
+    const daemon = new DaemonProcess({ args, warmsUp: true, env: { KV_WARM_UP: 'off' } });
     closers.push(() => daemon.end());
     await daemon.ready();
     expect(daemon.lines.map(({ msg }) => msg)).not.toContain('warmed up');

@@ -49,7 +49,7 @@ export class ChaosMember {
   }
 
   start(): void {
-    if (!this.isRunning) this.#process = new DaemonProcess({ args: this.#args });
+    if (!this.isRunning) this.#process = new DaemonProcess({ args: this.#args, warmsUp: true });
   }
 
   /** kill -9, also of a paused one. */
