@@ -39,7 +39,7 @@ const copiesBeside = (database: string) =>
 
 it.each([
   [largeCopyBytesMin - 1, 0, 0],
-  [largeCopyBytesMin, 3, 63],
+  [largeCopyBytesMin, 3, 15],
 ])('a copy of %i bytes is flushed %i times and cut %i times', async (bytes, flushes, cuts) => {
   const database = path();
   const image = await copyInThreeParts(database, bytes);
@@ -55,6 +55,40 @@ it('a copy that the disk has no room for fails, and is removed', async () => {
   await expect(copyInThreeParts(database, largeCopyBytesMin)).rejects.toMatchObject({
     code: 'disk-full',
   });
+  expect(copiesBeside(database)).toEqual([]);
+});
+
+it('the next part is made while the disk takes one, and no more; a failure of the last one counts', async () => {
+  const database = path();
+  const ends: ((error?: Error) => void)[] = [];
+  disk.datasync.mockImplementation(
+    () =>
+      new Promise((resolve, reject) =>
+        ends.push((error) => {
+          if (error) reject(error);
+          else resolve(undefined);
+        }),
+      ),
+  );
+  let parts = 0;
+  const copies = new SqliteCopies(database, () => Promise.resolve(undefined));
+  const copy = copies.make(
+    largeCopyBytesMin,
+    [],
+    undefined,
+    undefined,
+    async (_p, _t, _r, plan) => {
+      for (; parts < 2; parts++) await plan.check();
+      return [];
+    },
+  );
+  await expect.poll(() => ends.length).toBe(1);
+  expect(parts).toBe(1);
+  ends[0]?.();
+  await expect.poll(() => ends.length).toBe(2);
+  expect(parts).toBe(2);
+  ends[1]?.(Object.assign(new Error('no space'), { code: 'ENOSPC' }));
+  await expect(copy).rejects.toMatchObject({ code: 'disk-full' });
   expect(copiesBeside(database)).toEqual([]);
 });
 

@@ -1,17 +1,39 @@
 /**
- * Spreads the disk's work for a large copy. A small one is gone before the kernel writes it. Of a large one it writes gigabytes at once, and
- * frees them at once, and the syncs of the Raft log wait most of a second behind either.
+ * Spreads the disk's work for a large copy. Left alone, the kernel writes all that has piled up at once, whenever anybody on the machine
+ * syncs or it finds it due, and frees it at once. The syncs of the Raft log wait behind either: half a second for 300 MB.
  */
 import { open } from 'node:fs/promises';
 import { engineError } from './sqlite-errors.js';
 
-/** Linux begins to write when a tenth of the free memory is dirty. */
-export const largeCopyBytesMin: number = 512 * 1024 * 1024;
+/** A smaller one is most often gone before the kernel writes it, and holds nobody up for long if not. */
+export const largeCopyBytesMin: number = 128 * 1024 * 1024;
 
 const freedBytesPerStep = 8 * 1024 * 1024;
 
-/** Has the disk take what was written so far. */
-export async function flush(path: string): Promise<void> {
+/** Has the disk take each part of a copy while the next one is made. */
+export class Flusher {
+  private readonly path: string;
+  private running: Promise<void> = Promise.resolve();
+
+  constructor(path: string) {
+    this.path = path;
+  }
+
+  /** Waits for the part before, and begins with what was written since. Rejects if the part before has failed. */
+  async next(): Promise<void> {
+    await this.running;
+    this.running = flush(this.path);
+    // Whoever waits next hears of it.
+    this.running.catch(() => undefined);
+  }
+
+  /** Resolves when nothing is under way; rejects if the last part has failed. */
+  finish(): Promise<void> {
+    return this.running;
+  }
+}
+
+async function flush(path: string): Promise<void> {
   try {
     await using file = await open(path, 'r+');
     await file.datasync();

@@ -12,7 +12,7 @@ import type { BackendImage, RowAddress } from './backend.js';
 import { DiskSpace } from './disk-space.js';
 import type { FreeBytes } from './disk-space.js';
 import type { ImageForm } from './image-form.js';
-import { flush, largeCopyBytesMin } from './large-copies.js';
+import { Flusher, largeCopyBytesMin } from './large-copies.js';
 import { CopyFile, writeCopy } from './sqlite-image.js';
 
 /** Copies the store at `path` into the empty file `target`, and returns the rows asked for, as the copy holds them. */
@@ -92,9 +92,10 @@ export class SqliteCopies {
     signal?.throwIfAborted();
     const room = await this.space.take(bytes);
     let target: string | undefined;
+    let flusher: Flusher | undefined;
     try {
-      const made = await this.createFile();
-      target = made;
+      target = await this.createFile();
+      if (bytes >= largeCopyBytesMin) flusher = new Flusher(target);
       const found = await write(this.path, target, rows, {
         form,
         room,
@@ -102,9 +103,10 @@ export class SqliteCopies {
           const problem = this.stopped ?? (await this.space.shortage(bytes));
           if (problem !== undefined) throw problem;
           signal?.throwIfAborted();
-          if (bytes >= largeCopyBytesMin) await flush(made);
+          await flusher?.next();
         },
       });
+      await flusher?.finish();
       const file = await CopyFile.of(target);
       this.files.add(file);
       return {
@@ -117,6 +119,7 @@ export class SqliteCopies {
         },
       };
     } catch (error) {
+      await flusher?.finish().catch(() => undefined);
       if (target !== undefined) await rm(target, { force: true });
       throw error;
     } finally {
