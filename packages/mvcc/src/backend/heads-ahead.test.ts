@@ -23,6 +23,22 @@ it('reads all heads in runs that are bounded, and can be ended early', async () 
   await backend.close();
 });
 
+it('steps over the gaps that compactions leave, also into many records', async () => {
+  const backend = await SqliteBackend.open(path());
+  const sparse = Array.from({ length: 40 }, (_, i) => 2 ** i);
+  const seqs = [...sparse, ...Array.from({ length: 100 }, (_, i) => 2 ** 40 + i)];
+  backend.begin();
+  for (const seq of seqs) backend.appendRecord(seq, bytes(`${seq};`), bytes('t'));
+  backend.commit();
+  const runs: number[][] = [];
+  for await (const run of backend.headsAhead(1, 8, 1000)) {
+    runs.push(Buffer.from(run).toString().slice(0, -1).split(';').map(Number));
+  }
+  expect(runs.flat()).toEqual(seqs);
+  for (const run of runs) expect(run.length).toBeLessThanOrEqual(8);
+  await backend.close();
+});
+
 it('is how a store with many records is opened', async () => {
   const file = path();
   const keys = 10_000;

@@ -1,7 +1,6 @@
-/** A worker thread as a function from request to reply. One request at a time. */
+/** A worker thread as a function from request to reply. Requests are answered in their order. */
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
-import { invariant } from '@kv/wire';
 import { MvccError } from '../errors.js';
 import { copyNiceness } from './copy-priority.js';
 import { driveCacheSettings } from './drive-cache.js';
@@ -21,7 +20,7 @@ const heapMebibytesMax = 32;
 export class WorkerHost {
   private readonly path: string;
   private readonly worker: Worker;
-  private waiting: Waiting | undefined;
+  private readonly waiting: Waiting[] = [];
   private ended: MvccError | undefined;
 
   /** Starts the thread; it opens the database at `path`, which must exist. */
@@ -53,29 +52,27 @@ export class WorkerHost {
   }
 
   async ask(request: WorkerRequest): Promise<Success> {
-    invariant(this.waiting === undefined, 'a worker is asked one thing at a time');
     if (this.ended !== undefined) throw this.ended;
     // While an answer is awaited, the process must not end for lack of other work.
     this.worker.ref();
     try {
       return await new Promise<Success>((resolve, reject) => {
-        this.waiting = { resolve, reject };
+        this.waiting.push({ resolve, reject });
         this.worker.postMessage(request);
       });
     } finally {
-      this.worker.unref();
+      if (this.waiting.length === 0) this.worker.unref();
     }
   }
 
   /** Ends the thread after what it is doing. Idempotent. */
   async close(): Promise<void> {
-    if (this.ended === undefined && this.waiting === undefined) await this.ask({ type: 'close' });
+    if (this.ended === undefined && this.waiting.length === 0) await this.ask({ type: 'close' });
     await this.worker.terminate();
   }
 
   private settle(reply: WorkerReply): void {
-    const waiting = this.waiting;
-    this.waiting = undefined;
+    const waiting = this.waiting.shift();
     if (reply.type === 'failed') {
       const error = Object.assign(new Error(reply.message), { code: reply.code });
       waiting?.reject(engineError(error, this.path, 'work in the background'));
@@ -84,8 +81,6 @@ export class WorkerHost {
 
   private fail(error: MvccError): void {
     this.ended ??= error;
-    const waiting = this.waiting;
-    this.waiting = undefined;
-    waiting?.reject(error);
+    for (const waiting of this.waiting.splice(0)) waiting.reject(error);
   }
 }

@@ -27,13 +27,15 @@ export type WorkerRequest =
     }
   /** Goes on with it. */
   | { readonly type: 'export-more' }
-  /** As `Backend.scanHeads`. */
+  /** Begins to read all heads from `from` on, in runs as of `Backend.scanHeads`. */
   | {
       readonly type: 'heads';
       readonly from: number;
       readonly countMax: number;
       readonly bytesMax: number;
     }
+  /** Goes on with it. */
+  | { readonly type: 'heads-more' }
   | { readonly type: 'close' };
 
 export type WorkerReply =
@@ -43,7 +45,7 @@ export type WorkerReply =
   | { readonly type: 'exporting'; readonly bytes: number }
   /** It is complete. The rows asked for, as it holds them. */
   | { readonly type: 'exported'; readonly rows: readonly (Uint8Array | undefined)[] }
-  /** `last`: the sequence number of the last one. Without heads at the end. */
-  | { readonly type: 'heads'; readonly heads: Uint8Array | undefined; readonly last: number }
+  /** The next run; none at the end. */
+  | { readonly type: 'heads'; readonly heads: Uint8Array | undefined }
   | { readonly type: 'closed' }
   | { readonly type: 'failed'; readonly code: string; readonly message: string };

@@ -39,6 +39,8 @@ function open(): Database {
 
 /** The copy that is being made. */
 let copying: Generator<number, readonly (Uint8Array | undefined)[]> | undefined;
+/** The runs of heads that are left. */
+let reading: Generator<Uint8Array, undefined> | undefined;
 
 async function answer(database: Database, request: WorkerRequest): Promise<WorkerReply> {
   switch (request.type) {
@@ -65,27 +67,40 @@ async function answer(database: Database, request: WorkerRequest): Promise<Worke
       if (copying === undefined) throw new Error('no copy is being made');
       return copyMore(copying);
     case 'heads':
-      return readHeads(database, request);
+      reading = readHeads(database, request);
+      return { type: 'heads', heads: reading.next().value };
+    case 'heads-more':
+      if (reading === undefined) throw new Error('no heads are being read');
+      return { type: 'heads', heads: reading.next().value };
     case 'close':
       database.close();
       return { type: 'closed' };
   }
 }
 
-function readHeads(database: Database, { from, countMax, bytesMax }: HeadsRequest): WorkerReply {
-  const window = 'FROM record WHERE seq >= ? ORDER BY seq LIMIT ?';
-  const bytesOf = database
-    .prepare(`SELECT total(size) FROM (SELECT length(head) AS size ${window})`)
-    .pluck();
-  let count = countMax;
-  while (count > 1 && Number(bytesOf.get(from, count)) > bytesMax) count >>= 1;
-  const [heads, last] = database
-    .prepare(
-      `SELECT CAST(group_concat(head, '') AS BLOB), max(seq) FROM (SELECT seq, head ${window})`,
-    )
-    .raw()
-    .get(from, count) as [Uint8Array | null, number | null];
-  return { type: 'heads', heads: heads ?? undefined, last: last ?? from };
+/** By ranges of numbers, which costs half of counting rows. Compaction leaves gaps, so a range grows while it holds little. */
+function* readHeads(
+  database: Database,
+  { from, countMax, bytesMax }: HeadsRequest,
+): Generator<Uint8Array, undefined> {
+  const range = 'FROM record WHERE seq BETWEEN ? AND ?';
+  const firstFrom = database.prepare('SELECT min(seq) FROM record WHERE seq >= ?').pluck();
+  const measure = database.prepare(`SELECT count(*), total(length(head)) ${range}`).raw();
+  const scan = database.prepare(`SELECT CAST(group_concat(head, '') AS BLOB) ${range}`).pluck();
+  let span = countMax;
+  for (let first = firstFrom.get(from); typeof first === 'number';) {
+    const last = first + span - 1;
+    const [count, bytes] = measure.get(first, last) as [number, number];
+    // A number beyond what a double holds: the store finds that records are missing.
+    if (count === 0) return;
+    if (count > 1 && (count > countMax || bytes > bytesMax)) {
+      span = Math.ceil(span / 2);
+      continue;
+    }
+    if (2 * count <= countMax && 2 * bytes <= bytesMax) span *= 2;
+    yield scan.get(first, last) as Uint8Array;
+    first = firstFrom.get(last + 1);
+  }
 }
 
 /**
