@@ -92,6 +92,27 @@ it('the next part is made while the disk takes one, and no more; a failure of th
   expect(copiesBeside(database)).toEqual([]);
 });
 
+it('a copy whose caller has gone is freed in steps', async () => {
+  const database = path();
+  const leaving = new AbortController();
+  const copies = new SqliteCopies(database, () => Promise.resolve(undefined));
+  const copy = copies.make(
+    largeCopyBytesMin,
+    [],
+    leaving.signal,
+    undefined,
+    async (_p, target, _r, plan) => {
+      truncateSync(target, largeCopyBytesMin / 2);
+      leaving.abort(new Error('gone'));
+      await plan.check();
+      return [];
+    },
+  );
+  await expect(copy).rejects.toThrow('gone');
+  expect(disk.truncate).toHaveBeenCalledTimes(7);
+  expect(copiesBeside(database)).toEqual([]);
+});
+
 it('a copy whose space the store needs goes at once', async () => {
   const database = path();
   let freeBytes = 10 * largeCopyBytesMin;

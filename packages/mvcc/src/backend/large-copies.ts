@@ -43,10 +43,11 @@ async function flush(path: string): Promise<void> {
 }
 
 /** Frees a file from its end, between the syncs of others. Never rejects: its removal does the rest. */
-export async function shrink(path: string, bytes: number): Promise<void> {
+export async function shrink(path: string): Promise<void> {
   try {
     await using file = await open(path, 'r+');
-    for (let left = bytes - freedBytesPerStep; left > 0; left -= freedBytesPerStep) {
+    const { size } = await file.stat();
+    for (let left = size - freedBytesPerStep; left > 0; left -= freedBytesPerStep) {
       await file.truncate(left);
     }
   } catch {

@@ -1,4 +1,5 @@
 /** The default backend: one SQLite database in WAL mode. See DESIGN.md for every choice. */
+import type { FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import Database from 'better-sqlite3';
 import { MvccError } from '../errors.js';
@@ -6,6 +7,7 @@ import { engineError } from './sqlite-errors.js';
 import {
   completeReplacement,
   effectiveFile,
+  holdFile,
   stageReplacement,
   syncDirectory,
 } from './sqlite-replacement.js';
@@ -71,6 +73,10 @@ export class SqliteBackend extends SqliteContents implements Backend {
   private readonly checkpointer: Pick<Checkpointer, 'run' | 'gate' | 'close' | 'release'>;
   /** Of every database that has had this name since the first one was opened. */
   private readonly copies: SqliteCopies;
+  /** Of this database, once it is about to be replaced. */
+  private held: FileHandle | undefined;
+  /** The one before is being freed. Never rejects. */
+  private freeing: Promise<void> | undefined;
   private closing: Promise<void> | undefined;
 
   private constructor(
@@ -224,6 +230,8 @@ export class SqliteBackend extends SqliteContents implements Backend {
     );
     await this.writer?.close();
     await this.checkpointer.close();
+    await this.freeing;
+    this.held ??= await holdFile(this.name);
     try {
       await stageReplacement(this.name, path);
     } catch (error) {
@@ -236,10 +244,15 @@ export class SqliteBackend extends SqliteContents implements Backend {
     return connection.attempt('replacing it', () => {
       connection.close();
       this.checkpointer.release();
-      completeReplacement(this.name);
+      try {
+        completeReplacement(this.name);
+      } finally {
+        this.letGo();
+      }
       const { lock, copies } = this;
       this.closing = Promise.resolve();
       const next = SqliteBackend.connect(this.name, lock, this.options, copies);
+      next.freeing = this.freeing;
       copies.resume();
       return next;
     });
@@ -267,8 +280,16 @@ export class SqliteBackend extends SqliteContents implements Backend {
       await this.checkpointer.close();
       this.connection.close();
       this.checkpointer.release();
+      this.letGo();
+      await this.freeing;
     } finally {
       this.lock?.release();
     }
+  }
+
+  /** Once SQLite has closed the database. */
+  private letGo(): void {
+    if (this.held !== undefined) this.freeing = this.held.close().catch(() => undefined);
+    this.held = undefined;
   }
 }

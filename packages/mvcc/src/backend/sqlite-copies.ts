@@ -12,7 +12,7 @@ import type { BackendImage, RowAddress } from './backend.js';
 import { DiskSpace } from './disk-space.js';
 import type { FreeBytes } from './disk-space.js';
 import type { ImageForm } from './image-form.js';
-import { Flusher, largeCopyBytesMin } from './large-copies.js';
+import { Flusher, largeCopyBytesMin, shrink } from './large-copies.js';
 import { CopyFile, writeCopy } from './sqlite-image.js';
 
 /** Copies the store at `path` into the empty file `target`, and returns the rows asked for, as the copy holds them. */
@@ -120,7 +120,10 @@ export class SqliteCopies {
       };
     } catch (error) {
       await flusher?.finish().catch(() => undefined);
-      if (target !== undefined) await rm(target, { force: true });
+      if (target === undefined) throw error;
+      // For any other reason the store waits for its end, or for its space.
+      if (flusher !== undefined && error === signal?.reason) await shrink(target);
+      await rm(target, { force: true });
       throw error;
     } finally {
       room.release();

@@ -93,7 +93,7 @@ export class CopyFile {
     this.ended ??= reason ?? new MvccError('io', `${this.path}: the copy is closed`);
     // One that is given up for a reason is in the store's way, and goes at once.
     if (reason === undefined && this.bytes >= largeCopyBytesMin) {
-      await (this.shrinking ??= shrink(this.path, this.bytes));
+      await (this.shrinking ??= shrink(this.path));
     }
     await rm(this.path, { force: true });
     await this.closeFile();

@@ -11,6 +11,7 @@
  */
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { open as openFile, rename } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 const stagedName = (path: string): string => `${path}.next`;
@@ -25,6 +26,16 @@ export async function stageReplacement(path: string, by: string): Promise<void> 
   }
   await rename(by, stagedName(path));
   await syncDirectory(dirname(path));
+}
+
+/**
+ * Keeps the database at `path` on the disk beyond its name. Whoever lets go of a file last frees it, which takes most of a second for each
+ * gigabyte: so that is not the rename, but the close of this handle, in the pool of threads. To be closed only after SQLite has closed the
+ * database, since that drops its locks. Undefined where it can not be had: Windows replaces no file that is open.
+ */
+export async function holdFile(path: string): Promise<FileHandle | undefined> {
+  if (process.platform === 'win32') return undefined;
+  return openFile(path, 'r').catch(() => undefined);
 }
 
 /** The file that an open of the database at `path` finds in the end. */
