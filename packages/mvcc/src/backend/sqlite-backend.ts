@@ -232,6 +232,8 @@ export class SqliteBackend extends SqliteContents implements Backend {
     await this.checkpointer.close();
     await this.freeing;
     this.held ??= await holdFile(this.name);
+    // A close that has begun meanwhile may not have seen it.
+    await this.closing?.finally(() => this.letGo());
     try {
       await stageReplacement(this.name, path);
     } catch (error) {
@@ -247,7 +249,7 @@ export class SqliteBackend extends SqliteContents implements Backend {
       try {
         completeReplacement(this.name);
       } finally {
-        this.letGo();
+        this.freeing = this.letGo();
       }
       const { lock, copies } = this;
       this.closing = Promise.resolve();
@@ -280,16 +282,16 @@ export class SqliteBackend extends SqliteContents implements Backend {
       await this.checkpointer.close();
       this.connection.close();
       this.checkpointer.release();
-      this.letGo();
-      await this.freeing;
+      await Promise.all([this.freeing, this.letGo()]);
     } finally {
       this.lock?.release();
     }
   }
 
-  /** Once SQLite has closed the database. */
-  private letGo(): void {
-    if (this.held !== undefined) this.freeing = this.held.close().catch(() => undefined);
+  /** Once SQLite has closed the database. Never rejects. */
+  private async letGo(): Promise<void> {
+    const { held } = this;
     this.held = undefined;
+    await held?.close().catch(() => undefined);
   }
 }

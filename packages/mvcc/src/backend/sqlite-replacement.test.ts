@@ -17,6 +17,14 @@ function descriptorsOf(file: string): number {
   }).length;
 }
 
+it.runIf(process.platform === 'linux')('a close in between leaves nothing open', async () => {
+  const [file, other] = [path(), path()];
+  await (await SqliteBackend.open(other)).close();
+  const backend = await SqliteBackend.open(file);
+  await Promise.allSettled([backend.prepareReplacement(other), backend.close()]);
+  expect(descriptorsOf(file)).toBe(0);
+});
+
 it.runIf(process.platform === 'linux').each(['replaced', 'closed'])(
   'a database that is about to be replaced is held beside SQLite, until it is %s',
   async (end) => {

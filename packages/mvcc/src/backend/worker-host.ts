@@ -1,6 +1,7 @@
-/** A worker thread as a function from request to reply. Requests are answered in their order. */
+/** A worker thread as a function from request to reply. One request at a time, but for runs of heads, which come in their order. */
 import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
+import { invariant } from '@kv/wire';
 import { MvccError } from '../errors.js';
 import { copyNiceness } from './copy-priority.js';
 import { driveCacheSettings } from './drive-cache.js';
@@ -52,6 +53,8 @@ export class WorkerHost {
   }
 
   async ask(request: WorkerRequest): Promise<Success> {
+    const mayAsk = this.waiting.length === 0 || request.type === 'heads-more';
+    invariant(mayAsk, 'a worker is asked one thing at a time', { request: request.type });
     if (this.ended !== undefined) throw this.ended;
     // While an answer is awaited, the process must not end for lack of other work.
     this.worker.ref();
