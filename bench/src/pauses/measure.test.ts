@@ -2,8 +2,11 @@
  * Goal: no turn of a member takes half a heartbeat, whatever it does to its store. Method: the short form of `pauses`, by processor time,
  * since other tests share cores and disk. The store is large enough that work on all of it in one turn would take several times the bound.
  */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { measurePauses } from './measure.js';
+
+// The member that is measured starts as those of users do.
+vi.stubEnv('KV_WARM_UP', undefined);
 
 const turnMsMax = 50;
 
