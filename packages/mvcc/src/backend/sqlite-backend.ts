@@ -233,7 +233,10 @@ export class SqliteBackend extends SqliteContents implements Backend {
     await this.freeing;
     this.held ??= await holdFile(this.name);
     // A close that has begun meanwhile may not have seen it.
-    await this.closing?.finally(() => this.letGo());
+    if (this.closing !== undefined) {
+      await Promise.allSettled([this.closing]);
+      await this.letGo();
+    }
     try {
       await stageReplacement(this.name, path);
     } catch (error) {
