@@ -348,7 +348,7 @@ describe('space', () => {
     'the log starts over although writes never pause, when %s',
     async (_who, settings) => {
       const database = path();
-      const store = await openStore(
+      await using store = await openStore(
         database,
         { logBytesMax: 200_000, ...settings },
         { commitBatchesMax: 64 },
@@ -356,7 +356,10 @@ describe('space', () => {
       // The first checkpoint also starts the worker.
       await store.checkpoint();
       let gates = 0;
-      let index = 0;
+      // Past its bound from the start: where checkpoints are quicker than writes, it would never get there.
+      const before = 300;
+      write(store, 1, before, 1000);
+      let index = before;
       let largest = 0;
       for (let round = 0; round < 30; round++) {
         const running = { value: true };
@@ -378,8 +381,7 @@ describe('space', () => {
       }
       expect(gates).toBeGreaterThan(0);
       // Each batch writes three pages or more: the log never held but a small part of them.
-      expect(largest).toBeLessThan((index * 3 * 4096) / 3);
-      await store.close();
+      expect(largest).toBeLessThan(((index - before) * 3 * 4096) / 3);
     },
     120_000,
   );
