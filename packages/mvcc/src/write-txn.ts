@@ -1,5 +1,5 @@
 /** The transaction of a batch of entries: changes of keys request by request, rows of buckets, the consistent index. */
-import { invariant, unreachable } from '@kv/wire';
+import { invariant, offerSpecimen, unreachable } from '@kv/wire';
 import type { BucketName, BucketWriter, ReadView, RequestResult, WriteTxn } from './api.js';
 import { WritableBucket } from './bucket.js';
 import { deletedKeyValue } from './codec/record.js';
@@ -41,6 +41,7 @@ export class BatchTxn implements WriteTxn {
       throw error;
     }
     core.inTransaction = true;
+    offerSpecimen(this);
   }
 
   get revision(): Revision {

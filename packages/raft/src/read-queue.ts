@@ -59,13 +59,13 @@ export class ReadQueue {
   context(): Uint8Array {
     if (this.#pending.length === 0) return NO_DATA;
     const bytes = new Uint8Array(8);
-    new DataView(bytes.buffer).setBigUint64(0, BigInt(this.#last), true);
+    new DataView(bytes.buffer).setBigUint64(0, BigInt(this.#lastPosition()), true);
     return bytes;
   }
 
   /** We confirm our own leadership, for all that waits. */
   confirmSelf(id: NodeId): void {
-    this.#acked.set(id, toIndex(this.#last));
+    this.#acked.set(id, toIndex(this.#lastPosition()));
   }
 
   /** A member answered a heartbeat that carried `context`. What we never sent is ignored. */
@@ -73,14 +73,14 @@ export class ReadQueue {
     if (context.length !== 8) return;
     const { buffer, byteOffset } = context;
     const position = Number(new DataView(buffer, byteOffset, 8).getBigUint64(0, true));
-    if (position > this.#last || position <= (this.#acked.get(from) ?? 0)) return;
+    if (position > this.#lastPosition() || position <= (this.#acked.get(from) ?? 0)) return;
     this.#acked.set(from, toIndex(position));
   }
 
   /** Takes out the reads that a quorum has confirmed by now. */
   takeConfirmed(voters: JointVoters): readonly PendingRead[] {
     const quorum = jointCommitted(voters, (id) => this.#acked.get(id));
-    const count = Math.min(quorum, this.#last) - this.#confirmed;
+    const count = Math.min(quorum, this.#lastPosition()) - this.#confirmed;
     if (count <= 0) return [];
     this.#confirmed += count;
     return this.#pending.splice(0, count);
@@ -94,7 +94,7 @@ export class ReadQueue {
     this.#acked.clear();
   }
 
-  get #last(): number {
+  #lastPosition(): number {
     return this.#confirmed + this.#pending.length;
   }
 }

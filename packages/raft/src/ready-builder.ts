@@ -40,9 +40,9 @@ export class ReadyBuilder {
     return (
       core.messages.length > 0 ||
       core.readStates.length > 0 ||
-      log.hasNextCommitted(this.#appliesUnstable) ||
+      log.hasNextCommitted(this.#appliesUnstable()) ||
       this.#softStateChanged() ||
-      (!this.#storageWaits && this.#hasNextForStorage())
+      (!this.#storageWaits() && this.#hasNextForStorage())
     );
   }
 
@@ -60,7 +60,7 @@ export class ReadyBuilder {
    * With asynchronous writes, a snapshot (and what comes behind it) is not handed out while entries are being applied:
    * otherwise the two could be done in either order.
    */
-  get #storageWaits(): boolean {
+  #storageWaits(): boolean {
     const { log } = this.#core;
     return log.unstable.nextSnapshot() !== undefined && log.applying > log.applied;
   }
@@ -72,9 +72,9 @@ export class ReadyBuilder {
     const { asyncStorageWrites } = core.config;
 
     const softState = this.#takeSoftState();
-    const mustSync = !this.#storageWaits && this.#mustSync();
+    const mustSync = !this.#storageWaits() && this.#mustSync();
     const { unstable, after } = this.#takeForStorage();
-    const committedEntries = log.nextCommitted(this.#appliesUnstable);
+    const committedEntries = log.nextCommitted(this.#appliesUnstable());
     const { messages, readStates } = core;
     core.messages = [];
     core.readStates = [];
@@ -82,7 +82,7 @@ export class ReadyBuilder {
     const append = this.#makeAppend(unstable, after);
     const apply = this.#makeApply(committedEntries);
     if (append !== undefined) log.unstable.acceptInProgress();
-    log.acceptApplying(committedEntries, this.#appliesUnstable);
+    log.acceptApplying(committedEntries, this.#appliesUnstable());
     if (!asyncStorageWrites) this.#responses = this.#ownResponses(append, apply);
 
     return {
@@ -102,7 +102,7 @@ export class ReadyBuilder {
 
   /** What goes to storage, and what is to be sent after it. */
   #takeForStorage(): { readonly unstable: Unstable; readonly after: readonly Message[] } {
-    if (this.#storageWaits) return { unstable: nothing, after: [] };
+    if (this.#storageWaits()) return { unstable: nothing, after: [] };
     const core = this.#core;
     const unstable = {
       hardState: this.#takeHardState(),
@@ -126,7 +126,7 @@ export class ReadyBuilder {
    * Whether committed entries may be handed out before they are durable here. With asynchronous writes they may not:
    * the state machine could be ahead of the log after a crash. Otherwise the order within a Ready prevents that.
    */
-  get #appliesUnstable(): boolean {
+  #appliesUnstable(): boolean {
     return !this.#core.config.asyncStorageWrites;
   }
 

@@ -40,7 +40,7 @@ export function handleAppended(core: Core, response: StorageAppendResp): void {
 
 /** The state machine has applied entries. */
 export function handleApplied(core: Core, response: StorageApplyResp): void {
-  const last = response.entries[response.entries.length - 1];
+  const last = response.entries.at(-1);
   if (last === undefined) return;
   appliedTo(core, last.index, response.entries);
   releaseUncommitted(core, response.entries);

@@ -1,4 +1,5 @@
-/** Goal: the warm-up takes the way of real requests to its end, and leaves nothing behind. */
+/** Goal: the warm-up takes the way of real requests to its end, and leaves nothing behind but optimized code. */
+import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { warmUpMember } from './warm-up.js';
@@ -7,6 +8,27 @@ it('has every put, read and transaction succeed, without a file', async () => {
   const before = readdirSync('.');
   expect(await warmUpMember({ calls: 2000, durationMsMax: 100_000 })).toBe(2000);
   expect(readdirSync('.')).toEqual(before);
+});
+
+it('leaves code that stays optimized when V8 shrinks the heap', () => {
+  const program = `
+    const { warmUpMember } = await import(${JSON.stringify(new URL('../dist/warm-up.js', import.meta.url))});
+    await warmUpMember({ calls: 6000, durationMsMax: 100_000 });
+    for (let round = 0; round < 3; round++) {
+      await new Promise(setImmediate);
+      gc({ type: 'major', flavor: 'last-resort' });
+    }`;
+  const oneByOne = ['--no-concurrent-recompilation', '--no-maglev-inlining', '--no-turbofan'];
+  const flags = ['--expose-gc', '--trace-opt', '--trace-deopt', ...oneByOne];
+  const words = [...flags, '--input-type=module', '--eval', program];
+  const trace = execFileSync(process.execPath, words, { encoding: 'utf8', maxBuffer: 2 ** 26 });
+  const named = (line: RegExp): string[] => [...trace.matchAll(line)].map(([, name = '']) => name);
+  const optimized = named(/completed compiling .*<JSFunction (\S+)/g);
+  const discarded = named(/<SharedFunctionInfo (\S+)>.*weak objects cleared/g);
+  // One for each kind of specimen: connection, call, waiter, reader, transaction, writer.
+  const samples = ['#onHeaders', 'takeMessage', 'CallWaiter', 'CallReader', 'BatchTxn', 'Writer'];
+  expect(optimized).toEqual(expect.arrayContaining(samples));
+  expect(discarded.filter((name) => samples.includes(name))).toEqual([]);
 });
 
 it('ends when its time is over', async () => {

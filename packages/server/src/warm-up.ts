@@ -3,6 +3,7 @@ import { defaultMemberConfig, openScratchMember, silentLogger } from '@kv/member
 import { Compare_CompareTarget, PutRequest, RangeRequest, TxnRequest, kvService } from '@kv/proto';
 import { warmUp } from '@kv/rpc';
 import type { WarmUpMethod, WarmUpOptions } from '@kv/rpc';
+import { collectSpecimens } from '@kv/wire';
 import { grpcMetrics } from './http/grpc-metrics.js';
 import { PrometheusMetrics } from './http/prometheus.js';
 import { http2ClientTransport } from './transport/http2-client-transport.js';
@@ -57,5 +58,6 @@ export async function warmUpMember(options: Omit<WarmUpOptions, 'target'>): Prom
     observe: grpcMetrics(metrics),
     logger: silentLogger,
   });
-  return await warmUp({ ...options, target: { transport, methods: commonMethods() } });
+  const target = { transport, methods: commonMethods() };
+  return await collectSpecimens(() => warmUp({ ...options, target }));
 }

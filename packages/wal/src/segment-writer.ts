@@ -67,7 +67,7 @@ export class SegmentWriter {
 
   /** Writes `bytes` at the end; durable once this resolves. They must not change until then. */
   async append(bytes: Uint8Array): Promise<void> {
-    const file = this.#openFile;
+    const file = this.#current();
     if (bytes.length < LARGE_BATCH_BYTES_MIN || file.writeLarge === undefined) this.#write(bytes);
     else {
       await writeLarge(file, bytes, this.#end);
@@ -79,7 +79,7 @@ export class SegmentWriter {
   /** As `append`, on the calling thread: durable when this returns. */
   appendNow(bytes: Uint8Array): void {
     this.#write(bytes);
-    if (this.#settings.fsync) syncFileNow(this.#openFile);
+    if (this.#settings.fsync) syncFileNow(this.#current());
   }
 
   /**
@@ -117,13 +117,13 @@ export class SegmentWriter {
     this.#file = undefined;
   }
 
-  get #openFile(): FileHandle {
+  #current(): FileHandle {
     invariant(this.#file !== undefined, 'a segment is open');
     return this.#file;
   }
 
   #write(bytes: Uint8Array): void {
-    const file = this.#openFile;
+    const file = this.#current();
     writeFully(file, bytes, this.#end);
     this.#end += bytes.length;
     if (this.#end > this.#zeroedEnd && bytes.length <= ZERO_AHEAD_BATCH_MAX) this.#zeroAhead(file);

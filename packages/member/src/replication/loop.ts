@@ -170,7 +170,7 @@ export class ReplicaLoop {
     const { node, inbox, readIndex } = this.#parts;
     if (this.#state !== 'running') return false;
     if (node.hasReady()) return true;
-    if (this.#isStuck) return false;
+    if (this.#isStuck()) return false;
     if (readIndex.wantsRound) return true;
     if (inbox.hasMessages && !this.#writer.isFull) return true;
     // Proposals without a leader wait for one, and for a sync: taking a turn would only spin.
@@ -181,24 +181,24 @@ export class ReplicaLoop {
    * The sync under way takes longer than a heartbeat interval. Then nothing is taken in: a member whose disk hangs could lead nobody
    * on, so it falls silent, and others elect another.
    */
-  get #isStuck(): boolean {
+  #isStuck(): boolean {
     return this.#tickDue && this.#tickedInSync;
   }
 
   #sendDeferredCommit(): void {
     if (!this.#deferredCommit.isHeld) return;
-    const due = this.#deferredCommit.due(this.#entriesFollow);
+    const due = this.#deferredCommit.due(this.#entriesFollow());
     if (due.length > 0) this.#parts.peers.send(due);
   }
 
   /** Proposals wait for the sync under way: with its end they become entries that go to all. */
-  get #entriesFollow(): boolean {
+  #entriesFollow(): boolean {
     return this.#writer.isSyncing && this.#parts.inbox.hasProposals;
   }
 
   #takeInput(): void {
     const { node, inbox, readIndex, clock, fastFailover } = this.#parts;
-    if (node.applied < this.#replayTo || this.#isStuck) return;
+    if (node.applied < this.#replayTo || this.#isStuck()) return;
     if (!this.#writer.isFull) for (const message of inbox.takeMessages()) this.#step(message);
     if (this.#tickDue) {
       this.#tickDue = false;
@@ -278,7 +278,7 @@ export class ReplicaLoop {
     const { messages, storageAppend: append, storageApply: apply } = ready;
     if (ready.softState !== undefined) this.#listener.leadership(ready.softState);
     const outgoing =
-      messages.length === 0 ? messages : this.#deferredCommit.sift(messages, this.#entriesFollow);
+      messages.length === 0 ? messages : this.#deferredCommit.sift(messages, this.#entriesFollow());
     for (const { context, index } of ready.readStates) readIndex.confirmed(context, index);
     if (append?.snapshot !== undefined) {
       peers.send(outgoing);

@@ -1,5 +1,6 @@
 /** One request on its way through the log, and how its caller learns what became of it. */
 import type { Term } from '@kv/raft';
+import { offerSpecimen } from '@kv/wire';
 import type { Caller } from './caller.js';
 import type { Command } from './command.js';
 import type { Outcome } from './outcome.js';
@@ -61,6 +62,7 @@ export class Proposal {
     this.startedMs = startedMs;
     this.onlyInTerm = onlyInTerm;
     this.caller = caller;
+    offerSpecimen(this);
   }
 
   /** Raft has taken it, for the leader of this term. */

@@ -1,5 +1,6 @@
 /** Joins a unary call to what it waits for inside: one object per call, no closures. */
 import type { UnaryCall } from '@kv/rpc';
+import { offerSpecimen } from '@kv/wire';
 import type { Outcome } from '../requests/outcome.js';
 import type { ProposalFailure, Waiter } from '../requests/proposal.js';
 import type { ProposalRenewal } from './auth/renewed-proposal.js';
@@ -61,6 +62,7 @@ export class CallReader<T> implements Reader {
     this.#request = request;
     this.#arrivedMs = arrivedMs;
     this.#read = read;
+    offerSpecimen(this);
   }
 
   ready(): void {

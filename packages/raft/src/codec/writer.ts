@@ -56,6 +56,8 @@ export class Sizer implements Sink {
 
 /** Writes into bytes that have the room. */
 export class Writer implements Sink {
+  /** Keeps the shape of writers alive, and so the optimized code that uses them: see `offerSpecimen`. */
+  static readonly specimen: Writer = new Writer(new Uint8Array(0), 0);
   readonly #bytes: Uint8Array;
   #at: number;
 

@@ -214,7 +214,7 @@ export class RaftLog {
 
   /** These entries, from {@link nextCommitted}, have been handed out. */
   acceptApplying(entries: readonly Entry[], allowUnstable: boolean): void {
-    const last = entries[entries.length - 1];
+    const last = entries.at(-1);
     if (last === undefined) return;
     invariant(last.index <= this.#committed, 'R2: applying <= committed', { last: last.index });
     this.#applying = last.index;

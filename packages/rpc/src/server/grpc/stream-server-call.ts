@@ -155,12 +155,12 @@ export class StreamServerCall extends ServerCall implements StreamCall {
   }
 
   /** Whether messages may be delivered now; any callback may change it. */
-  get #reading(): boolean {
+  #isReading(): boolean {
     return this.open && !this.#paused;
   }
 
   #readUnread(): void {
-    while (this.#reading) {
+    while (this.#isReading()) {
       const piece = this.#unread.shift();
       if (piece === undefined) break;
       const readTo = this.read(piece, 0, piece.length);
@@ -168,7 +168,7 @@ export class StreamServerCall extends ServerCall implements StreamCall {
       this.#unread.unshift(piece.subarray(readTo));
       this.countHeld();
     }
-    if (this.#reading && this.remoteClosed) this.takeEnd();
+    if (this.#isReading() && this.remoteClosed) this.takeEnd();
   }
 
   #deliver(message: Uint8Array): void {
