@@ -59,5 +59,6 @@ export async function warmUpMember(options: Omit<WarmUpOptions, 'target'>): Prom
     logger: silentLogger,
   });
   const target = { transport, methods: commonMethods() };
-  return await collectSpecimens(() => warmUp({ ...options, target }));
+  const endCollecting = collectSpecimens();
+  return await warmUp({ ...options, target }).finally(endCollecting);
 }

@@ -9,12 +9,11 @@ it('keeps the last instance of each class that was offered meanwhile, and nothin
     const made = {};
     const make = (name, Class) => offerSpecimen((made[name] = new WeakRef(new Class())).deref());
     make('before', class {});
-    await collectSpecimens(async () => {
-      make('first A', A);
-      make('only B', B);
-      make('last A', A);
-      throw new Error('a failure ends the collection, too');
-    }).catch(() => undefined);
+    const end = collectSpecimens();
+    make('first A', A);
+    make('only B', B);
+    make('last A', A);
+    end();
     make('after', A);
     await new Promise(setImmediate);
     gc();

@@ -4,19 +4,20 @@
  */
 
 const specimens = new Map<unknown, object>();
-let collectors = 0;
+let isCollecting = false;
 
 /** For the end of a constructor. Does nothing outside of {@link collectSpecimens}. */
 export function offerSpecimen(instance: object): void {
-  if (collectors > 0) specimens.set(instance.constructor, instance);
+  if (isCollecting) specimens.set(instance.constructor, instance);
 }
 
-/** Of each class, the last instance that is offered while `work` runs stays alive, with all that it refers to: so let that be little. */
-export async function collectSpecimens<T>(work: () => Promise<T>): Promise<T> {
-  collectors++;
-  try {
-    return await work();
-  } finally {
-    collectors--;
-  }
+/**
+ * Of each class, the last instance that is offered from now on stays alive, with all that it refers to: so let that be little. Returns
+ * what ends that.
+ */
+export function collectSpecimens(): () => void {
+  isCollecting = true;
+  return () => {
+    isCollecting = false;
+  };
 }

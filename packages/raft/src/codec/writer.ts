@@ -35,6 +35,8 @@ export interface Sink {
 
 /** Only counts. */
 export class Sizer implements Sink {
+  /** As that of {@link Writer}. */
+  static readonly specimen: Sizer = new Sizer();
   size = 0;
 
   counter(_tag: number, value: number): void {
