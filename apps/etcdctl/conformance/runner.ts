@@ -21,6 +21,8 @@ export interface Invocation {
   readonly alarm?: AlarmType;
   /** Begins once the cluster has this version: it follows a downgrade, and its end, in its own time. */
   readonly clusterVersion?: string;
+  /** Begins once the member has no leader. */
+  readonly leaderless?: boolean;
   /** What differs from run to run. */
   readonly masks?: readonly RegExp[];
 }
@@ -109,6 +111,7 @@ async function observe(
 ): Promise<Observation> {
   const { alarm, clusterVersion, meanwhile, stopWhen } = invocation;
   if (clusterVersion !== undefined) await server.whenClusterVersion(clusterVersion);
+  if (invocation.leaderless === true) await server.whenLeaderless();
   if (alarm !== undefined) await server.raise(alarm);
   // Watches of an earlier program must be gone: this one's will be counted.
   if (meanwhile !== undefined || stopWhen === 'watching') await server.whenWatchers(0);

@@ -79,6 +79,13 @@ export class Server implements AsyncDisposable {
     });
   }
 
+  async whenLeaderless(): Promise<void> {
+    await this.#when('loss of the leader', async () => {
+      const page = await fetch(`http://${this.endpoint}/metrics`);
+      return /^etcd_server_has_leader 0$/m.test(await page.text());
+    });
+  }
+
   async whenClusterVersion(version: string): Promise<void> {
     await this.#when(`cluster version ${version}`, async () => {
       const answer = await fetch(`http://${this.endpoint}/version`);

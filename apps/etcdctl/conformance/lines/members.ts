@@ -67,6 +67,8 @@ export const lostMajority: readonly Invocation[] = [
   args(['member', 'add', 'n2', '--peer-urls=http://{peer1}'], { capture }),
   // Client and server count down the same time: who comes first gives the words, and chance decides who that is.
   call('put stuck x --command-timeout=300ms', {
+    // A leader that has not stepped down yet would have words of its own.
+    leaderless: true,
     masks: [/(rpc error: code = DeadlineExceeded desc = )?context deadline exceeded/],
   }),
 ];
