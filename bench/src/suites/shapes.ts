@@ -21,6 +21,12 @@ function getGoal(shape: Shape): number | undefined {
 /** Slow servers and slow disks manage this; the first warm-up corrects it. */
 const guessPerSecond = (shape: Shape): number => Math.min(10_000, 1000 * inFlight(shape));
 
+/** A lone writer that comes first ends before V8 has compiled its way, so it is measured once more behind the others. */
+const warmAgain = ([first, second]: readonly Shape[]): readonly Shape[] =>
+  first !== undefined && second !== undefined && inFlight(first) === 1 ? [first] : [];
+
+const asWarm = (workload: Workload): Workload => ({ ...workload, name: `${workload.name}, warm` });
+
 export function shapeWorkloads(
   shapes: readonly Shape[],
   generator: LoadGenerator,
@@ -41,11 +47,11 @@ export function shapeWorkloads(
     run,
   });
   const putSection = members > 1 ? `puts, ${String(members)} members` : 'puts';
-  const puts = shapes.map((shape) =>
+  const put = (shape: Shape): Workload =>
     workload(putSection, 'put', shape, putGoal(shape, members), (side, requests) =>
       generator.put(side, shape, requests),
-    ),
-  );
+    );
+  const puts = [...shapes.map(put), ...warmAgain(shapes).map((shape) => asWarm(put(shape)))];
   if (members > 1) return puts;
   const gets = shapes.map((shape) =>
     workload('reads', 'get', shape, getGoal(shape), (side, requests) =>
