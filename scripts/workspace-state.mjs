@@ -52,25 +52,51 @@ export function fingerprintOf(root, what) {
   return hash.digest('hex');
 }
 
-/** Adds up the result files that each package's vitest left behind (turbo restores them from its cache). */
+/**
+ * Adds up the result files that each package's vitest left behind (turbo restores them from its cache). `failures` has the name and the
+ * message of each thing that failed.
+ */
 export function sumTestResults(root) {
-  const sum = { passed: 0, failed: 0, skipped: 0 };
+  const sum = { passed: 0, skipped: 0, failures: [] };
   for (const dir of packageDirs(root)) {
     const file = join(root, dir, 'test-results', 'vitest.json');
     if (!existsSync(file)) {
       const manifest = JSON.parse(readFileSync(join(root, dir, 'package.json'), 'utf8'));
       // A package whose tests could not even start must not look like success.
-      if (manifest.scripts?.test !== undefined) sum.failed += 1;
+      if (manifest.scripts?.test !== undefined) {
+        sum.failures.push({ name: dir, message: 'its tests left no result' });
+      }
       continue;
     }
     const result = JSON.parse(readFileSync(file, 'utf8'));
     sum.passed += result.numPassedTests;
-    sum.failed += result.numFailedTests;
     sum.skipped += result.numPendingTests + result.numTodoTests;
-    // A file that fails to load has no failed test in it.
-    sum.failed += result.testResults.filter(
-      (f) => f.status === 'failed' && f.assertionResults.every((a) => a.status !== 'failed'),
-    ).length;
+    sum.failures.push(...result.testResults.flatMap((each) => failuresOf(each, root)));
   }
   return sum;
+}
+
+function failuresOf(fileResult, root) {
+  const path = relative(root, fileResult.name);
+  const tests = fileResult.assertionResults.filter(({ status }) => status === 'failed');
+  // A file that fails to load has no failed test in it.
+  if (fileResult.status === 'failed' && tests.length === 0) {
+    return [{ name: path, message: fileResult.message }];
+  }
+  return tests.map(({ fullName, failureMessages }) => ({
+    name: `${path}: ${fullName}`,
+    message: failureMessages.join('\n'),
+  }));
+}
+
+const messageLinesMax = 8;
+
+/** The end of a run. It repeats what failed: that was printed among all other packages, and often only the end of a log is kept. */
+export function summaryOf({ passed, skipped, failures }) {
+  const lines = failures.flatMap(({ name, message }) => [
+    `FAIL ${name}`,
+    ...message.split('\n', messageLinesMax).map((line) => `  ${line}`),
+  ]);
+  const skips = skipped > 0 ? `, ${skipped} skipped` : '';
+  return [...lines, `${passed} passed, ${failures.length} failed${skips}`, ''].join('\n');
 }

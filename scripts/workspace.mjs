@@ -10,7 +10,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fingerprintOf, sumTestResults } from './workspace-state.mjs';
+import { fingerprintOf, summaryOf, sumTestResults } from './workspace-state.mjs';
 import { ensureToolchain, nodeBin, pnpmScript, root, toolchainEnv } from './toolchain.mjs';
 
 const installStamp = join(root, 'node_modules', '.kv-install-stamp');
@@ -81,10 +81,9 @@ function start(args) {
 function test(args) {
   build();
   const result = pnpm(['exec', 'turbo', 'run', 'test', '--continue', '--concurrency=2', ...args]);
-  const { passed, failed, skipped } = sumTestResults(root);
-  const skips = skipped > 0 ? `, ${skipped} skipped` : '';
-  process.stdout.write(`${passed} passed, ${failed} failed${skips}\n`);
-  process.exit(result.status !== 0 || failed > 0 || passed === 0 ? 1 : 0);
+  const sum = sumTestResults(root);
+  process.stdout.write(summaryOf(sum));
+  process.exit(result.status !== 0 || sum.failures.length > 0 || sum.passed === 0 ? 1 : 0);
 }
 
 const [command, ...args] = process.argv.slice(2);
