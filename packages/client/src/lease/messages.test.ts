@@ -1,8 +1,8 @@
-/** Renewals while certificates are renewed, too. Method: streams that the test answers or refuses in turn, on a clock that stands. */
-import { expect, test } from 'vitest';
+/** Renewals while connections break and certificates are renewed. Method: streams that the test answers or refuses in turn, on a clock that stands. */
+import { expect, test, vi } from 'vitest';
 import { KvError } from '../calls/errors.js';
 import type { StreamClient } from '../calls/raw.js';
-import { keepAliveMessages } from './messages.js';
+import { keepAliveMessages, renewOnce } from './messages.js';
 
 const error = (code: 'connectionLost' | 'certificateUntrusted'): KvError =>
   new KvError(code, code, { outcome: 'definite' });
@@ -10,10 +10,19 @@ const error = (code: 'connectionLost' | 'certificateUntrusted'): KvError =>
 /** One renewal, then the connection is lost. */
 const stream = {
   send: () => undefined,
+  finish: () => undefined,
   cancel: () => undefined,
   async *[Symbol.asyncIterator]() {
     yield await Promise.resolve({ ID: 7n, TTL: 3n });
     throw error('connectionLost');
+  },
+};
+
+/** Lost before any answer. */
+const broken = {
+  ...stream,
+  async *[Symbol.asyncIterator]() {
+    yield await Promise.reject(error('connectionLost'));
   },
 };
 
@@ -25,7 +34,7 @@ function clientOf(...streams: readonly (typeof stream | KvError)[]): StreamClien
   };
   const client = {
     clock: { monotonicMs: () => 0 },
-    pause: () => Promise.resolve(),
+    pause: vi.fn(() => Promise.resolve()),
     renewAfter: () => Promise.resolve(false),
     stream: next,
   };
@@ -41,4 +50,21 @@ test('a lease that was renewed once outlives a certificate that is not trusted y
 test('at the start it is a mistake, and told', async () => {
   const renewals = keepAliveMessages(clientOf(error('certificateUntrusted')), 7n);
   await expect(renewals.next()).rejects.toMatchObject({ code: 'certificateUntrusted' });
+});
+
+const pausesOf = ({ pause }: StreamClient): number[] =>
+  vi.mocked(pause).mock.calls.map(([delayMs]) => delayMs);
+
+test('a renewal that breaks is repeated soon, and then ever less often', async () => {
+  const client = clientOf(...Array.from({ length: 7 }, () => broken), stream);
+  expect(await renewOnce(client, 7n)).toEqual({ ID: 7n, TTL: 3n });
+  expect(pausesOf(client)).toEqual([25, 50, 100, 200, 400, 500, 500]);
+});
+
+test('so is a stream of renewals, from each answer on', async () => {
+  const client = clientOf(stream, broken, broken, stream, stream);
+  const renewals = keepAliveMessages(client, 7n);
+  for (let n = 0; n < 3; n++) await renewals.next();
+  const periodMs = 1000;
+  expect(pausesOf(client)).toEqual([periodMs, 25, 50, 100, periodMs, 25]);
 });

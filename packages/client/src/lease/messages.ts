@@ -4,8 +4,13 @@ import { KvError } from '../calls/errors.js';
 import type { MessageStream, StreamClient } from '../calls/raw.js';
 import { isMistakenSetting, isPassing } from '../calls/troubles.js';
 
-/** Pause before a broken stream of renewals is opened again, milliseconds. */
-const reopenMs = 500;
+const reopenFirstMs = 25;
+const reopenLastMs = 500;
+
+/** Pause before a broken stream of renewals is opened again. Short at first: a lease of two seconds has only one left by then. */
+function reopenMs(failuresBefore: number): number {
+  return Math.min(reopenLastMs, reopenFirstMs * 2 ** failuresBefore);
+}
 
 /** One renewal, by as many attempts as it takes until the signal aborts. Rejects with `KvError` of code `leaseNotFound` when the lease is gone. */
 export async function renewOnce(
@@ -13,7 +18,7 @@ export async function renewOnce(
   id: bigint,
   settings: { readonly signal?: AbortSignal } = {},
 ): Promise<LeaseKeepAliveResponse> {
-  for (;;) {
+  for (let failures = 0; ; failures++) {
     const stream = await raw.stream(leaseService.leaseKeepAlive, settings);
     try {
       stream.send(LeaseKeepAliveRequest.create({ ID: id }));
@@ -28,7 +33,7 @@ export async function renewOnce(
     } catch (error) {
       if (!isPassing(error) && !(await raw.renewAfter(error, settings.signal, stream))) throw error;
       // A renewal may be repeated: it sets the same time again.
-      await raw.pause(reopenMs, settings.signal);
+      await raw.pause(reopenMs(failures), settings.signal);
     } finally {
       stream.cancel();
     }
@@ -43,13 +48,14 @@ export async function* keepAliveMessages(
 ): AsyncGenerator<LeaseKeepAliveResponse, void, undefined> {
   const nowMs = (): number => raw.clock.monotonicMs();
   let aliveUntilMs = Infinity;
-  while (nowMs() < aliveUntilMs) {
+  for (let failures = 0; nowMs() < aliveUntilMs; failures++) {
     let stream: MessageStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> | undefined;
     try {
       stream = await raw.stream(leaseService.leaseKeepAlive, settings);
       stream.send(LeaseKeepAliveRequest.create({ ID: id }));
       for await (const answer of stream) {
         if (answer.TTL <= 0n) return;
+        failures = 0;
         const ttlMs = Number(answer.TTL) * 1_000;
         aliveUntilMs = nowMs() + ttlMs;
         const nextAtMs = nowMs() + ttlMs / 3;
@@ -68,6 +74,6 @@ export async function* keepAliveMessages(
     } finally {
       stream?.cancel();
     }
-    await raw.pause(reopenMs, settings.signal);
+    await raw.pause(reopenMs(failures), settings.signal);
   }
 }
