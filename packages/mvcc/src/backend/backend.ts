@@ -119,8 +119,8 @@ export interface Backend {
 
   /**
    * Makes everything committed before this call durable. One at a time; rejects with `MvccError` when the disk fails.
-   * Runs beside transactions; `gate` says when it would like to be alone: then `commitOpen` is called first, for an owner
-   * that keeps a transaction open over several turns.
+   * Runs beside transactions; `gate` says when it would like to be alone: then `commitOpen` is called first, once or twice,
+   * for an owner that keeps a transaction open over several turns.
    */
   checkpoint(commitOpen?: () => void): Promise<void>;
   /**

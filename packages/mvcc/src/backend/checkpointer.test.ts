@@ -49,6 +49,22 @@ async function storeWithOneKey(database: string): Promise<MvccStore> {
   return store;
 }
 
+/** A backend whose last checkpoint had to leave 9 MB to a reader, who has ended since. */
+async function withBacklog(logBytesMax: number): Promise<SqliteBackend> {
+  const database = path();
+  const backend = await SqliteBackend.open(database, { logBytesMax });
+  const reader = new Database(database);
+  reader.exec('BEGIN');
+  reader.prepare('SELECT count(*) FROM row').get();
+  backend.begin();
+  backend.writeRow('b', bytes('row'), new Uint8Array(9_000_000));
+  backend.commit();
+  await backend.checkpoint();
+  reader.close();
+  vi.mocked(fdatasync).mockClear();
+  return backend;
+}
+
 beforeEach(() => {
   disk.synced.length = 0;
   disk.failure = undefined;
@@ -168,5 +184,41 @@ describe('a checkpoint', () => {
     await expect(store.checkpoint()).rejects.toMatchObject({ code: 'io' });
     expect(() => store.begin()).toThrow(expect.objectContaining({ code: 'poisoned' }) as Error);
     await store.close();
+  });
+});
+
+describe('what a copy has kept in the log', () => {
+  it('is synced while it is moved, not only afterwards', async () => {
+    const backend = await withBacklog(64_000_000);
+    await backend.checkpoint();
+    expect(backend.size().logBytes).toBe(0);
+    expect(vi.mocked(fdatasync).mock.calls.length).toBeGreaterThan(1);
+    vi.mocked(fdatasync).mockClear();
+    await backend.checkpoint();
+    expect(fdatasync).toHaveBeenCalledOnce();
+    await backend.close();
+  });
+
+  it('is cut off the file before writes pause', async () => {
+    const backend = await withBacklog(1_000_000);
+    const pauses: number[] = [];
+    await backend.checkpoint(() => {
+      if (backend.gate() !== undefined) pauses.push(statSync(`${backend.name}-wal`).size);
+      backend.begin();
+      backend.writeRow('b', bytes('open'), bytes(String(pauses.length)));
+      backend.commit();
+    });
+    expect(pauses).toEqual([1_250_000]);
+    await backend.close();
+  });
+
+  it('fails the checkpoint if one of those syncs fails, though the next would succeed', async () => {
+    const backend = await withBacklog(64_000_000);
+    vi.mocked(fdatasync).mockImplementationOnce((_, done) => {
+      done(Object.assign(new Error('EIO: simulated'), { code: 'EIO' }));
+    });
+    await expect(backend.checkpoint()).rejects.toMatchObject({ code: 'io' });
+    expect(fdatasync).toHaveBeenCalledOnce();
+    await backend.close();
   });
 });

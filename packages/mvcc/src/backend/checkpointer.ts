@@ -14,6 +14,16 @@ import { MvccError } from '../errors.js';
 import { engineError } from './sqlite-errors.js';
 import { WorkerHost } from './worker-host.js';
 
+/** So much that a reader has kept in the log is a backlog: it is moved and cut off in a way that no put has to wait for. */
+const backlogBytesMin = 8 * 1024 * 1024;
+
+interface Moved {
+  /** Frames that the log held; 0 if somebody else is at it. */
+  readonly logFrames: number;
+  /** Those that are left in it alone. */
+  readonly left: number;
+}
+
 export class Checkpointer {
   private readonly path: string;
   private readonly pageBytes: number;
@@ -26,6 +36,7 @@ export class Checkpointer {
   /** The run after the running one, if anybody waits for it. */
   private next: Promise<number> | undefined;
   private pause: Promise<void> | undefined;
+  private hasBacklog = false;
   private closed = false;
 
   constructor(path: string, pageBytes: number, logBytesMax: number) {
@@ -40,7 +51,7 @@ export class Checkpointer {
 
   /**
    * Resolves when everything committed before the call is durable. Calls during a run share the next one. `commitOpen` is called
-   * when writes pause: what is in an open transaction then could not be moved. Returns the frames of the log that are not moved.
+   * for a pause: what is in an open transaction then could not be moved. Returns the frames of the log that are not moved.
    */
   run(commitOpen: () => Promise<void>): Promise<number> {
     if (this.closed) {
@@ -81,11 +92,14 @@ export class Checkpointer {
 
   private async runOnce(commitOpen: () => Promise<void>): Promise<number> {
     await this.syncLog();
-    const { logFrames, left } = await this.move();
+    const hadBacklog = this.hasBacklog;
+    const { logFrames, left } = await (hadBacklog ? this.moveBacklog() : this.move());
+    this.hasBacklog = left * this.pageBytes >= backlogBytesMin;
     await this.syncDatabase();
     if (logFrames * this.pageBytes < this.logBytesMax) return left;
     // Somebody reads an older state, a copy for example: no pause would help before that has ended.
     if (left * this.pageBytes >= this.logBytesMax / 2) return left;
+    if (hadBacklog) await this.catchUp(commitOpen);
     let open: () => void = () => undefined;
     this.pause = new Promise((resolve) => {
       open = resolve;
@@ -97,6 +111,29 @@ export class Checkpointer {
       this.pause = undefined;
       open();
     }
+  }
+
+  /** SQLite moves all in one call. Left for one sync at its end, that would hold up those of the Raft log: 300 ms for 160 MB. */
+  private async moveBacklog(): Promise<Moved> {
+    const moving = this.move();
+    const move = { hasEnded: false };
+    const ending = Promise.allSettled([moving]).then(() => (move.hasEnded = true));
+    try {
+      while (!move.hasEnded) await this.syncDatabase();
+    } finally {
+      await ending;
+    }
+    return moving;
+  }
+
+  /**
+   * What would make the pause after a backlog long: to move all that was written meanwhile, and the commit after that, in which the log
+   * may start over. Its file is cut then, which takes a millisecond for each megabyte.
+   */
+  private async catchUp(commitOpen: () => Promise<void>): Promise<void> {
+    await this.move();
+    await this.syncDatabase();
+    await commitOpen();
   }
 
   /**
@@ -125,11 +162,8 @@ export class Checkpointer {
     }
   }
 
-  /**
-   * Moves what can be moved; returns the frames that the log held, 0 if somebody else is at it, and those left in it alone. Durability
-   * does not hang on it: `syncLog` came before.
-   */
-  private async move(): Promise<{ readonly logFrames: number; readonly left: number }> {
+  /** Moves what can be moved. Durability does not hang on it: `syncLog` came before. */
+  private async move(): Promise<Moved> {
     this.worker ??= new WorkerHost(this.path);
     const reply = await this.worker.ask({ type: 'checkpoint' });
     invariant(reply.type === 'checkpointed', 'a checkpoint is answered by one', {
