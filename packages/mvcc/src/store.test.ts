@@ -1,7 +1,7 @@
 // What a store promises one by one: revisions, isolation, poison, limits of reads, and every method in every life phase.
 // Promise: monotonic
 import { InvariantError } from '@kv/wire';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   bytes,
   everything,
@@ -585,4 +585,20 @@ it('says while it writes much beside transactions', async () => {
   expect(store.isDiskBusy).toBe(true);
   await closing;
   await store.close();
+});
+
+it('says so from the first slice of a compaction or defragmentation to the last', async () => {
+  await using store = await open();
+  put(store, 'a', 'a');
+  const txn = store.begin();
+  txn.compact(rev(3));
+  txn.end();
+  do expect(store.isDiskBusy).toBe(true);
+  while (store.compactSlice() !== 'done');
+  expect(store.isDiskBusy).toBe(false);
+  vi.spyOn(store, 'reclaimSlice').mockReturnValueOnce('more');
+  const defragmenting = store.defragment(new AbortController().signal);
+  expect(store.isDiskBusy).toBe(true);
+  await defragmenting;
+  expect(store.isDiskBusy).toBe(false);
 });

@@ -270,9 +270,9 @@ export class MvccStore {
     return durable;
   }
 
-  /** Whether a checkpoint or copy writes or frees much beside transactions: until it ends, syncs of other files wait for the disk. */
+  /** Whether a checkpoint, copy, compaction or defragmentation writes or frees much: until it ends, syncs of other files wait for the disk. */
   get isDiskBusy(): boolean {
-    return this.besideCount > 0;
+    return this.besideCount > 0 || this.finishedCompactRevision < this.compactRevision;
   }
 
   private async beside<T>(work: () => Promise<T>): Promise<T> {
@@ -317,12 +317,14 @@ export class MvccStore {
    */
   async defragment(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    while (this.reclaimSlice() === 'more') {
-      if (this.size().logBytes >= defragmentLogBytesMax) await this.checkpoint();
-      await nextTurn(undefined, { signal });
-    }
-    await this.checkpoint();
-    await this.core.backend.compact?.();
+    await this.beside(async () => {
+      while (this.reclaimSlice() === 'more') {
+        if (this.size().logBytes >= defragmentLogBytesMax) await this.checkpoint();
+        await nextTurn(undefined, { signal });
+      }
+      await this.checkpoint();
+      await this.core.backend.compact?.();
+    });
   }
 
   /**
