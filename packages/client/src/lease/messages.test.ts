@@ -26,7 +26,7 @@ const broken = {
   },
 };
 
-function clientOf(...streams: readonly (typeof stream | KvError)[]): StreamClient {
+function clientOf(...streams: readonly (typeof stream | typeof broken | KvError)[]): StreamClient {
   const left = [...streams];
   const next = (): Promise<unknown> => {
     const first = left.shift();
