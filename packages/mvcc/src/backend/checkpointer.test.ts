@@ -49,13 +49,19 @@ async function storeWithOneKey(database: string): Promise<MvccStore> {
   return store;
 }
 
+/** As a copy does: what is committed from now on stays in the log. */
+function beginReading(database: string): Database.Database {
+  const reader = new Database(database);
+  reader.exec('BEGIN');
+  reader.prepare('SELECT count(*) FROM row').get();
+  return reader;
+}
+
 /** A backend whose last checkpoint had to leave 9 MB to a reader, who has ended since. */
 async function withBacklog(logBytesMax: number): Promise<SqliteBackend> {
   const database = path();
   const backend = await SqliteBackend.open(database, { logBytesMax });
-  const reader = new Database(database);
-  reader.exec('BEGIN');
-  reader.prepare('SELECT count(*) FROM row').get();
+  const reader = beginReading(database);
   backend.begin();
   backend.writeRow('b', bytes('row'), new Uint8Array(9_000_000));
   backend.commit();
@@ -123,9 +129,7 @@ describe('a checkpoint', () => {
   it('asks for no pause while a copy keeps what is in the log', async () => {
     const database = path();
     const backend = await SqliteBackend.open(database, { logBytesMax: 40_000 });
-    const reader = new Database(database);
-    reader.exec('BEGIN');
-    reader.prepare('SELECT count(*) FROM row').get();
+    const reader = beginReading(database);
     backend.begin();
     backend.writeRow('b', bytes('row'), new Uint8Array(100_000));
     backend.commit();

@@ -14,7 +14,7 @@ import { MvccError } from '../errors.js';
 import { engineError } from './sqlite-errors.js';
 import { WorkerHost } from './worker-host.js';
 
-/** So much that a reader has kept in the log is a backlog: it is moved and cut off in a way that no put has to wait for. */
+/** So much that a reader has kept in the log is a backlog: to move it and cut it off like any other log would stop puts for long. */
 const backlogBytesMin = 8 * 1024 * 1024;
 
 interface Moved {
@@ -127,8 +127,8 @@ export class Checkpointer {
   }
 
   /**
-   * What would make the pause after a backlog long: to move all that was written meanwhile, and the commit after that, in which the log
-   * may start over. Its file is cut then, which takes a millisecond for each megabyte.
+   * Keeps the pause after a backlog short, by doing its work once beforehand: much was written during the long move, and the next commit
+   * may start the log over and cut its file, which takes a millisecond for each megabyte.
    */
   private async catchUp(commitOpen: () => Promise<void>): Promise<void> {
     await this.move();
