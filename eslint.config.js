@@ -1,14 +1,33 @@
 // Lint by the compiler's types: strictTypeChecked everywhere, and a ban on impure globals in the packages that are pure.
+import { globSync } from 'node:fs';
+import { dirname } from 'node:path';
 import eslint from '@eslint/js';
 import tseslint from 'typescript-eslint';
 
-const pureCores = [
+// Tests are not part of what is built, so they have their own project beside each package's tsconfig.json. Each package names only
+// its own project, so that linting one package loads no other.
+const PROJECTS = globSync(
+  ['{proto,bench,packages/*,apps/*}/tsconfig.test.json', 'tidy/tsconfig.json'],
+  { cwd: import.meta.dirname },
+);
+
+const PURE_CORES = [
   'packages/wire/src/**/*.ts',
   'packages/raft/src/**/*.ts',
   'packages/lease/src/**/*.ts',
   'packages/auth/src/**/*.ts',
   'packages/watch/src/**/*.ts',
 ];
+
+const PRIVATE_MEMBERS = {
+  selector: "[accessibility='private']:not([kind='constructor'])",
+  message: 'Write a private member as #name.',
+};
+
+const CONSTANTS = {
+  selector: "Program > VariableDeclaration[kind='const'] > [id.name=/^[a-z]/][init.type='Literal']",
+  message: 'Write the name of a module constant in UPPER_CASE.',
+};
 
 export default tseslint.config(
   {
@@ -28,19 +47,6 @@ export default tseslint.config(
   {
     files: ['**/*.ts'],
     extends: [...tseslint.configs.strictTypeChecked],
-    languageOptions: {
-      parserOptions: {
-        // Tests are not part of what is built, so they have their own project beside each package's tsconfig.json.
-        project: [
-          'proto/tsconfig.test.json',
-          'packages/*/tsconfig.test.json',
-          'apps/*/tsconfig.test.json',
-          'bench/tsconfig.test.json',
-          'tidy/tsconfig.json',
-        ],
-        tsconfigRootDir: import.meta.dirname,
-      },
-    },
     rules: {
       '@typescript-eslint/switch-exhaustiveness-check': [
         'error',
@@ -70,8 +76,17 @@ export default tseslint.config(
       ],
     },
   },
+  ...PROJECTS.map((project) => ({
+    files: [`${dirname(project)}/**/*.ts`],
+    languageOptions: { parserOptions: { project, tsconfigRootDir: import.meta.dirname } },
+  })),
   {
-    files: pureCores,
+    files: ['**/*.ts'],
+    ignores: ['**/*.test.ts'],
+    rules: { 'no-restricted-syntax': ['error', PRIVATE_MEMBERS, CONSTANTS] },
+  },
+  {
+    files: PURE_CORES,
     ignores: ['**/*.test.ts', '**/testing/**'],
     rules: {
       'no-restricted-properties': [
@@ -81,6 +96,8 @@ export default tseslint.config(
       ],
       'no-restricted-syntax': [
         'error',
+        PRIVATE_MEMBERS,
+        CONSTANTS,
         { selector: "NewExpression[callee.name='Date']", message: 'Time is an argument here.' },
         { selector: 'AwaitExpression', message: 'A core runs to completion.' },
       ],

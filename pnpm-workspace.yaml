@@ -23,6 +23,7 @@ catalog:
   '@types/node': 26.6.6
   '@types/ws': 8.18.2
   '@typescript/native': npm:typescript@7.1.2
+  '@vitest/expect': 5.1.1
   better-sqlite3: 13.2.0
   classic-level: 3.0.0
   commander: 15.1.0
@@ -33,11 +34,13 @@ catalog:
   prettier: 3.10.1
   prom-client: 15.1.3
   publint: 0.3.25
+  puppeteer-core: 26.3.0
   ts-proto: 2.18.0
   turbo: 2.11.11
   typedoc: 0.28.20
   typescript: npm:@typescript/typescript6@6.0.2
   typescript-eslint: 8.73.0
+  vite: 8.3.8
   vitest: 5.1.1
   ws: 8.23.4
   yaml: 2.9.1
@@ -54,3 +57,6 @@ allowBuilds:
 
 # The toolchain (scripts/toolchain.mjs) installs the one version that `packageManager` names; pnpm need not look for it.
 pmOnFail: ignore
+
+# @kv/member has @kv/simulator as a peer dependency, only to keep `@kv/member/sim` working. The build order ignores peers.
+ignoreWorkspaceCycles: true

@@ -1,5 +1,8 @@
-# Three members on one machine, for trials and tests of applications: `docker compose up`, then 127.0.0.1:2379, :22379 and :32379.
-# Load the image first: `docker load --input release/kv-0.3.0-linux-x64.image.tar`.
+# Runs a cluster of three members on one machine, for trying the store and for testing applications. It has no TLS and no users.
+#
+# 1. Load the image: docker load --input kv-0.3.0-linux-x64.image.tar
+# 2. Start the members: docker compose up
+# 3. Connect to 127.0.0.1:2379, 127.0.0.1:22379 and 127.0.0.1:32379.
 name: etcd
 
 x-member: &member

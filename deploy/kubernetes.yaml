@@ -1,8 +1,15 @@
-# Three members in Kubernetes, with TLS and a backup. Before `kubectl apply -f kubernetes.yaml`:
-# - Put the image where the nodes find it, and its name below.
-# - Make the secret etcd-tls with ca.crt, tls.crt and tls.key, as cert-manager does. The certificate is for servers and clients, and for the
-#   names localhost, etcd, etcd-0.etcd, etcd-1.etcd and etcd-2.etcd. Clients need one of the same authority.
-# - The backup needs a volume that all members can write. A bucket will do as well: --backup-dir=s3://bucket/prefix.
+# Runs a cluster of three members inside Kubernetes, with TLS and a continuous backup. To store the state of Kubernetes itself, see
+# docs/guides/kubernetes.md instead. Before you run `kubectl apply -f kubernetes.yaml`:
+#
+# - Push the image to a registry or import it on every node, and set `image` below to its name.
+# - Create the Secret etcd-tls with the keys ca.crt, tls.crt and tls.key, for example with cert-manager. The certificate must allow both
+#   server and client authentication, and be valid for localhost, etcd, etcd-0.etcd, etcd-1.etcd and etcd-2.etcd.
+# - Give each client a certificate from the same CA. The peer port trusts that CA too, so keep clients away from it: add
+#   --peer-cert-allowed-cn with the common name of the members' certificate.
+# - Provide a volume for the backup that all members can write (ReadWriteMany), or use a bucket: --backup-dir=s3://bucket/prefix.
+#
+# Once all three members are ready, add --initial-cluster-state=existing and apply the file again. Otherwise a member that has lost its
+# volume can start anew while the others are down, and the cluster can lose acknowledged writes.
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,7 +17,7 @@ metadata:
   labels: &labels { app.kubernetes.io/name: etcd }
 spec:
   clusterIP: None
-  # Members must find each other before they can be ready.
+  # Members become ready only after they have found each other, so their DNS names must exist before that.
   publishNotReadyAddresses: true
   selector: *labels
   ports:
@@ -43,7 +50,7 @@ metadata:
 spec:
   serviceName: etcd
   replicas: 3
-  # The first start needs a majority at once.
+  # Start all Pods together, because no member becomes ready until a majority is running.
   podManagementPolicy: Parallel
   selector:
     matchLabels: &labels { app.kubernetes.io/name: etcd }
@@ -94,7 +101,7 @@ spec:
             - name: NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
-            # For etcdctl in the container: `kubectl exec etcd-0 -- etcdctl endpoint health --cluster`.
+            # These configure etcdctl in the container, as in `kubectl exec etcd-0 -- etcdctl endpoint health --cluster`.
             - { name: ETCDCTL_ENDPOINTS, value: 'https://localhost:2379' }
             - { name: ETCDCTL_CACERT, value: /tls/ca.crt }
             - { name: ETCDCTL_CERT, value: /tls/tls.crt }

@@ -11,7 +11,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
 
 const target = 'dist/cjs';
@@ -34,6 +34,13 @@ function* filesOf(path) {
 const isTest = (path) => /\.test\./.test(path);
 const withoutMap = (text) => text.replace(/\n\/\/# sourceMappingURL=.*\s*$/, '\n');
 
+/** CommonJS has no `import.meta`. The URL of the original module takes its place, so that paths relative to it stay right. */
+function withoutImportMeta(text, path) {
+  const original = JSON.stringify(relative(dirname(join(target, path)), join('dist', path)));
+  const url = `new URL(${original}, require('node:url').pathToFileURL(__filename)).href`;
+  return text.replaceAll('import.meta.url', () => url);
+}
+
 rmSync(target, { recursive: true, force: true });
 mkdirSync(target, { recursive: true });
 writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
@@ -45,6 +52,9 @@ for (const path of wanted.flatMap((each) => [...filesOf(each)])) {
   const text = () => withoutMap(readFileSync(join('dist', path), 'utf8'));
   if (path.endsWith('.d.ts')) writeFileSync(to, text());
   else if (path.endsWith('.js')) {
-    writeFileSync(to, ts.transpileModule(text(), { compilerOptions }).outputText);
+    writeFileSync(
+      to,
+      ts.transpileModule(withoutImportMeta(text(), path), { compilerOptions }).outputText,
+    );
   } else if (path.endsWith('.json')) cpSync(join('dist', path), to);
 }

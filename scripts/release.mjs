@@ -1,19 +1,27 @@
 // npm run release [-- --dry-run]
 // Makes a release of what is committed: versions and changelogs by the changesets, then into release/ archives, images and bills of
-// materials, the API reference, and the checksums of all. It commits and tags only if all tests pass, the long ones too, and the artifacts pass package/artifacts.mjs.
+// materials, the API reference, and the checksums of all. It commits and tags only if the tests of all three tiers pass, and the artifacts pass package/artifacts.mjs.
 // Publishes nothing: it prints the commands that do.
 // With --dry-run the files are made and the repository stays as it is, so they have the version of the last release.
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
+import { releaseOptions } from './package/options.mjs';
 import { archiveFolder, run } from './package/run.mjs';
 import { nodeBin, pnpmScript, root, toolchainEnv } from './toolchain.mjs';
 
 const out = join(root, 'release');
 /** They name the version for people who install it. */
-const naming = ['package.json', 'README.md', 'deploy/compose.yaml', 'deploy/kubernetes.yaml'];
+const naming = [
+  'package.json',
+  'docs/guides/embed.md',
+  'docs/guides/install.md',
+  'packages/embedded/README.md',
+  'docs/guides/kubernetes.md',
+  'deploy/compose.yaml',
+  'deploy/kubernetes.yaml',
+];
 
 /** Whoever packs the tagged commit again gets the same files, since they carry its time. */
 const seconds = Math.floor(Date.now() / 1000);
@@ -55,8 +63,7 @@ function raiseVersion(from, to) {
 function makeFiles(version) {
   rmSync(out, { recursive: true, force: true });
   const env = { ...shown.env, SOURCE_DATE_EPOCH: String(seconds) };
-  const long = { ...shown, env: { ...shown.env, KV_LONG: '1', KV_CLIENTS: '1' } };
-  run(process.execPath, [join(root, 'scripts', 'workspace.mjs'), 'test'], long);
+  run(process.execPath, [join(root, 'scripts', 'workspace.mjs'), 'test', 'all'], shown);
   run(process.execPath, [join(root, 'scripts', 'workspace.mjs'), 'package'], { ...shown, env });
   run(nodeBin, [join(root, 'scripts', 'package', 'artifacts.mjs'), `--from=${out}`], shown);
   // A type that is not in the reference is a fault of the page, and no reason to release nothing.
@@ -72,7 +79,7 @@ function makeFiles(version) {
   writeFileSync(join(out, 'SHA256SUMS'), sums.join(''));
 }
 
-const { values } = parseArgs({ options: { 'dry-run': { type: 'boolean' } } });
+const values = releaseOptions(process.argv.slice(2));
 const from = currentVersion();
 // A version that was set by hand needs no changeset, only its files and its tag.
 const to = nextVersion() ?? (git('tag', '--list', `v${from}`) === '' ? from : undefined);

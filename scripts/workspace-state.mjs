@@ -1,21 +1,22 @@
-// What the root commands need to know of the workspace: whether a step must run again, and what the tests counted.
+// Describes the workspace for the root commands: its packages, and fingerprints that show whether a step must run again.
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, readdirSync, lstatSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 
-const skippedDirs = new Set(['node_modules', 'dist', 'test-results', '.turbo', 'data', 'gen']);
+/** The files outside of the packages that a build depends on. turbo.json lists the same under `globalDependencies`. */
+const SHARED_INPUTS = ['tsconfig.base.json', 'scripts/commonjs.mjs', 'scripts/re-export.mjs'];
+const RESULT_FOLDERS = new Set(['node_modules', 'dist', 'test-results', '.turbo']);
 
-/** All files below `dir` that may influence a build, as paths; folders that only hold results are left out. */
 function* filesBelow(dir) {
   for (const entry of readdirSync(dir, { withFileTypes: true })) {
-    if (skippedDirs.has(entry.name)) continue;
+    if (RESULT_FOLDERS.has(entry.name)) continue;
     const path = join(dir, entry.name);
     if (entry.isDirectory()) yield* filesBelow(path);
     else yield path;
   }
 }
 
-/** Directories of all workspace packages, relative to `root`. */
+/** Returns the directories of all workspace packages, relative to `root`. */
 export function packageDirs(root) {
   const groups = ['packages', 'apps'].flatMap((group) =>
     existsSync(join(root, group)) ? readdirSync(join(root, group)).map((d) => join(group, d)) : [],
@@ -25,10 +26,24 @@ export function packageDirs(root) {
   );
 }
 
-/**
- * A digest of what a step depends on. `install`: the manifests and the lockfile. `build`: those, and path, size and
- * modification time of every source file (content would be slower and turbo looks at content itself).
- */
+/** Returns the parsed package.json of the package in `dir`. */
+export function readManifest(root, dir) {
+  return JSON.parse(readFileSync(join(root, dir, 'package.json'), 'utf8'));
+}
+
+/** Adds the path, size and modification time of a file to `hash`. Reading its contents would be slower, and turbo does that anyway. */
+function addStatus(hash, root, file) {
+  const { size, mtimeMs } = lstatSync(file);
+  hash.update(`${relative(root, file)} ${size} ${mtimeMs}\n`);
+}
+
+/** Whether a build reads this file. `path` is relative to its package. */
+function isBuildInput(path) {
+  if (/\.test\.ts$|\.md$|^src\/gen\//.test(path)) return false;
+  return /^(src|scripts)\/|^[^/]+\.(json|yaml)$|\.proto$/.test(path);
+}
+
+/** Returns a digest of what a step depends on: the manifests and the lockfile for `install`, and also the sources for `build`. */
 export function fingerprintOf(root, what) {
   const hash = createHash('sha256');
   const dirs = packageDirs(root);
@@ -37,66 +52,45 @@ export function fingerprintOf(root, what) {
   );
   for (const file of manifests) hash.update(readFileSync(join(root, file)));
   if (what === 'build') {
-    for (const file of [join(root, 'tsconfig.base.json'), join(root, 'turbo.json')]) {
-      hash.update(readFileSync(file));
-    }
+    for (const file of ['turbo.json', ...SHARED_INPUTS])
+      hash.update(readFileSync(join(root, file)));
     for (const dir of dirs) {
-      // A dist removed by hand must be built again.
-      hash.update(`${dir} ${existsSync(join(root, dir, 'dist'))}`);
       for (const file of [...filesBelow(join(root, dir))].sort()) {
-        const { size, mtimeMs } = lstatSync(file);
-        hash.update(`${relative(root, file)} ${size} ${mtimeMs}\n`);
+        if (isBuildInput(relative(join(root, dir), file))) addStatus(hash, root, file);
       }
     }
   }
   return hash.digest('hex');
 }
 
+function outputsOf(root, dir) {
+  const dist = join(root, dir, 'dist');
+  return existsSync(dist) ? [...filesBelow(dist)].sort() : [];
+}
+
+/** Returns a digest of the built JavaScript, so that output which was changed or removed by hand is built again. */
+export function outputFingerprintOf(root) {
+  const hash = createHash('sha256');
+  for (const file of packageDirs(root).flatMap((dir) => outputsOf(root, dir))) {
+    if (file.endsWith('.js')) addStatus(hash, root, file);
+  }
+  return hash.digest('hex');
+}
+
 /**
- * Adds up the result files that each package's vitest left behind (turbo restores them from its cache). `failures` has the name and the
- * message of each thing that failed.
+ * Removes the compiler's output for sources that no longer exist, which the compiler leaves in place. Code that loads a module by its
+ * path, as a worker thread does, would otherwise keep running the old file.
  */
-export function sumTestResults(root) {
-  const sum = { passed: 0, skipped: 0, failures: [] };
+export function removeOrphans(root) {
   for (const dir of packageDirs(root)) {
-    const file = join(root, dir, 'test-results', 'vitest.json');
-    if (!existsSync(file)) {
-      const manifest = JSON.parse(readFileSync(join(root, dir, 'package.json'), 'utf8'));
-      // A package whose tests could not even start must not look like success.
-      if (manifest.scripts?.test !== undefined) {
-        sum.failures.push({ name: dir, message: 'its tests left no result' });
+    // Only the compiler writes source maps, so the output of other build steps stays.
+    for (const map of outputsOf(root, dir).filter((file) => file.endsWith('.js.map'))) {
+      const base = map.slice(0, -'.js.map'.length);
+      const source = join(root, dir, 'src', `${relative(join(root, dir, 'dist'), base)}.ts`);
+      if (existsSync(source)) continue;
+      for (const ending of ['.js', '.js.map', '.d.ts', '.d.ts.map']) {
+        rmSync(base + ending, { force: true });
       }
-      continue;
     }
-    const result = JSON.parse(readFileSync(file, 'utf8'));
-    sum.passed += result.numPassedTests;
-    sum.skipped += result.numPendingTests + result.numTodoTests;
-    sum.failures.push(...result.testResults.flatMap((each) => failuresOf(each, root)));
   }
-  return sum;
-}
-
-function failuresOf(fileResult, root) {
-  const path = relative(root, fileResult.name);
-  const tests = fileResult.assertionResults.filter(({ status }) => status === 'failed');
-  // A file that fails to load has no failed test in it.
-  if (fileResult.status === 'failed' && tests.length === 0) {
-    return [{ name: path, message: fileResult.message }];
-  }
-  return tests.map(({ fullName, failureMessages }) => ({
-    name: `${path}: ${fullName}`,
-    message: failureMessages.join('\n'),
-  }));
-}
-
-const messageLinesMax = 8;
-
-/** The end of a run. It repeats what failed: that was printed among all other packages, and often only the end of a log is kept. */
-export function summaryOf({ passed, skipped, failures }) {
-  const lines = failures.flatMap(({ name, message }) => [
-    `FAIL ${name}`,
-    ...message.split('\n', messageLinesMax).map((line) => `  ${line}`),
-  ]);
-  const skips = skipped > 0 ? `, ${skipped} skipped` : '';
-  return [...lines, `${passed} passed, ${failures.length} failed${skips}`, ''].join('\n');
 }

@@ -2,7 +2,7 @@
 import { runCommand } from './command.js';
 import type { Sample } from './comparison.js';
 
-const runMsMax = 300_000;
+const RUN_MS_MAX = 300_000;
 
 /** One of the summaries of a run. */
 export interface ToolSummary extends Required<Pick<Sample, 'perSecond' | 'p50Ms' | 'p99Ms'>> {
@@ -33,7 +33,7 @@ export async function runBenchmarkTool(
   args: readonly string[],
 ): Promise<readonly ToolSummary[]> {
   const words = [`--endpoints=${endpoint}`, '--precise', ...args];
-  const output = await runCommand(program, words, { timeoutMs: runMsMax });
+  const output = await runCommand(program, words, { timeoutMs: RUN_MS_MAX });
   const summaries = parseSummaries(output);
   if (summaries === undefined) {
     throw new Error(`benchmark ${args.join(' ')}: no clean result:\n${output.slice(-2000)}`);

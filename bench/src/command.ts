@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 
 /** The summaries of load tools are short and come last; progress bars before them are long. */
-const outputCharactersMax = 262_144;
+const OUTPUT_CHARACTERS_MAX = 262_144;
 
 export interface CommandOptions {
   /** The program is killed after this long. */
@@ -32,7 +32,7 @@ export async function runCommand(
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], cwd });
   let text = '';
   const keep = (chunk: string): void => {
-    text = (text + chunk).slice(-outputCharactersMax);
+    text = (text + chunk).slice(-OUTPUT_CHARACTERS_MAX);
   };
   child.stdout.setEncoding('utf8').on('data', keep);
   child.stderr.setEncoding('utf8').on('data', keep);

@@ -34,7 +34,7 @@ export interface Comparison {
 }
 
 /** Rounds that differ by more than this share of their median deserve a word. */
-export const spreadMax = 0.2;
+export const SPREAD_MAX = 0.2;
 
 export function seriesOf(samples: readonly Sample[]): Series {
   const p50Ms = samples.flatMap((s) => s.p50Ms ?? []);

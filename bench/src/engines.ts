@@ -7,7 +7,7 @@ import { findReference, root } from './reference.js';
 import { Side } from './side.js';
 import { measureEngine, measureHuge, type EngineFigures } from './suites/engines.js';
 
-const usage = `Measures one member on each storage engine, one after the other, and prints a table.
+const USAGE = `Measures one member on each storage engine, one after the other, and prints a table.
 
   --engines sqlite,rocksdb,leveldb   which; etcd is the reference
   --keys 1000000                     small keys to load
@@ -70,5 +70,5 @@ async function main(): Promise<void> {
   process.stdout.write(`${describeMachine().join('\n')}\n\n${table(results)}\n`);
 }
 
-if (values.help) process.stdout.write(usage);
+if (values.help) process.stdout.write(USAGE);
 else await main();

@@ -10,8 +10,8 @@ import type { Shape } from './shape.js';
 import type { Side } from './side.js';
 import { withRevisionCheck } from './verified.js';
 
-export const keyBytes = 32;
-export const valueBytes = 256;
+export const KEY_BYTES = 32;
+export const VALUE_BYTES = 256;
 
 export interface LoadGenerator {
   readonly name: string;
@@ -19,8 +19,8 @@ export interface LoadGenerator {
   get(side: Side, shape: Shape, requests: number, serializable: boolean): Promise<Sample>;
 }
 
-const key = Buffer.alloc(keyBytes, 'k');
-const put = PutRequest.create({ key, value: Buffer.alloc(valueBytes, 'v') });
+const key = Buffer.alloc(KEY_BYTES, 'k');
+const put = PutRequest.create({ key, value: Buffer.alloc(VALUE_BYTES, 'v') });
 
 /** One key of 32 bytes, overwritten with 256 bytes again and again. */
 export function putsInShape(side: Side, shape: Shape, requests: number): H2loadRun {
@@ -59,7 +59,7 @@ export async function readsByH2load(
   keys: number,
 ): Promise<H2loadResult> {
   const expected = framed(await side.client.unaryBytes(kvService.range, range)).length;
-  if (expected < keys * (keyBytes + valueBytes)) {
+  if (expected < keys * (KEY_BYTES + VALUE_BYTES)) {
     throw new Error(`${side.name}: the read finds too few values`);
   }
   const message = kvService.range.request.encode(range);

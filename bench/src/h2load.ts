@@ -11,7 +11,7 @@ import { inFlight } from './shape.js';
 import type { Shape } from './shape.js';
 import type { Side } from './side.js';
 
-const runMsMax = 120_000;
+const RUN_MS_MAX = 120_000;
 
 /** What h2load says of one run. */
 export interface H2loadSummary {
@@ -70,7 +70,7 @@ export async function runH2load(run: H2loadRun): Promise<H2loadResult> {
       ...Object.entries(side.metadata).map(([name, value]) => `--header=${name}: ${value}`),
       `${side.url}${run.path}`,
     ];
-    const output = await runCommand('h2load', args, { timeoutMs: runMsMax });
+    const output = await runCommand('h2load', args, { timeoutMs: RUN_MS_MAX });
     const summary = parseH2load(output);
     if (summary?.others !== 0 || summary.succeeded !== requests) {
       throw new Error(`h2load ${run.path}: not all of ${String(requests)} succeeded:\n${output}`);

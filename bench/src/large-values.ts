@@ -7,9 +7,9 @@ import { RpcClient } from './rpc-client.js';
 import type { Side } from './side.js';
 import { quantile } from './statistics.js';
 
-const connections = 8;
-const attemptsMax = 20;
-const poolBytes = 16 * 1024 * 1024;
+const CONNECTIONS = 8;
+const ATTEMPTS_MAX = 20;
+const POOL_BYTES = 16 * 1024 * 1024;
 
 export interface LargeLoad {
   readonly count: number;
@@ -28,7 +28,7 @@ async function putOnce(client: RpcClient, request: PutRequest): Promise<void> {
       return;
     } catch (error) {
       const isGivenUp = error instanceof Error && error.message.includes('request timed out');
-      if (!isGivenUp || attempt === attemptsMax) throw error;
+      if (!isGivenUp || attempt === ATTEMPTS_MAX) throw error;
     }
   }
 }
@@ -38,7 +38,7 @@ export async function loadLarge(
   side: Side,
   { count, valueBytes, msMax = Infinity, onPut }: LargeLoad,
 ): Promise<Sample & { readonly count: number }> {
-  const pool = randomBytes(poolBytes);
+  const pool = randomBytes(POOL_BYTES);
   const latenciesMs: number[] = [];
   const startedMs = performance.now();
   let begun = 0;
@@ -47,7 +47,7 @@ export async function loadLarge(
     try {
       while (begun < count && performance.now() - startedMs < msMax) {
         const number = begun++;
-        const at = (number * 65_537) % (poolBytes - valueBytes);
+        const at = (number * 65_537) % (POOL_BYTES - valueBytes);
         const value = pool.subarray(at, at + valueBytes);
         const putMs = performance.now();
         await putOnce(client, PutRequest.create({ key: keyOf(number), value }));
@@ -58,7 +58,7 @@ export async function loadLarge(
       client.close();
     }
   };
-  await Promise.all(Array.from({ length: connections }, work));
+  await Promise.all(Array.from({ length: CONNECTIONS }, work));
   const perSecond = (latenciesMs.length / (performance.now() - startedMs)) * 1000;
   const sorted = Float64Array.from(latenciesMs);
   return {

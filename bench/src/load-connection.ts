@@ -8,20 +8,20 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 
-const frameHeadBytes = 9;
-const windowBytes = 0x3fff_ffff;
+const FRAME_HEAD_BYTES = 9;
+const WINDOW_BYTES = 0x3fff_ffff;
 const FrameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, window: 8 };
-const endStream = 0x1;
-const endHeaders = 0x4;
-const ack = 0x1;
+const END_STREAM = 0x1;
+const END_HEADERS = 0x4;
+const ACK = 0x1;
 
 export function frame(type: number, flags: number, stream: number, payload: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(frameHeadBytes + payload.length);
+  const bytes = Buffer.allocUnsafe(FRAME_HEAD_BYTES + payload.length);
   bytes.writeUIntBE(payload.length, 0, 3);
   bytes.writeUInt8(type, 3);
   bytes.writeUInt8(flags, 4);
   bytes.writeUInt32BE(stream, 5);
-  bytes.set(payload, frameHeadBytes);
+  bytes.set(payload, FRAME_HEAD_BYTES);
   return bytes;
 }
 
@@ -102,7 +102,7 @@ export class LoadConnection {
     this.#socket.once('connect', () => {
       this.#socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
       this.#socket.write(frame(FrameType.settings, 0, 0, Buffer.alloc(0)));
-      this.#socket.write(frame(FrameType.window, 0, 0, uint32(windowBytes)));
+      this.#socket.write(frame(FrameType.window, 0, 0, uint32(WINDOW_BYTES)));
       this.#fill();
     });
     this.#socket.on('data', (chunk: Buffer) => {
@@ -140,8 +140,8 @@ export class LoadConnection {
       this.#nextStream += 2;
       this.#sendWindow -= body.length;
       this.#calls.set(stream, { startedMs: performance.now(), answered: false });
-      out.push(frame(FrameType.headers, endHeaders, stream, block));
-      out.push(frame(FrameType.data, endStream, stream, body));
+      out.push(frame(FrameType.headers, END_HEADERS, stream, block));
+      out.push(frame(FrameType.data, END_STREAM, stream, body));
     }
     if (out.length > 0) this.#socket.write(Buffer.concat(out));
     else if (this.#calls.size === 0 && isOver) this.#resolve();
@@ -150,15 +150,15 @@ export class LoadConnection {
   #receive(chunk: Buffer): void {
     const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
     let at = 0;
-    while (bytes.length - at >= frameHeadBytes) {
-      const end = at + frameHeadBytes + bytes.readUIntBE(at, 3);
+    while (bytes.length - at >= FRAME_HEAD_BYTES) {
+      const end = at + FRAME_HEAD_BYTES + bytes.readUIntBE(at, 3);
       if (end > bytes.length) break;
       const stream = bytes.readUInt32BE(at + 5);
       this.#onFrame(
         bytes.readUInt8(at + 3),
         bytes.readUInt8(at + 4),
         stream,
-        bytes.subarray(at + frameHeadBytes, end),
+        bytes.subarray(at + FRAME_HEAD_BYTES, end),
       );
       at = end;
     }
@@ -174,15 +174,15 @@ export class LoadConnection {
         break;
       }
       case FrameType.headers:
-        if ((flags & endStream) !== 0) this.#onEnd(stream);
+        if ((flags & END_STREAM) !== 0) this.#onEnd(stream);
         break;
       case FrameType.settings:
-        if ((flags & ack) === 0) {
-          this.#socket.write(frame(FrameType.settings, ack, 0, Buffer.alloc(0)));
+        if ((flags & ACK) === 0) {
+          this.#socket.write(frame(FrameType.settings, ACK, 0, Buffer.alloc(0)));
         }
         break;
       case FrameType.ping:
-        if ((flags & ack) === 0) this.#socket.write(frame(FrameType.ping, ack, 0, payload));
+        if ((flags & ACK) === 0) this.#socket.write(frame(FrameType.ping, ACK, 0, payload));
         break;
       case FrameType.window:
         if (stream === 0) this.#sendWindow += payload.readUInt32BE(0);

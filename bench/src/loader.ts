@@ -1,7 +1,7 @@
 /** Fills a store with distinct keys: one by one as the load that is measured, or in transactions where only the result matters. */
 import { PutRequest, RangeRequest, RequestOp, TxnRequest, kvService } from '@kv/proto';
 import type { Sample } from './comparison.js';
-import { keyBytes, valueBytes } from './generators.js';
+import { KEY_BYTES, VALUE_BYTES } from './generators.js';
 import { LoadConnection } from './load-connection.js';
 import { framed } from './rpc-client.js';
 import type { Shape } from './shape.js';
@@ -10,19 +10,19 @@ import { quantile } from './statistics.js';
 import { withRevisionCheck } from './verified.js';
 
 /** etcd's default bound is 128 operations. */
-const operationsPerTxn = 100;
-const txnsInFlight = 8;
+const OPERATIONS_PER_TXN = 100;
+const TXNS_IN_FLIGHT = 8;
 
 /** The key of a number: as long as every other, in the order of numbers. */
 export function keyOf(number: number): Buffer {
-  return Buffer.from(`/bench/${String(number).padStart(keyBytes - 7, '0')}`);
+  return Buffer.from(`/bench/${String(number).padStart(KEY_BYTES - 7, '0')}`);
 }
 
-const value = Buffer.alloc(valueBytes, 'v');
+const value = Buffer.alloc(VALUE_BYTES, 'v');
 
 /** A prime: steps of so many keys visit all of them in an order like that of chance. */
-const scatteringStep = 7_368_787;
-const steadyInFlightMax = 200;
+const SCATTERING_STEP = 7_368_787;
+const STEADY_IN_FLIGHT_MAX = 200;
 
 export interface LoadSample extends Sample {
   /** The slowest call. */
@@ -60,11 +60,11 @@ export async function putSteadily(
       host,
       port: Number(port),
       path,
-      streams: steadyInFlightMax,
+      streams: STEADY_IN_FLIGHT_MAX,
       isDue: () => isOver || begun * 1000 < (performance.now() - startedMs) * perSecond,
       nextBody: () => {
         if (isOver) return undefined;
-        const key = keyOf((begun++ * scatteringStep) % keys);
+        const key = keyOf((begun++ * SCATTERING_STEP) % keys);
         return framed(request.encode(PutRequest.create({ key, value })));
       },
       onAnswer: (latencyMs) => {
@@ -96,7 +96,7 @@ export function readScattered(
   const template = framed(
     request.encode(RangeRequest.create({ key: keyOf(0), serializable: true })),
   );
-  const numberOf = (n: number): number => (n * scatteringStep) % keys;
+  const numberOf = (n: number): number => (n * SCATTERING_STEP) % keys;
   return callEach({ endpoint, path, template, numberOf }, count, shape);
 }
 
@@ -177,7 +177,7 @@ export async function fillByTxns(side: Side, from: number, to: number): Promise<
   const work = async (): Promise<void> => {
     while (next < to) {
       const first = next;
-      next = Math.min(to, first + operationsPerTxn);
+      next = Math.min(to, first + OPERATIONS_PER_TXN);
       const success = Array.from({ length: next - first }, (_, i) =>
         RequestOp.create({
           request: {
@@ -189,5 +189,5 @@ export async function fillByTxns(side: Side, from: number, to: number): Promise<
       await side.client.unary(kvService.txn, TxnRequest.create({ success }));
     }
   };
-  await Promise.all(Array.from({ length: txnsInFlight }, work));
+  await Promise.all(Array.from({ length: TXNS_IN_FLIGHT }, work));
 }

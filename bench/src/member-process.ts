@@ -20,8 +20,8 @@ export interface MemberOptions {
   readonly env?: Readonly<Record<string, string>> | undefined;
 }
 
-const readyLine = 'ready to serve client requests';
-const startMsMax = 120_000;
+const READY_LINE = 'ready to serve client requests';
+const START_MS_MAX = 120_000;
 const url = (port: number): string => `http://127.0.0.1:${String(port)}`;
 
 /** All that differs from the defaults: room for the big store, and TLS where it is measured. */
@@ -79,11 +79,13 @@ export class MemberProcess {
     let tail = '';
     await new Promise<void>((resolve, reject) => {
       const timer = setTimeout(() => {
-        reject(new Error(`${executable} does not serve after ${String(startMsMax)} ms:\n${tail}`));
-      }, startMsMax);
+        reject(
+          new Error(`${executable} does not serve after ${String(START_MS_MAX)} ms:\n${tail}`),
+        );
+      }, START_MS_MAX);
       child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
         tail = (tail + chunk).slice(-8192);
-        if (!tail.includes(readyLine)) return;
+        if (!tail.includes(READY_LINE)) return;
         clearTimeout(timer);
         resolve();
       });

@@ -3,7 +3,7 @@ import { Command, Option } from 'commander';
 import type { Shape } from './shape.js';
 import { allShapes, clusterShapes, parseShape } from './shape.js';
 
-export const suiteNames = [
+export const SUITE_NAMES = [
   'durability',
   'shapes',
   'start',
@@ -15,7 +15,7 @@ export const suiteNames = [
   'watchers',
   'store',
 ] as const;
-export type SuiteName = (typeof suiteNames)[number];
+export type SuiteName = (typeof SUITE_NAMES)[number];
 
 export interface Options {
   /** Suites, or words that the name of a workload contains; empty: everything. */
@@ -33,15 +33,15 @@ export interface Options {
   readonly firstPort: number;
 }
 
-const defaults = { rounds: '3', seconds: '1.5', keys: '1000000', members: '1', port: '21700' };
+const DEFAULTS = { rounds: '3', seconds: '1.5', keys: '1000000', members: '1', port: '21700' };
 
 type Values = Partial<Record<'only' | 'shapes' | 'markdown' | 'json', string>> &
-  Record<keyof typeof defaults, string>;
+  Record<keyof typeof DEFAULTS, string>;
 
 function benchCommand(): Command {
-  const suites = suiteNames.join(', ');
-  const preset = (flags: string, name: keyof typeof defaults, description: string): Option =>
-    new Option(flags, description).default(defaults[name], defaults[name]);
+  const suites = SUITE_NAMES.join(', ');
+  const preset = (flags: string, name: keyof typeof DEFAULTS, description: string): Option =>
+    new Option(flags, description).default(DEFAULTS[name], DEFAULTS[name]);
   const cluster = 'puts against three local members on each side, instead of everything else';
   const markdown = 'between the marks of docs/benchmarks.md, or as a new file';
   return new Command('npm run bench --')
@@ -77,7 +77,7 @@ export function parseOptions(
     return { problems: [error instanceof Error ? error.message : String(error)] };
   }
   const problems: string[] = [];
-  const number = (name: keyof typeof defaults, min: number, max: number, whole = true): number => {
+  const number = (name: keyof typeof DEFAULTS, min: number, max: number, whole = true): number => {
     const value = Number(values[name]);
     if (!(value >= min && value <= max) || (whole && !Number.isInteger(value))) {
       problems.push(
@@ -124,6 +124,6 @@ export function isChosen(
   workload?: string,
 ): boolean {
   if (only.length === 0 || only.includes(suite)) return true;
-  const isSuite = (word: string): boolean => suiteNames.some((name) => name === word);
+  const isSuite = (word: string): boolean => SUITE_NAMES.some((name) => name === word);
   return workload !== undefined && only.some((word) => !isSuite(word) && workload.includes(word));
 }

@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url';
 import { runCommand } from './command.js';
 
 export const root: string = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
-const version = '3.7.1';
+const VERSION = '3.7.1';
 const buildScript = join(root, '..', 'shared', 'reference', 'build.sh');
-const buildMsMax = 15 * 60_000;
+const BUILD_MS_MAX = 15 * 60_000;
 
 export interface Reference {
   readonly etcd: string;
@@ -24,18 +24,18 @@ function below(dir: string): Reference | undefined {
 export async function findReference(say: (line: string) => void): Promise<Reference> {
   const dir = process.env['REF'] ?? join(homedir(), 'ref');
   if (below(dir) === undefined && existsSync(buildScript)) {
-    say(`building etcd ${version} into ${dir} (about two minutes)`);
-    await runCommand('bash', [buildScript], { timeoutMs: buildMsMax });
+    say(`building etcd ${VERSION} into ${dir} (about two minutes)`);
+    await runCommand('bash', [buildScript], { timeoutMs: BUILD_MS_MAX });
   }
   const found = below(dir);
   if (found === undefined) {
     throw new Error(
-      `the reference is not in ${dir}: set REF to a folder with the programs etcd and benchmark (go.etcd.io/etcd/v3/tools/benchmark) of ${version}`,
+      `the reference is not in ${dir}: set REF to a folder with the programs etcd and benchmark (go.etcd.io/etcd/v3/tools/benchmark) of ${VERSION}`,
     );
   }
   const printed = await runCommand(found.etcd, ['--version'], { timeoutMs: 10_000 });
-  if (!printed.includes(`etcd Version: ${version}`)) {
-    throw new Error(`${found.etcd} is not ${version}: ${printed.split('\n')[0] ?? ''}`);
+  if (!printed.includes(`etcd Version: ${VERSION}`)) {
+    throw new Error(`${found.etcd} is not ${VERSION}: ${printed.split('\n')[0] ?? ''}`);
   }
   return found;
 }

@@ -11,11 +11,15 @@ const put: Comparison = {
   better: 'more',
   goal: 2,
   ours: {
-    ...{ values: [100, 300, 200], p50Ms: [1, 2, 3], p99Ms: [9, 9, 9] },
+    values: [100, 300, 200],
+    p50Ms: [1, 2, 3],
+    p99Ms: [9, 9, 9],
     processorMicros: [20, 25, 30],
   },
   theirs: {
-    ...{ values: [125, 125, 125], p50Ms: [4, 4, 4], p99Ms: [8, 8, 8] },
+    values: [125, 125, 125],
+    p50Ms: [4, 4, 4],
+    p99Ms: [8, 8, 8],
     processorMicros: [50, 50, 50],
   },
 };
@@ -45,13 +49,18 @@ test('the report shows tails and processor time of both, and marks what is scatt
     'put 1x1',
     '200',
     '125',
-    '~1.60x',
+    '~1.60x better',
     '9 / 8',
     '25 / 50',
     '',
   ]);
-  expect(cells('| memory')).toEqual(['', 'memory, MiB', '100', '250', '2.50x', '']);
+  expect(cells('| memory')).toEqual(['', 'memory, MiB', '100', '250', '2.50x better', '']);
   expect(text).toContain('- watch: no clean result');
+});
+
+test('the report shows a loss as a loss', () => {
+  const lost = { ...memory, ours: memory.theirs, theirs: memory.ours };
+  expect(markdownReport([], [lost], [])).toContain('**2.50x worse**');
 });
 
 test('the JSON holds every round', () => {

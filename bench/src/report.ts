@@ -1,5 +1,5 @@
 /** Comparisons as text: Markdown tables for people, JSON for programs. */
-import { spreadMax, spreadOf, timesBetter } from './comparison.js';
+import { SPREAD_MAX, spreadOf, timesBetter } from './comparison.js';
 import type { Comparison } from './comparison.js';
 import { median } from './statistics.js';
 
@@ -10,8 +10,14 @@ export function figure(value: number): string {
   return value === 0 ? '0' : Number(value.toPrecision(3)).toString();
 }
 
-const times = (value: number): string =>
-  Number.isNaN(value) ? '?' : `${value >= 100 ? figure(value) : value.toFixed(2)}x`;
+/** Says in words which side is ahead, and puts a loss in bold, so that no reader takes `0.8x` for a gain. */
+function verdict(ratio: number, isUncertain: boolean): string {
+  if (Number.isNaN(ratio)) return '?';
+  const factor = Math.max(ratio, 1 / ratio);
+  const times = `${isUncertain ? '~' : ''}${factor >= 100 ? figure(factor) : factor.toFixed(2)}x`;
+  if (factor < 1.005) return times;
+  return ratio > 1 ? `${times} better` : `**${times} worse**`;
+}
 
 /** Both sides' medians in one cell; empty where one of them has none. */
 const pair = (mine: readonly number[] | undefined, other: readonly number[] | undefined): string =>
@@ -20,18 +26,18 @@ const pair = (mine: readonly number[] | undefined, other: readonly number[] | un
     : `${figure(median(mine))} / ${figure(median(other))}`;
 
 /** Columns that a section has only if one of its rows fills them. Throughput at a fixed number of calls says what p50 is. */
-const pairs = [
+const PAIRS = [
   ['p99 ms', 'p99Ms'],
-  ['processor µs', 'processorMicros'],
+  ['CPU µs', 'processorMicros'],
 ] as const;
 
-function cellsOf(row: Comparison, shown: readonly (typeof pairs)[number][]): string[] {
+function cellsOf(row: Comparison, shown: readonly (typeof PAIRS)[number][]): string[] {
   const { name, unit, ours, theirs } = row;
   return [
     unit === 'requests/s' ? name : `${name}, ${unit}`,
     figure(median(ours.values)),
     figure(median(theirs.values)),
-    `${spreadOf(row) > spreadMax ? '~' : ''}${times(timesBetter(row))}`,
+    verdict(timesBetter(row), spreadOf(row) > SPREAD_MAX),
     ...shown.map(([, key]) => pair(ours[key], theirs[key])),
   ];
 }
@@ -51,14 +57,8 @@ export function markdownTable(
 }
 
 function sectionText(title: string, rows: readonly Comparison[]): string {
-  const shown = pairs.filter(([, key]) => rows.some((row) => row.ours[key] !== undefined));
-  const header = [
-    'workload',
-    'ours',
-    'etcd 3.7.1',
-    'ours is better',
-    ...shown.map(([title]) => title),
-  ];
+  const shown = PAIRS.filter(([, key]) => rows.some((row) => row.ours[key] !== undefined));
+  const header = ['workload', 'ours', 'etcd 3.7.1', 'ours is', ...shown.map(([title]) => title)];
   const table = markdownTable(
     header,
     rows.map((row) => cellsOf(row, shown)),
@@ -66,7 +66,7 @@ function sectionText(title: string, rows: readonly Comparison[]): string {
   return `### ${title}\n\n${table}`;
 }
 
-const legend = `Medians of the rounds; p99, and processor time of the servers for each operation, are ours / etcd. \`~\`: rounds lie more than ${String(spreadMax * 100)} % apart.`;
+const LEGEND = `Figures are medians of the rounds. The p99 and the servers' CPU time for each operation are given as ours / etcd. \`~\` marks rounds that lie more than ${String(SPREAD_MAX * 100)} % apart.`;
 
 /** What it ran on, a table for each section in order of appearance, and what went wrong. */
 export function markdownReport(
@@ -83,7 +83,7 @@ export function markdownReport(
         rows.filter((row) => row.section === section),
       ),
     ),
-    legend,
+    LEGEND,
   ];
   if (problems.length > 0) {
     parts.push(`No result:\n\n${problems.map((problem) => `- ${problem}`).join('\n')}`);
@@ -106,12 +106,12 @@ export function jsonReport(
 }
 
 const openMark = (members: number): string => `<!-- bench: ${String(members)} on each side -->`;
-const closeMark = '<!-- /bench -->';
+const CLOSE_MARK = '<!-- /bench -->';
 
 /** Puts the report between the marks of a document that has them, so that the words around it stay; else it is the whole document. */
 export function withinMarks(document: string, report: string, members: number): string {
   const start = document.indexOf(openMark(members));
-  const end = document.indexOf(closeMark, start);
+  const end = document.indexOf(CLOSE_MARK, start);
   if (start < 0 || end < 0) return report;
   const before = document.slice(0, start + openMark(members).length);
   return `${before}\n\n${report.trim()}\n\n${document.slice(end)}`;

@@ -43,7 +43,9 @@ test('each round warms up and measures both sides, and the other begins the next
   expect(row).toMatchObject({ better: 'more', goal: 2, ours: { values: [1000, 1000] } });
   expect(row.ours.processorMicros).toEqual([20, 20]);
   expect(row.theirs).toEqual({
-    ...{ values: [400, 400], p50Ms: [1, 1], p99Ms: [2, 2] },
+    values: [400, 400],
+    p50Ms: [1, 1],
+    p99Ms: [2, 2],
     processorMicros: [50, 50],
   });
   expect(lines[1]).toMatch(/^put, round 2, load average [\d.]+: ours 1000, etcd 400 requests\/s$/);

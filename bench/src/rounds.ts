@@ -25,7 +25,7 @@ export interface Setting {
 }
 
 /** The share of a round's length that warms up before it. */
-const warmUpShare = 0.25;
+const WARM_UP_SHARE = 0.25;
 
 /** The sides in the order of this round: who begins changes, so that neither always comes second. */
 export function inTurn<T>(
@@ -52,7 +52,7 @@ export async function compare(workload: Workload, setting: Setting): Promise<Com
   for (let round = 0; round < rounds; round += 1) {
     const load = loadAverage();
     for (const side of inTurn(setting, round)) {
-      const warm = await workload.run(side, requests(side, warmUpShare));
+      const warm = await workload.run(side, requests(side, WARM_UP_SHARE));
       rates.set(side, warm.perSecond);
       const before = side.processorMicros();
       const sample = await workload.run(side, requests(side, 1));

@@ -3,15 +3,15 @@ import { connect, constants } from 'node:http2';
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from '@kv/proto';
 
-const headBytes = 5;
-const windowBytes = 16 * 1024 * 1024;
+const HEAD_BYTES = 5;
+const WINDOW_BYTES = 16 * 1024 * 1024;
 
 /** A message with the five bytes before it that gRPC puts there: not compressed, length. */
 export function framed(message: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(headBytes + message.length);
+  const bytes = Buffer.allocUnsafe(HEAD_BYTES + message.length);
   bytes.writeUInt8(0, 0);
   bytes.writeUInt32BE(message.length, 1);
-  bytes.set(message, headBytes);
+  bytes.set(message, HEAD_BYTES);
   return bytes;
 }
 
@@ -19,7 +19,7 @@ export function framed(message: Uint8Array): Buffer {
 class MessageCutter {
   #chunks: Buffer[] = [];
   #length = 0;
-  #wanted = headBytes;
+  #wanted = HEAD_BYTES;
 
   take(chunk: Buffer, onMessage: (message: Buffer) => void): void {
     this.#chunks.push(chunk);
@@ -27,9 +27,9 @@ class MessageCutter {
     if (this.#length < this.#wanted) return;
     let bytes = Buffer.concat(this.#chunks);
     for (;;) {
-      this.#wanted = bytes.length < headBytes ? headBytes : headBytes + bytes.readUInt32BE(1);
+      this.#wanted = bytes.length < HEAD_BYTES ? HEAD_BYTES : HEAD_BYTES + bytes.readUInt32BE(1);
       if (bytes.length < this.#wanted) break;
-      onMessage(bytes.subarray(headBytes, this.#wanted));
+      onMessage(bytes.subarray(HEAD_BYTES, this.#wanted));
       bytes = bytes.subarray(this.#wanted);
     }
     this.#chunks = [bytes];
@@ -54,14 +54,14 @@ export class RpcClient {
   /** `url` has no path; the connection is made at once. Certificates of https are not verified: members make their own. */
   constructor(url: string) {
     this.#session = connect(url, {
-      settings: { initialWindowSize: windowBytes },
+      settings: { initialWindowSize: WINDOW_BYTES },
       rejectUnauthorized: false,
     });
     this.#session.on('error', (error: Error) => {
       this.#failure = error;
     });
     this.#session.once('connect', () => {
-      this.#session.setLocalWindowSize(windowBytes * 4);
+      this.#session.setLocalWindowSize(WINDOW_BYTES * 4);
     });
   }
 

@@ -31,7 +31,7 @@ export interface RunOptions {
 }
 
 /** Ports that one side takes at most: two for each of three members, with room. */
-const portsPerSide = 8;
+const PORTS_PER_SIDE = 8;
 
 export class Run {
   readonly rows: Comparison[] = [];
@@ -99,7 +99,7 @@ export class Run {
         name: 'etcd',
         executable: reference.etcd,
         members,
-        firstPort: firstPort + portsPerSide,
+        firstPort: firstPort + PORTS_PER_SIDE,
         access,
       }),
     };

@@ -29,7 +29,7 @@ tests:
           - exp_labels: { severity: warning, job: etcd, instance: a }
             exp_annotations:
               summary: A member does not respond to scrapes.
-              runbook_url: docs/monitoring.md#etcdmemberdown
+              runbook_url: docs/reference/alerts.md#etcdmemberdown
   - name: EtcdQuorumLost is silent
     interval: 1m
     input_series:
@@ -58,7 +58,7 @@ tests:
           - exp_labels: { severity: critical, job: etcd }
             exp_annotations:
               summary: No majority of the members is up.
-              runbook_url: docs/monitoring.md#etcdquorumlost
+              runbook_url: docs/reference/alerts.md#etcdquorumlost
   - name: EtcdNoLeader is silent
     interval: 1m
     input_series:
@@ -79,7 +79,7 @@ tests:
           - exp_labels: { severity: critical, job: etcd, instance: a }
             exp_annotations:
               summary: A member has no leader.
-              runbook_url: docs/monitoring.md#etcdnoleader
+              runbook_url: docs/reference/alerts.md#etcdnoleader
   - name: EtcdFrequentElections is silent
     interval: 1m
     input_series:
@@ -100,7 +100,7 @@ tests:
           - exp_labels: { severity: warning, job: etcd }
             exp_annotations:
               summary: The leader changes often.
-              runbook_url: docs/monitoring.md#etcdfrequentelections
+              runbook_url: docs/reference/alerts.md#etcdfrequentelections
   - name: EtcdCorruptAlarm is silent
     interval: 1m
     input_series:
@@ -121,7 +121,7 @@ tests:
           - exp_labels: { severity: critical, job: etcd, alarm_type: CORRUPT }
             exp_annotations:
               summary: The data of a member differs from that of the others, and writes are refused.
-              runbook_url: docs/monitoring.md#etcdcorruptalarm
+              runbook_url: docs/reference/alerts.md#etcdcorruptalarm
   - name: EtcdNoSpaceAlarm is silent
     interval: 1m
     input_series:
@@ -142,7 +142,7 @@ tests:
           - exp_labels: { severity: critical, job: etcd, alarm_type: NOSPACE }
             exp_annotations:
               summary: Writes that add data are refused.
-              runbook_url: docs/monitoring.md#etcdnospacealarm
+              runbook_url: docs/reference/alerts.md#etcdnospacealarm
   - name: EtcdQuotaNearlyUsed is silent
     interval: 1m
     input_series:
@@ -167,7 +167,7 @@ tests:
           - exp_labels: { severity: warning, job: etcd, instance: a }
             exp_annotations:
               summary: The store has used 80 % of its quota.
-              runbook_url: docs/monitoring.md#etcdquotanearlyused
+              runbook_url: docs/reference/alerts.md#etcdquotanearlyused
   - name: EtcdMemoryFull is silent
     interval: 1m
     input_series:
@@ -188,7 +188,7 @@ tests:
           - exp_labels: { severity: critical, job: etcd, instance: a }
             exp_annotations:
               summary: A member refuses data because its memory is nearly full.
-              runbook_url: docs/monitoring.md#etcdmemoryfull
+              runbook_url: docs/reference/alerts.md#etcdmemoryfull
   - name: EtcdClientsShed is silent
     interval: 1m
     input_series:
@@ -213,7 +213,7 @@ tests:
           - exp_labels: { severity: warning, job: etcd, instance: a }
             exp_annotations:
               summary: A member has ended or refused clients to stay within its memory budget.
-              runbook_url: docs/monitoring.md#etcdclientsshed
+              runbook_url: docs/reference/alerts.md#etcdclientsshed
   - name: EtcdSaturated is silent
     interval: 1m
     input_series:
@@ -234,7 +234,7 @@ tests:
           - exp_labels: { severity: warning, job: etcd, instance: a }
             exp_annotations:
               summary: Requests have been waiting for their turn for 15 minutes.
-              runbook_url: docs/monitoring.md#etcdsaturated
+              runbook_url: docs/reference/alerts.md#etcdsaturated
   - name: EtcdSlowDisk is silent
     interval: 1m
     input_series:
@@ -263,7 +263,7 @@ tests:
           - exp_labels: { severity: warning, job: etcd, instance: a }
             exp_annotations:
               summary: Syncs of the WAL are slow.
-              runbook_url: docs/monitoring.md#etcdslowdisk
+              runbook_url: docs/reference/alerts.md#etcdslowdisk
   - name: EtcdProposalsFailing is silent
     interval: 1m
     input_series:
@@ -284,7 +284,7 @@ tests:
           - exp_labels: { severity: warning, job: etcd, instance: a }
             exp_annotations:
               summary: Writes fail or time out.
-              runbook_url: docs/monitoring.md#etcdproposalsfailing
+              runbook_url: docs/reference/alerts.md#etcdproposalsfailing
   - name: EtcdFileDescriptorsNearlyUsed is silent
     interval: 1m
     input_series:
@@ -309,7 +309,7 @@ tests:
           - exp_labels: { severity: warning, job: etcd, instance: a }
             exp_annotations:
               summary: A member has used 80 % of its file descriptors.
-              runbook_url: docs/monitoring.md#etcdfiledescriptorsnearlyused
+              runbook_url: docs/reference/alerts.md#etcdfiledescriptorsnearlyused
   - name: EtcdBackupOutdated is silent
     interval: 1m
     input_series:
@@ -332,7 +332,7 @@ tests:
           - exp_labels: { severity: critical, job: etcd }
             exp_annotations:
               summary: The continuous backup is more than 10 minutes old.
-              runbook_url: docs/monitoring.md#etcdbackupoutdated
+              runbook_url: docs/reference/alerts.md#etcdbackupoutdated
   - name: EtcdBackupVerificationFailed is silent
     interval: 1m
     input_series:
@@ -353,7 +353,7 @@ tests:
           - exp_labels: { severity: critical, job: etcd, instance: a, work: trial }
             exp_annotations:
               summary: The continuous backup could not be restored.
-              runbook_url: docs/monitoring.md#etcdbackupverificationfailed
+              runbook_url: docs/reference/alerts.md#etcdbackupverificationfailed
   - name: EtcdBackupHasOtherHistories is silent
     interval: 1m
     input_series:
@@ -378,4 +378,4 @@ tests:
           - exp_labels: { severity: warning, job: etcd, instance: a }
             exp_annotations:
               summary: The backup holds a history that this cluster does not write.
-              runbook_url: docs/monitoring.md#etcdbackuphasotherhistories
+              runbook_url: docs/reference/alerts.md#etcdbackuphasotherhistories

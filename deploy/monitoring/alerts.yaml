@@ -1,5 +1,5 @@
 # Prometheus alert rules. They select jobs whose name contains "etcd", and take each such job for one cluster.
-# docs/monitoring.md says how to install them, and what to do about each alert.
+# docs/guides/monitor.md says how to install them, and docs/reference/alerts.md says what to do about each alert.
 groups:
   - name: etcd
     rules:
@@ -9,104 +9,104 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A member does not respond to scrapes.
-          runbook_url: docs/monitoring.md#etcdmemberdown
+          runbook_url: docs/reference/alerts.md#etcdmemberdown
       - alert: EtcdQuorumLost
         expr: sum without (instance, pod) (up{job=~".*etcd.*"}) <= count without (instance, pod) (up{job=~".*etcd.*"}) / 2
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: No majority of the members is up.
-          runbook_url: docs/monitoring.md#etcdquorumlost
+          runbook_url: docs/reference/alerts.md#etcdquorumlost
       - alert: EtcdNoLeader
         expr: etcd_server_has_leader{job=~".*etcd.*"} == 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: A member has no leader.
-          runbook_url: docs/monitoring.md#etcdnoleader
+          runbook_url: docs/reference/alerts.md#etcdnoleader
       - alert: EtcdFrequentElections
         expr: max without (instance, pod) (increase(etcd_server_leader_changes_seen_total{job=~".*etcd.*"}[15m])) > 4
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: The leader changes often.
-          runbook_url: docs/monitoring.md#etcdfrequentelections
+          runbook_url: docs/reference/alerts.md#etcdfrequentelections
       - alert: EtcdCorruptAlarm
         expr: max without (instance, pod) (etcd_debugging_server_alarms{job=~".*etcd.*", alarm_type="CORRUPT"}) > 0
         labels: { severity: critical }
         annotations:
           summary: The data of a member differs from that of the others, and writes are refused.
-          runbook_url: docs/monitoring.md#etcdcorruptalarm
+          runbook_url: docs/reference/alerts.md#etcdcorruptalarm
       - alert: EtcdNoSpaceAlarm
         expr: max without (instance, pod) (etcd_debugging_server_alarms{job=~".*etcd.*", alarm_type="NOSPACE"}) > 0
         labels: { severity: critical }
         annotations:
           summary: Writes that add data are refused.
-          runbook_url: docs/monitoring.md#etcdnospacealarm
+          runbook_url: docs/reference/alerts.md#etcdnospacealarm
       - alert: EtcdQuotaNearlyUsed
         expr: etcd_mvcc_db_total_size_in_bytes{job=~".*etcd.*"} > 0.8 * etcd_server_quota_backend_bytes{job=~".*etcd.*"} > 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: The store has used 80 % of its quota.
-          runbook_url: docs/monitoring.md#etcdquotanearlyused
+          runbook_url: docs/reference/alerts.md#etcdquotanearlyused
       - alert: EtcdMemoryFull
         expr: kv_server_memory_full{job=~".*etcd.*"} == 1
         labels: { severity: critical }
         annotations:
           summary: A member refuses data because its memory is nearly full.
-          runbook_url: docs/monitoring.md#etcdmemoryfull
+          runbook_url: docs/reference/alerts.md#etcdmemoryfull
       - alert: EtcdClientsShed
         expr: increase(kv_client_memory_shed_total{job=~".*etcd.*"}[10m]) + increase(kv_client_memory_refused_total{job=~".*etcd.*"}[10m]) > 0
         labels: { severity: warning }
         annotations:
           summary: A member has ended or refused clients to stay within its memory budget.
-          runbook_url: docs/monitoring.md#etcdclientsshed
+          runbook_url: docs/reference/alerts.md#etcdclientsshed
       - alert: EtcdSaturated
         expr: kv_server_requests_waiting{job=~".*etcd.*"} > 100
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: Requests have been waiting for their turn for 15 minutes.
-          runbook_url: docs/monitoring.md#etcdsaturated
+          runbook_url: docs/reference/alerts.md#etcdsaturated
       - alert: EtcdSlowDisk
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*etcd.*"}[5m])) > 0.25
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: Syncs of the WAL are slow.
-          runbook_url: docs/monitoring.md#etcdslowdisk
+          runbook_url: docs/reference/alerts.md#etcdslowdisk
       - alert: EtcdProposalsFailing
         expr: rate(etcd_server_proposals_failed_total{job=~".*etcd.*"}[5m]) > 1
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: Writes fail or time out.
-          runbook_url: docs/monitoring.md#etcdproposalsfailing
+          runbook_url: docs/reference/alerts.md#etcdproposalsfailing
       - alert: EtcdFileDescriptorsNearlyUsed
         expr: process_open_fds{job=~".*etcd.*"} > 0.8 * process_max_fds{job=~".*etcd.*"}
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: A member has used 80 % of its file descriptors.
-          runbook_url: docs/monitoring.md#etcdfiledescriptorsnearlyused
+          runbook_url: docs/reference/alerts.md#etcdfiledescriptorsnearlyused
       - alert: EtcdBackupOutdated
         expr: time() - max without (instance, pod, work) (kv_backup_last_success_timestamp_seconds{job=~".*etcd.*", work="backup"}) > 600
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: The continuous backup is more than 10 minutes old.
-          runbook_url: docs/monitoring.md#etcdbackupoutdated
+          runbook_url: docs/reference/alerts.md#etcdbackupoutdated
       - alert: EtcdBackupVerificationFailed
         expr: increase(kv_backup_failures_total{job=~".*etcd.*", work="trial"}[1h]) > 0
         labels: { severity: critical }
         annotations:
           summary: The continuous backup could not be restored.
-          runbook_url: docs/monitoring.md#etcdbackupverificationfailed
+          runbook_url: docs/reference/alerts.md#etcdbackupverificationfailed
       - alert: EtcdBackupHasOtherHistories
         expr: kv_backup_other_histories{job=~".*etcd.*"} * etcd_server_is_leader{job=~".*etcd.*"} > 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: The backup holds a history that this cluster does not write.
-          runbook_url: docs/monitoring.md#etcdbackuphasotherhistories
+          runbook_url: docs/reference/alerts.md#etcdbackuphasotherhistories

@@ -1,7 +1,7 @@
 // Writes the tables of `@kv/proto/descriptors` out of what buf compiled.
 
-/** Packages whose messages clients see and etcd's JSON gateway carries. */
-const packages = ['etcdserverpb', 'mvccpb', 'authpb', 'v3lockpb', 'v3electionpb'];
+/** Packages whose messages the JSON gateway can carry: those of etcd's gateway, and our own. */
+const packages = ['etcdserverpb', 'mvccpb', 'authpb', 'v3lockpb', 'v3electionpb', 'kv.admin.v1'];
 
 const unqualified = (name) => name.replace(/^\./, '');
 
@@ -15,8 +15,8 @@ function fieldOf(field, message, fullName) {
   return { number, name, jsonName, type: kind, ...of, ...repeated, ...oneof };
 }
 
-/** `image`: the output of `buf build` as JSON. Returns TypeScript. */
-export function descriptorTables(image) {
+/** Returns the fields of each message and the numbers of each enum. `image` is the output of `buf build` as JSON. */
+export function tablesOf(image) {
   const messages = {};
   const enums = {};
   const addEnum = (prefix, { name, value }) => {
@@ -34,6 +34,12 @@ export function descriptorTables(image) {
     for (const message of file.messageType ?? []) addMessage(file.package, message);
     for (const each of file.enumType ?? []) addEnum(file.package, each);
   }
+  return { messages, enums };
+}
+
+/** Returns TypeScript. */
+export function descriptorTables(image) {
+  const { messages, enums } = tablesOf(image);
   return `/** Made by scripts/descriptors.mjs of the .proto files. */
 import type { FieldDescriptor } from '../field-descriptor.js';
 

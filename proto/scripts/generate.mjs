@@ -7,6 +7,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { asGo } from './as-go.mjs';
 import { descriptorTables } from './descriptors.mjs';
+import { jsonSchema } from './json-schema.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const require = createRequire(import.meta.url);
@@ -58,3 +59,4 @@ for (const path of filesBelow('src/gen', '.ts')) {
 
 const image = JSON.parse(run(['build', '-o', '-#format=json'], 'pipe').toString());
 writeFileSync(join(root, 'src/gen/descriptors.ts'), descriptorTables(image));
+writeFileSync(join(root, 'src/gen/json-schema.ts'), jsonSchema(image));

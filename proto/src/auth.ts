@@ -32,9 +32,10 @@ import {
   AuthUserListResponse,
   AuthUserRevokeRoleRequest,
   AuthUserRevokeRoleResponse,
-  AuthenticateRequest,
-  AuthenticateResponse,
+  type AuthenticateRequest,
+  type AuthenticateResponse,
 } from './gen/etcdserverpb/auth.js';
+import { authenticateMethod } from './authenticate.js';
 import { method } from './method.js';
 import type { UnaryMethod } from './method.js';
 
@@ -77,7 +78,7 @@ export {
 export { ResponseHeader } from './gen/etcdserverpb/header.js';
 export { Permission, Permission_Type, UserAddOptions } from './gen/authpb/auth.js';
 
-const name = 'etcdserverpb.Auth';
+const SERVICE_NAME = 'etcdserverpb.Auth';
 
 /** The methods of `etcdserverpb.Auth`. */
 export const authService: {
@@ -125,49 +126,67 @@ export const authService: {
     AuthRoleRevokePermissionResponse
   >;
 } = {
-  authEnable: method('unary', name, 'AuthEnable', AuthEnableRequest, AuthEnableResponse),
-  authDisable: method('unary', name, 'AuthDisable', AuthDisableRequest, AuthDisableResponse),
-  authStatus: method('unary', name, 'AuthStatus', AuthStatusRequest, AuthStatusResponse),
-  authenticate: method('unary', name, 'Authenticate', AuthenticateRequest, AuthenticateResponse),
-  userAdd: method('unary', name, 'UserAdd', AuthUserAddRequest, AuthUserAddResponse),
-  userGet: method('unary', name, 'UserGet', AuthUserGetRequest, AuthUserGetResponse),
-  userList: method('unary', name, 'UserList', AuthUserListRequest, AuthUserListResponse),
-  userDelete: method('unary', name, 'UserDelete', AuthUserDeleteRequest, AuthUserDeleteResponse),
+  authEnable: method('unary', SERVICE_NAME, 'AuthEnable', AuthEnableRequest, AuthEnableResponse),
+  authDisable: method(
+    'unary',
+    SERVICE_NAME,
+    'AuthDisable',
+    AuthDisableRequest,
+    AuthDisableResponse,
+  ),
+  authStatus: method('unary', SERVICE_NAME, 'AuthStatus', AuthStatusRequest, AuthStatusResponse),
+  authenticate: authenticateMethod,
+  userAdd: method('unary', SERVICE_NAME, 'UserAdd', AuthUserAddRequest, AuthUserAddResponse),
+  userGet: method('unary', SERVICE_NAME, 'UserGet', AuthUserGetRequest, AuthUserGetResponse),
+  userList: method('unary', SERVICE_NAME, 'UserList', AuthUserListRequest, AuthUserListResponse),
+  userDelete: method(
+    'unary',
+    SERVICE_NAME,
+    'UserDelete',
+    AuthUserDeleteRequest,
+    AuthUserDeleteResponse,
+  ),
   userChangePassword: method(
     'unary',
-    name,
+    SERVICE_NAME,
     'UserChangePassword',
     AuthUserChangePasswordRequest,
     AuthUserChangePasswordResponse,
   ),
   userGrantRole: method(
     'unary',
-    name,
+    SERVICE_NAME,
     'UserGrantRole',
     AuthUserGrantRoleRequest,
     AuthUserGrantRoleResponse,
   ),
   userRevokeRole: method(
     'unary',
-    name,
+    SERVICE_NAME,
     'UserRevokeRole',
     AuthUserRevokeRoleRequest,
     AuthUserRevokeRoleResponse,
   ),
-  roleAdd: method('unary', name, 'RoleAdd', AuthRoleAddRequest, AuthRoleAddResponse),
-  roleGet: method('unary', name, 'RoleGet', AuthRoleGetRequest, AuthRoleGetResponse),
-  roleList: method('unary', name, 'RoleList', AuthRoleListRequest, AuthRoleListResponse),
-  roleDelete: method('unary', name, 'RoleDelete', AuthRoleDeleteRequest, AuthRoleDeleteResponse),
+  roleAdd: method('unary', SERVICE_NAME, 'RoleAdd', AuthRoleAddRequest, AuthRoleAddResponse),
+  roleGet: method('unary', SERVICE_NAME, 'RoleGet', AuthRoleGetRequest, AuthRoleGetResponse),
+  roleList: method('unary', SERVICE_NAME, 'RoleList', AuthRoleListRequest, AuthRoleListResponse),
+  roleDelete: method(
+    'unary',
+    SERVICE_NAME,
+    'RoleDelete',
+    AuthRoleDeleteRequest,
+    AuthRoleDeleteResponse,
+  ),
   roleGrantPermission: method(
     'unary',
-    name,
+    SERVICE_NAME,
     'RoleGrantPermission',
     AuthRoleGrantPermissionRequest,
     AuthRoleGrantPermissionResponse,
   ),
   roleRevokePermission: method(
     'unary',
-    name,
+    SERVICE_NAME,
     'RoleRevokePermission',
     AuthRoleRevokePermissionRequest,
     AuthRoleRevokePermissionResponse,

@@ -29,7 +29,7 @@ export {
 } from './gen/etcdserverpb/cluster.js';
 export { ResponseHeader } from './gen/etcdserverpb/header.js';
 
-const name = 'etcdserverpb.Cluster';
+const SERVICE_NAME = 'etcdserverpb.Cluster';
 
 /** The methods of `etcdserverpb.Cluster`. */
 export const clusterService: {
@@ -44,13 +44,25 @@ export const clusterService: {
   /** Makes a learner a voting member. */
   readonly memberPromote: UnaryMethod<MemberPromoteRequest, MemberPromoteResponse>;
 } = {
-  memberAdd: method('unary', name, 'MemberAdd', MemberAddRequest, MemberAddResponse),
-  memberRemove: method('unary', name, 'MemberRemove', MemberRemoveRequest, MemberRemoveResponse),
-  memberUpdate: method('unary', name, 'MemberUpdate', MemberUpdateRequest, MemberUpdateResponse),
-  memberList: method('unary', name, 'MemberList', MemberListRequest, MemberListResponse),
+  memberAdd: method('unary', SERVICE_NAME, 'MemberAdd', MemberAddRequest, MemberAddResponse),
+  memberRemove: method(
+    'unary',
+    SERVICE_NAME,
+    'MemberRemove',
+    MemberRemoveRequest,
+    MemberRemoveResponse,
+  ),
+  memberUpdate: method(
+    'unary',
+    SERVICE_NAME,
+    'MemberUpdate',
+    MemberUpdateRequest,
+    MemberUpdateResponse,
+  ),
+  memberList: method('unary', SERVICE_NAME, 'MemberList', MemberListRequest, MemberListResponse),
   memberPromote: method(
     'unary',
-    name,
+    SERVICE_NAME,
     'MemberPromote',
     MemberPromoteRequest,
     MemberPromoteResponse,

@@ -26,7 +26,7 @@ export {
 export { ResponseHeader } from './gen/etcdserverpb/header.js';
 export { KeyValue } from './gen/mvccpb/kv.js';
 
-const name = 'v3electionpb.Election';
+const SERVICE_NAME = 'v3electionpb.Election';
 
 /** The methods of `v3electionpb.Election`. */
 export const electionService: {
@@ -41,9 +41,9 @@ export const electionService: {
   /** Gives leadership up. */
   readonly resign: UnaryMethod<ResignRequest, ResignResponse>;
 } = {
-  campaign: method('unary', name, 'Campaign', CampaignRequest, CampaignResponse),
-  proclaim: method('unary', name, 'Proclaim', ProclaimRequest, ProclaimResponse),
-  leader: method('unary', name, 'Leader', LeaderRequest, LeaderResponse),
-  observe: method('serverStream', name, 'Observe', LeaderRequest, LeaderResponse),
-  resign: method('unary', name, 'Resign', ResignRequest, ResignResponse),
+  campaign: method('unary', SERVICE_NAME, 'Campaign', CampaignRequest, CampaignResponse),
+  proclaim: method('unary', SERVICE_NAME, 'Proclaim', ProclaimRequest, ProclaimResponse),
+  leader: method('unary', SERVICE_NAME, 'Leader', LeaderRequest, LeaderResponse),
+  observe: method('serverStream', SERVICE_NAME, 'Observe', LeaderRequest, LeaderResponse),
+  resign: method('unary', SERVICE_NAME, 'Resign', ResignRequest, ResignResponse),
 };

@@ -17,7 +17,7 @@ export {
   FeatureSwitchResponse,
 } from './gen/admin/v1/features.js';
 
-const name = 'kv.admin.v1.Features';
+const SERVICE_NAME = 'kv.admin.v1.Features';
 
 /** The methods of `kv.admin.v1.Features`. */
 export const featuresService: {
@@ -28,7 +28,7 @@ export const featuresService: {
   /** Allows a disabled feature again. */
   readonly enable: UnaryMethod<FeatureSwitchRequest, FeatureSwitchResponse>;
 } = {
-  list: method('unary', name, 'List', FeatureListRequest, FeatureListResponse),
-  disable: method('unary', name, 'Disable', FeatureSwitchRequest, FeatureSwitchResponse),
-  enable: method('unary', name, 'Enable', FeatureSwitchRequest, FeatureSwitchResponse),
+  list: method('unary', SERVICE_NAME, 'List', FeatureListRequest, FeatureListResponse),
+  disable: method('unary', SERVICE_NAME, 'Disable', FeatureSwitchRequest, FeatureSwitchResponse),
+  enable: method('unary', SERVICE_NAME, 'Enable', FeatureSwitchRequest, FeatureSwitchResponse),
 };

@@ -16,7 +16,7 @@ export {
   HealthListResponse,
 } from './gen/health/v1/health.js';
 
-const name = 'grpc.health.v1.Health';
+const SERVICE_NAME = 'grpc.health.v1.Health';
 
 /** The methods of `grpc.health.v1.Health`. */
 export const healthService: {
@@ -27,7 +27,7 @@ export const healthService: {
   /** The state now, then each change. An unknown service is a state. */
   readonly watch: ServerStreamMethod<HealthCheckRequest, HealthCheckResponse>;
 } = {
-  check: method('unary', name, 'Check', HealthCheckRequest, HealthCheckResponse),
-  list: method('unary', name, 'List', HealthListRequest, HealthListResponse),
-  watch: method('serverStream', name, 'Watch', HealthCheckRequest, HealthCheckResponse),
+  check: method('unary', SERVICE_NAME, 'Check', HealthCheckRequest, HealthCheckResponse),
+  list: method('unary', SERVICE_NAME, 'List', HealthListRequest, HealthListResponse),
+  watch: method('serverStream', SERVICE_NAME, 'Watch', HealthCheckRequest, HealthCheckResponse),
 };

@@ -38,7 +38,7 @@ export {
 export { ResponseHeader } from './gen/etcdserverpb/header.js';
 export { KeyValue } from './gen/mvccpb/kv.js';
 
-const name = 'etcdserverpb.KV';
+const SERVICE_NAME = 'etcdserverpb.KV';
 
 /** The methods of `etcdserverpb.KV`. */
 export const kvService: {
@@ -55,10 +55,22 @@ export const kvService: {
   /** Forgets history below a revision, on all members. */
   readonly compact: UnaryMethod<CompactionRequest, CompactionResponse>;
 } = {
-  range: method('unary', name, 'Range', RangeRequest, RangeResponse),
-  rangeStream: method('serverStream', name, 'RangeStream', RangeRequest, RangeStreamResponse),
-  put: method('unary', name, 'Put', PutRequest, PutResponse),
-  deleteRange: method('unary', name, 'DeleteRange', DeleteRangeRequest, DeleteRangeResponse),
-  txn: method('unary', name, 'Txn', TxnRequest, TxnResponse),
-  compact: method('unary', name, 'Compact', CompactionRequest, CompactionResponse),
+  range: method('unary', SERVICE_NAME, 'Range', RangeRequest, RangeResponse),
+  rangeStream: method(
+    'serverStream',
+    SERVICE_NAME,
+    'RangeStream',
+    RangeRequest,
+    RangeStreamResponse,
+  ),
+  put: method('unary', SERVICE_NAME, 'Put', PutRequest, PutResponse),
+  deleteRange: method(
+    'unary',
+    SERVICE_NAME,
+    'DeleteRange',
+    DeleteRangeRequest,
+    DeleteRangeResponse,
+  ),
+  txn: method('unary', SERVICE_NAME, 'Txn', TxnRequest, TxnResponse),
+  compact: method('unary', SERVICE_NAME, 'Compact', CompactionRequest, CompactionResponse),
 };

@@ -29,7 +29,7 @@ export {
 } from './gen/etcdserverpb/lease.js';
 export { ResponseHeader } from './gen/etcdserverpb/header.js';
 
-const name = 'etcdserverpb.Lease';
+const SERVICE_NAME = 'etcdserverpb.Lease';
 
 /** The methods of `etcdserverpb.Lease`. */
 export const leaseService: {
@@ -44,21 +44,33 @@ export const leaseService: {
   /** Lists leases. */
   readonly leaseLeases: UnaryMethod<LeaseLeasesRequest, LeaseLeasesResponse>;
 } = {
-  leaseGrant: method('unary', name, 'LeaseGrant', LeaseGrantRequest, LeaseGrantResponse),
-  leaseRevoke: method('unary', name, 'LeaseRevoke', LeaseRevokeRequest, LeaseRevokeResponse),
+  leaseGrant: method('unary', SERVICE_NAME, 'LeaseGrant', LeaseGrantRequest, LeaseGrantResponse),
+  leaseRevoke: method(
+    'unary',
+    SERVICE_NAME,
+    'LeaseRevoke',
+    LeaseRevokeRequest,
+    LeaseRevokeResponse,
+  ),
   leaseKeepAlive: method(
     'bidi',
-    name,
+    SERVICE_NAME,
     'LeaseKeepAlive',
     LeaseKeepAliveRequest,
     LeaseKeepAliveResponse,
   ),
   leaseTimeToLive: method(
     'unary',
-    name,
+    SERVICE_NAME,
     'LeaseTimeToLive',
     LeaseTimeToLiveRequest,
     LeaseTimeToLiveResponse,
   ),
-  leaseLeases: method('unary', name, 'LeaseLeases', LeaseLeasesRequest, LeaseLeasesResponse),
+  leaseLeases: method(
+    'unary',
+    SERVICE_NAME,
+    'LeaseLeases',
+    LeaseLeasesRequest,
+    LeaseLeasesResponse,
+  ),
 };

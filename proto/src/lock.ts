@@ -6,7 +6,7 @@ import type { UnaryMethod } from './method.js';
 export { LockRequest, LockResponse, UnlockRequest, UnlockResponse } from './gen/v3lockpb/lock.js';
 export { ResponseHeader } from './gen/etcdserverpb/header.js';
 
-const name = 'v3lockpb.Lock';
+const SERVICE_NAME = 'v3lockpb.Lock';
 
 /** The methods of `v3lockpb.Lock`. */
 export const lockService: {
@@ -15,6 +15,6 @@ export const lockService: {
   /** Deletes the ownership key. */
   readonly unlock: UnaryMethod<UnlockRequest, UnlockResponse>;
 } = {
-  lock: method('unary', name, 'Lock', LockRequest, LockResponse),
-  unlock: method('unary', name, 'Unlock', UnlockRequest, UnlockResponse),
+  lock: method('unary', SERVICE_NAME, 'Lock', LockRequest, LockResponse),
+  unlock: method('unary', SERVICE_NAME, 'Unlock', UnlockRequest, UnlockResponse),
 };

@@ -45,7 +45,7 @@ export {
 } from './gen/etcdserverpb/maintenance.js';
 export { ResponseHeader } from './gen/etcdserverpb/header.js';
 
-const name = 'etcdserverpb.Maintenance';
+const SERVICE_NAME = 'etcdserverpb.Maintenance';
 
 /** The methods of `etcdserverpb.Maintenance`. */
 export const maintenanceService: {
@@ -66,12 +66,12 @@ export const maintenanceService: {
   /** Prepares or cancels running an older version. */
   readonly downgrade: UnaryMethod<DowngradeRequest, DowngradeResponse>;
 } = {
-  alarm: method('unary', name, 'Alarm', AlarmRequest, AlarmResponse),
-  status: method('unary', name, 'Status', StatusRequest, StatusResponse),
-  defragment: method('unary', name, 'Defragment', DefragmentRequest, DefragmentResponse),
-  hash: method('unary', name, 'Hash', HashRequest, HashResponse),
-  hashKV: method('unary', name, 'HashKV', HashKVRequest, HashKVResponse),
-  snapshot: method('serverStream', name, 'Snapshot', SnapshotRequest, SnapshotResponse),
-  moveLeader: method('unary', name, 'MoveLeader', MoveLeaderRequest, MoveLeaderResponse),
-  downgrade: method('unary', name, 'Downgrade', DowngradeRequest, DowngradeResponse),
+  alarm: method('unary', SERVICE_NAME, 'Alarm', AlarmRequest, AlarmResponse),
+  status: method('unary', SERVICE_NAME, 'Status', StatusRequest, StatusResponse),
+  defragment: method('unary', SERVICE_NAME, 'Defragment', DefragmentRequest, DefragmentResponse),
+  hash: method('unary', SERVICE_NAME, 'Hash', HashRequest, HashResponse),
+  hashKV: method('unary', SERVICE_NAME, 'HashKV', HashKVRequest, HashKVResponse),
+  snapshot: method('serverStream', SERVICE_NAME, 'Snapshot', SnapshotRequest, SnapshotResponse),
+  moveLeader: method('unary', SERVICE_NAME, 'MoveLeader', MoveLeaderRequest, MoveLeaderResponse),
+  downgrade: method('unary', SERVICE_NAME, 'Downgrade', DowngradeRequest, DowngradeResponse),
 };

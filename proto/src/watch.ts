@@ -14,12 +14,12 @@ export {
 export { ResponseHeader } from './gen/etcdserverpb/header.js';
 export { KeyValue, Event, Event_EventType } from './gen/mvccpb/kv.js';
 
-const name = 'etcdserverpb.Watch';
+const SERVICE_NAME = 'etcdserverpb.Watch';
 
 /** The methods of `etcdserverpb.Watch`. */
 export const watchService: {
   /** Any number of watchers on one stream. */
   readonly watch: BidiMethod<WatchRequest, WatchResponse>;
 } = {
-  watch: method('bidi', name, 'Watch', WatchRequest, WatchResponse),
+  watch: method('bidi', SERVICE_NAME, 'Watch', WatchRequest, WatchResponse),
 };

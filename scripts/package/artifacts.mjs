@@ -1,15 +1,15 @@
-// npm run check:artifacts [-- --from=FOLDER] [--only=archive|image|tarball|git]
-// Uses every artifact for this processor as a user would, each in an empty folder. `npm run release` runs it before it commits. Without
-// --from, it packs the workspace first. The git install takes the last commit. It needs the npm registry, and moto as a server for S3.
+// npm run check:artifacts: uses every artifact for this processor as a user would, each in an empty folder. options.mjs describes the
+// arguments. `npm run release` runs the full check before it commits, and the slow tests run the npm installs with --quick.
+// It needs the npm registry. The full check also needs moto as a server for S3.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { accessSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { parseArgs } from 'node:util';
 import { root } from '../toolchain.mjs';
+import { checkOptions } from './options.mjs';
 import {
   expect,
   freePort,
@@ -22,6 +22,7 @@ import {
 } from './programs.mjs';
 import { run } from './run.mjs';
 
+const options = checkOptions(process.argv.slice(2));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const name = `kv-${version}-linux-${process.arch}`;
 
@@ -33,13 +34,16 @@ const AWS_ENV = {
   AWS_EC2_METADATA_DISABLED: 'true',
 };
 
+/** Turbo restores each package whose sources this clone has already built, and compiles the others. */
+const QUICK_ENV = { TURBO_CACHE_DIR: join(root, '.turbo', 'cache'), npm_config_audit: 'false' };
+
 /** The environment of whoever ran this command: their Node and npm, without the toolchain and without what `npm run` adds. */
 function userEnv() {
   const isAdded = (key) =>
     /^(npm_(package|lifecycle|command|config_(local_prefix|user_agent))|NODE$|INIT_CWD)/.test(key);
   const env = Object.fromEntries(Object.entries(process.env).filter(([key]) => !isAdded(key)));
   const folders = env.PATH.split(delimiter).filter((each) => !each.includes('/node_modules/'));
-  return { ...env, ...AWS_ENV, PATH: folders.join(delimiter) };
+  return { ...env, ...AWS_ENV, ...(options.quick ? QUICK_ENV : {}), PATH: folders.join(delimiter) };
 }
 
 function findMoto() {
@@ -85,6 +89,7 @@ async function startCollector(stack) {
 
 /** A backup to S3 with tracing on, and a restore from it. */
 async function checkBackupAndTracing(installation, bucket) {
+  if (options.quick) return;
   await using stack = new AsyncDisposableStack();
   const collector = await startCollector(stack);
   const flags = [
@@ -109,7 +114,7 @@ async function checkBackupAndTracing(installation, bucket) {
 
 /** A member on each engine. `addBinding` is called with the error of a member that lacks one. */
 async function checkEngines(installation, addBinding) {
-  for (const engine of ['rocksdb', 'leveldb']) {
+  for (const engine of options.quick ? [] : ['rocksdb', 'leveldb']) {
     const flags = [`--data-dir=${engine}`, `--storage-engine=${engine}`];
     await withMember(installation, flags, putAndGet).catch((error) => {
       if (addBinding === undefined) throw error;
@@ -126,6 +131,8 @@ async function checkEngines(installation, addBinding) {
 
 async function checkArchive({ folder, from, bucket }) {
   run('tar', ['-xf', join(from, `${name}.tar.gz`), '-C', folder]);
+  for (const path of ['deploy/etcd.service', 'docs/guides/install.md'])
+    accessSync(join(folder, name, path));
   const installation = {
     command: (program) => [join(folder, name, 'bin', program)],
     options: { cwd: folder, env: { ...AWS_ENV, PATH: '/nonexistent' } },
@@ -150,6 +157,13 @@ const READ_WITH_CLIENT = `
   const client = await Client.open({ endpoints: [process.argv[1]] });
   console.log(Buffer.from((await client.kv.find('greeting')).value).toString());
   await client.close();`;
+
+const USE_EMBEDDED = `
+  require('kv/embedded').openEmbedded({ dataDir: 'embedded' }).then(async (client) => {
+    await client.kv.put('greeting', 'embedded');
+    console.log((await client.kv.find('greeting')).text(), String(client instanceof require('kv').Client));
+    await client.close();
+  });`;
 
 /** Installs `source` with the user's Node and npm. What is missing afterwards is added by the command that the member's error names. */
 async function checkNpm(source, { folder, bucket }, mayLackNode) {
@@ -178,6 +192,10 @@ async function checkNpm(source, { folder, bucket }, mayLackNode) {
     const args = ['--input-type=module', '--eval', READ_WITH_CLIENT, member.client];
     expect(run('node', args, { cwd: folder, env }), 'hello');
   });
+  expect(runIn(installation, 'kvutl', 'version'), version);
+  // The user's own Node may be too old for the embedded store.
+  expect(run(process.execPath, ['--eval', USE_EMBEDDED], { cwd: folder, env }), 'embedded true');
+  if (options.quick) return;
   await checkEngines(installation, follow(/npm install( [@\w/-]+@[\d.]+)+/));
   await checkBackupAndTracing(installation, bucket);
 }
@@ -205,24 +223,22 @@ async function step(title, action) {
 }
 
 async function main() {
-  const { values } = parseArgs({
-    options: { from: { type: 'string' }, only: { type: 'string', multiple: true } },
-  });
-  const wanted = values.only ?? Object.keys(checks);
-  const unknown = wanted.find((kind) => !Object.hasOwn(checks, kind));
-  if (unknown !== undefined) {
-    throw new Error(`--only=${unknown}: not one of ${Object.keys(checks).join(', ')}`);
-  }
   await using stack = new AsyncDisposableStack();
-  const endpoint = await startMoto(stack);
+  const endpoint = options.quick ? undefined : await startMoto(stack);
   const work = mkdtempSync(join(tmpdir(), 'kv-artifacts-'));
   stack.defer(() => rmSync(work, { recursive: true, force: true }));
-  const from = resolve(values.from ?? join(work, 'release'));
-  if (values.from === undefined && wanted.some((kind) => kind !== 'git')) {
-    const args = [join(import.meta.dirname, 'main.mjs'), `--arch=${process.arch}`, `--out=${from}`];
+  const from = resolve(options.from ?? join(work, 'release'));
+  const packed = options.only.filter((kind) => kind !== 'git').map((kind) => `--only=${kind}`);
+  if (options.from === undefined && packed.length > 0) {
+    const args = [
+      join(import.meta.dirname, 'main.mjs'),
+      ...packed,
+      `--arch=${process.arch}`,
+      `--out=${from}`,
+    ];
     if (!(await step('package', () => run(process.execPath, args)))) return;
   }
-  for (const kind of wanted) {
+  for (const kind of options.only) {
     const folder = mkdtempSync(join(work, `${kind}-`));
     const bucket = `s3://backups/${kind}?endpoint=${endpoint}`;
     await step(kind, () => checks[kind]({ folder, from, bucket }));

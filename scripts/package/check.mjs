@@ -1,4 +1,4 @@
-// Part of `pnpm verify`: runs what `npm run package` packs in a root folder that holds the files of the image and nothing else, and the
+// Part of `npm run verify`: runs what `npm run package` packs in a root folder that holds the files of the image and nothing else, and the
 // launchers of the archive without any environment. Compresses nothing, so it takes some seconds.
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

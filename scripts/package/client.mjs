@@ -7,9 +7,11 @@ import { builtinModules } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
 import { root } from '../toolchain.mjs';
+import { packClientDocs } from './client-docs.mjs';
 
 const client = join(root, 'packages', 'client');
-const target = join(client, 'node_modules', '.packed');
+/** A test names an empty folder of its own, so that it can run beside a real pack. */
+const target = process.argv[2] ?? join(client, 'node_modules', '.packed');
 /** grpc-js loads it to serve its own statistics, which a client does not. */
 const unneeded = new Set(['@grpc/proto-loader']);
 
@@ -96,11 +98,11 @@ function relocated(file) {
     : result;
 }
 
-rmSync(target, { recursive: true, force: true });
+if (process.argv[2] === undefined) rmSync(target, { recursive: true, force: true });
 const kept = (path) => !/\.test\.|\.tsbuildinfo$/.test(path);
 for (const folder of ['dist', 'src'])
   cpSync(join(client, folder), join(target, folder), { recursive: true, filter: kept });
-cpSync(join(client, 'README.md'), join(target, 'README.md'));
+packClientDocs(root, client, target);
 cpSync(join(root, 'LICENSE'), join(target, 'LICENSE'));
 homes.set('@kv/client', client);
 for (const path of readdirSync(join(client, 'dist'), { recursive: true })) {
@@ -125,5 +127,5 @@ const manifest = readJson(join(client, 'package.json'));
 for (const name of ['scripts', 'dependencies', 'devDependencies']) delete manifest[name];
 const { access, provenance } = manifest.publishConfig;
 manifest.publishConfig = { access, provenance };
-manifest.files = ['dist', 'src', 'vendor'];
+manifest.files = ['dist', 'src', 'vendor', 'docs', 'examples', 'DESIGN.md'];
 writeFileSync(join(target, 'package.json'), json(manifest));

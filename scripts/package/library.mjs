@@ -8,15 +8,15 @@ import { packageDirs } from '../workspace-state.mjs';
 
 /** No package depends on these: a member loads them by name. */
 const ENGINES = ['@kv/engine-leveldb', '@kv/engine-rocksdb'];
-/** What is packed: the programs, the client library, the storage engines, and the packages below them. */
-const tops = ['@kv/etcd', '@kv/etcdctl', '@kv/etcdutl', '@kv/client', ...ENGINES];
+/** What is packed: the programs, the client library, the embedded store, the storage engines, and the packages below them. */
+const ALL = ['@kv/etcd', '@kv/etcdctl', '@kv/etcdutl', '@kv/client', '@kv/embedded', ...ENGINES];
 
 function readManifest(dir) {
   return JSON.parse(readFileSync(join(root, dir, 'package.json'), 'utf8'));
 }
 
-/** The packages that `tops` need to run, by name: where each is, and its manifest. */
-function closure() {
+/** The packages that `tops` need to run, by name: where each is, and its manifest. Those of `external` are left out. */
+function closure(tops = ALL, external = []) {
   const all = new Map(
     packageDirs(root).map((dir) => {
       const manifest = readManifest(dir);
@@ -25,7 +25,7 @@ function closure() {
   );
   const needed = new Map();
   const visit = (name) => {
-    if (needed.has(name) || !all.has(name)) return;
+    if (needed.has(name) || !all.has(name) || external.includes(name)) return;
     needed.set(name, all.get(name));
     Object.keys(all.get(name).manifest.dependencies ?? {}).forEach(visit);
   };
@@ -35,7 +35,7 @@ function closure() {
 
 /** The third-party packages that a package of ours needs, with the versions that the workspace has installed. */
 function bindingsOf({ dir, manifest }) {
-  const names = Object.keys(manifest.dependencies).filter((name) => !name.startsWith('@kv/'));
+  const names = Object.keys(manifest.dependencies ?? {}).filter((name) => !name.startsWith('@kv/'));
   return Object.fromEntries(
     names.map((name) => [name, readManifest(join(dir, 'node_modules', name)).version]),
   );
@@ -53,15 +53,15 @@ export function describePacked() {
 const shortName = (name) => name.slice('@kv/'.length);
 
 /** What `@kv/raft/codec` stands for, relative to lib/: `raft/dist/codec.js`. */
-function moduleOf(specifier, packages) {
+function moduleOf(specifier, packages, isRequired) {
   const [scope, name, ...rest] = specifier.split('/');
   const entry = packages.get(`${scope}/${name}`)?.manifest.exports?.[['.', ...rest].join('/')];
   if (entry === undefined) throw new Error(`nothing that is packed exports ${specifier}`);
-  return join(name, entry.default);
+  return join(name, ((isRequired && entry.require) || entry).default);
 }
 
 /** The text of a module with its imports of our packages, and what it resolves by name, as relative paths. */
-function relocate(text, path, packages) {
+function relocate(text, path, packages, external) {
   const places = ts
     .preProcessFile(text, true, true)
     .importedFiles.map(({ fileName, pos, end }) => ({ fileName, pos, end }));
@@ -71,19 +71,25 @@ function relocate(text, path, packages) {
   }
   let result = text;
   for (const { fileName, pos } of places.sort((a, b) => b.pos - a.pos)) {
-    if (!fileName.startsWith('@kv/')) continue;
+    if (!fileName.startsWith('@kv/') || external.includes(fileName)) continue;
     const start = text.indexOf('@', pos);
-    const there = relative(dirname(path), moduleOf(fileName, packages));
+    const there = relative(
+      dirname(path),
+      moduleOf(fileName, packages, path.includes('/dist/cjs/')),
+    );
     const specifier = there.startsWith('.') ? there : `./${there}`;
     result = result.slice(0, start) + specifier + result.slice(start + fileName.length);
   }
   return result;
 }
 
-/** Writes all packages below `target`, which is emptied first. `types`: with declarations, for programs written against it. */
-export function writeLibrary(target, { types }) {
-  const packages = closure();
-  const wanted = types ? /\.(js|d\.ts)$/ : /\.js$/;
+/**
+ * Writes `tops` and the packages that they need below `target`, which is emptied first. `types`: with declarations, for programs written
+ * against it. The packages of `external` are still imported by name. Returns the third-party packages that the result needs, with versions.
+ */
+export function writeLibrary(target, { types, tops = ALL, external = [] }) {
+  const packages = closure(tops, external);
+  const wanted = types ? /\.(js|d\.ts)$|^cjs\/package\.json$/ : /\.js$/;
   rmSync(target, { recursive: true, force: true });
   for (const [name, { dir, manifest }] of packages) {
     const folder = join(target, shortName(name));
@@ -95,14 +101,16 @@ export function writeLibrary(target, { types }) {
     writeFileSync(join(folder, 'package.json'), `${JSON.stringify(kept, null, 2)}\n`);
     const dist = join(root, dir, 'dist');
     for (const file of readdirSync(dist, { recursive: true })) {
-      if (!wanted.test(file)) continue;
+      // The entry points `./sim` re-export the simulator, which is not packed.
+      if (!wanted.test(file) || file.startsWith('sim/')) continue;
       const path = join(shortName(name), 'dist', file);
-      const text = relocate(readFileSync(join(dist, file), 'utf8'), path, packages);
+      const text = relocate(readFileSync(join(dist, file), 'utf8'), path, packages, external);
       mkdirSync(dirname(join(target, path)), { recursive: true });
       writeFileSync(join(target, path), text.replace(/\n\/\/# sourceMappingURL=.*\n?$/, '\n'));
     }
   }
   cpSync(join(root, 'LICENSE'), join(target, 'LICENSE'));
+  return Object.assign({}, ...[...packages.values()].map(bindingsOf));
 }
 
 if (import.meta.main) writeLibrary(join(root, 'lib'), { types: true });

@@ -1,16 +1,24 @@
-// npm run package [-- --arch=x64] [--out=FOLDER]
-// Makes of the built workspace, for each processor, an archive that runs on an empty Debian, and a container image;
-// and one package for npm.
+// npm run package: packs the built workspace. For each processor it makes an archive and a container image, which run without Node.
+// It also makes the tarballs for npm. options.mjs describes the arguments.
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
-import { parseArgs } from 'node:util';
 import { root } from '../toolchain.mjs';
 import { unpackLibraries } from './debian.mjs';
+import { packEmbedded } from './embedded.mjs';
 import { writeImage } from './image.mjs';
 import { writeLibrary } from './library.mjs';
+import { packageOptions } from './options.mjs';
 import { BILL, makeProgramFolder } from './program-folder.mjs';
-import { architectures, archiveFolder, run } from './run.mjs';
+import { has } from './programs.mjs';
+import { archiveFolder, run } from './run.mjs';
+
+/** What the archive contains beside the programs. */
+const DOCUMENTS = ['LICENSE', 'README.md', 'SECURITY.md', 'deploy', 'docs'];
+
+const options = packageOptions(process.argv.slice(2));
+const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const out = resolve(options.out ?? join(root, 'release'));
 
 /** The time of all files: that of the commit, so that the same commit gives the same archives. */
 function commitSeconds() {
@@ -24,7 +32,7 @@ function spokenVersion() {
   return /^etcd Version: (\S+)$/m.exec(text)[1];
 }
 
-function makeArchives(out, arch, version, seconds) {
+function packForProcessor(arch, seconds) {
   const name = `kv-${version}-linux-${arch}`;
   const work = mkdtempSync(join(tmpdir(), 'kv-package-'));
   try {
@@ -33,43 +41,56 @@ function makeArchives(out, arch, version, seconds) {
     mkdirSync(system);
     const libraries = unpackLibraries(system, join(work, 'debian'), arch);
     makeProgramFolder({ folder, system, libraries, work: join(work, 'npm'), arch });
-    cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
-    const archive = join(out, `${name}.tar.gz`);
-    archiveFolder(work, archive, seconds, [name]);
-    const image = join(out, `${name}.image.tar`);
-    const tag = `${spokenVersion()}-${version}`;
-    writeImage({ target: image, folder, system, work, arch, tag, seconds });
+    if (options.only.includes('archive')) {
+      for (const path of DOCUMENTS)
+        cpSync(join(root, path), join(folder, path), { recursive: true });
+      const compress = !options['no-compress'];
+      const archive = join(out, `${name}.tar${compress ? '.gz' : ''}`);
+      archiveFolder(work, archive, seconds, [name], compress);
+      report(archive);
+    }
+    if (options.only.includes('image')) {
+      const image = join(out, `${name}.image.tar`);
+      const tag = `${spokenVersion()}-${version}`;
+      writeImage({ target: image, folder, system, work, arch, tag, seconds });
+      report(image);
+    }
     const bill = join(out, `${name}.${BILL}`);
     cpSync(join(folder, 'lib', BILL), bill);
-    return [archive, image, bill];
+    report(bill);
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
 }
 
-const { values } = parseArgs({
-  options: { arch: { type: 'string', multiple: true }, out: { type: 'string' } },
-});
-const wanted = values.arch ?? Object.keys(architectures);
-const unknown = wanted.find((arch) => !(arch in architectures));
-if (unknown !== undefined) {
-  process.stderr.write(`--arch=${unknown}: not one of ${Object.keys(architectures).join(', ')}\n`);
-  process.exit(2);
-}
-const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-const out = resolve(values.out ?? join(root, 'release'));
-mkdirSync(out, { recursive: true });
 /** One package with all programs and the client library, for a machine that has Node. */
 function packForNpm() {
   writeLibrary(join(root, 'lib'), { types: true });
   run('npm', ['pack', '--silent', '--ignore-scripts', '--pack-destination', out], { cwd: root });
-  return join(out, `kv-${version}.tgz`);
+  report(join(out, `kv-${version}.tgz`));
 }
 
 function report(file) {
-  const megabytes = (statSync(file).size / 1e6).toPrecision(2);
+  const megabytes = Number((statSync(file).size / 1e6).toPrecision(2));
   process.stdout.write(`${relative(process.cwd(), file)}  ${megabytes} MB\n`);
 }
 
-report(packForNpm());
-for (const arch of wanted) makeArchives(out, arch, version, commitSeconds()).forEach(report);
+function main() {
+  const needsDebian = options.only.some((kind) => kind === 'archive' || kind === 'image');
+  if (needsDebian && !(has('apt-get') && has('dpkg-deb'))) {
+    throw new Error(
+      'The archive and the image need apt-get and dpkg-deb. Pack them on Debian 12 or 13, or use --only=tarball.',
+    );
+  }
+  mkdirSync(out, { recursive: true });
+  if (options.only.includes('tarball')) packForNpm();
+  if (options.only.includes('embedded')) packEmbedded(out).forEach(report);
+  if (needsDebian) for (const arch of options.arch) packForProcessor(arch, commitSeconds());
+}
+
+try {
+  main();
+} catch (error) {
+  process.stderr.write(`${error.message}\n`);
+  process.exitCode = 1;
+}

@@ -68,7 +68,8 @@ function billOfMaterials(work, bindings, libraries, arch) {
   delete bill.serialNumber;
   delete bill.metadata.timestamp;
   const others = libraries.map((library) => ({
-    ...{ type: 'library', ...library },
+    type: 'library',
+    ...library,
     purl: `pkg:deb/debian/${library.name}@${library.version}?arch=${architectures[arch]}`,
   }));
   const node = { type: 'platform', name: 'node', version: NODE_VERSION };

@@ -17,13 +17,13 @@ export interface Link {
 }
 
 /** What is installed, built or written by a run. */
-const notOurs =
+const NOT_OURS =
   /(^|\/)(node_modules|dist|test-results|\.git|\.toolchain|\.turbo)$|^(data|lib|release)$|^packages\/client\/docs\/api$/;
 
 function* filesBelow(dir: string): Generator<string> {
   for (const entry of readdirSync(join(root, dir), { withFileTypes: true })) {
     const path = join(dir, entry.name).replaceAll('\\', '/');
-    if (notOurs.test(path)) continue;
+    if (NOT_OURS.test(path)) continue;
     if (entry.isDirectory()) yield* filesBelow(path);
     else yield path;
   }

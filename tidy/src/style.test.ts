@@ -2,10 +2,11 @@
  * Goal: the habits of the code base hold by themselves. Method: read every file's syntax tree and look for what the style
  * forbids: impure calls outside their ports, exports that hide what they export.
  */
-import { posix } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import ts from 'typescript';
-import { importsOf, placeOf, readPackages, readSources, walk } from './workspace.js';
+import { importsOf, placeOf, readPackages, readSources, root, walk } from './workspace.js';
 
 const sources = readPackages().flatMap(({ dir }) => readSources(dir));
 const shipped = sources.filter((file) => !file.isTest);
@@ -14,7 +15,7 @@ const shipped = sources.filter((file) => !file.isTest);
 const impure: readonly { readonly call: RegExp; readonly allowed: RegExp }[] = [
   { call: /^Date\.now$/, allowed: /clock|logging\/|^apps\/|^packages\/(client|ctl)\// },
   { call: /^Math\.random$/, allowed: /random|^packages\/(client|ctl|rpc\/src\/client)\// },
-  { call: /^console\.\w+$/, allowed: /^$/ },
+  { call: /^console\.\w+$/, allowed: /\/platform-browser\.ts$/ },
   { call: /^process\.exit$/, allowed: /^apps\/|\/main\.ts$|\/testing\// },
 ];
 
@@ -42,6 +43,20 @@ describe('tidy', () => {
     expect(wrong).toEqual([]);
   });
 
+  it('starts worker threads only through @kv/threads', () => {
+    const wrong: string[] = [];
+    for (const file of [...sources, ...readSources('bench')]) {
+      if (file.path === 'packages/threads/src/request-thread.ts') continue;
+      walk(file, (node) => {
+        const isStarted =
+          ts.isNewExpression(node) && /(^|\.)Worker$/.test(node.expression.getText(file.syntax));
+        const isRenamed = ts.isImportSpecifier(node) && node.propertyName?.text === 'Worker';
+        if (isStarted || isRenamed) wrong.push(placeOf(file, node));
+      });
+    }
+    expect(wrong, 'use runJob or RequestThread').toEqual([]);
+  });
+
   it('names every export: no `export *`, no default exports outside configuration', () => {
     const wrong: string[] = [];
     for (const file of sources.filter((f) => !f.path.endsWith('.config.ts'))) {
@@ -60,7 +75,7 @@ describe('tidy', () => {
     const dead: string[] = [];
     for (const { dir, manifest } of readPackages()) {
       const files = readSources(dir);
-      const named = JSON.stringify(manifest.exports ?? {}) + JSON.stringify(manifest.bin ?? {});
+      const named = JSON.stringify([manifest.exports, manifest.bin, manifest.browser]);
       const imported = new Set(
         files.flatMap((file) =>
           importsOf(file)
@@ -88,8 +103,11 @@ describe('tidy', () => {
 
   it('leaves no holes in the types and no unfinished words', () => {
     const holes = /@ts-(ignore|expect-error|nocheck)|\bTODO\b|\bFIXME\b/;
+    // A type test exists to show that some code does not compile, so it may mark that code as an expected error.
+    const checkedText = ({ path, text }: (typeof sources)[number]): string =>
+      path.endsWith('.types.test.ts') ? text.replace(/@ts-(expect-error)/g, '') : text;
     const wrong = sources.flatMap((file) =>
-      file.text
+      checkedText(file)
         .split('\n')
         .flatMap((line, i) =>
           holes.test(line) ? [`${file.path}:${String(i + 1)}: ${line.trim()}`] : [],
@@ -120,6 +138,43 @@ describe('tidy', () => {
         if (/^(it|test|describe)\.(only|skip|todo)$/.test(callee))
           wrong.push(`${placeOf(file, node)}: ${callee}`);
         if (/^(sleep|delay)$/.test(callee)) wrong.push(`${placeOf(file, node)}: ${callee}`);
+      });
+    }
+    expect(wrong).toEqual([]);
+  });
+
+  it('has no test that is retried when it fails', () => {
+    const wrong: string[] = [];
+    for (const file of sources.filter((f) => f.isTest)) {
+      walk(file, (node) => {
+        if (!ts.isCallExpression(node)) return;
+        const callee = node.expression.getText(file.syntax);
+        if (!/^((it|test|describe|suite)\b|vi\.setConfig$)/.test(callee)) return;
+        const options = node.arguments
+          .filter((argument) => ts.isObjectLiteralExpression(argument))
+          .flatMap((literal) => [...literal.properties]);
+        if (options.some(({ name }) => name?.getText(file.syntax) === 'retry')) {
+          wrong.push(placeOf(file, node));
+        }
+      });
+    }
+    const settings = [
+      'vitest.config.ts',
+      ...readPackages().map(({ dir }) => `${dir}/package.json`),
+    ];
+    wrong.push(
+      ...settings.filter((path) => /\bretry\b/.test(readFileSync(join(root, path), 'utf8'))),
+    );
+    expect(wrong).toEqual([]);
+  });
+
+  it('has no test that asserts how much wall-clock time has passed', () => {
+    const wrong: string[] = [];
+    for (const file of sources.filter((f) => f.isTest)) {
+      walk(file, (node) => {
+        if (!ts.isCallExpression(node) || node.expression.getText(file.syntax) !== 'expect') return;
+        const actual = node.arguments[0]?.getText(file.syntax) ?? '';
+        if (/^(performance|Date)\.now\(\) - /.test(actual)) wrong.push(placeOf(file, node));
       });
     }
     expect(wrong).toEqual([]);

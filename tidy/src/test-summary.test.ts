@@ -1,51 +1,137 @@
-/** Goal: the end of `npm test` says what failed and why, and counts it. Method: result files as vitest writes them, in a workspace of three packages. */
-import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
+/**
+ * Goal: the last lines of a test run name everything that failed, and nothing that went wrong can look like a pass. Method: run vitest on
+ * small files that fail in each possible way, run small processes as checks, and read the summary.
+ */
+import { mkdtempDisposableSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { expect, test } from 'vitest';
-import { summaryOf, sumTestResults } from '../../scripts/workspace-state.mjs';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { runProcess } from '../../scripts/test/processes.mjs';
+import { outcomeOfCheck, outcomeOfTests, summaryOf } from '../../scripts/test/report.mjs';
+import { skipExplainer } from '../../scripts/test/skips.mjs';
+import { root } from './workspace.js';
 
-test('failed tests, files that do not load and packages without a result stand before the count', () => {
-  using root = mkdtempDisposableSync(join(tmpdir(), 'kv-summary-'));
-  const write = (path: string, contents: object): void => {
-    mkdirSync(dirname(join(root.path, path)), { recursive: true });
-    writeFileSync(join(root.path, path), JSON.stringify(contents));
-  };
-  const counts = { numPassedTests: 2, numPendingTests: 1, numTodoTests: 0 };
-  const passed = { status: 'passed', fullName: 'adds', failureMessages: [] };
-  const failed = { status: 'failed', fullName: 'divides', failureMessages: ['1 is not 2\nat x'] };
-  const file = (
-    name: string,
-    status: string,
-    message: string,
-    assertionResults: object[],
-  ): object => ({
-    name: join(root.path, 'packages/a', name),
-    status,
-    message,
-    assertionResults,
+const temporary = mkdtempDisposableSync(join(tmpdir(), 'kv-summary-'));
+const folder = realpathSync(temporary.path);
+afterAll(() => {
+  temporary.remove();
+});
+
+const explainSkip = skipExplainer([
+  { text: 'moto is not available', holds: () => true, tests: [['skips.test.js', /bucket/]] },
+  { text: 'etcd is not available', holds: () => false, tests: ['skips.test.js'] },
+]);
+
+/** Runs vitest on files with these contents, and returns the lines of the summary. */
+async function summaryOfFiles(name: string, sources: Record<string, string>): Promise<string[]> {
+  const files = Object.keys(sources);
+  for (const [file, source] of Object.entries(sources)) writeFileSync(join(folder, file), source);
+  const report = join(folder, `${name}.json`);
+  const vitest = join(root, 'node_modules', '.bin', 'vitest');
+  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
+  const exit = await runProcess({
+    command: [vitest, 'run', '--globals', '--maxWorkers=1', ...reporters, ...files],
+    cwd: folder,
+    env: process.env,
+    log: join(folder, `${name}.log`),
   });
-  for (const dir of ['packages/a', 'apps/b']) {
-    write(`${dir}/package.json`, { scripts: { test: 'vitest' } });
-  }
-  write('apps/without-tests/package.json', {});
-  write('packages/a/test-results/vitest.json', {
-    ...counts,
-    testResults: [
-      file('good.test.ts', 'passed', '', [passed]),
-      file('bad.test.ts', 'failed', '', [passed, failed]),
-      file('broken.test.ts', 'failed', 'no such module', []),
-    ],
+  const json = readFileSync(report, 'utf8');
+  const outcome = outcomeOfTests({ name, root: folder, files, exit, json, explainSkip });
+  return summaryOf([outcome]).trimEnd().split('\n');
+}
+
+function runScript(script: string, limitSeconds = 120): ReturnType<typeof runProcess> {
+  const command = [process.execPath, '-e', script];
+  const log = join(folder, 'script.log');
+  return runProcess({ command, cwd: folder, env: process.env, log, limitSeconds });
+}
+
+describe('the summary', () => {
+  it('names failed tests, files that do not load, failed hooks and unexpected skips', async () => {
+    const lines = await summaryOfFiles('mixed', {
+      'fails.test.js': `it('adds', () => {}); it('divides', () => { throw new Error('by zero'); });`,
+      'broken.test.js': `import './absent.js';`,
+      'hook.test.js': `beforeAll(() => { throw new Error('no server'); }); it('calls', () => {});`,
+      'skips.test.js': `it.skipIf(true)('uses a bucket', () => {}); it.skipIf(true)('compares', () => {});`,
+    });
+    expect(lines).toEqual(expect.arrayContaining(['  Error: by zero', '  no server']));
+    expect(lines.slice(-6)).toEqual([
+      'skipped 1: moto is not available',
+      'FAIL fails.test.js: divides',
+      'FAIL broken.test.js',
+      'FAIL hook.test.js',
+      'FAIL skips.test.js: compares: skipped without a reason in scripts/test/skips.mjs',
+      '1 passed, 4 failed',
+    ]);
   });
-  expect(summaryOf(sumTestResults(root.path)).split('\n')).toEqual([
-    'FAIL packages/a/bad.test.ts: divides',
-    '  1 is not 2',
-    '  at x',
-    'FAIL packages/a/broken.test.ts',
-    '  no such module',
-    'FAIL apps/b',
-    '  its tests left no result',
-    '2 passed, 3 failed, 1 skipped',
-    '',
-  ]);
+
+  it('fails a run whose name pattern selects no test', () => {
+    const failuresOf = (status: string): string[] => {
+      const file = {
+        name: '/a.test.ts',
+        status: 'passed',
+        assertionResults: [{ status, fullName: 'adds' }],
+      };
+      return outcomeOfTests({
+        name: 'lease',
+        root: '/',
+        files: ['a.test.ts'],
+        exit: { problem: undefined, output: '' },
+        json: JSON.stringify({ testResults: [file] }),
+        explainSkip: () => 'not selected',
+        isFiltered: true,
+      }).failures.map(({ name }) => name);
+    };
+    expect(failuresOf('passed')).toEqual([]);
+    expect(failuresOf('skipped')).toEqual([
+      'lease: the arguments selected no test that can run here',
+    ]);
+  });
+
+  it('counts an unhandled rejection, although every test passed', async () => {
+    const lines = await summaryOfFiles('rejects', {
+      'rejects.test.js': `it('passes', async () => { Promise.reject(new Error('nobody caught this')); await new Promise(setImmediate); });`,
+    });
+    expect(lines.join('\n')).toContain('nobody caught this');
+    expect(lines.slice(-2)).toEqual([
+      'FAIL rejects: the test process exited with code 1',
+      '1 passed, 1 failed',
+    ]);
+  });
+
+  it('names the file whose worker crashed', async () => {
+    const lines = await summaryOfFiles('crash', {
+      'crash.test.js': `it('crashes', () => { process.kill(process.pid, 'SIGKILL'); });`,
+    });
+    expect(lines).toContainEqual(expect.stringMatching(/^FAIL crash\.test\.js/));
+    expect(lines.at(-1)).toMatch(/^0 passed, [1-9] failed$/);
+  });
+
+  it('counts a process that hangs, and the files that it did not report', async () => {
+    const exit = await runScript('setInterval(() => {}, 1000)', 0.01);
+    const run = { name: 'hangs', root: folder, files: ['a.test.js'], exit, explainSkip };
+    expect(summaryOf([outcomeOfTests({ ...run, json: '{"testRes' })]).split('\n')).toEqual([
+      'FAIL a.test.js: left no result',
+      'FAIL hangs: the test process timed out after 0.01 s',
+      '0 passed, 2 failed',
+      '',
+    ]);
+  });
+
+  it('names each failed check, after the end of its output', async () => {
+    const absent = { command: [join(folder, 'absent')], cwd: folder, env: {} };
+    const outcomes = [
+      outcomeOfCheck('format', await runScript('')),
+      outcomeOfCheck('lint', await runScript('console.error("a.ts: unused"); process.exit(1)')),
+      outcomeOfCheck('types', await runProcess(absent)),
+    ];
+    expect(summaryOf(outcomes).split('\n')).toEqual([
+      '--- lint: exited with code 1',
+      '  a.ts: unused',
+      'FAIL lint: exited with code 1',
+      expect.stringMatching(/^FAIL types: could not start: .*ENOENT/),
+      '1 passed, 2 failed',
+      '',
+    ]);
+  });
 });

@@ -11,6 +11,8 @@ export interface Manifest {
   readonly private?: boolean;
   readonly exports?: unknown;
   readonly bin?: unknown;
+  readonly browser?: unknown;
+  readonly scripts?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly devDependencies?: Readonly<Record<string, string>>;
 }

@@ -1,7 +1,9 @@
 /**
- * Goal: each caller may do what etcd 3.7.1 lets it do, and gets the same code and text otherwise. Method: every method of the API is called
- * by each kind of caller, on one member and on three. The golden file has etcd's answers, so that no etcd is needed; where there is one, it
- * is held against the file as well, and `UPDATE_TESTDATA=1` writes the file anew.
+ * Tests that each caller may do exactly what etcd 3.7.1 allows it to do, and is otherwise refused with the same code
+ * and text. Every API method is called by every kind of caller, on clusters of one and of three members.
+ *
+ * The golden file holds etcd's responses, so the test needs no etcd. If etcd is installed, it is checked against the
+ * file too, and `UPDATE_TESTDATA=1` rewrites the file.
  *
  * Promise: private
  */
@@ -16,7 +18,10 @@ import { reference } from './transcript-of.js';
 
 const goldenFile = new URL('access/etcd-3.7.1.txt', import.meta.url);
 
-/** The difference that is meant: here a running watch ends with the permission to read its keys. */
+/**
+ * The one intended difference from etcd: our member cancels a running watch when its user loses the permission to read
+ * the keys.
+ */
 const afterLostPermission = {
   etcd: '1 event',
   ours: 'canceled: rpc error: code = PermissionDenied desc = etcdserver: permission denied',

@@ -1,7 +1,10 @@
 /**
- * Goal: clients see no difference between our daemon, a test cluster and etcd 3.7.1. Method: the same scripts against a fresh member of
- * each; every field of every answer must be equal, except sizes and terms, and except what `expected-differences.ts` lists with its
- * reason. Without etcd, the test cluster is compared with our daemon. `CONFORMANCE_SEEDS=100` runs more random histories.
+ * Tests that clients see no difference between our daemon, an in-process test cluster and etcd 3.7.1. The same scripts
+ * run against a fresh member of each. Every field of every response must be equal, except database sizes, Raft terms
+ * and the differences that `expected-differences.ts` lists with their reasons.
+ *
+ * If etcd is not installed, the test cluster is compared with our daemon. `CONFORMANCE_SEEDS=100` runs more random
+ * request sequences.
  */
 import { describe, expect, test } from 'vitest';
 import { findDifferences } from './expected-differences.js';
@@ -16,7 +19,10 @@ if (reference === undefined) {
 
 const known = new Map<Script, Promise<readonly string[]>>();
 
-/** The transcript that others are held against; made once. */
+/**
+ * Returns the reference server's transcript (its recorded responses) for a script, with which the other servers are
+ * compared. It is recorded once per script.
+ */
 function expected(script: Script): Promise<readonly string[]> {
   const transcript = known.get(script) ?? transcriptOfDaemon(script, reference);
   known.set(script, transcript);
@@ -32,7 +38,7 @@ async function compare(script: Script, actual: Promise<readonly string[]>): Prom
 const named = (list: readonly Script[]): (readonly [string, Script])[] =>
   list.map((script) => [script.name, script]);
 
-// At the same time, since each script waits for its server most of the time.
+// The scripts run concurrently, because each spends most of its time waiting for its server.
 describe.concurrent('as etcd 3.7.1', { timeout: 240_000 }, () => {
   test.skipIf(reference === undefined).each(named([...scripts, ...membershipScripts]))(
     'our daemon: %s',

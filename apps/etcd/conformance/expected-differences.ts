@@ -1,14 +1,17 @@
-/** Where our daemon answers otherwise than etcd 3.7.1 on purpose: a pattern for the lines concerned, and why. */
+/**
+ * Lists where our daemon intentionally responds differently from etcd 3.7.1, with a pattern for the affected transcript
+ * lines and the reason.
+ */
 
 export interface ExpectedDifference {
-  /** The script, by name. */
+  /** The name of the script in which the difference occurs. */
   readonly script: string;
-  /** Lines of the reference's transcript that may differ. */
+  /** Matches the lines of etcd's transcript that are allowed to differ. */
   readonly line: RegExp;
   readonly reason: string;
 }
 
-export const expectedDifferences: readonly ExpectedDifference[] = [
+export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
   {
     script: 'elections',
     line: /^lost candidate/,
@@ -16,20 +19,20 @@ export const expectedDifferences: readonly ExpectedDifference[] = [
   },
 ];
 
-/** A line that is not as it should be. */
+/** A transcript line that differs from the reference. */
 export interface Difference {
   readonly at: number;
   readonly expected: string;
   readonly actual: string | undefined;
 }
 
-/** The lines of a script's transcript that differ from those of the reference and are not expected to. */
+/** Returns the lines of a script's transcript that differ from the reference, apart from the expected differences. */
 export function findDifferences(
   script: string,
   expected: readonly string[],
   actual: readonly string[],
 ): readonly Difference[] {
-  const excused = expectedDifferences.filter((difference) => difference.script === script);
+  const excused = EXPECTED_DIFFERENCES.filter((difference) => difference.script === script);
   return expected.flatMap((line, at) =>
     line === actual[at] || excused.some((difference) => difference.line.test(line))
       ? []

@@ -1,7 +1,7 @@
 /**
- * Goal: clients of the JSON gateway see no difference between our daemon and etcd 3.7.1. Method: the requests of a file, in order, to one
- * member; status, header fields and JSON must be those that stand in the file. Where there is an etcd, it is held against the file as well,
- * and `UPDATE_TESTDATA=1` writes its answers down.
+ * Goal: clients of the JSON gateway see no difference between our daemon and etcd 3.7.1. Method: send the requests of a recording to one
+ * member, in order, and compare status, headers and JSON with the recorded responses. `KV_LONG=1` also checks the recording against etcd,
+ * and `UPDATE_TESTDATA=1` records etcd's responses anew.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,10 @@ import { reference } from './transcript-of.js';
 const goldenFile = new URL('gateway/etcd-3.7.1.txt', import.meta.url);
 const golden = readScript(readFileSync(goldenFile, 'utf8'));
 
-/** The same requests with the answers of a fresh member; ours where `program` is undefined. */
+/**
+ * Sends the requests to a fresh member and returns them with its responses. `program` is the server to run; the default
+ * is our daemon.
+ */
 async function answersOf(blocks: readonly Block[], program?: string): Promise<readonly Block[]> {
   const directory = temporaryDirectory();
   const { server, clients } = writeCertificatesOf(directory.path, ['root']);
@@ -34,7 +37,7 @@ async function answersOf(blocks: readonly Block[], program?: string): Promise<re
       ...[`--initial-advertise-peer-urls=${peerUrl}`, `--initial-cluster=m=${peerUrl}`],
       ...[`--cert-file=${server.certFile}`, `--key-file=${server.keyFile}`],
       ...[`--trusted-ca-file=${server.authorityFile}`, '--client-cert-auth'],
-      // With these etcd's gateway calls its own member.
+      // etcd's gateway is a gRPC client of its own member, and needs this certificate to connect to it.
       ...[`--client-cert-file=${own?.certFile ?? ''}`, `--client-key-file=${own?.keyFile ?? ''}`],
       ...['--bcrypt-cost=4', '--unsafe-no-fsync'],
     ],
@@ -58,10 +61,13 @@ test('our gateway answers as recorded', { timeout: 120_000 }, async () => {
   expect(writeScript(await answersOf(golden))).toBe(writeScript(golden));
 });
 
-test.skipIf(reference === undefined)(
+// etcd occasionally leaves one of these requests unanswered. This test checks the golden file and not our code, so it
+// runs only with the long tests (`KV_LONG=1`) or to record the file.
+const checksRecording = process.env['KV_LONG'] === '1' || process.env['UPDATE_TESTDATA'] === '1';
+
+test.runIf(checksRecording && reference !== undefined)(
   'the gateway of etcd answers as recorded',
-  // It was seen to leave a request without an answer, once in many runs.
-  { timeout: 120_000, retry: 1 },
+  { timeout: 120_000 },
   async () => {
     const theirs = writeScript(await answersOf(golden, reference));
     if (process.env['UPDATE_TESTDATA'] === '1') writeFileSync(goldenFile, theirs);

@@ -1,10 +1,13 @@
-/** The same calls over a transport of `@kv/client`: how the scripts reach a test cluster inside of this process. */
+/**
+ * Implements `Wire`, the client interface of the conformance scripts, on a transport of `@kv/client`, so that the
+ * scripts can reach a test cluster inside this process.
+ */
 import { StatusError } from '@kv/client/transport';
 import type { Channel, StreamCall, Transport } from '@kv/client/transport';
 import type { MethodDescriptor, RequestOf, ResponseOf } from '@kv/proto';
 import { CALL_MS_MAX, type Answer, type DuplexCall, type StreamEnd, type Wire } from './wire.js';
 
-const channelOptions = {
+const CHANNEL_OPTIONS = {
   tls: {},
   keepAliveMs: Infinity,
   keepAliveTimeoutMs: Infinity,
@@ -14,13 +17,13 @@ const channelOptions = {
 export class PortWire implements Wire {
   readonly #channel: Channel;
 
-  /** `endpoint`: `host:port`, as the transport knows it. */
+  /** `endpoint` is the `host:port` under which the transport knows the member. */
   constructor(transport: Transport, endpoint: string) {
     const [host = '', port = ''] = endpoint.split(':');
     const address = { kind: 'tcp', host, port: Number(port) } as const;
     this.#channel = transport.channel(
       { text: endpoint, secure: false, address, authority: endpoint },
-      channelOptions,
+      CHANNEL_OPTIONS,
     );
   }
 

@@ -1,12 +1,12 @@
 /**
- * Goal: clients see no difference between a member and `etcd grpc-proxy` before it. Method: the scripts that compare our daemon with etcd, on
- * a test cluster and on another one behind a proxy, all in this process.
+ * Tests that clients see no difference between a member and `etcd grpc-proxy` in front of it. The conformance scripts
+ * run on one test cluster directly and on another through the proxy, all in this process.
  */
 import { expect, test } from 'vitest';
 import { scripts } from './scripts/all.js';
 import { transcriptOfTestCluster } from './transcript-of.js';
 
-/** Long histories say no more here: what they ask is handed on. */
+/** Skip the long random request sequences. The proxy only forwards their requests, so they would add no coverage. */
 const chosen = scripts.filter(({ name }) => !name.startsWith('random'));
 
 test.each(chosen.map((script) => [script.name, script] as const))(

@@ -1,4 +1,7 @@
-/** A script: calls in order against one server, everything that comes back written down. */
+/**
+ * Defines conformance scripts. A script makes a sequence of calls to one server, and every response is recorded in a
+ * transcript.
+ */
 import { services } from '@kv/proto';
 import type {
   CompactionRequest,
@@ -15,7 +18,7 @@ import type { DuplexCall, Wire } from './wire.js';
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** What a script works with. Requests are given in part; the rest has its zero value. */
+/** The client with which a script makes its calls. Requests may be partial; omitted fields get their zero values. */
 export class Session {
   readonly transcript = new Transcript();
   readonly #wire: Wire;
@@ -40,7 +43,10 @@ export class Session {
     return this.call('compact', services.kv.compact, request);
   }
 
-  /** Makes a call and writes down how it ended. `view` is what of an answer is compared; all of it by default. */
+  /**
+   * Makes a call and records its result. `view` selects the part of the response that is compared; by default, all of
+   * it.
+   */
   async call<M extends MethodDescriptor>(
     title: string,
     method: M,
@@ -50,7 +56,10 @@ export class Session {
     await this.begin(title, method, request, view)();
   }
 
-  /** Makes a call that others have to end. What it returns waits for that, and writes it down only then. */
+  /**
+   * Starts a call that blocks until later calls release it, such as a lock. Returns a function that waits for the
+   * result and records it at that point.
+   */
   begin<M extends MethodDescriptor>(
     title: string,
     method: M,
@@ -64,7 +73,9 @@ export class Session {
     };
   }
 
-  /** A server stream, merged as its client sees it: how it was cut into messages is the server's choice. */
+  /**
+   * Calls RangeStream and records the merged result, because each server may split the range into messages differently.
+   */
   async rangeStream(request: Partial<RangeRequest>): Promise<void> {
     const method = services.kv.rangeStream;
     const { messages, code, text } = await this.#wire.serverStream(
@@ -88,7 +99,7 @@ export class Session {
   }
 }
 
-/** Fills in zero values, as decoding an empty message gives them. */
+/** Completes a partial request with the zero values that decoding an empty message gives. */
 export function complete<M extends MethodDescriptor>(
   method: M,
   request: Partial<RequestOf<M>>,

@@ -1,4 +1,7 @@
-/** What a script sees of one server: a fresh daemon of ours or of etcd, or a test cluster, all under the same advertised addresses. */
+/**
+ * Runs a conformance script against one server and returns the transcript. The server is a fresh etcd, a fresh daemon
+ * of ours or a test cluster; all advertise the same URLs.
+ */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +14,7 @@ import { PortWire } from './port-wire.js';
 import { Session, type Script } from './script.js';
 import { GrpcWire, type Wire } from './wire.js';
 
-/** etcd 3.7.1 on this machine; undefined when it is not there. */
+/** The path of the etcd 3.7.1 binary, or undefined if it is not installed. */
 export const reference: string | undefined = [
   join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcd'),
 ].find((path) => existsSync(path));
@@ -19,13 +22,16 @@ export const reference: string | undefined = [
 const NAME = 'm';
 
 /**
- * What each member says of itself: ids of member and cluster derive from it, so all have the same. Nobody listens there; the real ports
- * are free ones.
+ * The URLs that every server advertises. Member and cluster IDs are derived from the peer URL, so they are equal for
+ * all servers. Nothing listens at these URLs; the servers bind free ports.
  */
 const CLIENT_URL = 'http://127.0.0.1:1';
 export const PEER_URL = 'http://127.0.0.1:2';
 
-/** Runs a script on a fresh member of a program (ours by default) and returns its transcript. */
+/**
+ * Runs a script on a fresh single-member daemon and returns the transcript. `program` is the server to run; the default
+ * is ours.
+ */
 export async function transcriptOfDaemon(
   script: Script,
   program?: string,
@@ -52,7 +58,7 @@ export async function transcriptOfDaemon(
   }
 }
 
-/** How a script reaches a test cluster: inside of the process, on a real socket, or by `etcd grpc-proxy` before that. */
+/** How a script connects to a test cluster: in the process, over a real socket, or through `etcd grpc-proxy`. */
 export type Way = 'in process' | 'on a socket' | 'through a proxy';
 
 /** Runs a script on a fresh test cluster of one member. */
@@ -71,7 +77,10 @@ export async function transcriptOfTestCluster(
   return await transcriptOver(script, timed(await wireTo(cluster, way), cluster));
 }
 
-/** Between two calls to a process some time passes, and remaining times show it; virtual time is let pass as well. */
+/**
+ * Advances the test cluster's virtual clock by a millisecond before each unary call. With a real server, some time
+ * passes between calls, and the remaining TTLs of leases show that.
+ */
 function timed(wire: Wire, cluster: TestCluster): Wire {
   return {
     unary: async (method, request) => {
@@ -93,7 +102,10 @@ async function wireTo(cluster: TestCluster, way: Way): Promise<Wire> {
   return new PortWire(transport, endpoints[0] ?? '');
 }
 
-/** The proxy runs in this process, and shows the members of the cluster instead of itself. */
+/**
+ * Starts the gRPC proxy in this process and connects to it. It is configured to list the cluster's members instead of
+ * itself.
+ */
 async function proxied(endpoint: string): Promise<Wire> {
   const [port = 0] = await freePorts(1);
   const address = `127.0.0.1:${port}`;

@@ -1,11 +1,14 @@
 /**
- * What a script saw, as text that two servers can be compared by. Everything stands in it as it came, except what may
- * differ between two runs: terms, indexes of the log, sizes.
+ * Records a script's responses as text by which two servers can be compared. Every field is recorded as received,
+ * except those that may differ between runs: Raft terms, log indexes and database sizes.
  */
 
-const volatile = new Set(['raftTerm', 'raftIndex', 'raftAppliedIndex', 'dbSize', 'dbSizeInUse']);
+const VOLATILE = new Set(['raftTerm', 'raftIndex', 'raftAppliedIndex', 'dbSize', 'dbSizeInUse']);
 
-/** Readable and unambiguous: printable ASCII as it is, the rest as \xNN. */
+/**
+ * Formats bytes readably and unambiguously: printable ASCII stays as it is, and other bytes and the backslash become
+ * \xNN.
+ */
 function textOfBytes(bytes: Uint8Array): string {
   let text = '';
   for (const byte of bytes) {
@@ -22,7 +25,7 @@ export class Transcript {
   }
 
   #plain(key: string, value: unknown): unknown {
-    if (volatile.has(key)) return value === 0n || value === 0 ? 'zero' : 'some';
+    if (VOLATILE.has(key)) return value === 0n || value === 0 ? 'zero' : 'some';
     if (typeof value === 'bigint') return value.toString();
     if (value instanceof Uint8Array) return textOfBytes(value);
     if (Array.isArray(value)) return value.map((item) => this.#plain('', item));

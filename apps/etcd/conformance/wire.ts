@@ -1,44 +1,47 @@
-/** The client of the comparison: every call of the API by its descriptor, every field of every answer kept. `GrpcWire` is the one on sockets. */
+/**
+ * The client interface of the conformance scripts. It calls any API method by its descriptor and keeps every field of
+ * the response. `GrpcWire` implements it over a socket.
+ */
 import { Client, credentials } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 import type { MethodDescriptor, RequestOf, ResponseOf } from '@kv/proto';
 
-/** How a call ended: with an answer, or with the code and text that clients see. */
+/** The result of a unary call: the response, or the gRPC status code and error message. */
 export type Answer<T> =
   | { readonly ok: true; readonly message: T }
   | { readonly ok: false; readonly code: number; readonly text: string };
 
 export const CALL_MS_MAX = 20_000;
 
-/** How the messages of a server stream came, and how it ended. */
+/** The result of a server-streaming call: all its messages, and its final status. */
 export interface StreamEnd<T> {
   readonly messages: readonly T[];
   readonly code: number;
   readonly text: string;
 }
 
-/** An open call of which both sides send. */
+/** An open bidirectional streaming call. */
 export interface DuplexCall<M extends MethodDescriptor> {
   send(request: RequestOf<M>): void;
   finish(): void;
   cancel(): void;
-  /** The next answer, or `end`; rejects when nothing comes. */
+  /** Resolves with the next response, or with `end` when the stream has ended. Rejects on a timeout. */
   next(): Promise<ResponseOf<M> | 'end'>;
 }
 
-/** A way to one server. */
+/** A connection to one server. */
 export interface Wire {
-  /** One request, one answer. */
+  /** Makes a unary call. */
   unary<M extends MethodDescriptor>(
     method: M,
     request: RequestOf<M>,
   ): Promise<Answer<ResponseOf<M>>>;
-  /** One request, any number of answers, then how it ended. */
+  /** Makes a server-streaming call, and collects all its responses and its final status. */
   serverStream<M extends MethodDescriptor>(
     method: M,
     request: RequestOf<M>,
   ): Promise<StreamEnd<ResponseOf<M>>>;
-  /** Both sides send; the script reads one answer at a time. */
+  /** Opens a bidirectional stream, from which the script reads one response at a time. */
   duplex<M extends MethodDescriptor>(method: M): DuplexCall<M>;
   close(): void;
 }

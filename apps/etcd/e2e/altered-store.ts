@@ -1,15 +1,22 @@
 /**
- * Changes a value in the store of a member that does not run: as a bit that fell over, which no checksum fits, or as a defect of the
- * program, after which every checksum fits and only other members know better.
+ * Changes a value in the store of a stopped member. The change imitates either a flipped bit, which breaks the
+ * checksums, or a bug in the program, which leaves valid checksums so that only a comparison with other members reveals
+ * it.
  */
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 
 const POLYNOMIAL = 0x82f63b78;
-/** Where the sum of the checksums of all records stands in the state row (`store-state.ts` of `@kv/mvcc`). */
+/**
+ * The byte offset of the sum of all record checksums, within the database row that holds the store's own metadata (see
+ * `store-state.ts` in `@kv/mvcc`).
+ */
 const SUM_AT = 68;
 
-/** CRC-32C bit by bit: an implementation of its own, as the altered store must convince the one that is tested. */
+/**
+ * Computes CRC-32C bit by bit. It is independent of the implementation under test, which has to accept the altered
+ * store.
+ */
 function crc32c(bytes: Uint8Array): number {
   let crc = 0xffffffff;
   for (const byte of bytes) {
@@ -24,7 +31,10 @@ function blob(value: unknown): Buffer {
   return Buffer.from(value);
 }
 
-/** Replaces a value, which only one record has, by one of the same length. `checksums`: whether they fit afterwards. */
+/**
+ * Replaces a stored value with another of the same length. Exactly one record must hold the value. `checksums` says
+ * whether the checksums are recomputed to match the new value.
+ */
 export function alterValue(
   dataDir: string,
   value: string,
@@ -50,7 +60,11 @@ export function alterValue(
   }
 }
 
-/** That of the tail stands in the head, that of the head before it; and the store knows the sum of those. */
+/**
+ * A stored record has two columns, `head` and `tail`, and the tail holds the value. This recomputes three checksums:
+ * that of the tail (stored in the head), that of the head (its first four bytes), and the store's sum of all head
+ * checksums.
+ */
 function renewChecksums(database: DatabaseSync, head: Buffer, tail: Buffer): void {
   const before = head.readUInt32BE(0);
   head.writeUInt32BE(crc32c(tail), 4);

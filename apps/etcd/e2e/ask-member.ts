@@ -1,18 +1,21 @@
-/** One member for as long as a question takes: of ours, or of a program with the same flags. */
+/**
+ * Runs a single member just long enough to query it. The member is our daemon, or another program that takes the same
+ * flags.
+ */
 import { Client, type ClientOptions } from '@kv/client';
 import { freePorts } from '@kv/rpc/testing';
 import { DaemonProcess } from './daemon-process.js';
 
 export interface Asked {
   readonly dataDir: string;
-  /** Ours where undefined. */
+  /** The program to run. The default is our daemon. */
   readonly program?: string | undefined;
   readonly auth?: ClientOptions['auth'];
-  /** More flags. */
+  /** Additional command-line flags. */
   readonly args?: readonly string[];
 }
 
-/** Starts a member on the directory, asks it, and stops it in order. */
+/** Starts a member on the data directory, runs `question` with a client, and shuts the member down gracefully. */
 export async function askMember<T>(
   { dataDir, program, auth, args: more = [] }: Asked,
   question: (client: Client) => Promise<T>,

@@ -1,7 +1,7 @@
 /**
- * Users and roles from the outside. Goal: whoever has turned access control on for etcd does the same here and gets the same answers, allowed
- * and refused. Method: the same commands, by etcdctl and by kvctl, for a daemon of ours and for an etcd (below `REF`); output, errors and
- * exit codes are compared line by line.
+ * Goal: with authentication enabled, our daemon allows and denies the same commands as etcd, with the same output.
+ * Method: run the same commands with etcdctl and kvctl against our daemon and against etcd (in `$REF`), and compare
+ * output, errors and exit codes line by line.
  * Promise: private
  */
 import { spawn } from 'node:child_process';
@@ -18,7 +18,7 @@ const TEST_MS = 300_000;
 const kvctl = fileURLToPath(new URL('../../etcdctl/dist/main.js', import.meta.url));
 const etcdctl = reference === undefined ? undefined : join(dirname(reference), 'etcdctl');
 
-/** How a command ended, and what it said: without the log lines of etcdctl and the hints of kvctl. */
+/** The exit code and output of a command, without etcdctl's log lines and kvctl's hints. */
 interface Answer {
   readonly code: number | null;
   readonly text: string;
@@ -45,7 +45,7 @@ function run(program: readonly string[], endpoint: string, words: string): Promi
   });
 }
 
-/** Roles, users, then what each of them may do. */
+/** The commands create roles and users, and then test what each user may do. */
 const commands = [
   'role add ab',
   'role grant-permission ab readwrite a c',

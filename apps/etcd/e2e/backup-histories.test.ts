@@ -1,6 +1,7 @@
 /**
- * Promises: separate, restorable. Goal: an operator gets through an upgrade, a lost disk and a restore with one backup folder, and is told
- * what to type at each refusal. Method: real processes, beginning with the daemon of release 0.2.0, and the commands of the manual.
+ * Goal: one backup folder takes an operator through an upgrade, a lost disk and a restore, and each refusal says which
+ * command to run. Method: run the manual's commands on real processes, starting with the daemon of release 0.2.0.
+ * Promises: separate, restorable
  */
 import { execFile } from 'node:child_process';
 import { readdirSync, rmSync } from 'node:fs';
@@ -37,7 +38,10 @@ function restore(...args: readonly string[]): ReturnType<typeof kvutl> {
   return kvutl('restore', folder, ...identity, ...args);
 }
 
-/** Starts a member, backs up these writes, and kills it. Returns the id of its history. */
+/**
+ * Starts a member, makes this many writes, waits for their backup, and stops the member. Returns the ID of its backup
+ * history: the series of backups that one store has written to the folder.
+ */
 async function serve(writes: number, program?: string): Promise<string> {
   const flags = [`--backup-dir=${folder}`, '--backup-interval=1s', '--backup-keep=1'];
   const args = memberArgs(dataDir, ...flags, '--backup-verify-interval=0');
@@ -63,7 +67,7 @@ async function serve(writes: number, program?: string): Promise<string> {
     history = await backedUp();
   }
   client.close();
-  // A clean stop finishes the round that is under way.
+  // A graceful shutdown lets the backup upload that is in progress finish.
   daemon.kill('SIGTERM');
   await daemon.exit;
   return history;

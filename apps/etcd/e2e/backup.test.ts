@@ -1,6 +1,7 @@
 /**
- * The continuous backup of three processes. Goal: under load, and though its writer is killed, it has everything that was acknowledged, and gives
- * back exactly the revision that is asked for. Method: hashes of the members, and of what kvutl restores once all of them are gone.
+ * Goal: the continuous backup of a three-member cluster holds every acknowledged write and restores exactly the
+ * requested revision, even under load and when the member that writes it is killed. Method: compare the members' hashes
+ * with those of the stores that kvutl restores after all members are gone.
  */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
@@ -25,7 +26,7 @@ afterEach(async () => {
   directory.remove();
 });
 
-/** `killed`: ended when half of the puts are done. Its writers go on with another member. */
+/** Writes many keys. The member `killed` is killed halfway, and its clients continue with another member. */
 async function putMany(
   members: readonly ClusterMember[],
   prefix: string,
@@ -58,7 +59,9 @@ interface BackupStatus {
   readonly error: string;
 }
 
-/** Restores that moment, and returns the hash of what it holds. */
+/**
+ * Restores the backup to the restore point that the flags in `at` select, and returns the hash of the restored store.
+ */
 async function hashRestored(folder: string, ...at: readonly string[]): Promise<unknown> {
   const restored = join(directory.path, `restored${at.join('')}`);
   await run('snapshot', 'restore', folder, '--data-dir', restored, ...at);
@@ -85,7 +88,8 @@ it(
         const { backup, trial, error } = (await answer.json()) as BackupStatus;
         expect(error).toBe('');
         expect(backup?.revision).toBe(String(after.revision));
-        // Of the member that was killed, or of this one.
+        // Expect only that a restore verification (a test restore of the backup) has happened. Either the killed member
+        // or this one may have run it.
         expect(trial).not.toBe(null);
       },
       { timeout: 60_000, interval: 200 },

@@ -1,4 +1,7 @@
-/** An authority and a certificate for 127.0.0.1 and localhost that it vouches for (RFC 5280 §4.1): what strict clients ask for, where a certificate that vouches for itself is refused. */
+/**
+ * Generates a certificate authority and a server certificate for 127.0.0.1 and localhost that it has signed (RFC 5280
+ * §4.1). Strict clients reject a self-signed server certificate.
+ */
 import { generateKeyPairSync, sign } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -26,7 +29,7 @@ const oid = (hex: string): Buffer => der(0x06, Buffer.from(hex, 'hex'));
 const octets = (value: Uint8Array): Buffer => der(0x04, value);
 const yes = der(0x01, Buffer.of(0xff));
 
-const curve = { namedCurve: 'P-256' } as const;
+const CURVE = { namedCurve: 'P-256' } as const;
 const ecdsaWithSha256 = sequence(oid('2a8648ce3d040302'));
 const commonName = (text: string): Buffer =>
   sequence(der(0x31, sequence(oid('550403'), der(0x0c, Buffer.from(text)))));
@@ -75,17 +78,17 @@ function certificate(subject: Subject, issuerName: string, issuerKey: KeyObject)
   return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`;
 }
 
-/** Writes all three files, PEM, into the directory. */
+/** Writes the CA certificate, the server certificate and the server's key into the directory, as PEM files. */
 export function writeCertificates(directory: string): CertificateFiles {
   return writeCertificatesOf(directory, []).server;
 }
 
-/** Also a certificate for each of these clients, by the name that stands in it. */
+/** Like `writeCertificates`, but also writes a client certificate for each of the names in `clients`. */
 export function writeCertificatesOf(
   directory: string,
   clients: readonly string[],
 ): { readonly server: CertificateFiles; readonly clients: ReadonlyMap<string, KeyPairFiles> } {
-  const authority = generateKeyPairSync('ec', curve);
+  const authority = generateKeyPairSync('ec', CURVE);
   const authorityFile = join(directory, 'authority.pem');
   const issue = (subject: Subject): string =>
     certificate(subject, 'kv test authority', authority.privateKey);
@@ -93,7 +96,7 @@ export function writeCertificatesOf(
   const ofItself = { name: 'kv test authority', serial: 1, publicKey, extensions: ofAuthority };
   writeFileSync(authorityFile, issue(ofItself));
   const write = (file: string, name: string, serial: number, extensions: Buffer): KeyPairFiles => {
-    const pair = generateKeyPairSync('ec', curve);
+    const pair = generateKeyPairSync('ec', CURVE);
     const certFile = join(directory, `${file}.pem`);
     const keyFile = join(directory, `${file}-key.pem`);
     writeFileSync(certFile, issue({ name, serial, publicKey: pair.publicKey, extensions }));

@@ -1,4 +1,4 @@
-/** Processes as a cluster whose members come and go. */
+/** A cluster of real processes to which tests add members and from which they remove members. */
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { freePorts } from '@kv/rpc/testing';
@@ -10,12 +10,12 @@ export type Kind = 'ours' | 'etcd';
 
 const WAIT_MS = 30_000;
 
-/** One member: its process, which can be ended and started again, and a client of it. */
+/** One member of the cluster: its process, which can be stopped and restarted, and a client connected to it. */
 export class ChangingMember {
   readonly name: string;
   readonly peerUrl: string;
   readonly client: TestClient;
-  /** Known once it is a member. */
+  /** The member's ID. It is 0 until the member has been added to the cluster. */
   id = 0n;
   readonly #kind: Kind;
   readonly #args: readonly string[];
@@ -44,13 +44,13 @@ export class ChangingMember {
     ];
   }
 
-  /** Resolves when it serves. */
+  /** Starts the member with `members` as its initial cluster, and resolves when it serves clients. */
   async start(members: readonly ChangingMember[], ...more: readonly string[]): Promise<void> {
     const cluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
     await this.discover(`--initial-cluster=${cluster}`, ...more);
   }
 
-  /** Starts it with flags that tell how it finds its cluster. Resolves when it serves. */
+  /** Starts the member with flags that say how to find its cluster, and resolves when it serves clients. */
   async discover(...flags: readonly string[]): Promise<void> {
     this.#process = new DaemonProcess({
       args: [...this.#args, ...flags],
@@ -59,7 +59,7 @@ export class ChangingMember {
     await this.#process.line('ready to serve client requests');
   }
 
-  /** Starts it where it is not expected to serve. */
+  /** Starts the member without waiting, for tests that expect the start to fail or be interrupted. */
   begin(members: readonly ChangingMember[], ...more: readonly string[]): DaemonProcess {
     this.start(members, ...more).catch(() => undefined);
     return this.process;
@@ -85,24 +85,27 @@ export class ChangingMember {
   }
 }
 
-/** Changes of membership are tried again until they are done: the answer to one that was done may have been lost. */
+/**
+ * A cluster of changing membership. Each change is retried until the member list shows it, because the response to a
+ * successful change may be lost.
+ */
 export class ChangingCluster {
   readonly #directory = temporaryDirectory();
   readonly #all: ChangingMember[] = [];
   readonly #args: readonly string[];
-  /** Those that are members now. */
+  /** The current members. */
   members: readonly ChangingMember[] = [];
 
   private constructor(args: readonly string[]) {
     this.#args = args;
   }
 
-  /** Members of these kinds, named a, b and so on, that found a cluster. */
+  /** Bootstraps a cluster with one member of each given kind (our daemon or etcd), named a, b and so on. */
   static open(...kinds: readonly Kind[]): Promise<ChangingCluster> {
     return ChangingCluster.openWith([], ...kinds);
   }
 
-  /** `args`: more flags, for all members of it. */
+  /** Like `open`, with additional flags for all members. */
   static async openWith(
     args: readonly string[],
     ...kinds: readonly Kind[]
@@ -114,7 +117,7 @@ export class ChangingCluster {
     return cluster;
   }
 
-  /** One that is no member yet. */
+  /** Creates a member object without adding it to the cluster or starting it. */
   async make(kind: Kind): Promise<ChangingMember> {
     const name = String.fromCharCode('a'.charCodeAt(0) + this.#all.length);
     const ports = await freePorts(2);
@@ -123,7 +126,7 @@ export class ChangingCluster {
     return made;
   }
 
-  /** A place on disk that goes with the cluster. */
+  /** Returns a path in the cluster's temporary directory, which is removed when the cluster closes. */
   path(name: string): string {
     return join(this.#directory.path, name);
   }
@@ -135,7 +138,10 @@ export class ChangingCluster {
     }
   }
 
-  /** Adds a member through another one. The strict check needs a quorum that was connected for a while. */
+  /**
+   * Sends MemberAdd to the member `through`. The request is retried, because the strict reconfiguration check requires
+   * a quorum that has been connected for a while.
+   */
   async admit(kind: Kind, through: ChangingMember, isLearner: boolean): Promise<ChangingMember> {
     const added = await this.make(kind);
     added.id = await eventually(async () => {
@@ -155,17 +161,20 @@ export class ChangingCluster {
     return added;
   }
 
-  /** Once the learner has caught up. */
+  /** Promotes a learner, retrying until it has caught up. */
   async promote(member: ChangingMember, through: ChangingMember): Promise<void> {
     await eventually(async () => {
       const known = (await through.client.members()).find(({ ID }) => ID === member.id);
       if (known?.isLearner !== false) await through.client.promoteMember(member.id);
     });
-    // It serves as a voter only once it has applied that itself.
+    // The member serves linearizable reads only after it has applied its own promotion.
     await eventually(() => member.client.get('promoted'));
   }
 
-  /** A member that removes itself may have stopped before its answer is out, so those that stay are asked whether it is done. */
+  /**
+   * Removes a member. A member that removes itself may exit before it responds, so the remaining members are asked
+   * whether the removal happened.
+   */
   async remove(member: ChangingMember, through: ChangingMember): Promise<void> {
     const staying = this.members.filter((other) => other !== member);
     await eventually(async () => {
@@ -184,7 +193,7 @@ export class ChangingCluster {
     });
   }
 
-  /** Moves leadership to a member, which it is known to have reached. */
+  /** Transfers leadership to `member`, and waits until it is the leader. */
   async lead(member: ChangingMember): Promise<void> {
     await eventually(async () => {
       const leader = await this.leader();
@@ -195,7 +204,7 @@ export class ChangingCluster {
     });
   }
 
-  /** Writes through each member, reads it on each, and compares all that they hold. */
+  /** Writes through each member, reads on each, and checks that all members hold the same data. */
   async expectAgreement(): Promise<void> {
     for (const { name, client } of this.members) {
       await eventually(() => client.put(`by ${name}`, `${Math.trunc(performance.now())}`));
@@ -213,7 +222,7 @@ export class ChangingCluster {
   }
 }
 
-/** Again and again, until it works. */
+/** Repeats `attempt` until it succeeds, for at most 30 seconds. */
 export function eventually<T>(attempt: () => Promise<T>): Promise<T> {
   return vi.waitFor(attempt, { timeout: WAIT_MS, interval: 200 });
 }

@@ -1,4 +1,4 @@
-/** The few calls that these tests make, by an independent gRPC library. */
+/** A small etcd client for the process tests. It uses grpc-js, so it is independent of our own gRPC implementation. */
 import { Client, Metadata, credentials } from '@grpc/grpc-js';
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import {
@@ -50,7 +50,10 @@ export class TestClient {
   readonly address: string;
   readonly #client: Client;
 
-  /** Encrypted when there are authorities that vouch for the server, in PEM; its certificate must be that of `localhost`. */
+  /**
+   * With `authorities` (CA certificates in PEM), the connection uses TLS, and the server's certificate must be valid
+   * for `localhost`.
+   */
   constructor(address: string, authorities?: Buffer) {
     this.address = address;
     const how =
@@ -62,14 +65,14 @@ export class TestClient {
     });
   }
 
-  /** The revision of the answer. */
+  /** Writes a key, and returns the revision from the response header. */
   async put(key: string, value: string, deadlineMs = 10_000): Promise<bigint> {
     const request = PutRequest.fromPartial({ key: bytes(key), value: bytes(value) });
     const response = await this.#unary('Put', PutRequest, PutResponse, request, 'KV', deadlineMs);
     return response.header?.revision ?? 0n;
   }
 
-  /** undefined when there is no such key. */
+  /** Returns the value of a key, or undefined if the key does not exist. */
   async get(key: string): Promise<string | undefined> {
     const request = RangeRequest.fromPartial({ key: bytes(key) });
     const response = await this.#unary('Range', RangeRequest, RangeResponse, request);
@@ -77,7 +80,7 @@ export class TestClient {
     return value === undefined ? undefined : text(value);
   }
 
-  /** All pairs whose keys begin so. */
+  /** Returns all keys with this prefix, and their values. */
   async getAll(prefix: string): Promise<ReadonlyMap<string, string>> {
     const rangeEnd = bytes(prefix);
     rangeEnd[rangeEnd.length - 1] = (rangeEnd.at(-1) ?? 0) + 1;
@@ -86,14 +89,14 @@ export class TestClient {
     return new Map(kvs.map(({ key, value }) => [text(key), text(value)]));
   }
 
-  /** Drops all history before now. */
+  /** Compacts the key-value history up to the current revision. */
   async compact(): Promise<void> {
     const { revision } = await this.hash();
     const request = CompactionRequest.fromPartial({ revision });
     await this.#unary('Compact', CompactionRequest, CompactionResponse, request);
   }
 
-  /** Of everything that the member holds, and the revision that it holds it at. */
+  /** Returns the hash of the member's key-value store, and the revision at which it was computed. */
   async hash(): Promise<{ readonly hash: number; readonly revision: bigint }> {
     const response = await this.#unary(
       'HashKV',
@@ -105,14 +108,14 @@ export class TestClient {
     return { hash: response.hash, revision: response.header?.revision ?? 0n };
   }
 
-  /** Those in force, as this member knows them. */
+  /** Returns the active alarms that this member knows of. */
   async alarms(): Promise<readonly AlarmMember[]> {
     const called = ['Alarm', AlarmRequest, AlarmResponse] as const;
     const request = AlarmRequest.fromPartial({});
     return (await this.#unary(...called, request, 'Maintenance')).alarms;
   }
 
-  /** Whether this member leads. */
+  /** Whether this member is the leader. */
   async leads(): Promise<boolean> {
     const request = StatusRequest.fromPartial({});
     const response = await this.#unary(
@@ -125,7 +128,7 @@ export class TestClient {
     return response.leader !== 0n && response.leader === response.header?.memberId;
   }
 
-  /** Who answers. */
+  /** Returns the ID of the member that this client is connected to. */
   async self(): Promise<{ readonly id: bigint }> {
     const called = ['Status', StatusRequest, StatusResponse] as const;
     const request = StatusRequest.fromPartial({});
@@ -152,14 +155,14 @@ export class TestClient {
     return stream;
   }
 
-  /** All members, as of now. */
+  /** Returns the current members, using a linearizable request. */
   async members(): Promise<readonly Member[]> {
     const request = MemberListRequest.fromPartial({ linearizable: true });
     const called = ['MemberList', MemberListRequest, MemberListResponse] as const;
     return (await this.#unary(...called, request, 'Cluster')).members;
   }
 
-  /** The id of the new member. */
+  /** Adds a member, and returns its ID. */
   async addMember(peerUrl: string, isLearner = false): Promise<bigint> {
     const request = MemberAddRequest.fromPartial({ peerURLs: [peerUrl], isLearner });
     const called = ['MemberAdd', MemberAddRequest, MemberAddResponse] as const;

@@ -1,8 +1,9 @@
 /**
- * Goal: other people's clients work with our daemon, without TLS and with, with messages of 10 MB and 1,000 streams on one connection.
- * Method: the programs in `clients/` (etcd's Go client on grpc-go, python-etcd3 on grpcio, jetcd, grpc-java, tonic), each built and run
- * against a daemon of its own; what the machine can not build is skipped with one line. Slow to prepare, so only with KV_CLIENTS=1.
- * grpc-js and node:http2 are in node-clients.test.ts.
+ * Goal: third-party clients work with our daemon, with and without TLS, with 10 MB messages and 1,000 streams on one
+ * connection. Method: build each program in `clients/` (etcd's Go client on grpc-go, python-etcd3 on grpcio, jetcd,
+ * grpc-java, tonic) and run it against its own daemon. A client that this machine cannot build is skipped. Building is
+ * slow, so the tests need `KV_CLIENTS=1`, which `npm run test:slow` sets. `node-clients.test.ts` covers grpc-js and
+ * node:http2.
  */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -22,11 +23,11 @@ interface Command {
 
 interface ForeignClient {
   readonly language: string;
-  /** Folder below `clients`; the language where absent. */
+  /** The client's folder below `clients`. The default is the name of the language. */
   readonly folder?: string;
-  /** Run in order in the client's folder; the first that fails means that this machine can not. */
+  /** The build commands, which run in order in the client's folder. If one fails, the test is skipped. */
   readonly prepare: readonly Command[];
-  /** The arguments are the plain address, the TLS address, and the file of the authority. */
+  /** Returns the command that runs the client. `args` are the plain address, the TLS address and the CA file. */
   readonly run: (args: readonly string[]) => Command;
 }
 
@@ -83,7 +84,7 @@ async function execute(
     stdio: ['ignore', 'pipe', 'pipe'],
     timeout: timeoutMs,
     killSignal: 'SIGKILL',
-    // The stubs of python-etcd3 are older than the C++ runtime of protobuf.
+    // Use protobuf's pure Python runtime, because the generated stubs of python-etcd3 are too old for its C++ runtime.
     env: { ...process.env, PROTOCOL_BUFFERS_PYTHON_IMPLEMENTATION: 'python' },
   });
   let output = '';
@@ -102,7 +103,9 @@ async function execute(
   });
 }
 
-/** Compiling the Rust client takes both cores of CI for two minutes. */
+/**
+ * The Rust client runs only with `KV_LONG=1`, because compiling it takes both cores of the CI machine for two minutes.
+ */
 const wanted = list.filter(({ language }) => language !== 'rust' || process.env['KV_LONG'] === '1');
 
 describe.skipIf(process.env['KV_CLIENTS'] !== '1')('clients in other languages', () => {

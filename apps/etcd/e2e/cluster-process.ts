@@ -1,4 +1,4 @@
-/** Three processes as one cluster, for the tests that end some of them. */
+/** A cluster of three real processes, for tests that stop or kill members. */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { DaemonProcess, temporaryDirectory } from './daemon-process.js';
 
 const NAMES = ['a', 'b', 'c'] as const;
 
-/** The program of etcd; undefined where it is not at hand (below `REF`). */
+/** The path of etcd's binary in the folder `$REF` (by default `~/ref`), or undefined if it is not installed. */
 export const reference: string | undefined = findReference();
 
 function findReference(): string | undefined {
@@ -17,7 +17,7 @@ function findReference(): string | undefined {
   return existsSync(path) ? path : undefined;
 }
 
-/** One member: its process, which can be ended and started again, and a client of it. */
+/** One member of the cluster: its process, which can be stopped and restarted, and a client connected to it. */
 export class ClusterMember {
   readonly name: string;
   readonly dataDir: string;
@@ -25,7 +25,7 @@ export class ClusterMember {
   /** The flags that say which member of which cluster this is. `snapshot restore` takes them too. */
   readonly identityArgs: readonly string[];
   readonly #args: readonly string[];
-  /** What the next start runs; ours where undefined. */
+  /** The program that the next start runs. Undefined means our daemon. */
   program: string | undefined;
   /** More environment variables for the next start. */
   env: Readonly<Record<string, string>> = {};
@@ -63,7 +63,7 @@ export class ClusterMember {
     ];
   }
 
-  /** `more`: flags for this start. */
+  /** Starts the process. The flags in `more` apply only to this start. */
   start(...more: readonly string[]): void {
     this.#process = new DaemonProcess({
       args: [...this.#args, ...more],
@@ -88,7 +88,7 @@ export class ClusterMember {
   }
 }
 
-/** Three members that know each other from the start. */
+/** Three members with a static initial cluster. */
 export class Cluster {
   readonly members: readonly ClusterMember[];
   readonly #directory = temporaryDirectory();
@@ -108,12 +108,15 @@ export class Cluster {
     );
   }
 
-  /** Three members of ours that are not started yet. */
+  /** Creates three members that will run our daemon, without starting them. */
   static async unstarted(args: readonly string[] = []): Promise<Cluster> {
     return new Cluster(await freePorts(2 * NAMES.length), [], args, []);
   }
 
-  /** `programs`: of each member, ours by default. `args`: more flags, for all; `own`: for each. */
+  /**
+   * Starts a cluster. `programs` has the program of each member (by default our daemon), `args` has flags for all
+   * members, and `own` has flags for each.
+   */
   static async open(
     programs: readonly (string | undefined)[] = [],
     args: readonly string[] = [],
@@ -154,7 +157,7 @@ export class Cluster {
     );
   }
 
-  /** `member` is away while `leader` writes a few keys again and again, more often than its log keeps. */
+  /** Makes `member` fall behind: kills it, has `leader` write more entries than its log retains, and restarts it. */
   async miss(
     member: ClusterMember,
     leader: ClusterMember,

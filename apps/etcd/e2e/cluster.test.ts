@@ -1,6 +1,6 @@
 /**
- * Three processes as one cluster, and a cluster of ours with members of etcd where its program is at hand (below `REF`). Goal:
- * what was acknowledged survives kill -9 of any member, and in the end all of them hold the same, hash by hash.
+ * Goal: acknowledged writes survive kill -9 of any member, and all members end up with the same hash. Method: a cluster
+ * of three real processes, and a mixed cluster with members of etcd if it is installed in `$REF`.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Cluster, reference, type ClusterMember } from './cluster-process.js';
@@ -14,9 +14,9 @@ afterEach(async () => {
   cluster = undefined;
 });
 
-/** Writes through one member after the other until told to stop; an attempt that fails was not acknowledged. */
+/** Writes through the members in rotation until it is stopped, and records the acknowledged writes. */
 function writer(members: readonly ClusterMember[]): {
-  /** Resolves when this many more have been acknowledged. */
+  /** Resolves when this many more writes have been acknowledged. */
   acknowledges(more: number): Promise<void>;
   stop(): Promise<Map<string, string>>;
 } {
@@ -56,7 +56,7 @@ async function survives(of: Cluster, victim: ClusterMember): Promise<void> {
   const writing = writer(rest);
   await writing.acknowledges(200);
   await victim.kill();
-  // The others go on without it: in a new term, if it led.
+  // The other members continue without the victim, and elect a new leader if necessary.
   await writing.acknowledges(200);
   victim.start();
   await victim.process.line('ready to serve client requests');

@@ -1,6 +1,7 @@
 /**
- * A member whose data differ from the others'. Goal: where it is told to compare it takes no part in anything, and when it runs, the
- * cluster names it and takes no changes any more. Method: real daemons; one is stopped and its store altered.
+ * Goal: a member whose data differs from that of its peers is detected. With the initial corruption check, it never
+ * takes part in the cluster. If it is already running, the cluster raises an alarm that names it and rejects writes.
+ * Method: stop one real daemon and alter its store.
  * Promise: detected
  */
 import { createServer, type Server } from 'node:net';
@@ -21,7 +22,7 @@ afterEach(async () => {
   silent = undefined;
 });
 
-/** Takes connections at this address, and says nothing: who asks there waits as long as it may. */
+/** A server that accepts connections and never responds, so that each request to it waits for its full timeout. */
 let silent: Server | undefined;
 async function listenSilently(url: string): Promise<void> {
   const { hostname, port } = new URL(url);
@@ -30,7 +31,7 @@ async function listenSilently(url: string): Promise<void> {
   await new Promise<void>((resolve) => server.listen(Number(port), hostname, resolve));
 }
 
-/** A leader, one whose data are altered, and the third. */
+/** Starts a cluster, then stops one follower so that the test can alter its store. */
 async function openWithAltered(): Promise<{
   readonly leader: ClusterMember;
   readonly altered: ClusterMember;
@@ -51,7 +52,7 @@ async function stop({ process }: ClusterMember): Promise<void> {
   await process.exit;
 }
 
-/** Starts a member that is to refuse; returns its last words. */
+/** Starts a member with the initial corruption check, expects it to exit, and returns its final log line. */
 async function refusal(member: ClusterMember): Promise<LogLine> {
   member.start(COMPARE_AT_START);
   expect(await member.process.exit).toEqual({ code: 1, signal: null });
@@ -77,7 +78,8 @@ it(
     expect(different['hint']).toContain('keep a copy of the data directory');
     await leader.client.put('k2', 'nobody has complained');
 
-    // Who leads compares, and blames the others: it is not to be the altered one.
+    // The leader runs the periodic check and blames members that differ from it, so the altered member must not be the
+    // leader.
     const members = cluster?.members ?? [];
     const others = members.filter((member) => member !== altered);
     await Promise.all(others.map(stop));
@@ -111,17 +113,22 @@ it(
     const peerUrl = (await leader.client.members()).find(({ name }) => name === leader.name)
       ?.peerURLs[0];
     await leader.kill();
-    // The third needs one more vote. The altered one compares for as long as it waits for the silent one: seven seconds.
+    // With the leader dead, the healthy follower needs the altered member's vote to win an election. A silent listener
+    // at the leader's address makes the altered member's initial corruption check last seven seconds.
     await listenSilently(peerUrl ?? '');
-    const startedMs = performance.now();
+    const campaignsBefore = other.process.lines.filter(({ msg }) =>
+      msg.includes('became pre-candidate'),
+    ).length;
     await refusal(altered);
-    expect(performance.now() - startedMs).toBeGreaterThan(5000);
+    const campaigns = other.process.lines.filter(({ msg }) => msg.includes('became pre-candidate'));
+    expect(campaigns.length).toBeGreaterThan(campaignsBefore);
+    await altered.process.line('failed hash kv request');
     const asked = other.process.lines.filter(({ msg }) => msg === 'follows a leader');
     expect(asked).toHaveLength(1);
     expect(await other.client.leads()).toBe(false);
     const connected = altered.process.lines.filter(({ msg }) => msg.startsWith('established'));
     expect(connected).toEqual([]);
-    // Only its data were wrong: without the comparison it would have voted.
+    // Without the initial corruption check, the altered member does vote. This shows that the check alone kept it out.
     altered.start();
     await altered.process.line('ready to serve client requests');
   },

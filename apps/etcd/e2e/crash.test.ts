@@ -1,5 +1,5 @@
 /**
- * What was acknowledged survives kill -9 (guarantee of durability; the long form of this runs by hand).
+ * Goal: acknowledged writes survive kill -9. `KV_CRASH_ROUNDS` sets the number of kills.
  * Promise: durable
  */
 import { join } from 'node:path';
@@ -9,14 +9,17 @@ import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.
 
 const rounds = Number(process.env['KV_CRASH_ROUNDS'] ?? 5);
 const WRITERS = 20;
-/** So much that the store is soon written by a thread of its own. */
+/** The values are large enough that the store soon hands its writes to a worker thread. */
 const VALUE_BYTES = 20_000;
-/** For a hundred rounds. */
+/** The quota is large enough for a hundred rounds. */
 const QUOTA = '--quota-backend-bytes=8000000000';
-/** Revisions that were given to two acknowledged writes: there must be none. */
+/** The revisions that were each returned for two different acknowledged writes. The list must stay empty. */
 const repeated: bigint[] = [];
 
-/** Writes until the connection breaks; keeps the last acknowledged value of each writer's key, and every revision that was given. */
+/**
+ * Writes until the connection breaks. Records the last acknowledged value of each writer's key in `acknowledged`, and
+ * the revision of every acknowledged write in `revisions`.
+ */
 async function writeUntilDead(
   address: string,
   acknowledged: Map<string, number>,
@@ -52,13 +55,13 @@ it(
         const kv = new TestClient(address);
         for (const [key, last] of acknowledged) {
           const stored = Number(await kv.get(key));
-          // A write that was under way may have got through without its answer; one per writer.
+          // Each writer may have had one write in flight that was applied but not acknowledged.
           expect([last, last + 1], key).toContain(stored);
           acknowledged.set(key, stored);
         }
         kv.close();
         const written = writeUntilDead(address, acknowledged, revisions);
-        // A different moment each time: after so many more acknowledgements.
+        // Vary the point of the kill, by waiting for a different number of acknowledgements in each round.
         const target = total(acknowledged) + 50 + round * 37;
         while (total(acknowledged) < target) await new Promise((resolve) => setImmediate(resolve));
         daemon.kill('SIGKILL');

@@ -1,18 +1,36 @@
-/** A daemon as its own process: started from what was built, watched through its log, ended for certain. */
-import { spawn } from 'node:child_process';
+/** Runs the built daemon as a child process. Tests wait for its log lines, and can always kill it. */
+import { spawn, spawnSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 const mainPath = fileURLToPath(new URL('../dist/main.js', import.meta.url));
+const cachePath = fileURLToPath(new URL('../node_modules/.cache/compiled', import.meta.url));
 
-/** What members of ours keep their stores on, unless their flags say it: `KV_STORAGE_ENGINE`. Undefined: the default. */
+/**
+ * Returns the environment that turns on Node's compile cache, which saves a third of the CPU time that a daemon spends
+ * on loading its modules. Node checks each cached module against its source. It writes the cache only on a normal exit,
+ * and most tests kill their daemons, so a run of `--help` fills it.
+ */
+function withCompileCache(): Readonly<Record<string, string>> {
+  const env = { NODE_COMPILE_CACHE: cachePath };
+  if (!existsSync(cachePath)) spawnSync(process.execPath, [mainPath, '--help'], { env });
+  return env;
+}
+
+/**
+ * The storage engine for our daemons, from `KV_STORAGE_ENGINE`, unless their flags name one. Undefined means the
+ * default engine.
+ */
 export const storageEngine: string | undefined = process.env['KV_STORAGE_ENGINE'];
 
-/** Longer than anything that a daemon is waited for takes, shorter than the tests' own limits: what did not come is told, with its log. */
+/**
+ * How long to wait for a log line. This is shorter than the tests' own timeouts, so that a failure can report the
+ * missing line together with the log.
+ */
 const LINE_MS_MAX = 90_000;
 
 export type LogLine = Readonly<Record<string, unknown>> & {
@@ -30,14 +48,17 @@ export interface DaemonOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** The working directory, in which the sockets of `unix://` peer URLs are created. */
   readonly cwd?: string;
-  /** Another program with the same flags: the reference. */
+  /** A program to run instead of our daemon, such as etcd. It must accept the same flags. */
   readonly program?: string;
   readonly stdout?: 'pipe' | 'ignore';
-  /** As users start it. Default: no, for it takes up to a second of processor time, and tests start hundreds. */
+  /**
+   * Whether the daemon runs its JIT warm-up before it serves, as it does for users. The default is false, because that
+   * takes up to a second of CPU time and the tests start hundreds of daemons.
+   */
   readonly warmsUp?: boolean;
 }
 
-/** A directory of its own for each test. */
+/** Creates a temporary directory for one test. */
 export function temporaryDirectory(): { readonly path: string; remove(): void } {
   const path = mkdtempSync(join(tmpdir(), 'kv-etcd-e2e-'));
   return {
@@ -48,7 +69,7 @@ export function temporaryDirectory(): { readonly path: string; remove(): void } 
   };
 }
 
-/** Flags of a member that takes free ports and founds a cluster of its own. */
+/** Returns the flags for a single-member cluster that listens on free ports. */
 export function memberArgs(dataDir: string, ...more: readonly string[]): readonly string[] {
   const anyPort = 'http://127.0.0.1:0';
   return [
@@ -81,6 +102,7 @@ export class DaemonProcess {
         PATH: process.env['PATH'],
         ...(program === undefined && storageEngine && { ETCD_STORAGE_ENGINE: storageEngine }),
         ...(options.warmsUp !== true && { KV_WARM_UP: 'off' }),
+        ...(options.warmsUp !== true && program === undefined && withCompileCache()),
         ...env,
       },
       stdio: ['ignore', options.stdout ?? 'pipe', 'pipe'],
@@ -107,12 +129,15 @@ export class DaemonProcess {
     return this.child.pid;
   }
 
-  /** The first line with this message, whether it has come or will. Rejects when the process ends without it, or takes too long. */
+  /**
+   * Resolves with the first log line that has this message, past or future. Rejects if the process exits first or the
+   * wait times out.
+   */
   line(message: string): Promise<LogLine> {
     return this.#find(`"${message}"`, (line) => line.msg === message);
   }
 
-  /** Waits until clients are served, and says where. */
+  /** Waits until the daemon serves clients, and returns its client address. */
   async ready(): Promise<string> {
     await this.line('ready to serve client requests');
     const line = await this.#find('a client listener', (found) => 'traffic' in found);
@@ -125,7 +150,9 @@ export class DaemonProcess {
     return String(line['address']);
   }
 
-  /** Waits until so many other members have asked it for streams: from then on it knows what they are. */
+  /**
+   * Waits until this many peers have opened streams to the member. From then on it knows which features they support.
+   */
   async listenedToBy(count: number): Promise<void> {
     const listeners = new Set<unknown>();
     await this.#find(`streams to ${count.toString()} members`, (line) => {
@@ -158,7 +185,7 @@ export class DaemonProcess {
     this.child.kill(signal);
   }
 
-  /** Ends it however it takes. */
+  /** Kills the process if it is still running, and waits for its exit. */
   async end(): Promise<void> {
     if (this.#ended === undefined) this.kill('SIGKILL');
     await this.exit;

@@ -1,4 +1,7 @@
-/** Flags that would cost acknowledged data: two members on one log, and a log that a start does not find again. */
+/**
+ * Goal: the daemon refuses flags that would lose acknowledged data, such as two members sharing one WAL, or a restart
+ * that cannot find its WAL.
+ */
 import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -29,7 +32,7 @@ function start(dataDir: string, ...more: readonly string[]): DaemonProcess {
   return daemon;
 }
 
-/** The last words of a daemon that does not start. */
+/** Starts a daemon that must refuse to run, and returns its fatal error. */
 async function refusal(dataDir: string, ...more: readonly string[]): Promise<string> {
   const daemon = start(dataDir, ...more);
   expect(await daemon.exit, daemon.stderr).toMatchObject({ code: 1 });

@@ -1,6 +1,6 @@
 /**
- * Goal: the files in `deploy/` are what their programs accept. Method: systemd, Docker Compose and Kubernetes' own API server check them;
- * where one of these is absent, its test skips itself with one line.
+ * Goal: the files in `deploy/` are valid. Method: systemd, Docker Compose and the Kubernetes API server check them. A
+ * test is skipped if its program is not installed.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { KubeApiServer, execute, has } from './kube-api-server.js';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const deploy = join(root, 'deploy');
 
-/** Whether all these programs are here; says so where they are not. */
+/** Whether all these programs are installed. Prints a line about any that are missing. */
 function canCheck(file: string, ...programs: readonly string[]): boolean {
   const missing = programs.filter((program) => !has(program));
   if (missing.length > 0) {
@@ -25,11 +25,11 @@ it.skipIf(!canCheck('etcd.service', 'systemd-analyze'))('systemd takes the unit'
   const directory = temporaryDirectory();
   const unit = join(directory.path, 'etcd.service');
   const text = readFileSync(join(deploy, 'etcd.service'), 'utf8');
-  // It looks for the program, too.
+  // systemd also checks that the executable exists.
   writeFileSync(unit, text.replace('/opt/kv/bin/etcd', join(root, 'bin', 'etcd')));
   const { ok, text: output } = await execute('systemd-analyze', ['verify', '--man=no', unit]);
   directory.remove();
-  // Of other units of this machine it speaks as well.
+  // The output may also complain about other units on this machine.
   expect(output.split('\n').filter((line) => line.includes('etcd.service'))).toEqual([]);
   expect(ok, output).toBe(true);
 });

@@ -1,7 +1,7 @@
 /**
- * Members that find each other by a token in another cluster. Goal: ours and etcd's find each other, also where the
- * service speaks TLS and asks who calls; who is not let in ends with the reason. Method: real daemons; a service that knows users is etcd
- * (below `REF`).
+ * Members bootstrap a cluster through a discovery token that is stored in another cluster. Goal: our members and etcd's
+ * find each other, even if the discovery service requires TLS and authentication, and a rejected member exits with the
+ * reason. Method: real daemons. The service with authentication is etcd (in `$REF`).
  */
 import { execFile } from 'node:child_process';
 import { dirname, join } from 'node:path';
@@ -52,13 +52,16 @@ describe('a cluster that finds itself by a token', () => {
 });
 
 interface GuardedService {
-  /** Flags that let a member in. */
+  /** The flags with which a member can connect and authenticate to the service. */
   readonly flags: readonly string[];
   readonly endpoint: string;
   readonly authorityFile: string;
 }
 
-/** An etcd that speaks only TLS, and knows `root` with the password `secret`; the token `t` is for two members. */
+/**
+ * Starts etcd as a discovery service that accepts only TLS and has the user `root` with password `secret`. The token
+ * `t` is for two members.
+ */
 async function guardedService(etcd: string): Promise<GuardedService> {
   cluster = await ChangingCluster.open();
   const directory = cluster.path('');
@@ -90,7 +93,7 @@ async function guardedService(etcd: string): Promise<GuardedService> {
   await ctl('auth', 'enable');
   const flags = [
     '--discovery-token=t',
-    // The first one is not there.
+    // Nothing listens at the first endpoint.
     `--discovery-endpoints=https://127.0.0.1:${deadPort.toString()},${endpoint}`,
     ...['--discovery-user=root', '--discovery-password=secret'],
     `--discovery-cacert=${authorityFile}`,
@@ -102,13 +105,14 @@ async function guardedService(etcd: string): Promise<GuardedService> {
 describe.skipIf(reference === undefined)('a service with TLS that asks who calls', () => {
   it('lets in ours and etcd, with the same flags', { timeout: TEST_MS }, async () => {
     const { flags: found } = await guardedService(reference ?? '');
-    // etcd gives up when its first attempt takes longer, which it may on a busy machine.
+    // etcd gives up if its first connection attempt exceeds the dial timeout, and on a busy machine the default may be
+    // too short.
     const flags = [...found, '--discovery-dial-timeout=60s'];
     const [x, y] = [await cluster.make('ours'), await cluster.make('etcd')];
     await Promise.all([x.discover(...flags), y.discover(...flags)]);
     await x.client.put('k', 'v');
     expect(await y.client.get('k')).toBe('v');
-    // What is secret is in no line.
+    // The password must not appear in the log.
     expect(JSON.stringify(x.process.lines)).not.toContain('secret');
   });
 
@@ -130,7 +134,8 @@ describe.skipIf(reference === undefined)('a service with TLS that asks who calls
       expect(missing['error']).toBe(
         `failed to join discovery cluster (open ${authorityFile}.not: no such file or directory)`,
       );
-      // An authority that nobody has named may be added to the system's: this goes on.
+      // An unknown CA is not fatal, because the operator may still add it to the system's trust store. The member keeps
+      // retrying.
       const doubting = await cluster.make('ours');
       const words = flags.filter((flag) => !flag.startsWith('--discovery-cacert'));
       const process = doubting.beginDiscovering(...words, `--discovery-endpoints=${endpoint}`);

@@ -1,6 +1,7 @@
 /**
- * From etcd and back. Goal: whoever comes loses nothing, and can return. Method: a store with a little of everything is written to the real etcd,
- * goes on here, returns by `kvutl export`, and comes here once more by a snapshot; all that a member answers about it stays the same.
+ * Goal: a migration from etcd loses nothing, and can be reversed. Method: real etcd writes a store with every kind of
+ * content. Our daemon takes it over, `kvutl export` returns it to etcd, and a snapshot brings it back to our daemon.
+ * The member's responses must be the same at each step.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';

@@ -1,7 +1,7 @@
 /**
- * Members of older releases of etcd. Goal: ours starts with the same flags on what they left, and answers the same. Method: the directories were
- * written by the real programs, which also said what is in them; here they are only opened. UPDATE_TESTDATA=1 writes them anew, with the
- * programs in the folders `v3.5.21` and `v3.6.17` below `REF`.
+ * Goal: our daemon starts on the data directory of an older etcd release, with the same flags, and gives the same
+ * responses. Method: open recorded directories, and compare with the responses that the real programs gave.
+ * `UPDATE_TESTDATA=1` records them anew, using the folders `v3.5.21` and `v3.6.17` in `$REF`.
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -16,7 +16,10 @@ import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.
 import { answersOf, fillStore } from './store-contents.js';
 
 const TEST_MS = 300_000;
-/** The log of etcd alone takes 64 MB, nearly all of it zeros. */
+/**
+ * The size limit for the archive of a recorded data directory. It is high because etcd preallocates a 64 MB WAL file,
+ * which is nearly all zeros.
+ */
 const ARCHIVE_BYTES_MAX = 256 * 1024 * 1024;
 const root = { user: 'root', password: 'r' };
 const app = { user: 'app', password: 'a' };
@@ -128,13 +131,13 @@ async function allAnswersOf(
     users: await Promise.all(
       (await users.list()).map(async (name) => [name, await users.get(name)]),
     ),
-    // Not what `root` may do: 3.5 does not say it.
+    // Leave out the permissions of `root`, because etcd 3.5 does not report them.
     roles: await roles.list(),
     permissions: await roles.get('app'),
   };
 }
 
-/** Fields as they are, whatever `toJSON` would make of them. */
+/** A JSON replacer that writes an object's own fields and ignores its `toJSON` method. */
 function jsonValue(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
   if (typeof value === 'bigint') return value.toString(16);
   const plain = this[key];

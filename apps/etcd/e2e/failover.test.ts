@@ -1,7 +1,7 @@
 /**
- * Writes go on soon when the leader goes. Method: a put to a survivor every few milliseconds, each with a short deadline of its own, so that
- * none waits for the leader that is gone; the pause is the longest time between two acknowledgements. The election timeout is so long that
- * a pause without it says that nobody waited for it, however busy the machine is.
+ * Goal: when the leader's process exits, the survivors replace it without waiting for an election timeout. Method: send a put to a survivor
+ * every few milliseconds, and stop the leader. The logs must show that the leader handed over or that a survivor noticed the closed port.
+ * The pause between two acknowledgements is only printed; `member.failover.test.ts` bounds it on a simulated clock.
  * Promise: available
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -11,7 +11,7 @@ const TEST_MS = 300_000;
 const ELECTION_MS = 20_000;
 const PUT_EVERY_MS = 5;
 const PUT_DEADLINE_MS = 400;
-/** Of one round; the test waits for acknowledgements after the pause, not for time. */
+/** The number of acknowledged writes that the test waits for before and after each failover. */
 const ACKNOWLEDGED_AFTER = 50;
 
 let cluster: Cluster;
@@ -20,7 +20,7 @@ beforeAll(async () => {
 }, TEST_MS);
 afterAll(() => cluster.close());
 
-/** Puts to these members in turn until `signal`; tells the times of all acknowledgements. */
+/** Sends puts to these members in rotation until it is stopped, and records the time of each acknowledgement. */
 function knock(members: readonly ClusterMember[]): {
   readonly acknowledgedAtMs: readonly number[];
   readonly acknowledges: (more: number) => Promise<void>;
@@ -54,9 +54,15 @@ function knock(members: readonly ClusterMember[]): {
   };
 }
 
-/** Ends the leader by this signal under writes through the others. Returns the pause; the cluster is whole again then. */
-async function pauseMs(signal: 'SIGKILL' | 'SIGTERM'): Promise<number> {
+/**
+ * Stops the leader with this signal while clients write through the other members, and then restarts it. Returns the pause in the writes,
+ * and the messages that the members logged until the writes had resumed.
+ */
+async function failOver(
+  signal: 'SIGKILL' | 'SIGTERM',
+): Promise<{ readonly pauseMs: number; readonly messages: readonly string[] }> {
   const leader = await cluster.leader();
+  const earlier = new Set(cluster.members.flatMap(({ process }) => process.lines));
   const writes = knock(cluster.members.filter((member) => member !== leader));
   await writes.acknowledges(ACKNOWLEDGED_AFTER);
   const atMs = performance.now();
@@ -65,9 +71,14 @@ async function pauseMs(signal: 'SIGKILL' | 'SIGTERM'): Promise<number> {
   await cluster.leader();
   await writes.acknowledges(ACKNOWLEDGED_AFTER);
   writes.stop();
+  const messages = cluster.members
+    .flatMap(({ process }) => process.lines)
+    .filter((line) => !earlier.has(line))
+    .map(({ msg }) => msg);
   leader.start();
   await leader.process.line('ready to serve client requests');
-  return longestMs(writes.acknowledgedAtMs.filter((ms) => ms >= atMs - PUT_EVERY_MS));
+  const pauseMs = longestMs(writes.acknowledgedAtMs.filter((ms) => ms >= atMs - PUT_EVERY_MS));
+  return { pauseMs, messages };
 }
 
 function longestMs(times: readonly number[]): number {
@@ -77,11 +88,13 @@ function longestMs(times: readonly number[]): number {
 }
 
 it.each(['SIGKILL', 'SIGTERM', 'SIGKILL'] as const)(
-  'writes through the survivors go on before an election timeout when the leader gets %s',
+  'writes through the survivors go on without an election timeout when the leader gets %s',
   { timeout: TEST_MS },
   async (signal) => {
-    const ms = await pauseMs(signal);
-    console.log(`pause after ${signal}: ${ms} ms`);
-    expect(ms).toBeLessThan(ELECTION_MS / 2);
+    const { pauseMs, messages } = await failOver(signal);
+    console.log(`pause after ${signal}: ${pauseMs} ms`);
+    expect(messages).toContainEqual(
+      expect.stringMatching(/^leadership transferred$|^lost the leader: nothing listens/),
+    );
   },
 );

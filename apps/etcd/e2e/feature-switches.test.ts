@@ -87,7 +87,8 @@ it.runIf(reference !== undefined)(
     const { members } = cluster;
     const [a, b, c] = members;
     if (a === undefined || b === undefined || c === undefined) throw new Error('there are three');
-    // The flag is given at each start, because etcd would not accept it later.
+    // Restart the members with `--revision-times`. It is passed per start and not to the whole cluster, because etcd,
+    // which runs on these members later, would reject it.
     await Promise.all(members.map(stop));
     await Promise.all(members.map(start));
     await waitForState(a.clientUrl, 'enabled');
@@ -148,7 +149,7 @@ it.runIf(reference !== undefined)(
           /run etcd or an older release.*: a \(/,
         );
       }
-      // Both kinds of member replay their logs, and have to accept each other again.
+      // Both our members and etcd's replay their logs, and have to accept each other again.
       await Promise.all(members.map((each) => each.kill()));
       await Promise.all(members.map(start));
       await writeAndCompare(c);
@@ -157,7 +158,8 @@ it.runIf(reference !== undefined)(
     expect(keys.split('\n').filter((line) => line !== '')).toHaveLength(writes);
     expect((await kvctl(a.clientUrl, 'get', 'k1')).stderr).toContain('user name is empty');
 
-    // etcd has kept the stored set, so after a new takeover the flag does not lock the other members out.
+    // etcd has preserved the stored record of which features are disabled. So when our daemon takes the data directory
+    // over again, `--revision-times` cannot re-enable the feature and lock out the etcd members.
     await stop(c);
     c.program = undefined;
     await start(c);
@@ -224,7 +226,8 @@ it('restores backups from before and after the feature was disabled', TEST, asyn
   for (const [name, from, state] of cases) {
     const dataDir = join(directory.path, name);
     await outputOf(kvutl('snapshot', 'restore', ...from, '--data-dir', dataDir));
-    // A restored store has no revision times and a new log, so it can be exported at once.
+    // A restored store has a new Raft log and no records of `--revision-times`, so it can be exported to etcd's format
+    // at once.
     await outputOf(kvutl('export', '--data-dir', dataDir, '--output', `${dataDir}.etcd`));
     await waitForState(await serve(name), state);
   }

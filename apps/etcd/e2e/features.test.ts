@@ -1,6 +1,7 @@
 /**
- * A feature that the released version does not know. Goal: it waits for the last member of that version, then turns on by itself; from
- * then on the released version is kept out, and does no harm to a data directory. Method: processes of both versions in one cluster.
+ * Goal: a feature that a released version lacks stays off until the last member of that version is upgraded, and then
+ * turns on by itself. After that, the released version cannot join and does not damage the data directory. Method: real
+ * processes of both versions in one cluster.
  * Promise: upgradable
  */
 import { createHash } from 'node:crypto';
@@ -11,7 +12,7 @@ import { Cluster, type ClusterMember } from './cluster-process.js';
 import { temporaryDirectory } from './daemon-process.js';
 import { releasedDaemon } from './released-version.js';
 
-/** Release 0.1.0, which does not know revision times. */
+/** Release 0.1.0, which lacks the feature `revision-times` (looking up the revision for a given time). */
 const released = await releasedDaemon('64f8a8c');
 const FEATURE = '--revision-times=100ms';
 const WAIT = { timeout: 120_000, interval: 100 };
@@ -26,7 +27,7 @@ afterEach(async () => {
   empty.remove();
 });
 
-/** Ends a member as an operator does, and starts this program on its data. */
+/** Shuts a member down gracefully, and starts this program on its data directory. */
 async function replace(
   member: ClusterMember,
   program: string | undefined,
@@ -39,11 +40,11 @@ async function replace(
   await member.process.line('ready to serve client requests');
 }
 
-/** Also where a leader has just been lost. Returns the revision. */
+/** Writes a key, retrying in case the leader has just been lost, and returns the revision. */
 const write = ({ client }: ClusterMember, key: string): Promise<bigint> =>
   vi.waitFor(() => client.put(key, 'v'), WAIT);
 
-/** Which revision a member says the store had at a time. */
+/** Asks a member which revision the store had at a given time. */
 async function askRevision(
   { clientUrl }: ClusterMember,
   time: string,
@@ -53,12 +54,12 @@ async function askRevision(
 }
 
 /**
- * Where the header of an SQLite database counts its changes. The released version repeats a setting of the file before it looks at the
- * data format, which SQLite counts and which changes nothing else.
+ * The offsets of the change counters in an SQLite header. The released version sets a pragma before it checks the data
+ * format, which increments these counters but changes nothing else.
  */
 const CHANGE_COUNTS = [24, 92];
 
-/** Every file below a directory, by the hash of its content. */
+/** Returns a hash of the contents of every file below a directory. */
 function filesOf(directory: string): ReadonlyMap<string, string> {
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
   const files = names.filter((name) => statSync(join(directory, name)).isFile()).sort();
@@ -77,7 +78,8 @@ describe.skipIf(released === undefined)('beside a member of the released version
     if (a === undefined || b === undefined || c === undefined) throw new Error('there are three');
     for (const member of [a, b]) await replace(member, undefined, FEATURE);
     const waits = await vi.waitFor(async () => {
-      // The released version has no word about it.
+      // A leader of the released version would not log that the feature is waiting for members to be upgraded, so move
+      // leadership away from it.
       if ((await cluster.leader()) === c) await c.client.moveLeader((await a.client.self()).id);
       const lines = [a, b].flatMap(({ process }) => process.lines);
       const found = lines.find(({ msg }) => msg.startsWith('a feature waits for members'));
@@ -107,7 +109,7 @@ describe.skipIf(released === undefined)('beside a member of the released version
       }, WAIT);
     }
 
-    // The released version, on a disk that knows the feature: refused, and nothing has changed.
+    // The released version must refuse a data directory that uses the feature, and leave it unchanged.
     c.process.kill('SIGTERM');
     await c.process.exit;
     const files = filesOf(c.dataDir);
@@ -117,7 +119,8 @@ describe.skipIf(released === undefined)('beside a member of the released version
     expect(c.process.stderr).toContain('written by a newer release');
     expect(filesOf(c.dataDir)).toEqual(files);
 
-    // On an empty disk: the others do not let it in, and both sides say what to start.
+    // With an empty data directory, the released version is rejected by its peers, and both sides log which release to
+    // run.
     c.start(`--data-dir=${empty.path}`, '--initial-cluster-state=existing');
     const refusal = await c.process.line('a peer refused a stream');
     expect(refusal['error']).toBe(

@@ -1,6 +1,7 @@
 /**
- * Goal: today's daemon opens the data of every format that a release wrote. Method: the release itself writes a directory; today's answers the
- * same of it, takes writes, and finds them after another start. A new format of a release is one more row.
+ * Goal: the current daemon opens every data format that a release has written. Method: the release writes a data
+ * directory. The current daemon must give the same responses on it, accept writes, and keep them across a restart. Add
+ * a row for each new format.
  * Promise: upgradable
  */
 import { readFileSync } from 'node:fs';
@@ -13,10 +14,10 @@ import { answersOf, fillStore } from './store-contents.js';
 
 interface Row {
   readonly format: number;
-  /** Undefined: today's daemon. */
+  /** The commit of the release that writes the format. Undefined means the current daemon. */
   readonly release?: string;
   readonly flags: readonly string[];
-  /** What the writer logs when it writes this format. */
+  /** The log message that shows that the daemon writes this format. */
   readonly message: string;
 }
 
@@ -89,12 +90,12 @@ function scratch(): { readonly path: string } & Disposable {
 
 interface Start {
   readonly dataDir: string;
-  /** Today's where there is none. */
+  /** The program to run. The default is the current daemon. */
   readonly program?: string;
   readonly flags: readonly string[];
 }
 
-/** Runs a member on the data while `work` asks it; then the signal ends it. */
+/** Runs a member on the data directory for the duration of `work`, and then stops it with the signal. */
 async function whileRunning<T>(
   { dataDir, flags, ...program }: Start,
   signal: NodeJS.Signals,
@@ -110,7 +111,7 @@ async function whileRunning<T>(
   }
 }
 
-/** Where the header of an SQLite file has the number that is the application's: that of the data format. */
+/** The offset of `user_version` in an SQLite header. The store keeps its data format there. */
 const USER_VERSION_AT = 60;
 
 function formatOf(dataDir: string): number {

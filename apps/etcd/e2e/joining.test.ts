@@ -1,13 +1,13 @@
 /**
- * Members that join a cluster whose log no longer begins at its beginning, as processes. Goal: who comes then gets the store and the membership
- * together by a snapshot, as a voter or as a learner, also with kill -9 on the way; and so does a member that was away while both changed.
- * In the end all hold the same, hash by hash and member by member.
+ * Members join a cluster whose log has been compacted. Goal: a new voter or learner receives the store and the
+ * membership together in a snapshot, even if it is killed along the way. So does a member that was down while both
+ * changed. Finally all members have the same hash and member list. Method: real processes.
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import { ChangingCluster, eventually, type ChangingMember } from './changing-cluster.js';
 
 const TEST_MS = 300_000;
-/** A log that is soon cut: entries between two snapshots, and behind the newest. */
+/** These flags take snapshots often and retain few entries, so the log is compacted early. */
 const SHORT_LOG = ['--snapshot-count=500', '--snapshot-catchup-entries=100'];
 const PUTS = 4000;
 const WRITERS = 50;
@@ -27,7 +27,7 @@ async function putMany({ client }: ChangingMember, count = PUTS): Promise<void> 
   await Promise.all(Array.from({ length: WRITERS }, write));
 }
 
-/** Three members, of which the first leads, with a history that is compacted and a log that is cut. */
+/** Starts three members, of which the first is the leader, and compacts both the key history and the Raft log. */
 async function openCompacted(
   ...more: readonly string[]
 ): Promise<readonly [ChangingMember, ChangingMember, ChangingMember]> {
@@ -41,7 +41,7 @@ async function openCompacted(
   return [a, b, c];
 }
 
-/** All members tell of the same members. */
+/** Checks that all members report the same member list. */
 async function expectSameMembers(): Promise<void> {
   const expected = cluster.members.map(({ name }) => name).toSorted();
   await eventually(async () => {
@@ -69,7 +69,7 @@ describe('a member that is added to a cluster whose log is cut', () => {
       await d.kill();
       await d.start(cluster.members, EXISTING);
       await expectSameMembers();
-      // Without its vote three of four are not to be had.
+      // With c down, a quorum of three out of four needs the new member's vote.
       await c.kill();
       await b.client.put('with the vote of', 'd');
       await c.start(cluster.members);
@@ -100,7 +100,8 @@ describe('a member that is added to a cluster whose log is cut', () => {
   it('with kill -9 on its way, again and again', { timeout: TEST_MS }, async () => {
     const [a] = await openCompacted();
     const d = await cluster.admit('ours', a, false);
-    // Later each time: before it has a log, while it listens, while it receives, while it installs, when it serves.
+    // Kill the member at a later stage each time: before it has a log, and while it listens, receives, installs and
+    // serves.
     for (const line of [
       'starting an etcd server',
       'joining a running cluster',
@@ -109,7 +110,7 @@ describe('a member that is added to a cluster whose log is cut', () => {
       'applied snapshot',
     ]) {
       const process = d.begin(cluster.members, EXISTING);
-      // A line of a step that an earlier life had finished does not come again.
+      // If the member completed a stage before an earlier kill, that stage's log line does not appear again.
       await Promise.race([process.line(line), process.line('ready to serve client requests')]);
       await d.kill();
       await putMany(a, 700);
@@ -125,7 +126,7 @@ describe('a member that was away', () => {
     'for longer than the log, while members came and went: it learns all of that at once',
     { timeout: TEST_MS },
     async () => {
-      // The strict check lets nobody come or go while one is away.
+      // The strict reconfiguration check would reject membership changes while a member is down.
       const [a, b, c] = await openCompacted('--strict-reconfig-check=false');
       await b.kill();
       await cluster.add('ours', a, false);
@@ -138,7 +139,7 @@ describe('a member that was away', () => {
       expect(gotSnapshot(b)).toBe(true);
       await expectSameMembers();
       await cluster.expectAgreement();
-      // Who is gone is gone for it, too.
+      // After a restart, b must still know that c was removed.
       await b.kill();
       await b.start(cluster.members);
       await expectSameMembers();

@@ -1,4 +1,4 @@
-/** Kubernetes' API server and its client as processes, for tests that store its objects in our members. */
+/** Runs the Kubernetes API server and kubectl as processes, for tests that store Kubernetes objects in our members. */
 import { execFile, spawnSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -17,11 +17,11 @@ export function has(program: string): boolean {
 
 export interface Output {
   readonly ok: boolean;
-  /** Of both streams. */
+  /** Standard output and standard error together. */
   readonly text: string;
 }
 
-/** Runs a program to its end. */
+/** Runs a program and waits until it exits. */
 export function execute(program: string, args: readonly string[]): Promise<Output> {
   return new Promise((resolve) => {
     execFile(program, args, { maxBuffer: 1 << 28 }, (error, stdout, stderr) => {
@@ -32,13 +32,13 @@ export function execute(program: string, args: readonly string[]): Promise<Outpu
 
 export interface EtcdAccess {
   readonly endpoints: readonly string[];
-  /** For members that demand certificates. */
+  /** The TLS files, for members that require client certificates. */
   readonly tls?: { readonly authority: CertificateFiles; readonly client: KeyPairFiles };
 }
 
 export class KubeApiServer {
   readonly process: DaemonProcess;
-  /** How to reach it, as arguments of kubectl. */
+  /** The kubectl arguments for connecting to this API server. */
   readonly access: readonly string[];
 
   readonly url: string;
@@ -49,7 +49,7 @@ export class KubeApiServer {
     this.access = [`--server=${url}`, '--insecure-skip-tls-verify', '--token=secret'];
   }
 
-  /** Keeps its keys and certificates in the directory. */
+  /** Starts an API server, which keeps its keys and certificates in `directory`. */
   static async start(directory: string, { endpoints, tls }: EtcdAccess): Promise<KubeApiServer> {
     const [port = 0] = await freePorts(1);
     const keyFile = join(directory, 'accounts-key.pem');

@@ -62,7 +62,8 @@ it.skipIf(!runs)(
 
     const api = await KubeApiServer.start(directory.path, access);
     stack.defer(() => api.end());
-    // With this resource version, the API server responds from its cache, and with 429 until that is filled.
+    // With `resourceVersion=0`, the API server responds from its watch cache, and with status 429 until that cache is
+    // filled.
     const list = await vi.waitFor(
       async () => {
         const response = await ask(api, '?resourceVersion=0', 'PartialObjectMetadataList');

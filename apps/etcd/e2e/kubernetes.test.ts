@@ -1,7 +1,8 @@
 /**
- * Goal: Kubernetes keeps its objects in our members, also while their leader is killed. Method: its own API server on three members that
- * demand certificates; kubectl creates, lists, watches, patches and deletes 2,000 objects, and during each change the leader is killed and
- * started again. A command that met the gap is repeated, as people and controllers do. Takes minutes, so only with KV_KUBERNETES=1.
+ * Goal: Kubernetes can store its objects in our members, even while their leader is killed. Method: the real API server
+ * runs on three members that require client certificates. kubectl creates, lists, watches, patches and deletes 2,000
+ * objects, and the leader is killed and restarted during each change. A command that fails in the outage is repeated,
+ * as a controller would. This takes minutes, so it needs `KV_KUBERNETES=1`.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -30,7 +31,7 @@ interface Member {
   process: DaemonProcess;
 }
 
-/** Members that serve clients only with a certificate. Between themselves they use one of their own making. */
+/** Starts members that require client certificates. Peer traffic uses automatically generated certificates. */
 async function startMembers(
   directory: string,
   files: CertificateFiles,
@@ -70,7 +71,7 @@ async function leaderOf(members: readonly Member[]): Promise<Member> {
   );
 }
 
-/** Kills the leader, and starts it again when another leads. */
+/** Kills the leader, and restarts it once another member has been elected. */
 async function replaceLeader(members: readonly Member[]): Promise<void> {
   const leader = await leaderOf(members);
   leader.process.kill('SIGKILL');
@@ -131,7 +132,9 @@ describe.skipIf(!wanted || !present)('kube-apiserver on three members with TLS',
       createInterface({ input: watch.stdout }).on('line', (line) => seen.add(line.trim()));
       const watched = (type: string, last = ''): number =>
         [...seen].filter((line) => line.startsWith(type) && line.endsWith(last)).length;
-      /** Runs the command while a leader is replaced, and again until the objects are as they should be. */
+      /**
+       * Runs a kubectl command while the leader is replaced, and repeats it until the objects have the expected state.
+       */
       const change = async (
         args: readonly string[],
         selector: string,

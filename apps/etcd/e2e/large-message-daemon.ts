@@ -1,16 +1,16 @@
-/** A daemon that takes requests of 10 MB, on a plain address and on one with TLS, on data of its own. */
+/** Runs a daemon that accepts 10 MB requests, with one plain and one TLS listener and a temporary data directory. */
 import { join } from 'node:path';
 import { writeCertificates } from './certificates.js';
 import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.js';
 
-export const requestBytesMax: number = 16 * 1024 * 1024;
+export const REQUEST_BYTES_MAX: number = 16 * 1024 * 1024;
 
 export class LargeMessageDaemon {
-  /** host:port */
+  /** The address without TLS, as host:port. */
   readonly plain: string;
-  /** host:port; the certificate is for localhost and 127.0.0.1. */
+  /** The address with TLS, as host:port. The certificate is valid for localhost and 127.0.0.1. */
   readonly secure: string;
-  /** PEM. */
+  /** The path of the CA certificate, in PEM. */
   readonly authorityFile: string;
   readonly #daemon: DaemonProcess;
   readonly #directory: ReturnType<typeof temporaryDirectory>;
@@ -24,7 +24,7 @@ export class LargeMessageDaemon {
         '--listen-client-urls=http://127.0.0.1:0,https://127.0.0.1:0',
         `--cert-file=${certFile}`,
         `--key-file=${keyFile}`,
-        `--max-request-bytes=${requestBytesMax}`,
+        `--max-request-bytes=${REQUEST_BYTES_MAX}`,
       ],
     });
     try {

@@ -29,7 +29,10 @@ const MIB = 1024 * 1024;
 const rangeMib = Number(process.env['KV_RANGE_MIB'] ?? 128);
 const valueBytes = Number(process.env['KV_RANGE_VALUE_BYTES'] ?? 100_000);
 const massKeys = Number(process.env['KV_MASS_KEYS'] ?? 10_000);
-/** Fewer over very many keys, so that the request does not time out. */
+/**
+ * The number of comparisons per transaction. It shrinks as the keys grow in number, so that the request does not time
+ * out.
+ */
 const compares = Math.min(128, Math.ceil(2_000_000 / massKeys));
 const TIMEOUT_MS = 30 * 60_000;
 const ALL = { key: Buffer.from('k'), rangeEnd: Buffer.from('l') };
@@ -179,7 +182,9 @@ function memoryMib(daemon: DaemonProcess, field: 'VmRSS' | 'VmHWM'): number {
   return Number(new RegExp(`${field}:\\s*(\\d+)`).exec(status)?.[1]) / 1024;
 }
 
-/** Starts a watcher of all keys. The function that it returns counts the events of the first response with any. */
+/**
+ * Starts a watch of all keys. Returns a function that waits for the first response that has events, and counts them.
+ */
 async function watchAll(connection: Connection): Promise<() => Promise<number>> {
   const request = WatchRequest.fromPartial({
     requestUnion: { $case: 'createRequest', value: ALL },
@@ -216,13 +221,14 @@ it.skipIf(!existsSync('/proc/self/status'))(
       Math.ceil((rangeMib * MIB) / valueBytes),
       Buffer.alloc(valueBytes, 'v'),
     );
-    // A new process has no garbage of the writes, in whose place the response could hide.
+    // Restart the daemon. Otherwise the response could reuse heap that the writes left as garbage, and its size would
+    // not show.
     writer.daemon.kill('SIGTERM');
     await writer.daemon.exit;
     const { daemon, client, other } = await start(dataDir);
-    // A measurement also waits until the idle member has given back the garbage of its start.
+    // For an exact measurement, also wait until the idle member has freed the garbage from its start-up.
     if ('KV_RANGE_MIB' in process.env) await setTimeout(12_000);
-    // This resets the peak to the present value (proc(5)).
+    // Reset the process's peak resident memory (`VmHWM`) to the present value; see proc(5).
     writeFileSync(`/proc/${daemon.pid}/clear_refs`, '5');
     const beforeMib = memoryMib(daemon, 'VmRSS');
     const { bytes } = await beside('the range', other, false, () =>

@@ -1,6 +1,7 @@
 /**
- * Goal: the programs in `bin/` run wherever a link to them is, and say what to do where they can not. Method: started by a link with nothing but
- * PATH, as a copy in another folder, and in a workspace where nothing is built.
+ * Goal: the launchers in `bin/` work through a symbolic link from anywhere, and explain the problem when they cannot
+ * run. Method: start one through a link with only PATH set, as a copy in another folder, and in a workspace that is not
+ * built.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { copyFileSync, cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';

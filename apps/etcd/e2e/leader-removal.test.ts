@@ -1,7 +1,8 @@
 /**
- * The leader is removed while others write. What its followers had passed on to it meanwhile is lost with it, in etcd as here. Goal: no
- * such write is without an outcome for longer than in etcd (its request timeout), and the others have a leader again sooner than an
- * election timeout. Method: writes to the two that stay, of ours and of etcd where its program is at hand (below `REF`).
+ * The leader is removed while clients write. Writes that followers had forwarded to it are lost, in etcd as here. Goal: the server still
+ * answers each of those writes before the client gives up, and our followers replace the leader without waiting for an election timeout.
+ * Method: write to the two remaining members, ours and then etcd's. The pauses are only printed; `member.removal.test.ts` bounds ours on a
+ * simulated clock.
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import { ChangingCluster, type ChangingMember, type Kind } from './changing-cluster.js';
@@ -9,11 +10,10 @@ import { reference } from './cluster-process.js';
 
 const TEST_MS = 300_000;
 const INTERVAL_MS = 10;
-/** etcd's request timeout: five seconds, and twice its election timeout. */
-const OUTCOME_MS_MAX = 7_000;
-const MACHINE_MS_MAX = 3_000;
-/** From here on a follower of etcd may stand for election. */
-const ELECTION_TIMEOUT_MS = 1_000;
+/** The client's deadline. It is far longer than the server's own request timeout of seven seconds. */
+const DEADLINE_MS = 30_000;
+/** The gRPC status with which the client gives up. */
+const DEADLINE_EXCEEDED = 4;
 
 let cluster: ChangingCluster;
 afterEach(async () => {
@@ -24,18 +24,23 @@ interface Write {
   readonly startedMs: number;
   readonly endedMs: number;
   readonly done: boolean;
+  /** Whether the client's deadline passed without a response. */
+  readonly isUnanswered: boolean;
 }
 
-/** A write every few milliseconds, to one after the other, whether or not those before have an outcome. */
+/** Starts a write every few milliseconds, to the members in rotation, without waiting for earlier writes. */
 function startWriting(members: readonly ChangingMember[]): () => Promise<readonly Write[]> {
   const writes: Promise<Write>[] = [];
   const write = async ({ client }: ChangingMember, n: number): Promise<Write> => {
     const startedMs = performance.now();
-    const done = await client.put(`key-${n % 100}`, 'value', 30_000).then(
-      () => true,
-      () => false,
+    const outcome = await client.put(`key-${n % 100}`, 'value', DEADLINE_MS).then(
+      () => ({ done: true, isUnanswered: false }),
+      (error: unknown) => ({
+        done: false,
+        isUnanswered: (error as { readonly code?: number }).code === DEADLINE_EXCEEDED,
+      }),
     );
-    return { startedMs, endedMs: performance.now(), done };
+    return { startedMs, endedMs: performance.now(), ...outcome };
   };
   const timer = setInterval(() => {
     const member = members[writes.length % members.length];
@@ -47,7 +52,9 @@ function startWriting(members: readonly ChangingMember[]): () => Promise<readonl
   };
 }
 
-/** The longest time in which no write was done, and the longest that one was without an outcome. */
+/**
+ * Returns the longest gap between two successful writes, and the longest time that one write waited for its outcome.
+ */
 function longestOf(writes: readonly Write[]): {
   readonly pauseMs: number;
   readonly waitMs: number;
@@ -61,34 +68,41 @@ function longestOf(writes: readonly Write[]): {
 async function removeLeader(
   kind: Kind,
   through: 'leader' | 'follower',
-): Promise<ReturnType<typeof longestOf>> {
+): Promise<{ readonly unanswered: readonly Write[]; readonly messages: readonly string[] }> {
   cluster = await ChangingCluster.open(kind, kind, kind);
   const leader = await cluster.leader();
   const staying = cluster.members.filter((member) => member !== leader);
   const stop = startWriting(staying);
-  // Refused until the members have been connected for a while.
+  // The removal is rejected, and retried, until the members have been connected for a while.
   await cluster.remove(leader, through === 'leader' ? leader : (staying[0] ?? leader));
   await leader.process.exit;
   await cluster.expectAgreement();
-  const longest = longestOf(await stop());
-  console.log(`${kind}, by the ${through}: ${JSON.stringify(longest)}`);
-  return longest;
+  const writes = await stop();
+  console.log(`${kind}, by the ${through}: ${JSON.stringify(longestOf(writes))}`);
+  return {
+    unanswered: writes.filter(({ isUnanswered }) => isUnanswered),
+    messages: staying.flatMap(({ process }) => process.lines).map(({ msg }) => msg),
+  };
 }
 
 describe.each(['leader', 'follower'] as const)('the leader is removed by the %s', (through) => {
-  it('here: the others write on within an election timeout', { timeout: TEST_MS }, async () => {
-    const { pauseMs, waitMs } = await removeLeader('ours', through);
-    expect(pauseMs).toBeLessThan(ELECTION_TIMEOUT_MS);
-    expect(waitMs).toBeLessThan(OUTCOME_MS_MAX + MACHINE_MS_MAX);
-  });
-
-  it.skipIf(reference === undefined)(
-    'in etcd: the same bound, after an election timeout',
+  it(
+    'here: every write is answered, and no election timeout is needed',
     { timeout: TEST_MS },
     async () => {
-      const { pauseMs, waitMs } = await removeLeader('etcd', through);
-      expect(pauseMs).toBeGreaterThan(ELECTION_TIMEOUT_MS / 2);
-      expect(waitMs).toBeLessThan(OUTCOME_MS_MAX + MACHINE_MS_MAX);
+      const { unanswered, messages } = await removeLeader('ours', through);
+      expect(unanswered).toEqual([]);
+      expect(messages).toContain('lost the leader: it was removed from the cluster');
+    },
+  );
+
+  it.skipIf(reference === undefined)(
+    'in etcd: every write is answered, after an ordinary election',
+    { timeout: TEST_MS },
+    async () => {
+      const { unanswered, messages } = await removeLeader('etcd', through);
+      expect(unanswered).toEqual([]);
+      expect(messages).toContainEqual(expect.stringContaining('is starting a new election'));
     },
   );
 });

@@ -1,5 +1,5 @@
 /**
- * Goal: the table of docs/limits.md is true. Method: for each row, a client goes past the limit of a real member with a 256 MiB heap, which
+ * Goal: the table of docs/reference/limits.md is true. Method: for each row, a client goes past the limit of a real member with a 256 MiB heap, which
  * must respond as the row says and then still serve. The rows that take minutes of waiting run only with `KV_LIMITS=all`.
  * Promise: bounded
  */
@@ -146,7 +146,7 @@ class Member {
   }
 }
 
-/** For a row that needs flags, or that leaves the member changed. */
+/** Starts a separate member, for a limit whose test needs special flags or changes the member's state. */
 async function ownMember(flags: readonly string[] = [], openFiles?: string): Promise<Member> {
   const own = new Member(flags, openFiles);
   onTestFinished(async () => {
@@ -172,7 +172,10 @@ function open(session: ClientHttp2Session, path: string, request?: Uint8Array): 
   return stream;
 }
 
-/** The gRPC status with which the stream ends. A reset gives its negated code. */
+/**
+ * Resolves with the gRPC status with which the stream ends. If the stream is reset, resolves with the negated HTTP/2
+ * error code.
+ */
 function statusOf(stream: ClientHttp2Stream): Promise<number> {
   return new Promise((resolve) => {
     const read = (headers: Record<string, unknown>): void => {
@@ -459,7 +462,7 @@ const slowRows: Readonly<Record<string, () => Promise<void>>> = {
 };
 
 it('has a test for each row of the table', () => {
-  const page = readFileSync(new URL('../../../docs/limits.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/reference/limits.md', import.meta.url), 'utf8');
   const table = /## Table of limits\n\n(.*?)\n\n/s.exec(page)?.[1] ?? '';
   const names = table
     .split('\n')

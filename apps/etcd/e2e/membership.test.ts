@@ -1,7 +1,7 @@
 /**
- * Members that come and go, as processes. Goal: a cluster of ours, and one with members of etcd in it, takes every change of
- * membership while it serves, whoever leads; nobody that was removed comes back. Method: real daemons; in the end all hold the
- * same, hash by hash. Those with etcd need its program (below `REF`).
+ * Goal: a cluster accepts every kind of membership change while it serves, under a leader of either kind, and a removed
+ * member cannot return. Method: real daemons, both ours alone and mixed with etcd (in `$REF`). Finally all members must
+ * have the same hash.
  * Promise: reconfigurable
  */
 import { afterEach, describe, expect, it } from 'vitest';
@@ -36,7 +36,7 @@ describe('a cluster of ours', () => {
       expect(await added.client.get('k')).toBe('v');
       await cluster.expectAgreement();
 
-      // It moves: its address changes first, then the member comes up there.
+      // Move the member: first update its peer URL, then restart it at the new address.
       const [port = 0] = await freePorts(1);
       const moved = `http://127.0.0.1:${port.toString()}`;
       await first().client.updateMember(added.id, moved);
@@ -125,7 +125,7 @@ describe.skipIf(reference === undefined)('a cluster with members of both kinds',
     expect(await joined.client.get('k')).toBe('v');
     await cluster.expectAgreement();
 
-    // Under a leader of one kind, and of the other.
+    // Change the membership under our leader, and again under etcd's.
     for (const leader of [joined, first()]) {
       await cluster.lead(leader);
       const other: Kind = founders[0];
@@ -134,7 +134,7 @@ describe.skipIf(reference === undefined)('a cluster with members of both kinds',
       await cluster.remove(fourth, first());
       expect((await fourth.process.exit).code).toBe(0);
     }
-    // A leader is removed.
+    // Remove a member while it is the leader.
     await cluster.lead(joined);
     await cluster.remove(joined, first());
     expect((await joined.process.exit).code).toBe(0);

@@ -1,19 +1,19 @@
 /**
- * Goal: a member whose memory is nearly full refuses data, as with a full disk, instead of ending without a word. Method: a real process with
- * a small heap is given leases until it refuses one. Then it is given room.
+ * Goal: a member whose heap is nearly full rejects new data, as it does with a full disk, instead of crashing. Method:
+ * grant leases on a real process with a small heap until it rejects one, and then free memory.
  */
 import { setTimeout } from 'node:timers/promises';
 import { Client, KvError } from '@kv/client';
 import { expect, it } from 'vitest';
 import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.js';
 
-/** Calls under way at once. */
+/** The number of concurrent requests. */
 const CALLERS = 50;
 
-/** Between two attempts to write again. */
+/** The pause between two attempts to resume writing. */
 const RETRY_MS = 500;
 
-/** Calls again and again, until it is told to stop. */
+/** Runs `call` in concurrent loops. Each loop ends when `call` returns false. */
 async function byMany(call: () => Promise<boolean>): Promise<void> {
   const caller = async (): Promise<void> => {
     while (await call());
@@ -55,7 +55,7 @@ it('a member whose heap is nearly full refuses data and says why; what makes roo
       return id !== undefined;
     });
     expect(await client.kv.find('k')).toBeUndefined();
-    // Nothing else happens, so V8 by itself would not look for a long time what is garbage.
+    // The member is otherwise idle, so V8 would not collect garbage by itself for a long time.
     for (let isFull = true; isFull;) {
       await setTimeout(RETRY_MS);
       const alarms = await client.maintenance.alarms();

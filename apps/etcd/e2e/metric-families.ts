@@ -1,19 +1,19 @@
 /**
- * Families of metrics as dashboards see them: names, types, labels and buckets. `docs/metrics.json` has those that etcd 3.7.1 shows,
- * recorded from its program, and for some the reason why there is nothing here that they could measure.
+ * Describes metric families as dashboards see them: names, types, labels and buckets. `docs/metrics.json` records the
+ * families of etcd 3.7.1, and gives a reason for each that we do not export.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 
 export interface Family {
   readonly type: string;
-  /** The names of the labels of its lines, without that of buckets. */
+  /** The family's label names, without the bucket label `le`. */
   readonly labels: readonly string[];
-  /** Bounds of its buckets, as they are printed. */
+  /** The bucket bounds of a histogram, as printed. */
   readonly buckets?: string;
 }
 
 export interface EtcdFamily extends Family {
-  /** Why this is not shown here. */
+  /** The reason why our daemon does not export this family. */
   readonly absent?: string;
 }
 
@@ -23,7 +23,10 @@ export const familiesOfEtcd: Readonly<Record<string, EtcdFamily>> = JSON.parse(
   readFileSync(path, 'utf8'),
 ) as Record<string, EtcdFamily>;
 
-/** Writes down what the real etcd shows; the reasons stay, and Prettier does the rest. */
+/**
+ * Rewrites `docs/metrics.json` with the families that real etcd exports, keeping the reasons. Run Prettier on the file
+ * afterwards.
+ */
 export function record(found: ReadonlyMap<string, Family>): void {
   const all: Record<string, EtcdFamily> = { ...familiesOfEtcd };
   for (const [name, family] of found) {
@@ -34,7 +37,7 @@ export function record(found: ReadonlyMap<string, Family>): void {
   writeFileSync(path, JSON.stringify(Object.fromEntries(sorted), undefined, 2));
 }
 
-/** The families of what some members show at `/metrics`, together. */
+/** Parses the `/metrics` pages of several members into one set of families. */
 export function familiesOf(texts: readonly string[]): ReadonlyMap<string, Family> {
   const families = new Map<string, Family>();
   for (const block of texts.flatMap((text) => text.split(/^(?=# HELP )/m))) {
@@ -45,7 +48,8 @@ export function familiesOf(texts: readonly string[]): ReadonlyMap<string, Family
     if (name === '' || lines.length === 0) continue;
     const sorted = [...labels].filter((label) => label !== 'le').toSorted();
     families.set(name, {
-      ...{ type, labels: sorted },
+      type,
+      labels: sorted,
       ...(buckets.size === 0 ? {} : { buckets: [...buckets].join(' ') }),
     });
   }
@@ -55,12 +59,12 @@ export function familiesOf(texts: readonly string[]): ReadonlyMap<string, Family
 const labelsOf = (line: string): readonly string[] =>
   Array.from(line.matchAll(/[{,](\w+)="/g), ([, label = '']) => label);
 
-/** What differs between the families here and those of etcd, in a line each. */
+/** Returns one line for each difference between our families and etcd's. */
 export function differences(found: ReadonlyMap<string, Family>): readonly string[] {
   return Object.entries(familiesOfEtcd).flatMap(([name, { absent, ...expected }]) => {
     const family = found.get(name);
     if (family === undefined) {
-      // Lines with labels come with what they count.
+      // A family with labels appears only after its first observation, so it may be missing.
       return absent !== undefined || expected.labels.length > 0 ? [] : [`${name} is missing`];
     }
     if (absent !== undefined) return [`${name} is shown, though it is said to be absent`];

@@ -1,6 +1,7 @@
 /**
- * What three members show at `/metrics`, ours beside etcd where its program is at hand (below `REF`). Goal: a dashboard or an alert
- * that was made for etcd finds here every family that it finds there, of the same type, with the same labels and buckets.
+ * Goal: a dashboard or alert written for etcd finds every metric family here, with the same type, labels and buckets.
+ * Method: compare the `/metrics` pages of three members with the recorded families, and with etcd if it is installed in
+ * `$REF`.
  */
 import { Client } from '@kv/client';
 import { afterEach, describe, expect, it, vi } from 'vitest';
@@ -10,11 +11,11 @@ import type { Family } from './metric-families.js';
 
 const TEST_MS = 300_000;
 
-/** Shown once something failed between members, as it may while they start. */
+/** These families appear only after a failure between peers, which may happen during start-up. */
 const OF_FAILURES =
   /^etcd_network_(peer_sent_failures|peer_received_failures|disconnected_peers|snapshot)_/;
 
-/** What dashboards and alerts ask of members that have others. */
+/** The families that dashboards and alerts expect from a member with peers. */
 const BETWEEN_MEMBERS = [
   'etcd_network_active_peers',
   'etcd_network_known_peers',
@@ -25,7 +26,7 @@ const BETWEEN_MEMBERS = [
 const LATE =
   'leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk';
 
-/** Four heartbeat intervals, and less than an election takes to begin. */
+/** How long the leader is paused: four heartbeat intervals, which is less than the election timeout. */
 const STOPPED_MS = 400;
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -39,7 +40,7 @@ afterEach(async () => {
 const metricsOf = async ({ clientUrl }: { readonly clientUrl: string }): Promise<string> =>
   (await fetch(`${clientUrl}/metrics`)).text();
 
-/** A bit of everything, by the first member, and what all of them show then. */
+/** Sends a variety of requests to a new cluster, and returns the families that its members then export. */
 async function showAfterWork(program?: string): Promise<ReadonlyMap<string, Family>> {
   cluster = await Cluster.open([program, program, program], ['--metrics=extensive']);
   const { members } = cluster;
@@ -94,7 +95,8 @@ describe.each([
     async () => {
       cluster = await Cluster.open([program, program, program]);
       const { members } = cluster;
-      // Again until it does: one that was elected just now has sent nothing yet that could be late, and may have been followed by another.
+      // Repeat until the warning appears. A newly elected leader has not sent a heartbeat that could be late, and it
+      // may have been replaced already.
       const { line, late } = await vi.waitFor(
         async () => {
           const { process } = (await cluster?.leader()) ?? {};

@@ -1,6 +1,7 @@
 /**
- * Members of both kinds, one of which lacks more than the log holds. Goal: each comes back by a snapshot of a leader of the other kind, with
- * the same data. Method: real daemons, one after the other stopped for long; needs the program of etcd (below `REF`).
+ * Goal: in a mixed cluster, a member that has fallen behind the log catches up from a snapshot sent by a leader of the
+ * other kind, and has the same data afterwards. Method: real daemons, each of which is stopped in turn. The test needs
+ * etcd in `$REF`.
  */
 import { afterAll, describe, expect, it } from 'vitest';
 import { Cluster, reference } from './cluster-process.js';

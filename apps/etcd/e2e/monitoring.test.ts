@@ -31,9 +31,9 @@ function newDirectory(): string {
 
 it('each alert has a section in the manual, a link to it, and tests', () => {
   const names = Array.from(alerts.matchAll(/alert: (\w+)/g), ([, name = '']) => name);
-  expect(read('docs/monitoring.md').match(/(?<=^### ).*/gm)).toEqual(names);
+  expect(read('docs/reference/alerts.md').match(/(?<=^### ).*/gm)).toEqual(names);
   expect(alerts.match(/(?<=runbook_url: ).*/g)).toEqual(
-    names.map((name) => `docs/monitoring.md#${name.toLowerCase()}`),
+    names.map((name) => `docs/reference/alerts.md#${name.toLowerCase()}`),
   );
   expect(read('deploy/monitoring/alerts.test.yaml').match(/(?<=- name: ).*/g)).toEqual(
     names.flatMap((name) => [`${name} is silent`, `${name} fires`]),
@@ -48,7 +48,7 @@ it.skipIf(!hasPromtool)('the alerts fire when they should, and only then', async
 
 it.skipIf(!hasPromtool)("Prometheus takes the manual's configuration and the queries", async () => {
   const folder = newDirectory();
-  const [, config = ''] = /```yaml\n(.*?)```/s.exec(read('docs/monitoring.md')) ?? [];
+  const [, config = ''] = /<<'END'\n(.*?)END/s.exec(read('docs/guides/monitor.md')) ?? [];
   const rules = queries.map((query, n) => ({
     record: `query${n}`,
     expr: query.replaceAll('$__rate_interval', '1m'),
@@ -74,7 +74,7 @@ it('a cluster has every series that they use', async () => {
   const wanted = [
     ...Array.from(used, (name) => `\n${name}`),
     'alarm_type="NOSPACE"',
-    // An increase is seen only in a counter that was there before its first failure.
+    // Prometheus sees an increase only if the counter was already exported, as zero, before the first failure.
     'kv_backup_failures_total{work="trial"} 0',
   ];
   const findMissing = async (): Promise<string[]> => {

@@ -1,6 +1,6 @@
 /**
- * Goal: grpc-js and node:http2 work with the daemon, without TLS and with, with messages of 10 MB and 1,000 streams on one connection.
- * Method: the walk of the programs in `clients/`, on both.
+ * Goal: grpc-js and node:http2 work with the daemon, with and without TLS, with 10 MB messages and 1,000 streams on one
+ * connection. Method: both send the same requests as the programs in `clients/`.
  */
 import { readFileSync } from 'node:fs';
 import {
@@ -37,7 +37,10 @@ async function get(client: NodeClient, key: string): Promise<Uint8Array | undefi
   return response.decode(await client.unary(path, message)).kvs[0]?.value;
 }
 
-/** A stream of its own that watches one key. Resolves once the server says so, with the promise of its first event's key. */
+/**
+ * Watches one key on a new stream. Resolves when the server confirms the watch, with a promise of the key of its first
+ * event.
+ */
 function watch(client: NodeClient, key: string): Promise<{ readonly event: Promise<string> }> {
   const { path, request, response } = watchService.watch;
   return new Promise((onCreated) => {

@@ -1,4 +1,7 @@
-/** Two clients of Node that share nothing above the socket: grpc-js, and gRPC written by hand over node:http2. Bytes in, bytes out. */
+/**
+ * Two gRPC clients for Node that share no code above the socket: grpc-js, and a minimal one on node:http2. Both send
+ * and receive raw bytes.
+ */
 import { connect } from 'node:http2';
 import type { ClientHttp2Stream } from 'node:http2';
 import { Client, Metadata, credentials } from '@grpc/grpc-js';
@@ -16,7 +19,7 @@ export interface NodeClient {
   close(): void;
 }
 
-/** `authority` in PEM; without one the connection is plain. */
+/** Connects to `address`. With `authority` (a CA certificate in PEM), the connection uses TLS. */
 export type ConnectNodeClient = (address: string, authority?: Buffer) => NodeClient;
 
 const asTheyAre = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
@@ -50,7 +53,7 @@ export const grpcJsClient: ConnectNodeClient = (address, authority) => {
     open(path, onMessage) {
       const call = client.makeBidiStreamRequest(path, asTheyAre, asTheyAre);
       call.on('data', onMessage);
-      // A stream ends by being cancelled.
+      // Cancelling the stream, which is how these tests end it, raises an error.
       call.on('error', () => undefined);
       return {
         write: (message) => void call.write(message),

@@ -1,4 +1,4 @@
-/** The daemon of a released version, built from the repository's own history, for tests that mix it with today's. */
+/** Builds the daemon of a released version from the git history, for tests that mix it with the current one. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,14 +7,14 @@ const script = fileURLToPath(new URL('../../../scripts/released.mjs', import.met
 /** The commits of all releases, oldest first: 0.1.0 and 0.2.0. */
 export const RELEASES = ['64f8a8c', '9daeec9'] as const;
 
-/** What the script ends with where a machine can not have the version. */
+/** The exit code of the build script when this machine cannot build the release. */
 const NOT_AVAILABLE = 3;
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * The program of the version that was released as this commit, the latest release where there is none. The first caller builds it, which takes
- * about a minute; others wait. Undefined where the history of the clone is cut off or nothing can be installed; one line says so.
- * From 9daeec9 on, the release's `kvutl` is in the same folder.
+ * Returns the path of the daemon that was released as `commit`; the default is the latest release. The first caller
+ * builds it, which takes about a minute, while other callers wait. Returns undefined, and prints why, if the clone is
+ * shallow or the dependencies cannot be installed. From 9daeec9 on, the release's `kvutl` is in the same folder.
  */
 export function releasedDaemon(commit?: string): Promise<string | undefined> {
   return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 /**
- * A watch of everything by an independent gRPC library, as a program keeps it that has no client library for etcd: when its stream ends, it asks
- * the next member for what follows the last revision that it has seen.
+ * Watches all keys through grpc-js, as a program without an etcd client library would. When the stream ends, it resumes
+ * on the next member after the last revision that it has seen.
  */
 import { Client, Metadata, credentials, type ClientDuplexStream } from '@grpc/grpc-js';
 import { Event_EventType, WatchRequest, WatchResponse, codecOf, type Event } from '@kv/proto';
@@ -8,7 +8,7 @@ import type { History, SeenEvent } from './chaos/history.js';
 
 const requests = codecOf(WatchRequest);
 const responses = codecOf(WatchResponse);
-/** A key of one zero byte, to an end of one: all keys. */
+/** Using one zero byte as both key and range end selects all keys. */
 const EVERYTHING = Uint8Array.of(0);
 const RETRY_MS = 50;
 
@@ -21,14 +21,14 @@ export class ResumingWatch implements Disposable {
   #end = (): void => undefined;
   #wake = (): void => undefined;
 
-  /** What it sees is in the history under this name. */
+  /** Starts the watch. Its events are recorded in `history` under `name`. */
   constructor(name: string, endpoints: readonly string[], history: History) {
     this.#endpoints = endpoints;
     history.watchers.set(name, this.#seen);
     this.#connect();
   }
 
-  /** How many streams it had: one more than it resumed. */
+  /** The number of streams opened so far, which is one more than the number of resumptions. */
   get streams(): number {
     return this.#streams;
   }
@@ -69,7 +69,7 @@ export class ResumingWatch implements Disposable {
       if (canceled) stream.cancel();
       this.#wake();
     });
-    // Every end of the stream comes as an error or, where the server ended it well, without one; both are followed by the status.
+    // A stream may end with or without an error event. A status event follows in both cases.
     stream.on('error', () => undefined);
     stream.on('status', () => {
       client.close();

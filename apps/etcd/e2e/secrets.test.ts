@@ -12,7 +12,7 @@ afterAll(() => {
   directory.remove();
 });
 
-/** Keeps the SDK from looking for credentials anywhere else. */
+/** Dummy credentials in the environment keep the AWS SDK from looking for credentials anywhere else. */
 const env = {
   AWS_ACCESS_KEY_ID: 'id',
   AWS_SECRET_ACCESS_KEY: SECRET,
@@ -62,7 +62,7 @@ it('an address that is refused is shown without its secrets', { timeout: 120_000
   const args = [kvutl, 'snapshot', 'restore', address, `--data-dir=${join(directory.path, 'new')}`];
   const { stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', env });
   for (const text of [daemon.stderr, stderr]) {
-    expect(text).toContain('s3://bucket/p?secret_key=*** is no address');
+    expect(text).toContain('s3://bucket/p?secret_key=*** is not a bucket address');
     expect(text).not.toContain(SECRET);
   }
 });

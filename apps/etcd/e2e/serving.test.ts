@@ -1,4 +1,4 @@
-/** A daemon that serves: both protocols on one port, separate ports, sockets of the file system, what it logs and measures. */
+/** Tests a running daemon: gRPC and HTTP on one port or on separate ports, Unix sockets, and its logs and metrics. */
 import { request as httpRequest } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -64,7 +64,7 @@ function http(
   });
 }
 
-/** What a plain connection receives for these bytes, until it is closed. */
+/** Sends bytes over a plain TCP connection, and returns everything received until the server closes it. */
 function exchange(address: string, bytes: string | Buffer): Promise<string> {
   return new Promise((resolve) => {
     let received = '';
@@ -131,7 +131,7 @@ describe('a daemon', () => {
     expect(body).toContain(
       'grpc_server_handled_total{grpc_code="OK",grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"} 1\n',
     );
-    // Zeros from the start: rates in dashboards rely on them.
+    // Counters are exported as zero from the start, because rate queries in dashboards rely on that.
     expect(body).toContain(
       'grpc_server_handled_total{grpc_code="Canceled",grpc_method="Watch",grpc_service="etcdserverpb.Watch",grpc_type="bidi_stream"} 0\n',
     );

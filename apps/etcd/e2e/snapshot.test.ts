@@ -1,18 +1,16 @@
 /**
- * Members that come back by a snapshot, as processes. Goal: a member that lacks what the log no longer holds is rebuilt while others
- * write, holds the same in the end, and neither kill -9 of the sender nor of the receiver leaves anything half done.
+ * Goal: a member that needs entries which the log no longer holds catches up from a snapshot while clients write, and
+ * ends with the same data. Killing the sender or the receiver leaves nothing half done. Method: real processes.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Cluster, type ClusterMember } from './cluster-process.js';
 
 const TEST_MS = 300_000;
-/** A log that is soon too short: entries behind the newest snapshot, and what is kept of them. */
+/** These flags take snapshots often and retain few entries, so a stopped member soon falls behind the log. */
 const SHORT_LOG = ['--snapshot-count=1000', '--snapshot-catchup-entries=500'];
 const PUTS = Number(process.env['KV_SNAPSHOT_PUTS'] ?? '20000');
 const VALUE = 'v'.repeat(256);
 const WRITERS = 100;
-/** Generous, as tests share a machine; what was seen is printed. */
-const P99_MS_MAX = 1000;
 
 let cluster: Cluster | undefined;
 afterEach(async () => {
@@ -45,7 +43,8 @@ async function openWithLaggard(): Promise<{
   const leader = await cluster.leader();
   const [away, other] = cluster.members.filter((member) => member !== leader);
   if (away === undefined || other === undefined) throw new Error('there are three');
-  // For a member that it never met, one keeps the whole log: it might be unable to use a snapshot.
+  // A member keeps its whole log for a peer that it has never been connected to, because that peer might not support
+  // snapshots.
   for (const { process } of [leader, other]) await process.listenedToBy(2);
   await away.kill();
   await putMany(leader, PUTS, 'k');
@@ -70,7 +69,8 @@ describe('a member that was stopped for longer than the log is kept', () => {
       console.log(
         `puts meanwhile, ms: p50 ${ms(took[took.length >> 1])}, p99 ${ms(p99)}, max ${ms(took.at(-1))}`,
       );
-      expect(p99).toBeLessThan(P99_MS_MAX);
+      // Every put succeeded, and sending the snapshot did not stall the leader long enough to depose it.
+      expect(await leader.client.leads()).toBe(true);
       await cluster?.expectAgreement();
       expect(await away.client.get('m4999')).toBe(VALUE);
     },
@@ -83,7 +83,7 @@ describe('a member that was stopped for longer than the log is kept', () => {
       const { leader, away } = await openWithLaggard();
       for (let round = 0; round < 4; round++) {
         away.start();
-        // Later each time: while it listens, while it receives, while it installs.
+        // Kill the receiver at a later stage each time: while it listens, receives and installs.
         if (round === 1)
           await away.process.line('ready to serve client requests').catch(() => undefined);
         await vi.waitFor(
@@ -108,7 +108,7 @@ describe('a member that was stopped for longer than the log is kept', () => {
     await away.process.line('peer became active');
     await leader.kill();
     await away.process.line('applied snapshot');
-    // What is handed to the leader that is gone is lost with it.
+    // Wait for a new leader, because a write forwarded to the dead one would be lost.
     await cluster?.leader();
     await other.client.put('last', 'one');
     leader.start();

@@ -1,7 +1,7 @@
 /**
  * Processes that were restored from snapshot files. Goal: a member that started from another state exits with a clear message and serves
  * nothing, while members that started from the same state form a cluster, whichever engine, release or program they run. Method: real
- * daemons, `kvctl` and `kvutl`; the mixed clusters need etcd (below `REF`) and the last release.
+ * daemons, `kvctl` and `kvutl`; the mixed clusters need etcd (below `$REF`) and the last release.
  * Promise: unforked
  */
 import { execFile } from 'node:child_process';
@@ -17,12 +17,12 @@ import { releasedDaemon } from './released-version.js';
 const TEST_MS = 300_000;
 const READY = 'ready to serve client requests';
 const SHORT_LOG = ['--snapshot-count=20', '--snapshot-catchup-entries=10'];
-/** Enough for a member that misses them to need a snapshot. */
+/** Enough puts that a member which misses them needs a snapshot. */
 const MISSED_PUTS = 80;
 
 const released = await releasedDaemon('9daeec9');
 
-/** Returns both outputs of the program. */
+/** Runs a program, and returns its standard output and standard error together. */
 const run = async (program: string, ...args: readonly string[]): Promise<string> =>
   Object.values(await promisify(execFile)(program, args)).join('');
 const mainOf = (app: string): string =>
@@ -77,7 +77,10 @@ async function startAll(...members: readonly ClusterMember[]): Promise<void> {
 const fingerprintOf = async ({ process }: ClusterMember): Promise<unknown> =>
   (await process.line('opened the data directory'))['fingerprint'];
 
-/** Starts c, and reads from it until it has exited: no read may succeed. */
+/**
+ * Starts member `c`, whose starting state differs from that of the others, and reads from it until it exits. No read
+ * may succeed, because it would return data of another history.
+ */
 async function expectRefusal(message: RegExp): Promise<void> {
   c.start();
   const served: (string | undefined)[] = [];
@@ -172,7 +175,8 @@ it.skipIf(reference === undefined || released === undefined)(
       restore(c, leased),
     ]);
     b.program = reference;
-    // The last release opens a store that has a fingerprint, and sends none.
+    // The previous release does not know fingerprints, which identify the state from which a cluster started. It must
+    // open a store that has one, and it sends none to its peers.
     c.program = released;
     await startAll(a, b, c);
     const fingerprint = await fingerprintOf(a);
@@ -188,7 +192,8 @@ it.skipIf(reference === undefined || released === undefined)(
     await Promise.all([a.kill(), c.kill()]);
     c.program = undefined;
     await startAll(a, c);
-    // Nothing is known about the start of a state that came from etcd, but the last release has kept the row.
+    // A store that came in a snapshot from etcd has no fingerprint. The previous release has preserved the fingerprint
+    // in c's database, although it does not use it.
     expect([await fingerprintOf(a), await fingerprintOf(c)]).toEqual(['none', fingerprint]);
     await cluster.expectAgreement();
   },

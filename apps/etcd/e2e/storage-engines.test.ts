@@ -1,7 +1,7 @@
 /**
- * Members whose stores are on different engines. Goal: they agree, catch up from one another by snapshots, and can be taken to another engine;
- * a full one can make room, and its backup starts on the same engine. Method: real daemons, one for each engine; in the cluster each is
- * killed and misses more than the log holds.
+ * Goal: members on different storage engines agree, catch up from each other's snapshots, and can be converted to
+ * another engine. A member that has reached its quota can free space, and its backup starts on the same engine. Method:
+ * one real daemon per engine; each is killed and falls behind the log.
  */
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -32,7 +32,7 @@ it('members on three engines exchange snapshots and agree; one changes its engin
   );
   const [first, second, third] = cluster.members;
   if (first === undefined || second === undefined || third === undefined) throw new Error('three');
-  // Not from the same leader: it keeps the log for a member that it has just helped.
+  // Use a different leader each time, because a leader keeps its log for a while after it has sent a snapshot.
   for (const [member, leader] of [
     [second, third],
     [third, first],

@@ -1,10 +1,16 @@
-/** A little of everything that a store can hold, and all that a member answers about it: equal before and after a change of its program. */
+/**
+ * Fills a store with every kind of content, and collects a member's responses about it. Tests compare these before and
+ * after the member changes its program.
+ */
 import { allKeys, del, prefix, put, when, type Client } from '@kv/client';
 
 const LARGE_BYTES = 600_000;
 const LEASE_SECONDS = 90_000_000;
 
-/** Writes keys, history, a compaction and leases. Returns the first revision whose history is whole. */
+/**
+ * Writes keys with several versions, a compaction and leases. Returns the first revision whose events the compaction
+ * has left complete.
+ */
 export async function fillStore({ kv, lease }: Client): Promise<number> {
   for (let n = 0; n < 40; n += 1) await kv.put(`/app/${n % 10}`, `value ${n}`);
   const many = Array.from({ length: 100 }, (_, n) => put(`/many/${n}`, 'x'.repeat(n * 3)));
@@ -19,11 +25,15 @@ export async function fillStore({ kv, lease }: Client): Promise<number> {
   await kv.compact(revision, { physical: true });
   await kv.transact({ then: [put('/app/1', 'again'), del('/app/2'), put('/new', '')] });
   await kv.delete('/app/1');
-  // The hash at the compacted revision itself depends on whether a member has started since.
+  // Skip the compacted revision itself, because its hash depends on whether the member has restarted since the
+  // compaction.
   return revision + 1;
 }
 
-/** What must not change, up to revision `to`: hashes, keys and events of each revision, leases and members. */
+/**
+ * Collects the responses that must not change: the hash, keys and events of each revision from `from` to `to`, the
+ * leases, and the members.
+ */
 export async function answersOf(client: Client, from: number, to: number): Promise<unknown> {
   const revisions = Array.from({ length: to - from + 1 }, (_, n) => from + n);
   const hashes = [];
@@ -51,7 +61,7 @@ export async function answersOf(client: Client, from: number, to: number): Promi
 
 type Pair = Awaited<ReturnType<Client['kv']['get']>>['kvs'][number];
 
-/** Bytes as text, which a difference shows in a line. */
+/** Converts bytes to text, so that a failed comparison prints readably. */
 function plain({ key, bytes, ...versions }: Pair): unknown {
   const { createRevision, modRevision, version, lease } = versions;
   const text = (part: Uint8Array): string => Buffer.from(part).toString('latin1');

@@ -1,6 +1,7 @@
 /**
- * Goal: clients reach the daemon over TLS beside plain addresses, and bad files end the start with etcd's line. Method: grpc-js,
- * curl's way of asking, and etcd's own etcdctl where it is at hand (below `REF`), with the certificate of --auto-tls.
+ * Goal: clients reach the daemon over TLS alongside plain listeners, and invalid TLS files stop the start with etcd's
+ * message. Method: grpc-js, plain HTTPS requests, and etcdctl if it is installed in `$REF`, all with the certificate
+ * from `--auto-tls`.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -43,7 +44,7 @@ interface Served {
   readonly certFile: string;
 }
 
-/** A member with a certificate of its own, https and http side by side. */
+/** Starts a member with a self-signed certificate, which listens on both https and http. */
 async function serve(dataDir: string, ...more: readonly string[]): Promise<Served> {
   const daemon = start(
     ...memberArgs(dataDir, '--auto-tls'),
@@ -86,10 +87,10 @@ function get(url: string, ca: Buffer): Promise<string> {
   });
 }
 
-/** What a proxy gets that offers both versions: the protocol, and the body. */
+/** Offers both HTTP/2 and HTTP/1.1, as a proxy would, and returns the negotiated protocol and the response body. */
 async function getOverHttp2(url: string, path: string, ca: Buffer): Promise<string> {
   const session = connect(url, { ca, ALPNProtocols: ['h2', 'http/1.1'] });
-  // The daemon ends before it.
+  // The daemon exits before the session is closed, which raises an error.
   session.on('error', () => undefined);
   opened.push(() => {
     session.destroy();

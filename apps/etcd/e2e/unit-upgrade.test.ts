@@ -10,7 +10,10 @@ import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.
 
 const unit = readFileSync(new URL('../../../deploy/etcd.service', import.meta.url), 'utf8');
 
-/** A stand-in for `/var/lib`, with a space in its name to test the quoting of the suggested command. */
+/**
+ * Creates a stand-in for `/var/lib`. Its name has a space, to test the quoting of the command that the daemon's error
+ * message suggests.
+ */
 function stateFolder(): { readonly etcd: string; readonly ofUnit: string } {
   const directory = temporaryDirectory();
   onTestFinished(() => {

@@ -1,7 +1,8 @@
 /**
- * Goal: a running cluster goes from each released version to today's and back, one member after the other, and clients notice nothing but
- * repeated connections. Method: processes of both versions on the same data directories under load; every answer and every event is judged
- * afterwards. More rounds, which change what happens to which member: `KV_UPGRADE_ROUNDS=10 pnpm --filter @kv/etcd test e2e/upgrade`.
+ * Goal: a running cluster can be upgraded from each release and downgraded again, one member at a time, and clients
+ * notice only reconnections. Method: run both versions on the same data directories under load, and check every
+ * response and event afterwards. More rounds vary what happens to which member: `KV_UPGRADE_ROUNDS=10 npm test -- etcd
+ * e2e/upgrade`.
  * Promise: upgradable
  */
 import { Client, put, when } from '@kv/client';
@@ -22,12 +23,18 @@ const releases = await Promise.all(
 );
 const rounds = Number(process.env['KV_UPGRADE_ROUNDS'] ?? '1');
 
-/** What members keep of the log in memory: more than they write while one of them starts, so that only who is meant to needs a snapshot. */
+/**
+ * The number of log entries that members retain. It exceeds the writes during one restart, so a member needs a snapshot
+ * only when the test intends that.
+ */
 const KEPT_ENTRIES = 2000;
 const SHORT_LOG = ['--snapshot-count=1000', `--snapshot-catchup-entries=${KEPT_ENTRIES}`];
-/** After a snapshot was sent, the log from there on is kept for this long, and a little for its timer. */
+/** A leader keeps its log for 30 s after it has sent a snapshot. The extra seconds allow for its timer. */
 const KEPT_AFTER_SNAPSHOT_MS = 35_000;
-/** Writes that the others acknowledge while a member is away, which shows that they are a quorum. */
+/**
+ * The number of writes that the other two members must acknowledge while one is down, which shows that they form a
+ * quorum.
+ */
 const FEW_WRITES = 10;
 const ROUND_MS_MAX = 600_000;
 const WAIT_MS_MAX = 120_000;
@@ -35,11 +42,12 @@ const LEASE_SECONDS = 3600;
 const WRITERS = 100;
 const RETRY_MS = 50;
 
-/** How a member comes to be replaced. */
+/** How a member goes down before it is replaced. */
 type Way = 'stopped' | 'killed' | 'left behind';
 const ways: readonly Way[] = ['left behind', 'stopped', 'killed'];
 
-// The releases run at the same time, because most of each run is spent waiting for members to let go of their logs.
+// The tests of all releases run concurrently, because each spends most of its time waiting until the members may
+// compact their Raft logs.
 describe.concurrent.each(releases)("from release $commit to today's and back", ({ released }) => {
   test.skipIf(released === undefined)(
     'three members are replaced one by one under load, and no promise is broken',
@@ -85,7 +93,7 @@ describe.concurrent.each(releases)("from release $commit to today's and back", (
   );
 });
 
-/** Starts another version on the data of a member while the two others serve, and resolves when all three do. */
+/** Restarts a member with another version while the other two serve, and resolves when all three serve. */
 async function replace(
   cluster: Cluster,
   member: ClusterMember,
@@ -94,7 +102,8 @@ async function replace(
   history: History,
 ): Promise<void> {
   const others = cluster.members.filter((other) => other !== member);
-  // A member keeps the whole log for one that it never met, as that might be unable to use a snapshot.
+  // A member keeps its whole log for a peer that it has never been connected to, because that peer might not support
+  // snapshots.
   for (const { process } of others) await process.listenedToBy(2);
   member.process.kill(way === 'killed' ? 'SIGKILL' : 'SIGTERM');
   await member.process.exit;
@@ -108,7 +117,10 @@ async function replace(
   await Promise.all(cluster.members.map((each) => answers(history, [each], FEW_WRITES)));
 }
 
-/** Adds more entries than members keep for one that is away. They change nothing, so that nothing must be known of them afterwards. */
+/**
+ * Adds more log entries than the members retain for a stopped peer. The entries change no key, so the history need not
+ * record them.
+ */
 async function outgrowLog(members: readonly ClusterMember[]): Promise<void> {
   for (const { process } of members) {
     const sent = process.lines.findLast(({ msg }) => msg === 'sent database snapshot');
@@ -129,7 +141,7 @@ async function outgrowLog(members: readonly ClusterMember[]): Promise<void> {
   await Promise.all(Array.from({ length: WRITERS }, add));
 }
 
-/** Resolves when these members have acknowledged so many more writes. */
+/** Resolves when these members have acknowledged `count` more writes. */
 async function answers(
   history: History,
   members: readonly ClusterMember[],
@@ -159,8 +171,12 @@ async function leaseWithKey(client: Client, history: History): Promise<bigint> {
   const result = { type: 'written', revision } as const;
   const returnedMs = performance.now();
   history.operations.push({
-    ...{ client: 'lease holder', endpoint: 'any', request },
-    ...{ invokedMs, returnedMs, result },
+    client: 'lease holder',
+    endpoint: 'any',
+    request,
+    invokedMs,
+    returnedMs,
+    result,
   });
   return id;
 }

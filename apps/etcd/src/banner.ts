@@ -1,8 +1,11 @@
-/** Three lines for a person who typed `npm start`: below the log of the start, where they can be seen. */
+/**
+ * Builds the three lines that `npm start` prints after the start-up log: the client URLs, the data directory, and a
+ * command to try.
+ */
 import { resolve } from 'node:path';
 import type { DaemonConfig, MemberConfig } from '@kv/server';
 
-/** Set by `npm start`; the launchers that other programs call do not set it. */
+/** The environment variable that turns the banner on. `npm start` sets it, and the launcher `bin/etcd` does not. */
 export const BANNER_VARIABLE = 'KV_START_BANNER';
 
 export function bannerText(member: MemberConfig, daemon: DaemonConfig): string {

@@ -1,4 +1,5 @@
-// Goal: code is optimized early, but not at the expense of those who waited for the start. Method: the flags that V8 is given, and when.
+// Goal: V8 optimizes code early, but not while the clients that waited for the start are served. Method: record which
+// V8 flags are set, and when.
 import { execFileSync } from 'node:child_process';
 import { setFlagsFromString } from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';

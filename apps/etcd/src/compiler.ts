@@ -1,19 +1,26 @@
-/** How and when V8 optimizes the code of the daemon. */
+/** Tunes when V8 optimizes the daemon's code, and prevents events that would make V8 discard optimized code. */
 import { createHook } from 'node:async_hooks';
 import { setFlagsFromString } from 'node:v8';
 
-/** Those who waited for the start are served by then. Compiling would take the processor from them. */
-const WAITED_MS = 1500;
+/**
+ * The delay before eager optimization begins. By then the clients that waited for the start have been served; compiling
+ * earlier would take CPU time from them.
+ */
+const OPTIMIZE_DELAY_MS = 1500;
 
-/** On older ones a hook, however brief, may leave promises slower. */
+/**
+ * The first Node version in which briefly enabling an async hook has no lasting cost. In older ones it can leave
+ * promises slower.
+ */
 const NODE_WITH_QUIET_HOOKS = 26;
 
-/** Never read: it is there to stay alive. */
+/** Holds a tick object so that the garbage collector cannot free it. Nothing reads this array. */
 const kept: object[] = [];
 
 /**
- * Node makes an object for each `process.nextTick`, so for each read and write of a socket. If none is alive when V8 shrinks the heap of
- * an idle process, their shape is collected, and from then on making one takes six times as long.
+ * Keeps one tick object alive. Node creates such an object for each `process.nextTick`, and so for each read and write
+ * of a socket. If none is alive when V8 shrinks the heap of an idle process, V8 frees their hidden class, and from then
+ * on creating one takes six times as long.
  */
 function keepShapeOfTicks(): void {
   const hook = createHook({
@@ -24,26 +31,28 @@ function keepShapeOfTicks(): void {
   hook.disable();
 }
 
-/** Before anything is optimized. */
+/** Call this before V8 has optimized any code. */
 export function prepareCompiler(): void {
-  // Optimized code relies on no buffer having been freed, until one is: by the index of keys, or a large message. Then V8 would discard
-  // nearly all of it under load, and take a second to compile it again.
+  // V8's optimized code assumes that no ArrayBuffer has ever been detached, until one is, for example by the key index
+  // or for a large message. V8 would then discard nearly all optimized code under load, and need a second to recompile
+  // it. So detach one now.
   new ArrayBuffer(1).transfer(0);
   if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_QUIET_HOOKS) keepShapeOfTicks();
-  // Node has these two behind getters, which optimized code calls at each use: 2 % of a read. Plain properties become constants.
+  // Node defines these globals as getters, which optimized code calls at each use, at 2 % of the cost of a read. V8
+  // treats plain properties as constants.
   for (const name of ['Buffer', 'performance'] as const) {
     Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
   }
 }
 
 /**
- * V8 optimizes a function once it was called 3000 times. With a single client that takes a member ten seconds, in which each of its puts
- * waits a third longer. This makes it a third of the calls. DESIGN.md has the figures.
+ * Makes V8 optimize a function after 1000 calls instead of 3000. With the default, a member with a single client needs
+ * ten seconds to get there, during which each put takes a third longer. DESIGN.md has the measurements.
  */
 export function optimizeEarly(): void {
   setTimeout(() => {
     setFlagsFromString('--invocation-count-for-maglev=100');
     setFlagsFromString('--invocation-count-for-turbofan=1000');
     setFlagsFromString('--minimum-invocations-after-ic-update=100');
-  }, WAITED_MS).unref();
+  }, OPTIMIZE_DELAY_MS).unref();
 }

@@ -1,31 +1,36 @@
-/** How the process ends: the line that says why, and the exit code that etcd has for it. */
+/** The ways in which the process exits. Each logs the reason, and uses the exit code that etcd has for that case. */
 import { openLogger, withoutSecrets } from '@kv/server';
+import { StartError, codesOf, hintFor } from '@kv/server/daemon';
 import { redactUrls } from '@kv/wire';
 import type { LogFields, Logger, LoggingConfig, Note, ParsedConfig, Problem } from '@kv/server';
 import { BANNER_VARIABLE } from './banner.js';
-import { StartError, codesOf, hintFor } from './start-error.js';
 
-/** Exit codes. */
 export const ExitCode = {
-  /** Also when the cluster has removed this member: nothing failed, and starting it again is no use. */
+  /**
+   * A normal exit. It is also used when the cluster has removed this member: nothing failed, and a service manager
+   * should not restart it.
+   */
   success: 0,
-  /** Bad values, a start that failed, a member that failed. */
+  /** A setting is invalid, the start failed, or the running member failed. */
   failure: 1,
-  /** Words that can not be parsed. */
+  /** The command line cannot be parsed. */
   usage: 2,
-  /** A bug. Go ends a panic with the same number. */
+  /** An exception was not caught. A Go program exits with the same code after a panic. */
   bug: 2,
 } as const;
 
 type Failed = Extract<ParsedConfig, { readonly type: 'problems' }>;
 
-/** What a person sees who started the daemon by `npm start`: the same as in the log, as a sentence. */
-function tellPerson(text: string): void {
+/** If `npm start` started the daemon, repeats the reason for the exit as a plain sentence on stderr. */
+function printPlainReason(text: string): void {
   if (process.env[BANNER_VARIABLE] === undefined) return;
   process.stderr.write(`\netcd did not start: ${redactUrls(text)}\n`);
 }
 
-/** Opens the log. A file that can not be opened is a problem of the configuration, told on stderr. */
+/**
+ * Opens the log and writes the messages that parsing the configuration has produced. If a log file cannot be opened,
+ * reports that on stderr as a configuration problem, and exits.
+ */
 export function openLoggerOrExit(logging: LoggingConfig, notes: readonly Note[]): Logger {
   try {
     const logger = openLogger(logging);
@@ -47,7 +52,10 @@ function writeNotes(logger: Logger, notes: readonly Note[]): void {
   logger.log('info', 'Running: ', { args: withoutSecrets(process.argv.slice(1)) });
 }
 
-/** Logs every problem, and ends with the exit code of the first. */
+/**
+ * Logs every configuration problem and exits: with code 2 if etcd would panic on one of them, and otherwise with code
+ * 1.
+ */
 export function reportProblems({ problems, notes, logging }: Failed): never {
   const logger = openLogger(logging);
   const printed = problems.filter((problem) => problem.type === 'printed');
@@ -55,7 +63,7 @@ export function reportProblems({ problems, notes, logging }: Failed): never {
   for (const { text } of [...printed, ...panics]) process.stderr.write(`${redactUrls(text)}\n`);
   if (printed.length + panics.length < problems.length) writeNotes(logger, notes);
   for (const problem of problems) logProblem(logger, problem);
-  tellPerson(problems.map(textOf).join('; '));
+  printPlainReason(problems.map(textOf).join('; '));
   process.exit(panics.length > 0 ? ExitCode.usage : ExitCode.failure);
 }
 
@@ -80,12 +88,14 @@ function textOf(problem: Problem): string {
   }
 }
 
-/** The daemon could not start, or can not go on: says what, where, and what to do. */
+/**
+ * Exits because the start or the running member has failed. Logs the error, and a hint on what to do if there is one.
+ */
 export function fail(logger: Logger, error: unknown, title = 'discovery failed'): never {
   const hint = hintFor(error);
   if (codesOf(error).includes('MemberError.removed')) {
-    // The member has said so in the log.
-    tellPerson(`the cluster has removed this member: ${hint ?? ''}`);
+    // The member has already logged its removal.
+    printPlainReason(`the cluster has removed this member: ${hint ?? ''}`);
     process.exit(ExitCode.success);
   }
   if (codesOf(error).includes('MemberError.discovery_failed')) {
@@ -96,7 +106,7 @@ export function fail(logger: Logger, error: unknown, title = 'discovery failed')
       'do not reuse discovery token; generate a new one to bootstrap a cluster',
       {},
     );
-    tellPerson(`${message}\n${hint ?? ''}`);
+    printPlainReason(`${message}\n${hint ?? ''}`);
     process.exit(ExitCode.failure);
   }
   const fields: LogFields = {
@@ -105,17 +115,23 @@ export function fail(logger: Logger, error: unknown, title = 'discovery failed')
   };
   logger.log('fatal', error instanceof StartError ? error.title : title, fields);
   const message = error instanceof Error ? error.message : String(error);
-  tellPerson(hint === undefined ? message : `${message}\n${hint}`);
+  printPlainReason(hint === undefined ? message : `${message}\n${hint}`);
   process.exit(ExitCode.failure);
 }
 
-/** A bug: nobody knows what state the program is in, so it ends at once. What was acknowledged is on disk. */
+/**
+ * Exits at once after an uncaught exception, because the state of the process is unknown. That is safe: every
+ * acknowledged write is on disk.
+ */
 export function crash(logger: Logger, error: Error): never {
   logger.log('panic', 'unexpected error; this is a bug', { error, where: error.stack });
   process.exit(ExitCode.bug);
 }
 
-/** Ends as the signal would have ended it, so that a parent sees why. The first process of a container can not, and exits 0. */
+/**
+ * Raises the signal again without a handler, so that the parent process sees that the signal killed the daemon. The
+ * kernel ignores such a signal for PID 1, as in a container, so that process exits with code 0.
+ */
 export function exitBySignal(signal: 'SIGINT' | 'SIGTERM'): void {
   if (process.pid === 1) process.exit(0);
   process.removeAllListeners(signal);

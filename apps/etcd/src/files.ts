@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { systemText } from '@kv/server';
 
-/** What is in a file, or why that is not known, in the words of etcd. */
+/** Returns the bytes of a file, or an error message in the format that etcd uses. */
 export function readFile(
   path: string,
 ): { readonly bytes: Uint8Array } | { readonly error: string } {

@@ -1,4 +1,5 @@
-// Goal: a small heap is not collected as a whole all the time, and a large one when V8 wants to. Method: the flags that V8 is given.
+// Goal: a small heap does not get a full collection all the time, and a large one is left to V8. Method: record which
+// V8 flags are set.
 import * as v8 from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it, vi } from 'vitest';

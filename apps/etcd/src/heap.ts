@@ -1,27 +1,33 @@
-/** How V8 keeps the daemon's heap. Set before anything of it is compiled. */
+/**
+ * Tunes V8's garbage collector for the daemon. Importing this file sets the flags, so it is imported before the
+ * member's modules.
+ */
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
 
 /**
- * Where most of what a place in the code allocates has survived for a while, V8 allocates there among the old objects, for good. Under
- * load that holds for calls: they live for some milliseconds, and so for a collection or two. Then each of them is garbage that only a
- * collection of the whole heap removes. DESIGN.md has the figures.
+ * Turns off pretenuring. If most objects from one allocation site survive a young collection, V8 permanently allocates
+ * that site's objects in the old generation. Under load that happens to requests, which live for a few milliseconds and
+ * so survive a collection or two. Each request then becomes garbage that only a full collection frees. DESIGN.md has
+ * the measurements.
  */
 setFlagsFromString('--no-allocation-site-pretenuring');
 
-/** Of a heap up to here, three times as much may be garbage before all of it is collected. */
+/** A heap of up to this size may grow to three times its size before the next full collection. */
 const SMALL_HEAP_BYTES = 64 * 1024 * 1024;
 
 /**
- * An operator who gives the heap this little expects the process to stay near that. Buffers count as a part of the heap (see below), so
- * tripling it between collections would take twice its limit.
+ * True if the heap limit is so low that the operator must expect the whole process to stay near it. Buffers count as
+ * part of the heap (see `countBuffers`), so letting the heap triple between collections would take twice the limit.
  */
 export const HAS_LITTLE_MEMORY: boolean = getHeapStatistics().heap_size_limit <= 448 * 1024 * 1024;
 const LITTLE_GROWTH_PERCENT = 25;
 
 /**
- * V8 begins to collect the whole heap while there is still room for all young objects to survive. In a member with little data these may
- * be more than the old ones, so under load it collected once a second, for next to nothing. Where there is much to keep, V8 decides.
+ * Sets how much the heap may grow before the next full collection, given its current size. V8 starts a full collection
+ * while the old generation still has room for all young objects. In a member with little data the young generation can
+ * be the larger one, so under load V8 would run a full collection every second and free almost nothing. For a large
+ * heap, 0 restores V8's own rule.
  */
 export function letHeapGrow(heapBytes: number): void {
   const percent = heapBytes <= SMALL_HEAP_BYTES ? 200 : 0;
@@ -32,15 +38,20 @@ export function letHeapGrow(heapBytes: number): void {
 
 letHeapGrow(0);
 
-/** From this version of Node on, V8 has all of the flags below; an older one would complain of them. */
+/** The first Node version whose V8 has all the flags below. An older V8 would print an error for an unknown flag. */
 const NODE_WITH_FLAGS = 26;
 
-/** Buffers of a member with several hundred thousand keys take more. */
+/**
+ * The total size of buffers up to which they count as part of the heap. A member with several hundred thousand keys
+ * exceeds it.
+ */
 const FEW_BUFFERS_BYTES = 192 * 1024 * 1024;
 
 /**
- * By default V8 collects the whole heap for each 64 MiB that buffers take beside it: with values of 100 kB, for every hundred puts. Where
- * they count as part of the heap, most go with the young objects. More garbage is left then, so it is done while there is little to keep.
+ * Makes V8 count buffers as part of the heap while their total size is small. By default V8 runs a full collection for
+ * every 64 MiB of new buffers, which with values of 100 kB is every hundred puts. If buffers count as heap, young
+ * collections free most of them instead. That leaves more garbage, so it is turned off once the member holds many
+ * buffers.
  */
 export function countBuffers(bufferBytes: number): void {
   if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAGS) return;
@@ -50,7 +61,9 @@ export function countBuffers(bufferBytes: number): void {
 
 countBuffers(0);
 
-/** Both halves together. V8 would go up to 64 MiB, whatever the limit of the old generation. */
+/**
+ * The size of both semi-spaces together. V8 would let them grow to 64 MiB, whatever the limit of the old generation.
+ */
 const LITTLE_YOUNG_BYTES = 16 * 1024 * 1024;
 let mayYoungGrow = true;
 
@@ -59,30 +72,45 @@ export function limitYoungGeneration(): void {
   if (!HAS_LITTLE_MEMORY) return;
   const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');
   const capacity = (young?.space_used_size ?? 0) + (young?.space_available_size ?? 0);
-  // The capacity is that of one half, less the headers of its pages.
+  // `capacity` covers one of the two semi-spaces and excludes its page headers, so the threshold is a little below half
+  // of `LITTLE_YOUNG_BYTES`.
   const mayGrow = capacity < 0.4 * LITTLE_YOUNG_BYTES;
   if (mayGrow !== mayYoungGrow) setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
   mayYoungGrow = mayGrow;
 }
 
-/** By then a member that has nothing to do has given back what its start has left. */
+/** The time after it is ready within which an idle member has released the garbage from its start. */
 const START_MS = 10_000;
 
-/** How long V8 waits after a collection of the whole heap, and then between two looks whether the process is idle. */
+/**
+ * Sets the delays of V8's memory reducer: from a full collection to its first check whether the process is idle, and
+ * between later checks.
+ */
 function setReducerDelays(firstMs: number, nextMs: number): void {
   setFlagsFromString(`--gc-memory-reducer-start-delay-ms=${firstMs}`);
   setFlagsFromString(`--memory-reducer-delay-ms=${nextMs}`);
 }
 
 /**
- * The start leaves 30 MiB of garbage and of room for young objects. V8 gives them back, in small steps, once the process is idle; by its
- * own delays after a minute or two. Later they hold again: a pause between two bursts is no reason to shrink.
+ * The start leaves 30 MiB of garbage and unused young-generation space. V8's memory reducer releases them once the
+ * process is idle, but with its default delays only after a minute or two. So the delays are short at first.
  */
 if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
   setReducerDelays(1000, 1000);
-  setTimeout(setReducerDelays, START_MS, 30_000, 8000).unref();
-  // Left to the compiler's threads, finished jobs pile up behind new ones, and the allocator keeps their memory: up to 40 MiB.
+  // Free finished compilation jobs on the main thread. On the compiler's background threads they would wait behind new
+  // jobs, and the allocator would keep up to 40 MiB of their memory.
   setFlagsFromString('--no-maglev-destroy-on-background');
-  // V8 takes a process for busy that has never allocated anything for its C++ objects. A script is one.
+  // V8 never considers a process idle that has not allocated on its C++ heap (cppgc). Creating a script makes such an
+  // allocation.
   new Script('');
+}
+
+/**
+ * Restores the memory reducer's default delays a little later, because a pause between two bursts of requests is no
+ * reason to shrink the heap. Call this when the member is ready: a start can take any time, and the member is not idle
+ * before its end.
+ */
+export function restoreReducerDelaysLater(): void {
+  if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAGS) return;
+  setTimeout(setReducerDelays, START_MS, 30_000, 8000).unref();
 }

@@ -1,5 +1,8 @@
 #!/usr/bin/env node
-/** The daemon's command: a member, or a proxy. Each loads what it needs and nothing of the other. */
+/**
+ * The entry point of `etcd`. It runs a member, runs a proxy, or prints the version, and loads only the modules that
+ * this needs.
+ */
 import { nameProcess } from './process-name.js';
 
 nameProcess();
@@ -11,7 +14,8 @@ if (word === 'gateway' || word === 'grpc-proxy') {
   const { printVersion } = await import('./version.js');
   printVersion();
 } else {
-  // First, and apart: the modules of a member are read, and fill the heap, before any of them runs.
+  // The heap flags need their own import. Node loads all modules of an import graph, which fills the heap, before it
+  // runs any of them.
   await import('./heap.js');
   const { loadOwnModules } = await import('./own-modules.js');
   const { serveMember } = await loadOwnModules(() => import('./serve.js'));

@@ -8,9 +8,7 @@ import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { posix } from 'node:path';
 import type { Logger } from '@kv/server';
-
-/** An empty member takes about 100 MiB and refuses data at 80 % of its limit, so a lower limit leaves almost no room for keys. */
-export const MEMORY_BYTES_MIN: number = 256 * 1024 * 1024;
+import { MEMORY_BYTES_MIN } from '@kv/server/daemon';
 
 /** Returns the text of a file, or an empty string if it cannot be read. */
 export type ReadText = (path: string) => string;
@@ -48,7 +46,10 @@ function foldersOf(path: string, isV1: boolean, read: ReadText): readonly string
   return folders;
 }
 
-/** In bytes; Infinity if no cgroup sets a limit. Version 1 reports a huge number instead. */
+/**
+ * Returns the cgroup memory limit in bytes, or Infinity if no cgroup sets one. Without a limit, cgroup v1 reports a
+ * huge number instead.
+ */
 export function cgroupMemoryLimit(read: ReadText): number {
   const limits: (string | undefined)[] = [];
   for (const line of read('/proc/self/cgroup').split('\n')) {
@@ -59,7 +60,7 @@ export function cgroupMemoryLimit(read: ReadText): number {
     } else if (controllers.split(',').includes('memory')) {
       for (const folder of foldersOf(path, true, read)) {
         limits.push(read(`${folder}/memory.limit_in_bytes`));
-        // This one includes ancestors that are not mounted in a container.
+        // This value also covers ancestor cgroups that are not mounted inside a container.
         limits.push(/^hierarchical_memory_limit (\d+)$/m.exec(read(`${folder}/memory.stat`))?.[1]);
       }
     }
@@ -75,7 +76,9 @@ export function processMemoryLimit(): number {
   return Math.min(limitBytes || Infinity, totalmem());
 }
 
-/** Tells the operator at the start that the member will refuse writes early. */
+/**
+ * Logs a warning at the start if the memory limit is so low that the member will refuse writes after very little data.
+ */
 export function warnOfLowMemory(limitBytes: number, logger: Logger): void {
   if (limitBytes >= MEMORY_BYTES_MIN) return;
   logger.log('warn', 'the memory limit is below the minimum of 256 MiB', {

@@ -1,17 +1,26 @@
-/** Which Node runs this, and whether it may: the database driver ends older ones with a segmentation fault, without a word. */
+/**
+ * Checks that Node is recent enough. On older versions the SQLite driver crashes with a segmentation fault and no
+ * message.
+ */
 
-/** As in `engines` of package.json: the first minor version of each major one, and the major version from which on all will do. */
-const minorMin: ReadonlyMap<number, number> = new Map([
+/**
+ * The lowest supported minor version of Node 22 and 23, as in `engines` of package.json. From `MAJOR_MIN` on, every
+ * version is supported.
+ */
+const MINOR_MIN: ReadonlyMap<number, number> = new Map([
   [22, 14],
   [23, 6],
 ]);
 const MAJOR_MIN = 24;
 
-/** What is wrong with a version as `process.versions.node` says it, and what to do; undefined if it will do. */
+/**
+ * Returns an error message with advice if this version of Node is too old, and otherwise undefined. `version` has the
+ * format of `process.versions.node`.
+ */
 export function nodeProblem(version: string, path: string): string | undefined {
   const [major = 0, minor = 0] = version.split('.').map(Number);
-  if (major >= MAJOR_MIN || minor >= (minorMin.get(major) ?? Infinity)) return undefined;
-  const needed = Array.from(minorMin, (parts) => parts.join('.')).join(' or ');
+  if (major >= MAJOR_MIN || minor >= (MINOR_MIN.get(major) ?? Infinity)) return undefined;
+  const needed = Array.from(MINOR_MIN, (parts) => parts.join('.')).join(' or ');
   return (
     `etcd: Node ${version} (${path}) is too old: ${needed} or newer is needed. ` +
     `Install it and put it first on PATH, or run "npm install node@26" in this project and start with "npx etcd"\n`

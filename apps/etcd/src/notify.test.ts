@@ -1,6 +1,7 @@
 /**
- * Goal: systemd believes that the daemon is ready, without root and without a setting of the unit. Method: a socket as systemd has it,
- * which says which process a message came from; Node has none, so it is the C library's.
+ * Goal: systemd accepts the daemon's readiness message, without root and without `NotifyAccess=all`. Method: listen on
+ * a socket like systemd's, which reports the process that sent each message. Node has no such sockets, so the test
+ * calls the C library.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -36,7 +37,10 @@ afterEach(() => {
   rmSync(directory, { recursive: true });
 });
 
-/** `receive` returns the text that waits there, and the process that the system says it is from. */
+/**
+ * Opens a notification socket like systemd's. `receive` returns the waiting message, and the sender's PID as the kernel
+ * reports it.
+ */
 function serviceManager(name: string): { receive(): { text: string; pid: number } } {
   if (ffi === undefined) throw new Error('no node:ffi');
   const int = { return: 'i32' } as const;
@@ -61,7 +65,7 @@ function serviceManager(name: string): { receive(): { text: string; pid: number 
       );
       const length = Number(libc.recvmsg(socket, Buffer.from(message.buffer), MSG_DONTWAIT));
       libc.close(socket);
-      // The header of the credentials takes 16 bytes; the process comes first.
+      // In the control message with the sender's credentials, the PID follows a header of 16 bytes.
       return {
         text: text.toString('latin1', 0, Math.max(length, 0)),
         pid: control.readInt32LE(16),
@@ -92,7 +96,8 @@ describe.skipIf(ffi === undefined || process.platform !== 'linux')('a ready daem
 });
 
 describe('a helper', () => {
-  // Too long for the address of a socket, so that nothing can be sent from here.
+  // This path is too long for a Unix socket address, so the process cannot send the message itself and has to run
+  // `systemd-notify`.
   const unreachable = `/${'x'.repeat(200)}`;
 
   it('does it otherwise, and who is not root is told what the unit needs', async () => {

@@ -1,21 +1,22 @@
 /**
- * Tells a service manager that the daemon is ready (sd_notify(3)). systemd listens to the main process alone unless the unit says
- * otherwise, and Node has no datagram sockets in the file system: so the socket is the C library's, where this Node can call it. Older
- * ones send a helper, which systemd believes when root sent it, or with NotifyAccess=all.
+ * Notifies systemd that the daemon is ready (sd_notify(3)). By default systemd accepts that message only from the main
+ * process, and Node has no Unix datagram sockets. So the daemon calls the C library through `node:ffi`. On a Node
+ * without that module it runs `systemd-notify`, whose message systemd accepts only if it comes from root or the unit
+ * has `NotifyAccess=all`.
  */
 import { execFile } from 'node:child_process';
 import type { Logger } from '@kv/server';
 
 const READY = 'READY=1';
 
-/** Numbers of Linux; nothing else has such a service manager. */
+/** The values of these constants on Linux, the only system that has systemd. */
 const AF_UNIX = 1;
 const SOCK_DGRAM_CLOEXEC = 2 | 0o2000000;
 const MSG_NOSIGNAL = 0x4000;
-/** `sun_path` of sockaddr_un. */
+/** The size of `sun_path` in `sockaddr_un`. */
 const PATH_BYTES_MAX = 108;
 
-/** Never throws, and does not wait for the answer of the helper. */
+/** Never throws. If it has to run `systemd-notify`, it does not wait for that process to finish. */
 export async function notifyServiceManager(
   socketPath: string | undefined,
   logger: Logger,
@@ -28,13 +29,16 @@ export async function notifyServiceManager(
   notifyByHelper(socketPath, logger);
 }
 
-/** Whether the message was sent by this process. `@` begins the name of a socket that is not in the file system. */
+/**
+ * Sends a datagram from this process, and returns whether that succeeded. A path that starts with `@` names an abstract
+ * socket.
+ */
 async function sendDatagram(socketPath: string, text: string): Promise<boolean> {
   const name = Buffer.from(socketPath.replace(/^@/, '\0'));
   if (process.platform !== 'linux' || name.length >= PATH_BYTES_MAX) return false;
   try {
     const { dlopen } = await quietly(() => import('node:ffi'));
-    // Nothing by name: the C library is in the process, whichever it is.
+    // `null` opens the running program, which already contains the C library, whether that is glibc or musl.
     const { lib, functions: libc } = dlopen(null, {
       socket: { return: 'i32', arguments: ['i32', 'i32', 'i32'] },
       sendto: { return: 'i64', arguments: ['i32', 'buffer', 'u64', 'i32', 'buffer', 'u32'] },
@@ -44,19 +48,20 @@ async function sendDatagram(socketPath: string, text: string): Promise<boolean> 
     const message = Buffer.from(text);
     const address = Buffer.concat([Buffer.from(Uint16Array.of(AF_UNIX).buffer), name]);
     const length = BigInt(message.length);
-    const sent = libc.sendto(
-      ...([descriptor, message, length, MSG_NOSIGNAL, address, address.length] as const),
-    );
+    const sent = libc.sendto(descriptor, message, length, MSG_NOSIGNAL, address, address.length);
     libc.close(descriptor);
     lib.close();
     return sent === length;
   } catch {
-    // No such module, or it may not be used here.
+    // This Node has no `node:ffi`, or does not permit its use.
     return false;
   }
 }
 
-/** Without the warning that what is loaded is experimental: there is another way if it changes. */
+/**
+ * Runs `load` while Node's warning about experimental modules is suppressed. If the module changes, the daemon falls
+ * back to `systemd-notify`.
+ */
 async function quietly<T>(load: () => Promise<T>): Promise<T> {
   const before = Object.getOwnPropertyDescriptor(process, 'emitWarning') ?? {};
   process.emitWarning = () => undefined;
@@ -76,7 +81,7 @@ function notifyByHelper(socketPath: string, logger: Logger): void {
     }
     if (process.getuid?.() !== 0) {
       logger.log('warn', 'systemd may ignore that the daemon is ready', {
-        why: `Node ${process.versions.node} can not tell it without a helper process`,
+        why: `Node ${process.versions.node} cannot notify it without a helper process`,
         hint: 'set NotifyAccess=all in the unit, or use Node 26',
       });
     }

@@ -1,4 +1,5 @@
-// Goal: relative imports are taken at their word while the daemon loads, and only then. Method: a module that is imported by a link.
+// Goal: relative imports bypass Node's resolution while the daemon loads, and only then. Method: import a module
+// through a symbolic link.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

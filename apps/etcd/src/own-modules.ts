@@ -1,11 +1,15 @@
-/** Loads the daemon's several hundred modules without a search for each: that is a quarter of what loading them takes. */
+/**
+ * Loads the daemon's several hundred modules without Node's resolution of each import, which takes a quarter of the
+ * loading time.
+ */
 
-/** Before it, hooks change how packages of CommonJS are loaded. */
+/** In older versions of Node, registering a hook changes how CommonJS packages are loaded. */
 const NODE_WITH_HOOKS = 26;
 
 /**
- * While `load` runs, a relative import is taken at its word: no link is followed, and no package.json consulted. That holds for ours,
- * and no module of others that imports is loaded with them.
+ * While `load` runs, each relative import is treated as the exact path of an ES module: no symbolic link is followed,
+ * and no package.json is read. That is correct for our modules, and `load` must not load a third-party ES module that
+ * has relative imports.
  */
 export async function loadOwnModules<T>(load: () => Promise<T>): Promise<T> {
   if (Number.parseInt(process.versions.node, 10) < NODE_WITH_HOOKS) return load();

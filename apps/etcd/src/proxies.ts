@@ -1,4 +1,6 @@
-/** The process around a proxy: its streams, its log, and how it ends. */
+/**
+ * Runs `etcd gateway` or `etcd grpc-proxy` as a process: supplies its output streams and its log, and handles signals.
+ */
 import { runProxy } from '@kv/proxy';
 import type { RunningProxy } from '@kv/proxy';
 import { openLogger } from '@kv/server/listening';
@@ -25,7 +27,10 @@ export async function serveProxy(): Promise<void> {
   await notifyServiceManager(env['NOTIFY_SOCKET'], logger('info'));
 }
 
-/** Ends as the signal would have ended it; the first process of a container can not, and exits 0. */
+/**
+ * On a signal, closes the proxy and raises the signal again, so that the parent process sees it. The kernel ignores
+ * that for PID 1, as in a container, so that process exits with code 0.
+ */
 function stopOnSignals(running: RunningProxy): void {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.once(signal, () => {

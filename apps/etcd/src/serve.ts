@@ -1,20 +1,26 @@
-/** A member's process: from arguments to a running member, and from a signal or a failure to an exit code. */
-import { parseConfig, flagListing, goArchOf, usage } from '@kv/server';
+/**
+ * Runs a member as a process: parses the configuration, starts the daemon, and turns a signal or a failure into an exit
+ * code.
+ */
+import { collectYoungGarbage, parseConfig, flagListing, goArchOf, usage } from '@kv/server';
 import type { Logger, ParsedConfig } from '@kv/server';
+import { Daemon } from '@kv/server/daemon';
 import { BANNER_VARIABLE, bannerText } from './banner.js';
+import { processBudgetBytes } from './budget.js';
 import { optimizeEarly, prepareCompiler } from './compiler.js';
-import { Daemon } from './daemon.js';
 import { ExitCode, crash, exitBySignal, fail, openLoggerOrExit, reportProblems } from './exits.js';
 import { readFile } from './files.js';
+import { restoreReducerDelaysLater } from './heap.js';
 import { processMemoryLimit, warnOfLowMemory } from './memory-limit.js';
+import { memoryGauge } from './memory.js';
 import { nodeProblem } from './node-version.js';
 import { notifyServiceManager } from './notify.js';
 import { printVersion } from './version.js';
 
 const { env } = process;
-const supportedArchitectures: readonly string[] = ['amd64', 'arm64', 'ppc64le', 's390x'];
+const SUPPORTED_ARCHITECTURES: readonly string[] = ['amd64', 'arm64', 'ppc64le', 's390x'];
 
-function endWith(code: number, text: string): never {
+function exitWith(code: number, text: string): never {
   process.stderr.write(text);
   process.exit(code);
 }
@@ -23,7 +29,7 @@ function stopOnSignals(daemon: Daemon, logger: Logger): void {
   let stopping = false;
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.on(signal, () => {
-      // A second one changes nothing: stopping is bounded.
+      // A second signal is ignored, because the stop finishes in bounded time anyway.
       if (stopping) return;
       stopping = true;
       const word = signal === 'SIGTERM' ? 'terminated' : 'interrupt';
@@ -44,11 +50,11 @@ async function run({
   notes,
 }: Extract<ParsedConfig, { type: 'run' }>): Promise<never> {
   const problem = nodeProblem(process.versions.node, process.execPath);
-  if (problem !== undefined) endWith(ExitCode.failure, problem);
+  if (problem !== undefined) exitWith(ExitCode.failure, problem);
   const logger = openLoggerOrExit(config.logging, notes);
   process.on('uncaughtException', (error) => crash(logger, error));
   const arch = goArchOf(process.arch);
-  if (!supportedArchitectures.includes(arch) && env['ETCD_UNSUPPORTED_ARCH'] !== arch) {
+  if (!SUPPORTED_ARCHITECTURES.includes(arch) && env['ETCD_UNSUPPORTED_ARCH'] !== arch) {
     const why =
       'Refusing to run etcd on unsupported architecture since ETCD_UNSUPPORTED_ARCH is not set';
     logger.log('error', why, { arch });
@@ -62,18 +68,30 @@ async function run({
   prepareCompiler();
   const transport = env['KV_TRANSPORT'] === 'grpc-js' ? 'grpc-js' : 'http2';
   const daemon = await Daemon.start({
-    ...{ member, daemon: config, logger, transport },
+    member,
+    daemon: config,
+    logger,
+    transport,
     warmsUp: env['KV_WARM_UP'] !== 'off',
+    budgetBytes: processBudgetBytes(),
+    memory: memoryGauge(),
+    collectYoungGarbage,
+    // Only the owner may read the member's files. Some libraries create files without asking for a mode, so the umask
+    // enforces it.
+    beforeWriting: () => {
+      process.umask(0o077);
+    },
     beforeReady: (started) => {
       stopOnSignals(started, logger);
     },
   }).catch((error: unknown) => fail(logger, error));
   optimizeEarly();
+  restoreReducerDelaysLater();
   await notifyServiceManager(env['NOTIFY_SOCKET'], logger);
   if (env[BANNER_VARIABLE] !== undefined) process.stdout.write(bannerText(member, config));
   const failure = await daemon.failed;
-  // Nothing is answered any more. How the member ended is what counts, not how well it closed.
-  await daemon.cut().catch(() => undefined);
+  // Stop serving at once. An error from closing is dropped, because the operator needs to see the original failure.
+  await daemon.abort().catch(() => undefined);
   fail(logger, failure, 'member failed');
 }
 
@@ -88,7 +106,7 @@ export async function serveMember(): Promise<void> {
       process.stdout.write(flagListing());
       break;
     case 'usage':
-      endWith(ExitCode.usage, [parsed.text, parsed.hint, usage].filter(Boolean).join('\n'));
+      exitWith(ExitCode.usage, [parsed.text, parsed.hint, usage].filter(Boolean).join('\n'));
       break;
     case 'problems':
       reportProblems(parsed);

@@ -48,7 +48,7 @@ export type RunHere = (
   stdin: string | Uint8Array,
 ) => Promise<Result>;
 
-const runMsMax = 60_000;
+const RUN_MS_MAX = 60_000;
 
 /** A server for one program, and what arguments name in braces: `{dir}` for a folder, `{dead}` for an address that refuses. */
 export interface Place {
@@ -160,7 +160,7 @@ async function runOnce(
   const child = spawn(program.command, [...program.prefix, ...words], {
     env: { PATH: process.env['PATH'] ?? '', HOME: process.env['HOME'] ?? '', ...invocation.env },
     stdio: ['pipe', 'pipe', 'pipe'],
-    timeout: runMsMax,
+    timeout: RUN_MS_MAX,
     killSignal: 'SIGKILL',
   });
   const output = { stdout: '', stderr: '' };

@@ -22,17 +22,17 @@ export interface Membership {
   readonly peerPort: number;
 }
 
-const readyMsMax = 60_000;
-const pollMs = 20;
+const READY_MS_MAX = 60_000;
+const POLL_MS = 20;
 /**
  * Where a member on its own says that its peers find it. Nobody dials it; identifiers are computed from it, and of all ports this one gives
  * the largest (ffff224ed586e107): members that are added come before it, whatever their identifiers.
  */
-const advertised = 'http://127.0.0.1:62767';
+const ADVERTISED = 'http://127.0.0.1:62767';
 
 async function alone(): Promise<Membership> {
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
-  return { name: 's0', initialCluster: `s0=${advertised}`, clientPort, peerPort };
+  return { name: 's0', initialCluster: `s0=${ADVERTISED}`, clientPort, peerPort };
 }
 
 export class Server implements AsyncDisposable {
@@ -44,7 +44,7 @@ export class Server implements AsyncDisposable {
     const { name, initialCluster, clientPort, peerPort } = membership ?? (await alone());
     const dataDir = mkdtempSync(join(tmpdir(), 'kvctl-conformance-'));
     const url = (port: number): string => `http://127.0.0.1:${port}`;
-    const peerUrl = membership === undefined ? advertised : url(peerPort);
+    const peerUrl = membership === undefined ? ADVERTISED : url(peerPort);
     const isScript = binary.endsWith('.js');
     // Whoever listens there would answer in its place.
     if (await isListening(clientPort)) throw new Error(`port ${clientPort} is taken`);
@@ -111,10 +111,10 @@ export class Server implements AsyncDisposable {
   }
 
   async #when(what: string, holds: () => Promise<boolean>): Promise<void> {
-    const until = performance.now() + readyMsMax;
+    const until = performance.now() + READY_MS_MAX;
     while (!(await holds())) {
-      if (performance.now() > until) throw new Error(`no ${what} within ${readyMsMax} ms`);
-      await sleep(pollMs);
+      if (performance.now() > until) throw new Error(`no ${what} within ${READY_MS_MAX} ms`);
+      await sleep(POLL_MS);
     }
   }
 
@@ -123,13 +123,13 @@ export class Server implements AsyncDisposable {
   }
 
   async #ready(port: number): Promise<void> {
-    const until = performance.now() + readyMsMax;
+    const until = performance.now() + READY_MS_MAX;
     while (performance.now() < until && this.#isRunning()) {
       if ((await isServing(port)) && this.#isRunning()) return;
-      await sleep(pollMs);
+      await sleep(POLL_MS);
     }
     await this[Symbol.asyncDispose]();
-    throw new Error(`the server did not serve on port ${port} within ${readyMsMax} ms`);
+    throw new Error(`the server did not serve on port ${port} within ${READY_MS_MAX} ms`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Made for these tests alone; guards nothing. */
-export const certificate = `-----BEGIN CERTIFICATE-----
+export const CERTIFICATE = `-----BEGIN CERTIFICATE-----
 MIIBjzCCATWgAwIBAgIUAPeBVFD4xorEHvCro9x23J3ZbbMwCgYIKoZIzj0EAwIw
 HDEaMBgGA1UEAwwRa3ZjdGwgY29uZm9ybWFuY2UwIBcNMjYxMTIxMTYxMDM2WhgP
 MjEyNjEwMjgxNjEwMzZaMBwxGjAYBgNVBAMMEWt2Y3RsIGNvbmZvcm1hbmNlMFkw
@@ -16,7 +16,7 @@ AIaVaS7wWG3OOkyOmySBaiiAux/aCd0UUATxnfyNabpxAiBpNobaVe0r0eMWIUzy
 aXWp0/oW7mQInbfY5DlneIwTGA==
 -----END CERTIFICATE-----
 `;
-export const keyOfCertificate = `-----BEGIN PRIVATE KEY-----
+export const KEY_OF_CERTIFICATE = `-----BEGIN PRIVATE KEY-----
 MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgOC7A8QPk5TmqptrJ
 oQi0HrpJlTHaHSTOEye4nUznkOmhRANCAASKVNPkvE04VsjNwRhx3q2OnZwHKQxB
 XrTGdncHB4x3nE5yiJhK+KaUwvogmu0WCorz8Got2KHqyCEdGL8mpEEz
@@ -27,8 +27,8 @@ XrTGdncHB4x3nE5yiJhK+KaUwvogmu0WCorz8Got2KHqyCEdGL8mpEEz
 export function writeTlsFiles(folder: string): void {
   const pem = { type: 'pkcs8', format: 'pem' } as const;
   const files = {
-    'good.crt': certificate,
-    'good.key': keyOfCertificate,
+    'good.crt': CERTIFICATE,
+    'good.key': KEY_OF_CERTIFICATE,
     'other.key': generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export(pem),
     'rsa.key': generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export(pem),
     'text.pem': 'no PEM at all\n',

@@ -9,11 +9,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
 import { fileURLToPath } from 'node:url';
-import { refusingAddresses } from '@kv/rpc/testing';
+import { promisify } from 'node:util';
+import { freePorts, refusingAddresses } from '@kv/rpc/testing';
 import { describe, expect, test } from 'vitest';
 import { etcd, ourServer } from '../conformance/programs.js';
 import { Server } from '../conformance/server.js';
-import { certificate, keyOfCertificate } from '../conformance/tls-files.js';
+import { CERTIFICATE, KEY_OF_CERTIFICATE } from '../conformance/tls-files.js';
 
 /** Connections to it are refused. */
 const [dead = ''] = await refusingAddresses(1);
@@ -57,7 +58,7 @@ async function against(
 }
 
 const tlsServer = (more: object = {}): TcpServer =>
-  createTlsServer({ cert: certificate, key: keyOfCertificate, ALPNProtocols: ['h2'], ...more });
+  createTlsServer({ cert: CERTIFICATE, key: KEY_OF_CERTIFICATE, ALPNProtocols: ['h2'], ...more });
 
 const timedOut = 'Error: context deadline exceeded';
 
@@ -116,7 +117,7 @@ describe('no connection', { timeout: 120_000 }, () => {
     await against(tlsServer(), async (address) => {
       expect(await complaint(`--endpoints=${address}`, 'get', 'a')).toEqual([
         timedOut,
-        expect.stringMatching(/^Hint: .*speaks TLS: write https:\/\/ in --endpoints/),
+        expect.stringMatching(/^Hint: .*uses TLS: write https:\/\/ in --endpoints/),
       ]);
     });
   });
@@ -132,7 +133,7 @@ describe('no connection', { timeout: 120_000 }, () => {
     await against(plain, async (address) => {
       expect(await complaint(`--endpoints=https://${address}`, 'get', 'a')).toEqual([
         timedOut,
-        expect.stringMatching(/^Hint: .*does not speak TLS: write http:\/\/ in --endpoints/),
+        expect.stringMatching(/^Hint: .*does not use TLS: write http:\/\/ in --endpoints/),
       ]);
     });
   });
@@ -163,6 +164,11 @@ describe.each(servers)('with users, on %s', { timeout: 120_000 }, (binary) => {
     const get = ['get', 'a'] as const;
     expect(await refusal(...get)).toEqual([
       'Error: etcdserver: user name is empty',
+      expect.stringMatching(/^Hint: .*--user name:password/),
+    ]);
+    expect(await refusal('endpoint', 'health')).toEqual([
+      expect.stringMatching(/is unhealthy: .*user name is empty$/),
+      'Error: unhealthy cluster',
       expect.stringMatching(/^Hint: .*--user name:password/),
     ]);
     expect(await refusal(...get, '--user=root:wrong')).toEqual([
@@ -200,7 +206,39 @@ describe.each(servers)('with users, on %s', { timeout: 120_000 }, (binary) => {
     rmSync(directory, { recursive: true });
     expect(await refusal('user', 'list', '--user=guest:pw')).toEqual([
       'Error: etcdserver: permission denied',
-      'Hint: User guest needs the role root for this: give --user of one that has it.',
+      'Hint: User guest needs the role root for this: pass a user that has it with --user.',
     ]);
   });
 });
+
+test(
+  'endpoints of different clusters cause a warning, but no failure',
+  { timeout: 120_000 },
+  async () => {
+    const [clientPort = 0, peerPort = 0] = await freePorts(2);
+    const initialCluster = `other=http://127.0.0.1:${peerPort}`;
+    await using other = await Server.start(ourServer, {
+      name: 'other',
+      initialCluster,
+      clientPort,
+      peerPort,
+    });
+    await using server = await Server.start(ourServer);
+    for (const command of ['health', 'status']) {
+      const check = (second: Server): Promise<{ stdout: string; stderr: string }> =>
+        promisify(execFile)(process.execPath, [
+          main,
+          'endpoint',
+          command,
+          '--command-timeout=60s',
+          '--dial-timeout=60s',
+          `--endpoints=${server.endpoint},${second.endpoint}`,
+        ]);
+      const { stdout, stderr } = await check(other);
+      expect(stdout.trimEnd().split('\n')).toHaveLength(2);
+      expect(stderr).toMatch(/^Warning: the endpoints belong to different clusters: /);
+      for (const { endpoint } of [server, other]) expect(stderr).toContain(` (${endpoint})`);
+      expect((await check(server)).stderr).toBe('');
+    }
+  },
+);

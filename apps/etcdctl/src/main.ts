@@ -33,14 +33,25 @@ const cache = process.env['NODE_COMPILE_CACHE'] ?? cacheFolder();
 // Since Node 22.1.
 if (cache !== undefined && 'enableCompileCache' in module) module.enableCompileCache(cache);
 
-// Relative imports name their file exactly: there is nothing to look up, no link to follow and no package.json to consult. (Since Node
-// 22.15; before, they are looked up as usual.)
+// Node's resolution is slow, so this hook avoids it where it can. Before Node 22.15 there are no such hooks, and Node resolves every import.
 if ('registerHooks' in module) {
+  const resolved = new Map<string, string>();
   module.registerHooks({
-    resolve: (specifier, context, next) =>
-      specifier.startsWith('.') && context.parentURL?.startsWith('file:') === true
-        ? { url: new URL(specifier, context.parentURL).href, format: 'module', shortCircuit: true }
-        : next(specifier, context),
+    resolve(specifier, context, next) {
+      const { parentURL = '' } = context;
+      if (!parentURL.startsWith('file:')) return next(specifier, context);
+      // A relative import names its file exactly: there is no link to follow and no package.json to consult.
+      if (specifier.startsWith('.')) {
+        return { url: new URL(specifier, parentURL).href, format: 'module', shortCircuit: true };
+      }
+      const packageEnd = parentURL.lastIndexOf('/dist/');
+      if (!specifier.startsWith('@kv/') || packageEnd < 0) return next(specifier, context);
+      // All files of one package get the same result for an import of another package, so Node resolves it only once.
+      const key = `${parentURL.slice(0, packageEnd)} ${specifier}`;
+      const url = resolved.get(key) ?? next(specifier, context).url;
+      resolved.set(key, url);
+      return { url, format: 'module', shortCircuit: true };
+    },
   });
 }
 

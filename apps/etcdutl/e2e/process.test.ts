@@ -15,7 +15,8 @@ test('results go to standard output', async () => {
 
 test('a failure has its exit code, and its reason on standard error', async () => {
   await expect(run(process.execPath, [main, 'snapshot', 'status'])).rejects.toMatchObject({
-    ...{ code: 128, stdout: '' },
+    code: 128,
+    stdout: '',
     stderr: 'Error: snapshot status requires exactly one argument\n',
   });
 });

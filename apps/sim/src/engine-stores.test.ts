@@ -3,13 +3,13 @@
  * `@kv/engine` above an engine on the simulated disk; engines that break their contract must be found. More: `npm run sim -- --engine rocksdb`.
  */
 import type { StorageEngine } from '@kv/engine';
-import { simulate, Statistics, type FaultKind } from '@kv/member/sim';
+import { simulate, Statistics, type FaultKind } from '@kv/simulator';
 import { expect, test } from 'vitest';
-import { engineStores, simulatedEngines, type ChangeEngine } from './engine-stores.js';
+import { engineStores, SIMULATED_ENGINES, type ChangeEngine } from './engine-stores.js';
 
 const SEEDS = 10;
 
-test.each(simulatedEngines)(
+test.each(SIMULATED_ENGINES)(
   `clusters on %s keep every promise in ${SEEDS} seeds`,
   { timeout: 600_000 },
   async (engine) => {
@@ -63,7 +63,7 @@ test.each<readonly [string, ChangeEngine]>([
 ])('an engine that %s is found', { timeout: 600_000 }, async (_, change) => {
   for (let seed = 1; seed <= 20; seed++) {
     const { violation } = await simulate(seed, {
-      openStore: engineStores(simulatedEngines, change),
+      openStore: engineStores(SIMULATED_ENGINES, change),
       always: new Map<FaultKind, number>([['powerCut', 500]]),
     });
     if (violation === undefined) continue;

@@ -4,11 +4,11 @@
  */
 import { EngineBackend, type StorageEngine } from '@kv/engine';
 import { MemoryCopies } from '@kv/engine/testing';
-import type { OpenSimulatedStore } from '@kv/member/sim';
+import type { OpenSimulatedStore } from '@kv/simulator';
 import { LogEngine } from './log-engine.js';
 
-export const simulatedEngines = ['rocksdb', 'leveldb'] as const;
-export type SimulatedEngine = (typeof simulatedEngines)[number];
+export const SIMULATED_ENGINES = ['rocksdb', 'leveldb'] as const;
+export type SimulatedEngine = (typeof SIMULATED_ENGINES)[number];
 
 /** What is put in the place of an engine, to see that it is noticed. */
 export type ChangeEngine = (engine: StorageEngine) => StorageEngine;

@@ -13,11 +13,11 @@ import { keysOf, listPairs } from '@kv/engine/testing';
 import { invariant } from '@kv/wire';
 import type { FileHandle, FileSystem } from '@kv/wal';
 
-const numberBytes = 4;
-const headBytes = 2 * numberBytes;
+const NUMBER_BYTES = 4;
+const HEAD_BYTES = 2 * NUMBER_BYTES;
 /** In the place of a length: the pair is removed. */
-const removed = 0xffff_ffff;
-const partPairsMax = 16;
+const REMOVED = 0xffff_ffff;
+const PART_PAIRS_MAX = 16;
 
 export interface LogEngineParts {
   readonly fileSystem: FileSystem;
@@ -30,12 +30,12 @@ export interface LogEngineParts {
 }
 
 export class LogEngine implements StorageEngine {
-  private readonly parts: LogEngineParts;
-  private readonly file: FileHandle;
-  private readonly pairsByKey: Map<string, Pair>;
-  private size = 0;
-  private state: 'idle' | 'writing' | 'failed' | 'closed' = 'idle';
-  private openListings = 0;
+  readonly #parts: LogEngineParts;
+  readonly #file: FileHandle;
+  readonly #pairsByKey: Map<string, Pair>;
+  #size = 0;
+  #state: 'idle' | 'writing' | 'failed' | 'closed' = 'idle';
+  #openListings = 0;
 
   /** Begins a new log: a disk that failed shows what it will not keep. */
   static async open(parts: LogEngineParts): Promise<LogEngine> {
@@ -46,48 +46,48 @@ export class LogEngine implements StorageEngine {
       ? replay(fileSystem, log)
       : new Map<string, Pair>();
     const engine = new LogEngine(parts, fileSystem.open(next, 'create'), pairs);
-    await engine.append([...pairs.values()]);
+    await engine.#append([...pairs.values()]);
     fileSystem.rename(next, log);
     await fileSystem.syncDirectory(path);
     return engine;
   }
 
   private constructor(parts: LogEngineParts, file: FileHandle, pairs: Map<string, Pair>) {
-    this.parts = parts;
-    this.file = file;
-    this.pairsByKey = pairs;
+    this.#parts = parts;
+    this.#file = file;
+    this.#pairsByKey = pairs;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    invariant(this.state !== 'closed', 'an engine is read until it is closed');
-    return this.pairsByKey.get(textOf(key))?.value.slice();
+    invariant(this.#state !== 'closed', 'an engine is read until it is closed');
+    return this.#pairsByKey.get(textOf(key))?.value.slice();
   }
 
   async write(changes: readonly Change[]): Promise<void> {
-    invariant(this.state === 'idle', 'writes follow each other, until one fails', {
-      state: this.state,
+    invariant(this.#state === 'idle', 'writes follow each other, until one fails', {
+      state: this.#state,
     });
-    this.state = 'writing';
+    this.#state = 'writing';
     try {
-      await this.parts.turn();
-      if (this.parts.showsEarly) apply(this.pairsByKey, changes);
-      await this.append(changes);
-      if (!this.parts.showsEarly) apply(this.pairsByKey, changes);
-      await this.parts.turn();
-      this.state = 'idle';
+      await this.#parts.turn();
+      if (this.#parts.showsEarly) apply(this.#pairsByKey, changes);
+      await this.#append(changes);
+      if (!this.#parts.showsEarly) apply(this.#pairsByKey, changes);
+      await this.#parts.turn();
+      this.#state = 'idle';
     } catch (error) {
-      this.state = 'failed';
+      this.#state = 'failed';
       throw error;
     }
   }
 
   pairs(from: Uint8Array, to: Uint8Array): Listing<Pair> {
-    this.openListings++;
-    return listPairs(this.pairsByKey, from, to, {
-      partLength: partPairsMax,
-      turn: this.parts.turn,
+    this.#openListings++;
+    return listPairs(this.#pairsByKey, from, to, {
+      partLength: PART_PAIRS_MAX,
+      turn: this.#parts.turn,
       onClose: () => {
-        this.openListings--;
+        this.#openListings--;
       },
     });
   }
@@ -97,26 +97,27 @@ export class LogEngine implements StorageEngine {
   }
 
   compact(): Promise<void> {
-    return this.parts.turn();
+    return this.#parts.turn();
   }
 
   close(): Promise<void> {
-    const { state, openListings } = this;
+    const state = this.#state;
+    const openListings = this.#openListings;
     const isQuiet = state !== 'writing' && state !== 'closed' && openListings === 0;
     invariant(isQuiet, 'an engine is closed once, with nothing under way', { state, openListings });
-    this.state = 'closed';
-    this.file.close();
+    this.#state = 'closed';
+    this.#file.close();
     return Promise.resolve();
   }
 
   /** Durable once it resolves. */
-  private async append(changes: readonly Change[]): Promise<void> {
+  async #append(changes: readonly Change[]): Promise<void> {
     const record = encode(changes);
     for (let at = 0; at < record.length;) {
-      at += this.file.write(record.subarray(at), this.size + at);
+      at += this.#file.write(record.subarray(at), this.#size + at);
     }
-    this.size += record.length;
-    await this.file.sync();
+    this.#size += record.length;
+    await this.#file.sync();
   }
 }
 
@@ -133,14 +134,14 @@ function apply(pairs: Map<string, Pair>, changes: readonly Change[]): void {
 
 function encode(changes: readonly Change[]): Buffer {
   const parts = changes.flatMap(({ key, value }) => {
-    const lengths = Buffer.alloc(2 * numberBytes);
+    const lengths = Buffer.alloc(2 * NUMBER_BYTES);
     lengths.writeUInt32LE(key.length);
-    lengths.writeUInt32LE(value?.length ?? removed, numberBytes);
+    lengths.writeUInt32LE(value?.length ?? REMOVED, NUMBER_BYTES);
     return [lengths, key, value ?? new Uint8Array(0)];
   });
-  const record = Buffer.concat([Buffer.alloc(headBytes), ...parts]);
-  record.writeUInt32LE(record.length - headBytes, numberBytes);
-  record.writeUInt32LE(crc32(record.subarray(numberBytes)));
+  const record = Buffer.concat([Buffer.alloc(HEAD_BYTES), ...parts]);
+  record.writeUInt32LE(record.length - HEAD_BYTES, NUMBER_BYTES);
+  record.writeUInt32LE(crc32(record.subarray(NUMBER_BYTES)));
   return record;
 }
 
@@ -151,11 +152,11 @@ function replay(fileSystem: FileSystem, path: string): Map<string, Pair> {
   const log = Buffer.alloc(file.size());
   file.read(log, 0);
   file.close();
-  for (let at = 0; at + headBytes <= log.length;) {
-    const end = at + headBytes + log.readUInt32LE(at + numberBytes);
+  for (let at = 0; at + HEAD_BYTES <= log.length;) {
+    const end = at + HEAD_BYTES + log.readUInt32LE(at + NUMBER_BYTES);
     if (end > log.length) break;
-    if (crc32(log.subarray(at + numberBytes, end)) !== log.readUInt32LE(at)) break;
-    apply(pairs, decode(log.subarray(at + headBytes, end)));
+    if (crc32(log.subarray(at + NUMBER_BYTES, end)) !== log.readUInt32LE(at)) break;
+    apply(pairs, decode(log.subarray(at + HEAD_BYTES, end)));
     at = end;
   }
   return pairs;
@@ -164,11 +165,11 @@ function replay(fileSystem: FileSystem, path: string): Map<string, Pair> {
 function decode(bytes: Buffer): Change[] {
   const changes: Change[] = [];
   for (let at = 0; at < bytes.length;) {
-    const keyAt = at + 2 * numberBytes;
+    const keyAt = at + 2 * NUMBER_BYTES;
     const valueAt = keyAt + bytes.readUInt32LE(at);
-    const length = bytes.readUInt32LE(at + numberBytes);
-    at = length === removed ? valueAt : valueAt + length;
-    const value = length === removed ? undefined : bytes.subarray(valueAt, at);
+    const length = bytes.readUInt32LE(at + NUMBER_BYTES);
+    at = length === REMOVED ? valueAt : valueAt + length;
+    const value = length === REMOVED ? undefined : bytes.subarray(valueAt, at);
     changes.push({ key: bytes.subarray(keyAt, valueAt), value });
   }
   return changes;

@@ -1,7 +1,7 @@
 /** The command as a process: a seed decides everything there too, and exit codes say how it ended. */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { simulate } from '@kv/member/sim';
+import { simulate } from '@kv/simulator';
 import { expect, test } from 'vitest';
 import { simulateLifecycle } from './lifecycle/simulate.js';
 

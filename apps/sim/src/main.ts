@@ -4,6 +4,7 @@ import { argv, exit, stdout } from 'node:process';
 import { simulatorCommand, type Options } from './options.js';
 import { runClusters } from './run-clusters.js';
 import { runLifecycles } from './run-lifecycles.js';
+import { runRetries } from './run-retries.js';
 
 const MS_PER_MINUTE = 60_000;
 const SEEDS = 0x7fff_ffff;
@@ -15,7 +16,9 @@ const command = simulatorCommand().exitOverride(({ exitCode }) => {
 // pnpm hands on the dashes that npm takes away.
 const words = argv.slice(2).filter((argument) => argument !== '--');
 const options = command.parse(words, { from: 'user' }).opts<Options>();
-const run = options.lifecycle === true ? runLifecycles : runClusters;
+let run = runClusters;
+if (options.lifecycle === true) run = runLifecycles;
+else if (options.retries === true) run = runRetries;
 // Unlike `exit`, this lets a pipe take all of the output first.
 process.exitCode = await run(seedsOf(options), options);
 

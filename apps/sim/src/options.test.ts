@@ -1,5 +1,5 @@
 /** Goal: each option means what `--help` says, and a mistake is refused with its reason. Method: examples. */
-import { findDefect } from '@kv/member/sim';
+import { findDefect } from '@kv/simulator';
 import { expect, test } from 'vitest';
 import { simulatorCommand, type Options } from './options.js';
 

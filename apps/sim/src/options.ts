@@ -1,8 +1,15 @@
 /** The words after `npm run sim --`, read into one value. */
-import { defects, faultKinds, findDefect, type Defect, type FaultKind } from '@kv/member/sim';
+import {
+  defects,
+  faultKinds,
+  findDefect,
+  retryDefects,
+  type Defect,
+  type FaultKind,
+} from '@kv/simulator';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { lifecycleDefects } from './lifecycle/defects.js';
-import { simulatedEngines, type SimulatedEngine } from './engine-stores.js';
+import { SIMULATED_ENGINES, type SimulatedEngine } from './engine-stores.js';
 
 export interface Options {
   /** The first seed; absent: a random one. */
@@ -11,6 +18,8 @@ export interface Options {
   readonly minutes?: number;
   /** Runs the lifecycle simulation instead of the cluster simulator. */
   readonly lifecycle?: true;
+  /** Runs the retry simulation instead of the cluster simulator. */
+  readonly retries?: true;
   /** A defect of the simulation that is run. */
   readonly defect?: Pick<Defect, 'name'>;
   /** Mean milliseconds between two faults of a kind, in every seed. */
@@ -25,12 +34,13 @@ export interface Options {
 const namesOf = (all: readonly Pick<Defect, 'name'>[]): string =>
   all.map(({ name }) => name).join(', ');
 
-const exitCodesHelp = `
+const EXIT_CODES_HELP = `
 Exit codes: 0 all is well, 1 correctness, 2 liveness, 3 crash, 64 usage.
 
 Faults:  ${faultKinds.join(', ')}
 Defects: ${namesOf(defects)}
-Defects with --lifecycle: ${namesOf(lifecycleDefects)}`;
+Defects with --lifecycle: ${namesOf(lifecycleDefects)}
+Defects with --retries: ${namesOf(retryDefects)}`;
 
 /** Its `parse` ends the process for `--help` and for mistakes, unless `exitOverride` says otherwise. */
 export function simulatorCommand(): Command {
@@ -57,7 +67,7 @@ export function simulatorCommand(): Command {
     )
     .option(
       '--engine <names>',
-      `storage engines for one member after the other: ${simulatedEngines.join(',')}`,
+      `storage engines for one member after the other: ${SIMULATED_ENGINES.join(',')}`,
       enginesOf,
     )
     .addOption(
@@ -66,14 +76,27 @@ export function simulatorCommand(): Command {
         'simulates backups, restores and migrations on real files instead',
       ).conflicts(['fault', 'engine']),
     )
+    .addOption(
+      new Option(
+        '--retries',
+        'simulates clients that retry writes with idempotency keys instead',
+      ).conflicts(['fault', 'engine', 'lifecycle']),
+    )
     .option('--all', 'goes on after a seed that fails')
     .option('--verbose', 'prints what happens, line by line')
-    .addHelpText('after', exitCodesHelp)
-    .action(({ lifecycle, defect }: Options, command: Command) => {
-      const isForLifecycle = lifecycleDefects.some((each) => each === defect);
-      if (defect === undefined || isForLifecycle === (lifecycle === true)) return;
-      const problem = isForLifecycle ? 'needs' : 'cannot be used with';
-      command.error(`error: the defect ${defect.name} ${problem} --lifecycle`);
+    .addHelpText('after', EXIT_CODES_HELP)
+    .action((options: Options, command: Command) => {
+      const { defect } = options;
+      if (defect === undefined) return;
+      for (const [mode, own] of [
+        ['lifecycle', lifecycleDefects],
+        ['retries', retryDefects],
+      ] as const) {
+        const isOwn = own.some((each) => each === defect);
+        if (isOwn === (options[mode] === true)) continue;
+        const problem = isOwn ? 'needs' : 'cannot be used with';
+        command.error(`error: the defect ${defect.name} ${problem} --${mode}`);
+      }
     });
 }
 
@@ -101,17 +124,18 @@ function numberOf(text: string): number {
 }
 
 function defectOf(name: string): Pick<Defect, 'name'> {
-  const defect = findDefect(name) ?? lifecycleDefects.find((each) => each.name === name);
+  const defect =
+    findDefect(name) ?? [...lifecycleDefects, ...retryDefects].find((each) => each.name === name);
   if (defect !== undefined) return defect;
-  const known = namesOf([...defects, ...lifecycleDefects]);
+  const known = namesOf([...defects, ...lifecycleDefects, ...retryDefects]);
   throw new InvalidArgumentError(`There is no such defect; there are ${known}.`);
 }
 
 function enginesOf(text: string): readonly SimulatedEngine[] {
   return text.split(',').map((name) => {
-    const engine = simulatedEngines.find((known) => known === name);
+    const engine = SIMULATED_ENGINES.find((known) => known === name);
     if (engine !== undefined) return engine;
-    throw new InvalidArgumentError(`There are ${simulatedEngines.join(', ')}.`);
+    throw new InvalidArgumentError(`There are ${SIMULATED_ENGINES.join(', ')}.`);
   });
 }
 

@@ -1,6 +1,6 @@
 /** Runs seeds of the cluster simulator, and prints how each ended. */
 import { stdout } from 'node:process';
-import { exitCodes, findDefect, simulate, Statistics, type SimulationResult } from '@kv/member/sim';
+import { exitCodes, findDefect, simulate, Statistics, type SimulationResult } from '@kv/simulator';
 import { engineStores } from './engine-stores.js';
 import type { Options } from './options.js';
 

@@ -20,7 +20,7 @@ const { keys, rate, bound, port } = new Command('pnpm --filter @kv/bench pauses'
   .parse()
   .opts<Record<'keys' | 'rate' | 'bound' | 'port', number>>();
 
-const header = ['', 'takes s', 'turn ms', 'processor ms', 'collection ms', 'slowest put ms'];
+const HEADER = ['', 'takes s', 'turn ms', 'processor ms', 'collection ms', 'slowest put ms'];
 const rows: string[][] = [];
 process.stdout.write(`${describeMachine().join('\n')}\n\n`);
 for await (const phase of measurePauses({ keys, putsPerSecond: rate, firstPort: port })) {
@@ -31,4 +31,4 @@ for await (const phase of measurePauses({ keys, putsPerSecond: rate, firstPort: 
   process.stderr.write(`${name}: a turn of ${figure(turnMs)} ms exceeds ${String(bound)} ms\n`);
   process.exitCode = 1;
 }
-process.stdout.write(`${markdownTable(header, rows)}\n`);
+process.stdout.write(`${markdownTable(HEADER, rows)}\n`);

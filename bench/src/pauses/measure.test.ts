@@ -10,21 +10,33 @@ vi.stubEnv('KV_WARM_UP', undefined);
 
 const turnMsMax = 50;
 
-// What the host takes from a virtual machine counts as processor time; a turn that is long by itself is so each time.
+/**
+ * Time that the host takes from a virtual machine counts as CPU time, so each phase is judged by its best measurement. An iteration that is
+ * long by itself is long in every round.
+ */
+const ROUNDS = 3;
+
 it(
   'keeps every turn short from load to defragmentation',
-  { retry: 2, timeout: 300_000 },
+  { timeout: ROUNDS * 300_000 },
   async () => {
-    const names: string[] = [];
-    for await (const phase of measurePauses({
-      keys: 200_000,
-      putsPerSecond: 2000,
-      firstPort: 22_930,
-    })) {
-      names.push(phase.name);
-      expect(phase.turnProcessorMs, phase.name).toBeGreaterThan(0);
-      expect(phase.turnProcessorMs, phase.name).toBeLessThan(turnMsMax);
+    const bestMs = new Map<string, number>();
+    for (let round = 0; round < ROUNDS; round++) {
+      const phases = measurePauses({ keys: 200_000, putsPerSecond: 2000, firstPort: 22_930 });
+      for await (const { name, turnProcessorMs } of phases) {
+        bestMs.set(name, Math.min(turnProcessorMs, bestMs.get(name) ?? Infinity));
+      }
     }
-    expect(names).toEqual(['load', 'restart', 'snapshot', 'compaction', 'defragmentation']);
+    expect([...bestMs.keys()]).toEqual([
+      'load',
+      'restart',
+      'snapshot',
+      'compaction',
+      'defragmentation',
+    ]);
+    for (const [name, ms] of bestMs) {
+      expect(ms, name).toBeGreaterThan(0);
+      expect(ms, name).toBeLessThan(turnMsMax);
+    }
   },
 );

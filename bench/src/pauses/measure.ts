@@ -23,10 +23,10 @@ export interface Phase extends Readonly<Pauses> {
   readonly slowestPutMs: number;
 }
 
-const loadShape = { connections: 10, streams: 10 };
+const LOAD_SHAPE = { connections: 10, streams: 10 };
 /** This part of the keys is written twice, so that compaction and defragmentation have work. */
-const overwrittenPart = 0.2;
-const afterStartMs = 3000;
+const OVERWRITTEN_PART = 0.2;
+const AFTER_START_MS = 3000;
 
 export async function* measurePauses(plan: PausePlan): AsyncGenerator<Phase, void> {
   const { keys, putsPerSecond, firstPort } = plan;
@@ -56,12 +56,12 @@ export async function* measurePauses(plan: PausePlan): AsyncGenerator<Phase, voi
     phase(name, () => putSteadily(side, keys, putsPerSecond, () => work(side)));
 
   await side.start();
-  yield await phase('load', async () => (await loadByPuts(side, keys, loadShape)).maxMs);
+  yield await phase('load', async () => (await loadByPuts(side, keys, LOAD_SHAPE)).maxMs);
   await side.stop();
   const startMs = await side.start();
-  yield { ...(await during('restart', () => delay(afterStartMs))), durationMs: startMs };
+  yield { ...(await during('restart', () => delay(AFTER_START_MS))), durationMs: startMs };
   yield await during('snapshot', readSnapshot);
-  await fillByTxns(side, 0, Math.ceil(keys * overwrittenPart));
+  await fillByTxns(side, 0, Math.ceil(keys * OVERWRITTEN_PART));
   yield await during('compaction', compact);
   yield await during('defragmentation', defragment);
 }

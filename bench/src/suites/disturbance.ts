@@ -13,15 +13,15 @@ import type { Setting } from '../rounds.js';
 import type { Side } from '../side.js';
 import { withRevisionCheck } from '../verified.js';
 
-const shape = { connections: 10, streams: 1 };
-const storeKeys = 200_000;
+const SHAPE = { connections: 10, streams: 1 };
+const STORE_KEYS = 200_000;
 /** Keys that are overwritten before each compaction, so that it has something to remove. */
-const overwrittenKeys = 50_000;
+const OVERWRITTEN_KEYS = 50_000;
 /** Puts come in slices of about half a second until the disturbance has ended. */
-const requestsPerSlice = 3000;
+const REQUESTS_PER_SLICE = 3000;
 /** The disturbance begins this long after the puts. */
-const headStartMs = 100;
-const nothingMs = 600;
+const HEAD_START_MS = 100;
+const NOTHING_MS = 600;
 
 interface Disturbance {
   readonly name: string;
@@ -30,8 +30,8 @@ interface Disturbance {
 }
 
 const disturbances: readonly Disturbance[] = [
-  { name: 'nothing', run: () => delay(nothingMs) },
-  { name: 'a compaction', prepare: (side) => fillByTxns(side, 0, overwrittenKeys), run: compact },
+  { name: 'nothing', run: () => delay(NOTHING_MS) },
+  { name: 'a compaction', prepare: (side) => fillByTxns(side, 0, OVERWRITTEN_KEYS), run: compact },
   { name: 'a snapshot', run: readSnapshot },
   { name: 'a defragmentation', run: defragment },
 ];
@@ -54,13 +54,13 @@ async function putsDuring(side: Side, disturbance: Disturbance): Promise<Tail> {
   const logs: RequestLog[] = [];
   let written = 0;
   const slice = async (): Promise<void> => {
-    const result = await runH2load(putsInShape(side, shape, requestsPerSlice));
+    const result = await runH2load(putsInShape(side, SHAPE, REQUESTS_PER_SLICE));
     logs.push(result.log);
     written += result.requests;
   };
   let [fromMs, toMs] = [0, 0];
   const disturb = async (): Promise<void> => {
-    await delay(headStartMs);
+    await delay(HEAD_START_MS);
     fromMs = epochMs();
     try {
       await disturbance.run(side);
@@ -87,7 +87,7 @@ async function putsDuring(side: Side, disturbance: Disturbance): Promise<Tail> {
 }
 
 function rowOf(name: string, ours: readonly Tail[], theirs: readonly Tail[]): Comparison[] {
-  const section = `puts 10x1 with ${storeKeys.toLocaleString('en-US')} keys while something else runs`;
+  const section = `puts 10x1 with ${STORE_KEYS.toLocaleString('en-US')} keys while something else runs`;
   const values = (tails: readonly Tail[], key: keyof Tail): number[] => tails.map((t) => t[key]);
   const row = (what: string, key: keyof Tail, goal?: number): Comparison => ({
     section,
@@ -105,7 +105,7 @@ function rowOf(name: string, ours: readonly Tail[], theirs: readonly Tail[]): Co
 /** Both sides run and are empty. */
 export async function compareDisturbances(setting: Setting): Promise<Comparison[]> {
   const { ours, theirs, rounds, say } = setting;
-  for (const side of [ours, theirs]) await fillByTxns(side, 0, storeKeys);
+  for (const side of [ours, theirs]) await fillByTxns(side, 0, STORE_KEYS);
   const rows: Comparison[] = [];
   for (const disturbance of disturbances) {
     const tails = { ours: [] as Tail[], theirs: [] as Tail[] };

@@ -9,8 +9,8 @@ import { putsByH2load } from '../generators.js';
 import type { Setting } from '../rounds.js';
 import type { Side } from '../side.js';
 
-const puts = 200;
-const calls = ['fsync', 'fdatasync', 'sync_file_range', 'msync'];
+const PUTS = 200;
+const CALLS = ['fsync', 'fdatasync', 'sync_file_range', 'msync'];
 
 /** Sum of the calls in strace's summary; 0 when it counted none. */
 export function parseStraceCounts(summary: string): number {
@@ -18,7 +18,7 @@ export function parseStraceCounts(summary: string): number {
   for (const line of summary.split('\n')) {
     const words = line.trim().split(/\s+/);
     // % time, seconds, usecs/call, calls, errors (may be empty), syscall
-    if (calls.includes(words.at(-1) ?? '')) sum += Number(words[3]);
+    if (CALLS.includes(words.at(-1) ?? '')) sum += Number(words[3]);
   }
   return sum;
 }
@@ -41,7 +41,7 @@ async function attached(strace: ChildProcess): Promise<void> {
 async function syncsPerPut(side: Side): Promise<number> {
   const dir = mkdtempSync(join(tmpdir(), 'kv-strace-'));
   const summary = join(dir, 'summary');
-  const args = ['-f', '-c', '-e', `trace=${calls.join(',')}`, '-o', summary];
+  const args = ['-f', '-c', '-e', `trace=${CALLS.join(',')}`, '-o', summary];
   const strace = spawn('strace', [...args, '-p', String(side.leader.pid)], {
     stdio: ['ignore', 'ignore', 'pipe'],
   });
@@ -52,10 +52,10 @@ async function syncsPerPut(side: Side): Promise<number> {
   });
   try {
     await attached(strace);
-    await putsByH2load(side, { connections: 1, streams: 1 }, puts);
+    await putsByH2load(side, { connections: 1, streams: 1 }, PUTS);
     strace.kill('SIGINT');
     await ended;
-    return parseStraceCounts(readFileSync(summary, 'utf8')) / puts;
+    return parseStraceCounts(readFileSync(summary, 'utf8')) / PUTS;
   } finally {
     strace.kill('SIGKILL');
     rmSync(dir, { recursive: true, force: true });
@@ -73,5 +73,5 @@ export async function checkDurability({ ours, theirs }: Setting): Promise<string
     }
     counts.push(`${side.name} ${count.toFixed(2)}`);
   }
-  return `durability is equal: syncs to disk for each of ${String(puts)} single puts, counted by strace: ${counts.join(', ')}`;
+  return `durability is equal: syncs to disk for each of ${String(PUTS)} single puts, counted by strace: ${counts.join(', ')}`;
 }

@@ -4,10 +4,10 @@ import { loadLarge } from '../large-values.js';
 import { loadByPuts, readScattered } from '../loader.js';
 import type { Side } from '../side.js';
 
-const crowd = { connections: 100, streams: 1 };
-const bulk = { connections: 10, streams: 100 };
-const mebibyte = 1024 * 1024;
-const largeBytes = 100_000;
+const CROWD = { connections: 100, streams: 1 };
+const BULK = { connections: 10, streams: 100 };
+const MEBIBYTE = 1024 * 1024;
+const LARGE_BYTES = 100_000;
 
 /** By the name of the figure, with its unit. */
 export type EngineFigures = Readonly<Record<string, number>>;
@@ -15,16 +15,16 @@ export type EngineFigures = Readonly<Record<string, number>>;
 /** All of it with small values, and a few large ones at the end. */
 export async function measureEngine(side: Side, keys: number): Promise<EngineFigures> {
   await side.start();
-  const puts = await loadByPuts(side, Math.ceil(keys / 10), crowd);
-  const load = await loadByPuts(side, keys, bulk);
-  const residentMiB = side.leader.residentBytes() / mebibyte;
-  const diskMiB = side.leader.diskBytes() / mebibyte;
+  const puts = await loadByPuts(side, Math.ceil(keys / 10), CROWD);
+  const load = await loadByPuts(side, keys, BULK);
+  const residentMiB = side.leader.residentBytes() / MEBIBYTE;
+  const diskMiB = side.leader.diskBytes() / MEBIBYTE;
   // The first puts are overwritten by now.
   const compactionMs = await compact(side);
   await side.stop();
   const restartMs = await side.start();
-  const reads = await readScattered(side, keys, Math.ceil(keys / 4), bulk);
-  const large = await loadLarge(side, { count: 3000, valueBytes: largeBytes });
+  const reads = await readScattered(side, keys, Math.ceil(keys / 4), BULK);
+  const large = await loadLarge(side, { count: 3000, valueBytes: LARGE_BYTES });
   return {
     'puts/s, 100 connections': puts.perSecond,
     '– p99, ms': puts.p99Ms ?? Number.NaN,
@@ -34,7 +34,7 @@ export async function measureEngine(side: Side, keys: number): Promise<EngineFig
     'compaction, ms': compactionMs,
     'restart, ms': restartMs,
     'reads/s of scattered keys': reads.perSecond,
-    'puts of 100 kB, MB/s': (large.perSecond * largeBytes) / 1e6,
+    'puts of 100 kB, MB/s': (large.perSecond * LARGE_BYTES) / 1e6,
     '– p99 of them, ms': large.p99Ms ?? Number.NaN,
   };
 }
@@ -63,16 +63,16 @@ export async function measureHuge(
   };
   const looking = setInterval(look, 500);
   try {
-    const count = Math.ceil((gibibytes * 2 ** 30) / largeBytes);
-    const load = await loadLarge(side, { count, valueBytes: largeBytes, msMax });
+    const count = Math.ceil((gibibytes * 2 ** 30) / LARGE_BYTES);
+    const load = await loadLarge(side, { count, valueBytes: LARGE_BYTES, msMax });
     look();
     return {
-      'GB written': (load.count * largeBytes) / 1e9,
+      'GB written': (load.count * LARGE_BYTES) / 1e9,
       'puts of 100 kB/s': load.perSecond,
       'p50, ms': load.p50Ms ?? Number.NaN,
       'p99, ms': load.p99Ms ?? Number.NaN,
-      'peak memory, MiB': peakBytes / mebibyte,
-      'disk, MiB': side.leader.diskBytes() / mebibyte,
+      'peak memory, MiB': peakBytes / MEBIBYTE,
+      'disk, MiB': side.leader.diskBytes() / MEBIBYTE,
     };
   } finally {
     clearInterval(looking);

@@ -1,14 +1,13 @@
 /** What a polite client gets beside a heavy one, and what the heavy one loses by it. */
-import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Worker } from 'node:worker_threads';
+import { RequestThread } from '@kv/threads';
 import { PutRequest, RangeRequest, kvService } from '@kv/proto';
 import type { Comparison } from '../comparison.js';
-import { valueBytes } from '../generators.js';
+import { VALUE_BYTES } from '../generators.js';
 import { LoadConnection } from '../load-connection.js';
 import { fillByTxns, keyOf } from '../loader.js';
 import { compact } from '../maintenance.js';
-import type { PoliteTask } from '../polite-thread.js';
+import type { PoliteRequest, PoliteTask } from '../polite-thread.js';
 import { inTurn, type Setting } from '../rounds.js';
 import { framed } from '../rpc-client.js';
 import type { Side } from '../side.js';
@@ -33,7 +32,8 @@ const HEAVY_CLIENTS: readonly HeavyClient[] = [
       const request = RangeRequest.create({ key: keyOf(0), rangeEnd: keyOf(KEYS) });
       while (!signal.aborted) {
         const { length } = await client.unaryBytes(kvService.range, request);
-        if (length < KEYS * valueBytes) throw new Error(`a range has only ${String(length)} bytes`);
+        if (length < KEYS * VALUE_BYTES)
+          throw new Error(`a range has only ${String(length)} bytes`);
         done();
       }
     },
@@ -43,7 +43,7 @@ const HEAVY_CLIENTS: readonly HeavyClient[] = [
     run: async ({ endpoint }, signal, done) => {
       const { path, request } = kvService.put;
       const [host = '', port] = endpoint.split(':');
-      const value = Buffer.alloc(valueBytes);
+      const value = Buffer.alloc(VALUE_BYTES);
       let count = 0;
       const connection = new LoadConnection({
         host,
@@ -82,11 +82,16 @@ async function measure(side: Side, heavy: HeavyClient, durationMs: number): Prom
     await delay(durationMs);
     const alonePerSecond = perSecondSince(firstAlone);
     const workerData: PoliteTask = { url: side.url, durationMs };
-    const polite = new Worker(new URL('../polite-thread.js', import.meta.url), { workerData });
-    await once(polite, 'message');
+    const polite = new RequestThread<PoliteRequest, Float64Array>({
+      module: new URL('../polite-thread.js', import.meta.url),
+      name: 'the polite client',
+      workerData,
+    });
+    await polite.request('connect');
     const firstBeside = finishedMs.length;
-    const [latenciesMs] = (await once(polite, 'message')) as [Float64Array];
+    const latenciesMs = await polite.request('measure');
     const besidePerSecond = perSecondSince(firstBeside);
+    await polite.terminate();
     return { politeP99Ms: quantile(latenciesMs, 0.99), alonePerSecond, besidePerSecond };
   };
   const [result] = await Promise.all([

@@ -7,18 +7,18 @@ import { inTurn } from '../rounds.js';
 import { shapeName } from '../shape.js';
 import type { Side } from '../side.js';
 
-const shape = { connections: 100, streams: 1 };
-const windowMs = 1000;
+const SHAPE = { connections: 100, streams: 1 };
+const WINDOW_MS = 1000;
 /** Enough for more than a second on either side. */
-const firstGuess = 15_000;
+const FIRST_GUESS = 15_000;
 
 /** Starts an empty side and loads it at once, with more requests if these did not last. */
 async function startAndPut(side: Side, requests: number): Promise<Sample | undefined> {
   await side.start();
-  const { log } = await putsByH2load(side, shape, requests);
-  const durations = answeredWithin(log, windowMs);
+  const { log } = await putsByH2load(side, SHAPE, requests);
+  const durations = answeredWithin(log, WINDOW_MS);
   if (durations.length === log.startMs.length) return undefined;
-  return { perSecond: (durations.length / windowMs) * 1000, ...tailOf(durations) };
+  return { perSecond: (durations.length / WINDOW_MS) * 1000, ...tailOf(durations) };
 }
 
 /** `open` makes both sides anew, not started. */
@@ -28,7 +28,7 @@ export async function compareFirstSeconds(
   say: (line: string) => void,
 ): Promise<Comparison> {
   const samples = { ours: [] as Sample[], theirs: [] as Sample[] };
-  const requests = { ours: firstGuess, theirs: firstGuess };
+  const requests = { ours: FIRST_GUESS, theirs: FIRST_GUESS };
   for (let round = 0; round < rounds; round += 1) {
     for (const which of inTurn({ ours: 'ours', theirs: 'theirs' } as const, round)) {
       let sample: Sample | undefined;
@@ -47,7 +47,7 @@ export async function compareFirstSeconds(
   }
   return {
     section: 'puts',
-    name: `put ${shapeName(shape)}, first second`,
+    name: `put ${shapeName(SHAPE)}, first second`,
     unit: 'requests/s',
     better: 'more',
     ours: seriesOf(samples.ours),

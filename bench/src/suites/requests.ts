@@ -1,20 +1,20 @@
 /** Requests that are more than one small key: transactions, ranges, large values, deadlines. Needs h2load. */
 import { PutRequest, RangeRequest, TxnRequest, kvService } from '@kv/proto';
-import { readsByH2load, valueBytes, writesByH2load } from '../generators.js';
+import { readsByH2load, VALUE_BYTES, writesByH2load } from '../generators.js';
 import { sampleOf } from '../h2load.js';
 import { fillByTxns, keyOf, readWithDeadlines } from '../loader.js';
 import type { Workload } from '../rounds.js';
 import { shapeName } from '../shape.js';
 import type { Shape } from '../shape.js';
 
-const common = { section: 'larger requests', unit: 'requests/s', guessPerSecond: 500 };
-const ten = { connections: 10, streams: 1 };
-const hundred = { connections: 10, streams: 10 };
-const rangeKeys = 1000;
+const COMMON = { section: 'larger requests', unit: 'requests/s', guessPerSecond: 500 };
+const TEN = { connections: 10, streams: 1 };
+const HUNDRED = { connections: 10, streams: 10 };
+const RANGE_KEYS = 1000;
 
 function writes(name: string, shape: Shape, path: string, message: Uint8Array): Workload {
   return {
-    ...common,
+    ...COMMON,
     name: `${name} ${shapeName(shape)}`,
     run: async (side, requests) =>
       sampleOf(await writesByH2load({ side, path, message, shape, requests })),
@@ -22,35 +22,35 @@ function writes(name: string, shape: Shape, path: string, message: Uint8Array): 
 }
 
 function transactions(length: number): Workload {
-  const value = Buffer.alloc(valueBytes, 'v');
+  const value = Buffer.alloc(VALUE_BYTES, 'v');
   const success = Array.from({ length }, (_, n) => ({
     request: { $case: 'requestPut' as const, value: { key: keyOf(n), value } },
   }));
   const { path, request } = kvService.txn;
   return writes(
     `txn of ${String(length)} puts`,
-    hundred,
+    HUNDRED,
     path,
     request.encode(TxnRequest.create({ success })),
   );
 }
 
 const ranges: Workload = {
-  ...common,
-  name: `range of 1,000 keys ${shapeName(ten)}`,
+  ...COMMON,
+  name: `range of 1,000 keys ${shapeName(TEN)}`,
   run: async (side, requests) => {
-    await fillByTxns(side, 0, rangeKeys);
-    const range = RangeRequest.create({ key: keyOf(0), rangeEnd: keyOf(rangeKeys) });
-    return sampleOf(await readsByH2load({ side, shape: ten, requests }, range, rangeKeys));
+    await fillByTxns(side, 0, RANGE_KEYS);
+    const range = RangeRequest.create({ key: keyOf(0), rangeEnd: keyOf(RANGE_KEYS) });
+    return sampleOf(await readsByH2load({ side, shape: TEN, requests }, range, RANGE_KEYS));
   },
 };
 
 const withDeadlines: Workload = {
-  ...common,
-  name: `get with a deadline ${shapeName(hundred)}`,
+  ...COMMON,
+  name: `get with a deadline ${shapeName(HUNDRED)}`,
   run: async (side, requests) => {
     await fillByTxns(side, 0, 1);
-    return { ...(await readWithDeadlines(side, requests, hundred)), operations: requests };
+    return { ...(await readWithDeadlines(side, requests, HUNDRED)), operations: requests };
   },
 };
 
@@ -59,6 +59,6 @@ export function requestWorkloads(): Workload[] {
   const large = request.encode(
     PutRequest.create({ key: keyOf(0), value: Buffer.alloc(100_000, 'v') }),
   );
-  const largePuts = writes('put of 100 kB', ten, path, large);
+  const largePuts = writes('put of 100 kB', TEN, path, large);
   return [withDeadlines, transactions(4), transactions(10), ranges, largePuts];
 }

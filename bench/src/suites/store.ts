@@ -7,10 +7,10 @@ import { inTurn } from '../rounds.js';
 import type { Side } from '../side.js';
 import { median } from '../statistics.js';
 
-const shape = { connections: 10, streams: 100 };
-const pageKeys = 10_000;
-const counts = 20;
-const mebibyte = 1024 * 1024;
+const SHAPE = { connections: 10, streams: 100 };
+const PAGE_KEYS = 10_000;
+const COUNTS = 20;
+const MEBIBYTE = 1024 * 1024;
 
 /** One side's figures; the load's latencies are those of its puts. */
 interface StoreFigures {
@@ -25,7 +25,7 @@ interface StoreFigures {
   readonly pagesMs: number;
 }
 
-const prefix = { key: Buffer.from('/bench/'), rangeEnd: Buffer.from('/bench0') };
+const PREFIX = { key: Buffer.from('/bench/'), rangeEnd: Buffer.from('/bench0') };
 
 async function timed(run: () => Promise<void>): Promise<number> {
   const startedMs = performance.now();
@@ -40,14 +40,14 @@ function expectCount(side: Side, what: string, found: number, keys: number): voi
 }
 
 async function count(side: Side, keys: number): Promise<void> {
-  const request = RangeRequest.create({ ...prefix, countOnly: true });
+  const request = RangeRequest.create({ ...PREFIX, countOnly: true });
   const response = await side.client.unary(kvService.range, request);
   expectCount(side, 'counting', Number(response.count), keys);
 }
 
 /** Field 2 of RangeResponse, a KeyValue, and its field 1, the key, as tags of the protobuf encoding. */
-const kvsTag = 0x12;
-const keyTag = 0x0a;
+const KVS_TAG = 0x12;
+const KEY_TAG = 0x0a;
 
 function varintAt(bytes: Buffer, at: number): { readonly value: number; readonly end: number } {
   let [value, scale, end] = [0, 1, at];
@@ -69,10 +69,10 @@ export function scanPage(response: Buffer): { readonly keys: number; readonly la
     const field = varintAt(response, tag.end);
     // Fields of length (wire type 2) are skipped by it; the others of this message are single varints.
     at = (tag.value & 7) === 2 ? field.end + field.value : field.end;
-    if (tag.value !== kvsTag) continue;
+    if (tag.value !== KVS_TAG) continue;
     keys += 1;
     const head = varintAt(response, field.end);
-    if (head.value !== keyTag) continue;
+    if (head.value !== KEY_TAG) continue;
     const key = varintAt(response, head.end);
     last = response.subarray(key.end, key.end + key.value);
   }
@@ -82,12 +82,12 @@ export function scanPage(response: Buffer): { readonly keys: number; readonly la
 /** Reads every key in pages, all at one revision. */
 async function readPages(side: Side, keys: number, revision: bigint): Promise<void> {
   let found = 0;
-  let from: Buffer = prefix.key;
+  let from: Buffer = PREFIX.key;
   while (found < keys) {
     const request = RangeRequest.create({
       key: from,
-      rangeEnd: prefix.rangeEnd,
-      limit: BigInt(pageKeys),
+      rangeEnd: PREFIX.rangeEnd,
+      limit: BigInt(PAGE_KEYS),
       revision,
     });
     const page = scanPage(await side.client.unaryBytes(kvService.range, request));
@@ -104,14 +104,14 @@ async function readPages(side: Side, keys: number, revision: bigint): Promise<vo
 
 async function measure(side: Side, keys: number): Promise<StoreFigures> {
   await side.start();
-  const load = await loadByPuts(side, keys, shape);
-  const residentMiB = side.leader.residentBytes() / mebibyte;
-  const diskMiB = side.leader.diskBytes() / mebibyte;
+  const load = await loadByPuts(side, keys, SHAPE);
+  const residentMiB = side.leader.residentBytes() / MEBIBYTE;
+  const diskMiB = side.leader.diskBytes() / MEBIBYTE;
   await side.stop();
   const restartMs = await side.start();
-  const residentAfterRestartMiB = side.leader.residentBytes() / mebibyte;
+  const residentAfterRestartMiB = side.leader.residentBytes() / MEBIBYTE;
   const countsMs: number[] = [];
-  for (let i = 0; i < counts; i += 1) countsMs.push(await timed(() => count(side, keys)));
+  for (let i = 0; i < COUNTS; i += 1) countsMs.push(await timed(() => count(side, keys)));
   const revision = BigInt(await side.revision());
   const pagesMs = await timed(() => readPages(side, keys, revision));
   return {
@@ -166,7 +166,7 @@ function rowsOf(
     row('disk', 'MiB', 'diskMiB', undefined),
     row('restart until a linearizable read is answered', 'ms', 'restartMs', 1),
     row('count all', 'ms', 'countMs', 1),
-    row(`read all in pages of ${pageKeys.toLocaleString('en-US')}`, 'ms', 'pagesMs', 1),
+    row(`read all in pages of ${PAGE_KEYS.toLocaleString('en-US')}`, 'ms', 'pagesMs', 1),
   ];
 }
 

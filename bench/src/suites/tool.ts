@@ -6,11 +6,11 @@ import type { Workload } from '../rounds.js';
 import type { Side } from '../side.js';
 import { withRevisionCheck } from '../verified.js';
 
-const section = "etcd's benchmark tool";
-const hundred = ['--conns=10', '--clients=100'];
-const thousand = ['--conns=100', '--clients=1000'];
-const thousandKeys = '--key-space-size=1000';
-const sizes = ['--key-size=32', '--val-size=256'];
+const SECTION = "etcd's benchmark tool";
+const HUNDRED = ['--conns=10', '--clients=100'];
+const THOUSAND = ['--conns=100', '--clients=1000'];
+const THOUSAND_KEYS = '--key-space-size=1000';
+const SIZES = ['--key-size=32', '--val-size=256'];
 
 interface ToolWorkload {
   readonly name: string;
@@ -46,26 +46,26 @@ function joined([reads, writes]: readonly ToolSummary[]): ToolSummary | undefine
 const second = (summaries: readonly ToolSummary[]): ToolSummary | undefined => summaries[1];
 
 /** Ten streams with a hundred watchers each, all on one key. */
-const watchers = 1000;
-const putsOf = (events: number): number => Math.ceil(events / watchers);
+const WATCHERS = 1000;
+const putsOf = (events: number): number => Math.ceil(events / WATCHERS);
 /** Events of watch-latency: a hundred watchers, puts at a fixed rate. */
-const latencyWatchers = 100;
-const latencyPutsPerSecond = 200;
+const LATENCY_WATCHERS = 100;
+const LATENCY_PUTS_PER_SECOND = 200;
 const latencyPutsOf = (events: number): number =>
-  Math.min(Math.ceil(events / latencyWatchers), latencyPutsPerSecond * 2);
+  Math.min(Math.ceil(events / LATENCY_WATCHERS), LATENCY_PUTS_PER_SECOND * 2);
 
 const requestWorkloads: readonly ToolWorkload[] = [
   {
     name: 'put 100x10',
     guessPerSecond: 8000,
-    args: (n) => [...thousand, 'put', total(n), ...sizes, '--key-space-size=100000'],
+    args: (n) => [...THOUSAND, 'put', total(n), ...SIZES, '--key-space-size=100000'],
     answered: all,
     writes: all,
   },
   {
     name: 'range of one key 100x10',
     guessPerSecond: 10_000,
-    args: (n) => [...thousand, 'range', 'foo', total(n)],
+    args: (n) => [...THOUSAND, 'range', 'foo', total(n)],
     answered: all,
     writes: none,
   },
@@ -73,7 +73,7 @@ const requestWorkloads: readonly ToolWorkload[] = [
     name: 'txn-put of 10 keys 10x10',
     goal: 1.5,
     guessPerSecond: 3000,
-    args: (n) => [...hundred, 'txn-put', total(n), '--txn-ops=10', ...sizes, thousandKeys],
+    args: (n) => [...HUNDRED, 'txn-put', total(n), '--txn-ops=10', ...SIZES, THOUSAND_KEYS],
     answered: all,
     writes: all,
   },
@@ -81,7 +81,7 @@ const requestWorkloads: readonly ToolWorkload[] = [
     name: 'txn-mixed, half reads of 10 keys 10x10',
     goal: 1.5,
     guessPerSecond: 5000,
-    args: (n) => [...hundred, 'txn-mixed', '', total(n), '--limit=10', ...sizes, thousandKeys],
+    args: (n) => [...HUNDRED, 'txn-mixed', '', total(n), '--limit=10', ...SIZES, THOUSAND_KEYS],
     choose: joined,
     answered: all,
     writes: (_, summaries) => summaries[1]?.answered ?? Number.NaN,
@@ -90,7 +90,7 @@ const requestWorkloads: readonly ToolWorkload[] = [
     name: 'stm on 1000 keys 10x10',
     goal: 1.5,
     guessPerSecond: 3000,
-    args: (n) => [...hundred, 'stm', total(n), '--keys=1000', '--txn-wr-percent=100'],
+    args: (n) => [...HUNDRED, 'stm', total(n), '--keys=1000', '--txn-wr-percent=100'],
     answered: all,
     writes: all,
   },
@@ -105,27 +105,27 @@ const otherWorkloads: readonly ToolWorkload[] = [
     withoutLatencies: true,
     args: (n) => ['--clients=10', '--conns=10', 'watch', `--put-total=${String(putsOf(n))}`],
     choose: second,
-    answered: (n) => putsOf(n) * watchers,
+    answered: (n) => putsOf(n) * WATCHERS,
     writes: putsOf,
   },
   {
-    name: `watch-latency: 100 watchers, ${String(latencyPutsPerSecond)} puts/s, events`,
+    name: `watch-latency: 100 watchers, ${String(LATENCY_PUTS_PER_SECOND)} puts/s, events`,
     unit: 'events/s, bounded by the puts',
-    guessPerSecond: latencyPutsPerSecond * latencyWatchers,
+    guessPerSecond: LATENCY_PUTS_PER_SECOND * LATENCY_WATCHERS,
     args: (n) => [
       'watch-latency',
       `--put-total=${String(latencyPutsOf(n))}`,
-      `--put-rate=${String(latencyPutsPerSecond)}`,
+      `--put-rate=${String(LATENCY_PUTS_PER_SECOND)}`,
     ],
     choose: second,
-    answered: (n) => latencyPutsOf(n) * latencyWatchers,
+    answered: (n) => latencyPutsOf(n) * LATENCY_WATCHERS,
     writes: latencyPutsOf,
   },
   {
     name: 'lease-keepalive 10x10',
     goal: 1.5,
     guessPerSecond: 8000,
-    args: (n) => [...hundred, 'lease-keepalive', total(n)],
+    args: (n) => [...HUNDRED, 'lease-keepalive', total(n)],
     answered: all,
     writes: none,
   },
@@ -159,7 +159,7 @@ export function toolWorkloads(program: string): Workload[] {
   return [...requestWorkloads, ...otherWorkloads].map((workload) => {
     const { name, unit = 'requests/s', goal, guessPerSecond } = workload;
     return {
-      section,
+      section: SECTION,
       name,
       unit,
       ...(goal === undefined ? {} : { goal }),

@@ -9,13 +9,13 @@ import type { Setting } from '../rounds.js';
 import { RpcClient } from '../rpc-client.js';
 import type { Side } from '../side.js';
 
-const connections = 10;
-const streamsPerConnection = 10;
-const watchersPerStream = 100;
-const watchers = connections * streamsPerConnection * watchersPerStream;
-const section = `${watchers.toLocaleString('en-US')} watchers that wait, each on a key of its own`;
-const shape = { connections: 100, streams: 1 };
-const waitMsMax = 60_000;
+const CONNECTIONS = 10;
+const STREAMS_PER_CONNECTION = 10;
+const WATCHERS_PER_STREAM = 100;
+const WATCHERS = CONNECTIONS * STREAMS_PER_CONNECTION * WATCHERS_PER_STREAM;
+const SECTION = `${WATCHERS.toLocaleString('en-US')} watchers that wait, each on a key of its own`;
+const SHAPE = { connections: 100, streams: 1 };
+const WAIT_MS_MAX = 60_000;
 
 /** Watches keys 0 to `watchers` - 1 of the loader. */
 class IdleWatchers {
@@ -27,18 +27,18 @@ class IdleWatchers {
 
   static async open(side: Side): Promise<IdleWatchers> {
     const made = new IdleWatchers();
-    for (let i = 0; i < connections; i += 1) {
+    for (let i = 0; i < CONNECTIONS; i += 1) {
       const client = new RpcClient(side.url);
       made.#clients.push(client);
-      for (let j = 0; j < streamsPerConnection; j += 1) {
-        made.#openStream(client, (i * streamsPerConnection + j) * watchersPerStream);
+      for (let j = 0; j < STREAMS_PER_CONNECTION; j += 1) {
+        made.#openStream(client, (i * STREAMS_PER_CONNECTION + j) * WATCHERS_PER_STREAM);
       }
     }
-    await made.until(() => made.created === watchers, 'watchers are created');
+    await made.until(() => made.created === WATCHERS, 'watchers are created');
     return made;
   }
 
-  /** Resolves when the condition holds; rejects after `waitMsMax` or when a watch was cancelled. */
+  /** Resolves when the condition holds; rejects after `WAIT_MS_MAX` or when a watch was cancelled. */
   async until(condition: () => boolean, what: string): Promise<void> {
     const deadline = setTimeout(() => {
       this.#fail(
@@ -46,7 +46,7 @@ class IdleWatchers {
           `not all ${what}: ${String(this.created)} created, ${String(this.events)} events`,
         ),
       );
-    }, waitMsMax);
+    }, WAIT_MS_MAX);
     try {
       while (!condition()) {
         if (this.#failure !== undefined) throw this.#failure;
@@ -67,7 +67,7 @@ class IdleWatchers {
     const call = client.bidi(watchService.watch, (response) => {
       this.#onResponse(response);
     });
-    for (let i = 0; i < watchersPerStream; i += 1) {
+    for (let i = 0; i < WATCHERS_PER_STREAM; i += 1) {
       const createRequest = WatchCreateRequest.create({ key: keyOf(firstKey + i) });
       call.send(
         WatchRequest.create({ requestUnion: { $case: 'createRequest', value: createRequest } }),
@@ -103,8 +103,8 @@ async function openAndWeigh(side: Side): Promise<Weighed> {
 async function wakeAll(side: Side, opened: IdleWatchers): Promise<number> {
   opened.events = 0;
   const startedMs = performance.now();
-  await fillByTxns(side, 0, watchers);
-  await opened.until(() => opened.events === watchers, 'watchers got their event');
+  await fillByTxns(side, 0, WATCHERS);
+  await opened.until(() => opened.events === WATCHERS, 'watchers got their event');
   return performance.now() - startedMs;
 }
 
@@ -115,7 +115,7 @@ const row = (
   ours: readonly number[],
   theirs: readonly number[],
 ): Comparison => ({
-  section,
+  section: SECTION,
   name,
   unit,
   better: 'less',
@@ -133,17 +133,17 @@ export async function compareWatchers(
   const mine = await openAndWeigh(ours);
   const others = await openAndWeigh(theirs);
   say(
-    `${String(watchers)} watchers: ours ${mine.grownMiB.toFixed(0)} MiB, etcd ${others.grownMiB.toFixed(0)} MiB`,
+    `${String(WATCHERS)} watchers: ours ${mine.grownMiB.toFixed(0)} MiB, etcd ${others.grownMiB.toFixed(0)} MiB`,
   );
   try {
     const puts = await compare(
       {
-        section,
+        section: SECTION,
         name: 'put 100x1 of another key',
         unit: 'requests/s',
         goal: 2,
         guessPerSecond: 10_000,
-        run: (side, requests) => generator.put(side, shape, requests),
+        run: (side, requests) => generator.put(side, SHAPE, requests),
       },
       setting,
     );

@@ -19,7 +19,7 @@ const CHANGES = 300;
 const SORTED_IN_ORDER_MAX = 11;
 const QUESTIONS = 400;
 
-const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e6));
+const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
 let drawn = seed;
 /** Good enough to draw lots, and the same for the same seed. */
 function pick<T>(from: readonly T[]): T {

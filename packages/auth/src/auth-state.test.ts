@@ -20,15 +20,19 @@ const grant = (name: string, ...[type, key, end]: [number, string, string]): Aut
 const revoke = (key: string, rangeEnd: string): AuthOperation => ({
   type: 'roleRevokePermission',
   name: 'r',
-  ...{ key: key as Key, rangeEnd: rangeEnd as Key },
+  key: key as Key,
+  rangeEnd: rangeEnd as Key,
 });
 const addUser = (name: string, passwordHash?: Uint8Array): AuthOperation => ({
   type: 'userAdd',
-  ...{ name, passwordHash, noPassword: passwordHash === undefined },
+  name,
+  passwordHash,
+  noPassword: passwordHash === undefined,
 });
 const giveRole = (name: string, role: string): AuthOperation => ({
   type: 'userGrantRole',
-  ...{ name, role },
+  name,
+  role,
 });
 
 function open(...operations: readonly AuthOperation[]): [AuthState, MemoryRows] {

@@ -1,7 +1,8 @@
 /**
- * Decides which history in the backup is this member's own. Cluster ids follow from flags, so they cannot tell; the proof is that the member
- * has applied the very entries that the history ends with. A store without that proof begins a new history, and so never adds to, hides or
- * expires the backup of another store.
+ * Decides which backup history belongs to this member. (A backup history is one sequence of Raft log entries in the
+ * backup, like a timeline in PostgreSQL.) The cluster id cannot tell, because two clusters with the same flags have the
+ * same id. The proof is instead that the member has applied exactly the log entries that the history ends with. A
+ * member without that proof begins a new history, so it never adds to, hides or expires the backup of another store.
  */
 import { errorOf, type Logger } from '@kv/member';
 import type { EntryId, Moment } from './file-name.js';
@@ -9,7 +10,10 @@ import type { BackupHistory, Origin } from './history.js';
 import type { Lineage, LineageStore, PendingFork } from './lineage.js';
 import type { OwnLog } from './own-log.js';
 
-/** A second cluster that writes into the same history leaves its files among the newest ones. */
+/**
+ * How many of a backup history's newest files are compared with the member's log. If a second cluster writes into the
+ * same history, its files are among the newest.
+ */
 const NEWEST_FILES_CHECKED = 16;
 
 export class Ancestry {
@@ -22,7 +26,7 @@ export class Ancestry {
   #saving: Promise<void>;
   #hasWarned = false;
 
-  /** `isForced`: the member was started with `--force-new-cluster`. */
+  /** `isForced` is true if the member was started with `--force-new-cluster`. */
   constructor(log: OwnLog, store: LineageStore, logger: Logger, isForced: boolean) {
     this.#log = log;
     this.#store = store;
@@ -36,7 +40,10 @@ export class Ancestry {
     });
   }
 
-  /** Stores what has changed. The first call also waits until the lineage has been read. Never rejects. */
+  /**
+   * Writes the lineage file (the member's record of which backup history is its own) if its contents have changed. The
+   * first call also waits until that file has been read. Never rejects.
+   */
   save(): Promise<void> {
     this.#saving = this.#saving.then(async () => {
       const lineage = { entries: this.#log.remembered, fork: this.#fork, forcedAt: this.#forcedAt };
@@ -55,30 +62,36 @@ export class Ancestry {
     return this.#saving;
   }
 
-  /** A quorum has confirmed this entry. The first one after a forced start is of a term that the former cluster does not share. */
+  /**
+   * Records that this log entry was the newest when a quorum confirmed the leader. After `--force-new-cluster`, the
+   * first confirmed entry has a term that the former cluster does not share, so its index is remembered as the point
+   * where the two clusters diverge.
+   */
   confirmed({ index }: EntryId): void {
     if (this.#forcedAt === 'pending') this.#forcedAt = index;
   }
 
-  /** This history restores to other data than the member has, so it must not be continued. */
+  /** Marks a backup history that must not be continued, because restoring it gave other data than the member has. */
   reject({ id }: BackupHistory): void {
     this.#fork = { cause: 'verification', rejected: id };
   }
 
-  /** Whether every entry of the history is in this member's past. */
+  /** Whether this member has applied every log entry of the backup history. */
   descendsFrom({ files, end }: BackupHistory): boolean {
     if (end === undefined || this.#log.termAt(end.index) !== end.term) return false;
     const newest = files.slice(-NEWEST_FILES_CHECKED);
     const relations = newest.map((file) => this.#log.relationTo(file));
     if (relations.includes('different') || relations.includes('ahead')) return false;
-    // Release 0.2.0 gave the empty entry of a new leader no checksum, so the file before it has to prove the descent.
+    // Release 0.2.0 recorded no checksum for the empty entry of a new leader. So compare the member's log with the
+    // newest backup file that does have a checksum.
     const proof = newest.findLast(({ checksum }) => checksum !== 0);
     return proof !== undefined && this.#log.relationTo(proof) === 'same';
   }
 
   /**
-   * The history that this member's log continues; of several, the one that reaches furthest. A leader cannot add to the files of release 0.2.0,
-   * so it prefers its own history even if a leader of that release has written further during a rolling upgrade.
+   * Returns the backup history that this member's log continues. If there are several, it is the one with the highest
+   * index. A leader cannot add to the files of release 0.2.0, so it prefers a history that it can write, even if a
+   * leader of that release has written further during a rolling upgrade.
    */
   ownHistory(histories: readonly BackupHistory[], isLeader: boolean): BackupHistory | undefined {
     const fork = this.#fork;
@@ -95,7 +108,8 @@ export class Ancestry {
     const own = isLeader ? (writable ?? furthest) : furthest;
     if (own === undefined) return undefined;
     this.#fork = undefined;
-    // A member that joined after the forced start learns of it from the history.
+    // A member that joined after `--force-new-cluster` has no record of that event. It learns of it from the backup
+    // history's origin note, which says why that history began.
     const { origin } = own;
     if (origin?.cause === 'force-new-cluster' && origin.parent !== undefined) {
       this.#forcedAt = Math.max(from, origin.parent.at.index + 1);
@@ -103,7 +117,10 @@ export class Ancestry {
     return own;
   }
 
-  /** Where a history that begins now comes from. */
+  /**
+   * Returns the origin to record for a backup history that begins now: why it begins, and from which history and entry
+   * it forks.
+   */
   originAmong(histories: readonly BackupHistory[], nowMs: number): Origin {
     const fork = this.#fork;
     if (fork?.cause === 'restore') {

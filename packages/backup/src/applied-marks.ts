@@ -1,21 +1,28 @@
 /**
- * Samples which entry is the newest at which time, so that a put does not have to read a clock.
+ * Records time marks: periodic samples of which log entry is the newest at which time. They allow a restore by time
+ * without a put having to read the clock.
  *
- * Each sample is a linearizable read. A member that only looked at its own applied index would, while it is cut off or replaying its log,
- * record an old state as the current one, and a restore by time would silently omit writes.
+ * Each sample is a linearizable read. If a member only looked at its own applied index while it is partitioned or
+ * replaying its log, it would record an old state as the current one, and a restore by time would silently omit writes.
  */
 import type { BackupSource, Clock } from '@kv/member';
 import type { EntryId } from './file-name.js';
 import type { Mark } from './log-file.js';
 import type { OwnLog } from './own-log.js';
 
-/** More than two hours of a busy cluster. Beyond that every second mark is dropped, and the times that lose their mark are refused. */
+/**
+ * The most time marks kept in memory, enough for more than two hours of a busy cluster. Beyond that, every second mark
+ * is dropped, and a restore refuses the times that lose their mark.
+ */
 const MARKS_MAX = 16_384;
-/** A larger change in the difference between the wall clock and the monotonic clock means that the wall clock was set. */
+/**
+ * If the difference between the wall clock and the monotonic clock changes by more than this, the wall clock is taken
+ * to have been set.
+ */
 const CLOCK_STEP_MS = 250;
 
 export interface AppliedMark extends Mark, EntryId {
-  /** Bytes written to the log since the member started. */
+  /** The bytes that the member had written to its Raft log since it started, when this time mark was recorded. */
   readonly logBytes: number;
 }
 
@@ -24,7 +31,10 @@ export class AppliedMarks {
   readonly #log: OwnLog;
   readonly #clock: Clock;
   #marks: AppliedMark[] = [];
-  /** Wall clock minus monotonic clock, at the newest mark. */
+  /**
+   * The wall clock minus the monotonic clock when the newest time mark was recorded. A change in it reveals that the
+   * wall clock was set.
+   */
   #offsetMs = 0;
 
   constructor(source: BackupSource, log: OwnLog, clock: Clock) {
@@ -33,7 +43,10 @@ export class AppliedMarks {
     this.#clock = clock;
   }
 
-  /** Resolves to the newest entry once a quorum has confirmed the leader. Rejects as `confirmLeader` does. */
+  /**
+   * Takes one time sample. Resolves to the newest applied entry once a quorum has confirmed the leader. Rejects as
+   * `confirmLeader` does.
+   */
   async sample(signal: AbortSignal): Promise<EntryId> {
     const startedMs = this.#clock.monotonicMs();
     await this.#source.confirmLeader(signal);
@@ -41,7 +54,8 @@ export class AppliedMarks {
     const entry = this.#log.confirmed(position);
     const timeMs = this.#clock.wallMs();
     const offsetMs = timeMs - this.#clock.monotonicMs();
-    // Derived from the monotonic clock, so that both times of a mark agree even if the wall clock was set in between.
+    // The start time of the linearizable read is derived from the monotonic clock, so that the start and end times in a
+    // time mark agree even if the wall clock was set during the read.
     const untilMs = Math.floor(startedMs + offsetMs);
     const last = this.#marks.at(-1);
     if (last?.index === entry.index && Math.abs(offsetMs - this.#offsetMs) <= CLOCK_STEP_MS) {
@@ -54,19 +68,28 @@ export class AppliedMarks {
     return entry;
   }
 
-  /** The marks of this entry: one, or more if the clock was set while it was the newest. */
+  /**
+   * Returns the time marks of the entry with this index. There are several only if the clock was set while that entry
+   * was the newest.
+   */
   at(index: number): readonly AppliedMark[] {
     return this.#marks.filter((mark) => mark.index === index);
   }
 
-  /** The marks after this entry that span about `bytesMax` of the log, but at least one if there is any. */
+  /**
+   * Returns the time marks of the log entries after `index`. It stops once those entries add up to about `bytesMax`,
+   * but returns at least one mark if any exists.
+   */
   after(index: number, bytesMax: number): readonly AppliedMark[] {
     const later = this.#marks.filter((mark) => mark.index > index);
     const from = this.#marks.findLast((mark) => mark.index <= index)?.logBytes ?? 0;
     return later.filter(({ logBytes }, n) => n === 0 || logBytes - from <= bytesMax);
   }
 
-  /** Forgets the marks before this entry. The newest of them stays, because `after` measures from it. */
+  /**
+   * Drops the time marks of the log entries before `index`. The newest of them stays, because the method `after` counts
+   * bytes of log from that mark on.
+   */
   trim(index: number): void {
     const last = this.#marks.findLastIndex((mark) => mark.index < index);
     if (last > 0) this.#marks = this.#marks.slice(last);

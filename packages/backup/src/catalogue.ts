@@ -1,4 +1,7 @@
-/** What a backup holds, worked out from the names of its files. */
+/**
+ * The contents of a continuous backup, worked out from the file names alone: its files, its histories (separate
+ * sequences of Raft log entries), and its runs (a full backup with the log files that follow it without a gap).
+ */
 import { chooseHistory, notInHistory } from './choose-history.js';
 import { describeGap, describeHistories, describeSpans } from './describe.js';
 import { BackupError } from './errors.js';
@@ -7,15 +10,18 @@ import { historiesOf, type BackupHistory } from './history.js';
 import type { Run } from './runs.js';
 import type { StoredFile } from './target/target.js';
 
-/** A revision, or a time in milliseconds since 1970. */
+/** Selects a restore point by its revision, or by a time in milliseconds since 1970. */
 export type MomentQuery = { readonly revision: number } | { readonly timeMs: number };
 
 export class Catalogue {
-  /** Files that do not belong to a backup are left out. */
+  /** All backup files in the target. Files with other names are left out. */
   readonly files: readonly BackupFile[];
-  /** Oldest first, within each cluster. */
+  /** The backup histories of each cluster, oldest first. */
   readonly histories: readonly BackupHistory[];
-  /** One for each full backup. Those of the history that was written last come first. */
+  /**
+   * One run (a full backup and the log files after it) for each full backup. The runs of the most recently written
+   * history come first.
+   */
   readonly runs: readonly Run[];
 
   constructor(stored: readonly StoredFile[]) {
@@ -34,7 +40,7 @@ export class Catalogue {
       .flatMap(({ runs }) => runs);
   }
 
-  /** The newest state that a restore verification has restored. */
+  /** The file that records the most recent successful restore verification. */
   get lastTrial(): BackupFile | undefined {
     return this.files
       .filter(({ kind }) => kind === 'ok')
@@ -42,8 +48,10 @@ export class Catalogue {
   }
 
   /**
-   * The shortest run with this state, or with the newest state if there is no query. BackupError `missing` says what the backup has, also
-   * when several histories could be meant; `damaged` names a gap before the newest state.
+   * Returns the run (a full backup and the log files after it) that reaches the requested revision or time with the
+   * least log to apply. Without a query, the goal is the newest backed-up state. Throws BackupError `missing` if the
+   * backup lacks the state or several histories could be meant, and `damaged` if a gap makes the newest state
+   * unreachable.
    */
   find(query?: MomentQuery): Run {
     const history = chooseHistory(this.histories, query);
@@ -64,7 +72,10 @@ export class Catalogue {
     return run;
   }
 
-  /** A target may hold backups of several clusters, each in its own folder. Throws BackupError `missing`, which names them. */
+  /**
+   * A target may hold the backups of several clusters, each in its own folder. In that case this throws BackupError
+   * `missing`, whose message lists the clusters.
+   */
   assertOneCluster(address: string): void {
     const clusters = [...new Set(this.files.map(({ cluster }) => cluster))];
     if (clusters.length < 2) return;
@@ -75,7 +86,10 @@ export class Catalogue {
     );
   }
 
-  /** What can be restored: `revisions 1 to 50 (2030-01-31T12:00:00.000Z to 2030-01-31T13:00:00.000Z)`. */
+  /**
+   * Describes what can be restored, for example `revisions 1 to 50 (2030-01-31T12:00:00.000Z to
+   * 2030-01-31T13:00:00.000Z)`.
+   */
   describe(): string {
     return describeSpans(this.histories.flatMap((history) => history.spans()));
   }

@@ -1,9 +1,14 @@
-/** Decides which history a restore means. It never guesses: where two histories could give different data, the operator must choose. */
+/**
+ * Decides which backup history (one sequence of Raft log entries in the backup) a restore request refers to. It never
+ * guesses: if two histories could give different data, the operator must choose one.
+ */
 import { describeHistories, describeSpans, isoTime } from './describe.js';
 import { BackupError } from './errors.js';
 import type { BackupHistory, Goal } from './history.js';
 
-/** A revision, a log entry, or a time in milliseconds since 1970. */
+/**
+ * Selects the state to restore by its revision, by the index of a log entry, or by a time in milliseconds since 1970.
+ */
 export type RestoreQuery = Goal | { readonly timeMs: number };
 
 export function describeQuery(query: RestoreQuery | undefined): string {
@@ -12,7 +17,10 @@ export function describeQuery(query: RestoreQuery | undefined): string {
   return 'revision' in query ? `revision ${query.revision}` : `entry ${query.index}`;
 }
 
-/** Throws BackupError `missing`, which lists the histories, if there is none with this id. */
+/**
+ * Returns the history with this id. Unless there is exactly one, throws BackupError `missing`, whose message lists the
+ * histories.
+ */
 export function historyNamed(histories: readonly BackupHistory[], id: string): BackupHistory {
   const [found, twin] = histories.filter((history) => history.id === id);
   if (found !== undefined && twin === undefined) return found;
@@ -24,7 +32,10 @@ export function historyNamed(histories: readonly BackupHistory[], id: string): B
   throw new BackupError('missing', `${problem}:\n${describeHistories(histories)}`);
 }
 
-/** Throws BackupError `missing`, which lists the histories, unless exactly one can be meant. */
+/**
+ * Returns the history that the query refers to. If none or several could be meant, throws BackupError `missing`, whose
+ * message lists the histories.
+ */
 export function chooseHistory(
   all: readonly BackupHistory[],
   query: RestoreQuery | undefined,
@@ -40,7 +51,8 @@ export function chooseHistory(
       `${describeQuery(query)} is not in the backup, which has these histories:\n${describeHistories(histories)}`,
     );
   }
-  // Histories that are all part of one history agree on every state that they have, so any of them will do.
+  // If one backup history contains all the other candidates, they hold the same data at every revision that they share,
+  // so the request is not ambiguous.
   const isOneLine = histories.some((whole) =>
     candidates.every((part) => part === whole || whole.contains(part)),
   );
@@ -69,8 +81,9 @@ export const notInHistory = (history: BackupHistory, query: RestoreQuery): Backu
   );
 
 /**
- * Whether the history ever had this state, not whether it can still restore it. Otherwise a lost or expired file would silently turn a
- * request over to another history, where the same revision holds other data.
+ * Whether the backup history ever had the requested revision, log index or time, even if it can no longer restore it.
+ * Otherwise a lost or expired file would silently redirect the request to another history, in which the same revision
+ * holds other data.
  */
 function mayMean(
   history: BackupHistory,
@@ -86,7 +99,8 @@ function mayMean(
       files.some(({ kind, timeMs }) => kind !== 'ok' && query.timeMs <= timeMs)
     );
   }
-  // Up to the fork, a history has the revisions of its parent.
+  // Revisions from before a fork belong to the backup history that was forked from (the parent), as long as the parent
+  // can still restore them.
   const parent = origin?.parent;
   const isInherited =
     parent !== undefined &&

@@ -1,18 +1,19 @@
 /**
- * Who writes the backup, and what happens when something fails. Goal: at most the interval is missing, whoever leads; and no target can hurt
- * a member. Method: members in memory on a clock of the test, and a target that fails or waits on demand.
+ * Tests which member writes the backup, and what happens when something fails. Goal: at most one backup interval of
+ * writes is missing, whichever member leads, and a faulty target cannot harm a member. Method: in-memory members on a
+ * fake clock, and a target that fails or hangs on demand.
  */
 import type { Logger } from '@kv/member';
 import { MemoryCluster, MemoryMember } from '@kv/member/testing';
 import { CompactionRequest, kvService, PutRequest } from '@kv/proto';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { atMoment, backUp, newFolder, removeFolders, until } from '../test/memory-backup.js';
+import { withRestored, backUp, newFolder, removeFolders, until } from '../test/memory-backup.js';
 import { recordingLogger } from '../test/scenes.js';
 import { Catalogue } from './catalogue.js';
 import type { BackupSettings, ContinuousBackup } from './continuous-backup.js';
 import { MemoryTarget } from './testing/memory-target.js';
-import { runTrial } from './trial.js';
-import { checkFiles } from './verify.js';
+import { runTrial } from './verification/restore-and-hash.js';
+import { checkFiles } from './check-files.js';
 
 const intervalMs = 10_000;
 
@@ -57,7 +58,8 @@ const reaches = (memory: MemoryMember, backup: ContinuousBackup, revision: numbe
 
 describe('a cluster', () => {
   it('misses at most the interval, though its leaders are killed one after the other', async () => {
-    // Without the backup, members would keep less of the log than is written in half of the interval.
+    // With these settings, members would discard log entries within half a backup interval unless the backup made them
+    // retain the entries.
     const cluster = await MemoryCluster.open(3, { snapshotCatchupEntries: 2, snapshotCount: 5 });
     const target = new MemoryTarget();
     const backups = new Map<MemoryMember, ContinuousBackup>();
@@ -76,14 +78,14 @@ describe('a cluster', () => {
         expect(await newestIn(target), `round ${round}, put ${n}`).toBeGreaterThanOrEqual(old);
       }
       const leader = await cluster.leader();
-      // As the process that ends with it.
+      // Stop the leader's backup too, as the exit of its process would.
       void backups.get(leader)?.close();
       await cluster.kill(leader);
       await cluster.leader();
       await leader.start();
       run(leader);
     }
-    // No leader had to begin a new history.
+    // No leader had to begin a new backup history.
     expect(new Set(Array.from(target.files.keys(), (name) => name.split('/')[0])).size).toBe(1);
     expect(await checkFiles(target, new Catalogue(await target.list()))).toEqual([]);
     const closing = Promise.all(Array.from(backups.values(), (backup) => backup.close()));
@@ -102,7 +104,7 @@ describe('a cluster that is idle', () => {
     await reaches(memory, backup, revision);
     const idleMs = memory.clock.wallMs() + 10 * intervalMs;
     await until(memory.clock, () => memory.clock.wallMs() > idleMs + intervalMs, 'time passes');
-    const at = (timeMs: number) => atMoment(target, { timeMs }, ({ store }) => store.revision);
+    const at = (timeMs: number) => withRestored(target, { timeMs }, ({ store }) => store.revision);
     expect(await at(idleMs)).toBe(revision);
     expect([...target.files.keys()].filter((name) => name.endsWith('.idle'))).toHaveLength(1);
 
@@ -156,7 +158,7 @@ describe('a target', () => {
     await closing;
   });
 
-  it('gets a new image when the log no longer has what it lacks', async () => {
+  it('gets a new full backup when the log no longer has what it lacks', async () => {
     const memory = await openMember(20);
     const target = new MemoryTarget();
     const backup = start(memory, target);
@@ -165,18 +167,18 @@ describe('a target', () => {
     target.obstacle = () => Promise.reject(new Error('away'));
     for (let n = 0; n < 100; n++) {
       await put(memory, 'b');
-      // As a log that has reached its bound.
+      // Let the member discard its log, as it does when the retained log reaches its size limit.
       memory.member.backupSource().keepFrom(undefined);
     }
     target.obstacle = () => Promise.resolve();
     await reaches(memory, backup, 102);
     expect([...target.files.keys()].filter((name) => name.endsWith('.db'))).toHaveLength(2);
-    await expect(atMoment(target, { revision: 50 }, () => 0)).rejects.toThrow(
+    await expect(withRestored(target, { revision: 50 }, () => 0)).rejects.toThrow(
       /revisions 2 to 2 .*, revisions 102 to 102/,
     );
   });
 
-  it('that somebody has emptied gets a new image', async () => {
+  it('that somebody has emptied gets a new full backup', async () => {
     const memory = await openMember();
     const target = new MemoryTarget();
     const lines: string[] = [];
@@ -186,11 +188,11 @@ describe('a target', () => {
     target.files.clear();
     await put(memory, 'b');
     await reaches(memory, backup, 3);
-    expect(await atMoment(target, undefined, ({ store }) => store.revision)).toBe(3);
+    expect(await withRestored(target, undefined, ({ store }) => store.revision)).toBe(3);
     expect(lines).toContainEqual(expect.stringMatching(/^warn: .* has disappeared/));
   });
 
-  it('keeps as many images as it is told, and the log since the oldest', async () => {
+  it('keeps as many full backups as it is told, and the log since the oldest', async () => {
     const memory = await openMember();
     const target = new MemoryTarget();
     const backup = start(memory, target, { keep: 2, fullIntervalMs: 20_000 });
@@ -209,7 +211,7 @@ describe('a target', () => {
   });
 });
 
-describe('a trial', () => {
+describe('a restore verification', () => {
   it('restores the backup, and leaves its mark for other members', async () => {
     const memory = await openMember();
     const target = new MemoryTarget();
@@ -219,7 +221,7 @@ describe('a trial', () => {
     expect(new Catalogue(await target.list()).lastTrial?.revision).toBeGreaterThan(0);
   });
 
-  it('succeeds whether history was compacted before or after the image', async () => {
+  it('succeeds whether history was compacted before or after the full backup', async () => {
     for (const isBefore of [true, false]) {
       const memory = await openMember();
       const target = new MemoryTarget();
@@ -238,7 +240,7 @@ describe('a trial', () => {
     }
   });
 
-  it('that fails is reported, and followed by an image that is good', async () => {
+  it('that fails is reported, and followed by a good full backup', async () => {
     const memory = await openMember();
     const target = new MemoryTarget();
     const backup = start(memory, target, { verifyIntervalMs: 600_000 });
@@ -263,7 +265,7 @@ describe('a trial', () => {
     const images = () => [...target.files.keys()].filter((name) => name.endsWith('.db'));
     await until(memory.clock, () => images().length > 1, 'another full backup');
     await until(memory.clock, () => trials > 1, 'it is verified without the usual delay');
-    expect(await atMoment(target, undefined, ({ store }) => store.revision)).toBe(3);
+    expect(await withRestored(target, undefined, ({ store }) => store.revision)).toBe(3);
   });
 
   it('and a check find one flipped bit, wherever it is', async () => {

@@ -1,11 +1,14 @@
 /**
- * Keeps the backup of a cluster up to date. It runs on every member, and only the leader writes.
+ * Keeps the continuous backup of a cluster up to date. This code runs on every member, but only the leader writes. It
+ * adds to one backup history: a sequence of Raft log entries with a random id, like a timeline in PostgreSQL.
  *
- * Each round begins by listing the target, so no state is handed from one leader to the next. Two members that both believe they lead write
- * the same entries twice, which is harmless, because both write only what is committed. Followers list the target too: they keep the log that
- * the backup still lacks, and they report a backup that has stopped advancing.
+ * The work is done in rounds. Each round begins by listing the backup target, so a leader needs no state from its
+ * predecessor. If two members both believe that they lead, they write the same entries twice. That is harmless, because
+ * both write only committed entries. Followers list the target too: they retain the log entries that the backup still
+ * lacks, and they report a backup that has stopped advancing.
  *
- * Four periodic tasks run at their own pace, each at most once at a time: time samples, the log, full backups, and restore verification.
+ * Four periodic tasks run independently, and none overlaps with itself: time samples (which record the newest log entry
+ * at the current time), rounds that write the log, full backups, and restore verification.
  */
 import type { BackupSource, Clock, Logger, Metrics, Random } from '@kv/member';
 import { errorOf } from '@kv/member';
@@ -14,21 +17,27 @@ import { Ancestry } from './ancestry.js';
 import { AppliedMarks } from './applied-marks.js';
 import type { BackupHistory } from './history.js';
 import { HistoryWriter, LOG_FILE_BYTES } from './history-writer.js';
-import { Lane } from './lane.js';
+import { PeriodicTask } from './periodic-task.js';
 import { noLineage, type LineageStore } from './lineage.js';
 import { Listing } from './listing.js';
 import { OwnLog } from './own-log.js';
-import { BackupReports, momentStatus, type BackupStatus } from './status.js';
+import { BackupReports, restorePointStatus, type BackupStatus } from './status.js';
 import type { BackupTarget } from './target/target.js';
-import { lastTrialOf, Trials, type TryOut } from './trials.js';
+import {
+  lastVerificationOf,
+  VerificationScheduler,
+  type RunVerification,
+} from './verification/scheduler.js';
 
 export interface BackupSettings {
-  /** How many milliseconds of acknowledged writes may be missing. */
+  /** The backup interval: acknowledged writes may be missing from the backup for at most this many milliseconds. */
   readonly intervalMs: number;
   readonly fullIntervalMs: number;
-  /** Full backups that are kept in the current history, with the log since the oldest one. At least 1. */
+  /**
+   * How many full backups are kept in the current history, together with the log since the oldest of them. At least 1.
+   */
   readonly keep: number;
-  /** 0 turns restore verification off. */
+  /** The time between two restore verifications, in milliseconds. 0 turns them off. */
   readonly verifyIntervalMs: number;
 }
 
@@ -39,24 +48,38 @@ export interface BackupParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly tryOut: TryOut;
-  /** Without it, a member that restarts can recognize its history only while its log reaches back to the backup. */
+  readonly tryOut: RunVerification;
+  /**
+   * Where the member records which backed-up log entries it has applied. Without that record, a restarted member
+   * recognizes its own backup history only while its Raft log still reaches back to the end of the backup.
+   */
   readonly lineage?: LineageStore;
-  /** The member was started with `--force-new-cluster`, so it begins a new history. */
+  /** Whether the member was started with `--force-new-cluster`. If so, it begins a new backup history. */
   readonly isForced?: boolean;
-  /** Chooses the ids of histories. */
+  /** The random number generator for the ids of new backup histories. */
   readonly random?: Random;
 }
 
-/** Half of the precision of a restore by time. The other half is for the round trip to a quorum. */
+/**
+ * The time between two samples of which log entry is the newest. A restore by time is precise to one second: this
+ * interval takes half of it, and the other half is left for the round trip to a quorum.
+ */
 const SAMPLE_MS = 500;
-/** A full backup is not due before the log has this size, however small the store is. */
-const IMAGE_LOG_BYTES_MIN: number = 64 * 1024 * 1024;
-/** Intervals until a full backup that failed is tried again, because each attempt copies the store. */
-const IMAGE_RETRY_INTERVALS = 5;
-/** Work that is under way has this long to stop once it was told to. */
+/**
+ * A new full backup is due early when the log since the last one is larger than that backup. For a small store, the log
+ * must also exceed this size.
+ */
+const FULL_BACKUP_LOG_BYTES_MIN: number = 64 * 1024 * 1024;
+/**
+ * A failed full backup is retried only after this many backup intervals, because each attempt copies the whole store.
+ */
+const FULL_BACKUP_RETRY_INTERVALS = 5;
+/** How long `close` waits for running tasks after it has aborted them. */
 const CLOSE_MS = 1000;
-/** With a short interval, an election or a slow request would otherwise be reported as an outdated backup. */
+/**
+ * The minimum delay beyond the backup interval before the backup is reported as outdated. With a short interval, an
+ * election or a slow request would otherwise cause that report.
+ */
 const OUTDATED_GRACE_MS = 5000;
 
 export class ContinuousBackup {
@@ -68,18 +91,21 @@ export class ContinuousBackup {
   readonly #ancestry: Ancestry;
   readonly #listing: Listing;
   readonly #writer: HistoryWriter;
-  readonly #trials: Trials;
-  readonly #samples: Lane;
-  readonly #rounds: Lane;
-  readonly #images: Lane;
-  /** The history that this member's log continues, as of the last listing. */
+  readonly #verifications: VerificationScheduler;
+  readonly #samples: PeriodicTask;
+  readonly #rounds: PeriodicTask;
+  readonly #fullBackups: PeriodicTask;
+  /** The backup history that this member's log continues, as of the last listing of the backup target. */
   #history: BackupHistory | undefined;
-  /** The newest files of the histories that may be this member's, and when they last changed, by the monotonic clock. */
+  /**
+   * Used to detect a stalled backup: the names of the newest files of the histories that may be this member's, and the
+   * monotonic time at which those names last changed.
+   */
   #progress: { readonly names: string; readonly atMs: number };
   #isAdvancing = false;
-  #needsImage = false;
+  #needsFullBackup = false;
   #wasLeader = false;
-  #lookedBytes = 0;
+  #logBytesAtLastRound = 0;
   #timer: { cancel(): void } | undefined;
   #closing: Promise<void> | undefined;
 
@@ -106,28 +132,30 @@ export class ContinuousBackup {
       ancestry: this.#ancestry,
       listing: this.#listing,
     });
-    this.#trials = new Trials({
+    this.#verifications = new VerificationScheduler({
       ...parts,
       signal,
       reports: this.#reports,
       intervalMs: settings.verifyIntervalMs,
       onBadBackup: (history, code) => {
-        // If the hashes differ, nothing says whether the backup or the member is right. A new history keeps both for the operator.
+        // If a restore verification gives a different HashKV than the member has, it is unknown which of the two is
+        // right. Beginning a new backup history preserves both versions for the operator.
         if (code === 'different') this.#ancestry.reject(history);
-        else this.#needsImage = true;
+        else this.#needsFullBackup = true;
       },
     });
-    this.#samples = new Lane(clock);
-    this.#rounds = new Lane(clock);
-    this.#images = new Lane(clock);
+    this.#samples = new PeriodicTask(clock);
+    this.#rounds = new PeriodicTask(clock);
+    this.#fullBackups = new PeriodicTask(clock);
     this.#progress = { names: '', atMs: clock.monotonicMs() };
-    // The whole log is kept until the first listing shows what the backup lacks.
+    // The member retains its whole log until the first listing shows which entries the backup lacks.
     source.keepFrom(0);
   }
 
   start(): void {
     const periodMs = Math.min(SAMPLE_MS, this.#parts.settings.intervalMs / 4);
-    // The first sample follows the reading of the lineage, because it discards what a rolled-back disk remembers wrongly.
+    // The lineage file, which lists log entries that this member has applied, must be read before the first time
+    // sample. That sample discards the listed entries that the member lost if its disk was rolled back.
     void this.#samples.run(() => this.#ancestry.save());
     this.#timer = this.#parts.clock.every(periodMs, () => {
       this.#tick();
@@ -140,14 +168,17 @@ export class ContinuousBackup {
     return {
       target: this.#parts.target.address,
       isWriter: this.#parts.source.isLeader(),
-      backup: momentStatus(newest && { ...newest.end, timeMs: newest.untilMs }),
-      trial: momentStatus(history && lastTrialOf(history)),
+      backup: restorePointStatus(newest && { ...newest.end, timeMs: newest.untilMs }),
+      trial: restorePointStatus(history && lastVerificationOf(history)),
       error: this.#reports.error,
       history: history?.id ?? null,
     };
   }
 
-  /** Writes what is missing, if that takes no longer than `graceMs`, and gives up everything else. Idempotent. */
+  /**
+   * Stops the backup. A leader first gets up to `graceMs` to write the entries that are still missing; all other work
+   * is aborted. Idempotent.
+   */
   close(graceMs: number = 0): Promise<void> {
     this.#closing ??= this.#close(graceMs);
     return this.#closing;
@@ -160,13 +191,16 @@ export class ContinuousBackup {
       await this.#within(graceMs, last);
     }
     this.#ending.abort(new Error('the member is closing'));
-    const tasks = [this.#samples, this.#rounds, this.#images, this.#trials];
+    const tasks = [this.#samples, this.#rounds, this.#fullBackups, this.#verifications];
     await this.#within(CLOSE_MS, Promise.all(tasks.map((task) => task.idle())));
     this.#parts.source.keepFrom(undefined);
     this.#parts.target.close();
   }
 
-  /** A file system that hangs cannot be told to stop. */
+  /**
+   * Waits for `work`, but at most `ms`. The limit is needed because a call into a hanging file system cannot be
+   * aborted.
+   */
   async #within(ms: number, work: Promise<unknown>): Promise<void> {
     const { clock } = this.#parts;
     await new Promise<void>((resolve) => {
@@ -181,21 +215,24 @@ export class ContinuousBackup {
   #tick(): void {
     const { source, settings, clock } = this.#parts;
     if (!this.#samples.isBusy) {
-      // Without a quorum there is no sample, and a restore refuses that time.
+      // A time sample fails while there is no quorum. The error is ignored: no time mark is recorded, so a restore to
+      // that time is refused.
       void this.#samples.run(() => this.#sample().catch(() => undefined));
     }
-    // A follower may notice new files up to half an interval after they were written.
+    // The backup counts as outdated only after more than one backup interval, because a follower may see new files up
+    // to half an interval after the leader wrote them.
     const limitMs = settings.intervalMs + Math.max(settings.intervalMs / 2, OUTDATED_GRACE_MS);
     this.#reports.outdated(clock.monotonicMs() - this.#progress.atMs > limitMs, source.isLeader());
     const isLeader = source.isLeader();
-    const written = source.position().logBytes - this.#lookedBytes;
+    const written = source.position().logBytes - this.#logBytesAtLastRound;
     const isUrgent = written > LOG_FILE_BYTES || isLeader !== this.#wasLeader;
     if (this.#rounds.isBusy || !(this.#rounds.isDue || isUrgent)) return;
     if (isLeader !== this.#wasLeader) this.#isAdvancing = false;
     this.#wasLeader = isLeader;
-    this.#lookedBytes = source.position().logBytes;
-    // The other half of the interval is for the time that writing takes, and for one failure.
-    this.#rounds.restFor(settings.intervalMs / 2);
+    this.#logBytesAtLastRound = source.position().logBytes;
+    // A backup round starts every half backup interval. The other half leaves time for the writing itself, and for one
+    // failed round.
+    this.#rounds.postponeBy(settings.intervalMs / 2);
     void this.#rounds.run(() => this.#round());
   }
 
@@ -203,15 +240,21 @@ export class ContinuousBackup {
     this.#ancestry.confirmed(await this.#marks.sample(this.#ending.signal));
   }
 
-  /** Never rejects. */
+  /**
+   * Runs one backup round: lists the backup target and, on the leader, writes what is missing. Never rejects; failures
+   * are reported in the log and the metrics.
+   */
   async #round(): Promise<void> {
     const { source } = this.#parts;
     try {
       await this.#ancestry.save();
-      // A full backup that completes while the target is listed may be missing from the listing.
-      const wasUploading = this.#images.isBusy;
-      const { histories } = await this.#look();
-      // Confirm leadership after listing the target. A listed entry that a confirmed leader lacks comes from a different history.
+      // Check for a running full backup before listing the target, because one that completes during the listing may be
+      // missing from it.
+      const wasUploading = this.#fullBackups.isBusy;
+      const { histories } = await this.#refreshListing();
+      // Confirm leadership after listing the target. A confirmed leader has every entry that was committed before, so a
+      // listed entry that it lacks comes from a different backup history. In the opposite order, a successor could have
+      // written that entry in between.
       const isConfirmed = source.isLeader() && (await this.#sample().then(() => source.isLeader()));
       this.#recognize(histories);
       if (isConfirmed) await this.#write(wasUploading);
@@ -222,9 +265,10 @@ export class ContinuousBackup {
     }
   }
 
-  #look(): ReturnType<Listing['look']> {
-    // If the own history has stopped advancing, the leader may be writing another one, so everything is listed.
-    return this.#listing.look(this.#isAdvancing ? this.#history : undefined);
+  #refreshListing(): ReturnType<Listing['refresh']> {
+    // If this member's backup history has stopped advancing, the leader may be writing another one, so the whole target
+    // is listed.
+    return this.#listing.refresh(this.#isAdvancing ? this.#history : undefined);
   }
 
   #recognize(histories: readonly BackupHistory[]): void {
@@ -237,7 +281,8 @@ export class ContinuousBackup {
         hint: 'the leader begins a new one. If the target is a mounted volume, check that it is still mounted',
       });
     }
-    // A follower that is behind cannot prove which history is its own, so every one counts that is not known to be foreign.
+    // A follower that lags behind cannot prove which backup history is its own. So progress in any history counts,
+    // unless that history is known to belong to another store.
     const names = histories
       .filter(
         ({ end, reachesEnd }) => reachesEnd && end && this.#ownLog.relationTo(end) !== 'different',
@@ -269,54 +314,57 @@ export class ContinuousBackup {
     const own = this.#history?.isLegacy === false ? this.#history : undefined;
     const tip = own && this.#writer.tipOf(own);
     if (tip === undefined) {
-      // While a copy is being made, the log stays from where the copy began.
-      if (wasUploading || this.#images.isBusy) return;
+      // While a full backup is being made, the log must stay retained from the entry at which that backup began.
+      if (wasUploading || this.#fullBackups.isBusy) return;
       this.#writer.keepFrom(source.position().index);
-      this.#startImage(own, true);
+      this.#startFullBackup(own, true);
       return;
     }
     await this.#writer.appendLog(tip, own);
-    const { histories } = await this.#listing.look(own);
+    const { histories } = await this.#listing.refresh(own);
     this.#recognize(histories);
     const history = this.#history;
     this.#isAdvancing = history !== undefined;
     if (history === undefined || history.isLegacy) return;
-    // The warning waits for a listing that shows which of the other histories this one includes.
+    // Warn about other backup histories only if none was just marked as contained in this one. The listing predates
+    // that `contains` note, so the warning could be wrong.
     if (!(await this.#writer.noteContained(history, histories)) && history.reachesEnd) {
       this.#reports.otherHistories(history, histories, this.#parts.target.address);
     }
     if (history.reachesEnd) this.#reports.succeeded('backup', clock.wallMs());
-    if (wasUploading || this.#images.isBusy || this.#closing !== undefined) return;
-    if (this.#imageIsDue(history)) this.#startImage(history, false);
-    else this.#trials.startIfDue(history);
+    if (wasUploading || this.#fullBackups.isBusy || this.#closing !== undefined) return;
+    if (this.#fullBackupIsDue(history)) this.#startFullBackup(history, false);
+    else this.#verifications.startIfDue(history);
   }
 
-  #imageIsDue({ runs: [run], reachesEnd }: BackupHistory): boolean {
-    if (run === undefined || !reachesEnd || this.#needsImage) return true;
+  #fullBackupIsDue({ runs: [run], reachesEnd }: BackupHistory): boolean {
+    if (run === undefined || !reachesEnd || this.#needsFullBackup) return true;
     if (run.logs.length === 0) return false;
     const { clock, settings } = this.#parts;
     const logBytes = run.logs.reduce((sum, { bytes }) => sum + bytes, 0);
-    // A full backup that is dated in the future was made under a wrong clock, and must not postpone the next one.
+    // A full backup that is dated in the future was made with a wrong clock. The absolute value keeps it from
+    // postponing the next one.
     const ageMs = Math.abs(clock.wallMs() - run.image.timeMs);
     return (
-      ageMs >= settings.fullIntervalMs || logBytes > Math.max(run.image.bytes, IMAGE_LOG_BYTES_MIN)
+      ageMs >= settings.fullIntervalMs ||
+      logBytes > Math.max(run.image.bytes, FULL_BACKUP_LOG_BYTES_MIN)
     );
   }
 
-  #startImage(history: BackupHistory | undefined, isOpening: boolean): void {
-    if (!this.#images.isDue || this.#closing !== undefined) return;
+  #startFullBackup(history: BackupHistory | undefined, isOpening: boolean): void {
+    if (!this.#fullBackups.isDue || this.#closing !== undefined) return;
     const { settings } = this.#parts;
-    void this.#images.run(async () => {
+    void this.#fullBackups.run(async () => {
       try {
-        await this.#writer.writeImage(history, isOpening, settings.keep);
-        this.#needsImage = false;
+        await this.#writer.writeFullBackup(history, isOpening, settings.keep);
+        this.#needsFullBackup = false;
       } catch (error) {
-        this.#images.restFor(IMAGE_RETRY_INTERVALS * settings.intervalMs);
+        this.#fullBackups.postponeBy(FULL_BACKUP_RETRY_INTERVALS * settings.intervalMs);
         if (!this.#ending.signal.aborted) this.#reports.failed('backup', errorOf(error));
       } finally {
-        // The log after the full backup is written at once.
+        // Start the next round at once, to write the log entries that follow the full backup.
         this.#isAdvancing = false;
-        this.#rounds.restFor(0);
+        this.#rounds.postponeBy(0);
       }
     });
   }

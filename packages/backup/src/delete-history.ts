@@ -1,16 +1,19 @@
-/** Deletes a history. Only an operator does this: retention never leaves the history that it writes. */
+/**
+ * Deletes a whole backup history (one sequence of Raft log entries, with its full backups). Only an operator does this:
+ * automatic retention touches only the history that the leader writes.
+ */
 import type { BackupHistory } from './history.js';
 import type { BackupTarget } from './target/target.js';
 
 /**
- * Full backups go first and the newest files last. What an interruption leaves is therefore seen as damaged, and is never taken for a
- * history that ends earlier. Calling this again finishes the work.
+ * Deletes the full backups first and the newest files last. If the deletion is interrupted, the remainder therefore
+ * looks damaged, and is never mistaken for an intact history that ends earlier. Calling this again finishes the work.
  */
 export async function deleteHistory(
   target: BackupTarget,
   { files, notes }: BackupHistory,
 ): Promise<void> {
-  const images = files.filter(({ kind }) => kind === 'db');
+  const fullBackups = files.filter(({ kind }) => kind === 'db');
   const others = files.filter(({ kind }) => kind !== 'db');
-  for (const { name } of [...images, ...others, ...notes]) await target.remove(name);
+  for (const { name } of [...fullBackups, ...others, ...notes]) await target.remove(name);
 }

@@ -1,4 +1,7 @@
-/** Histories, spans and gaps in words, for messages and listings. */
+/**
+ * Formats backup histories (separate sequences of Raft log entries), and their restorable and missing ranges of
+ * revisions, as text for error messages and listings.
+ */
 import type { ForkCause, Moment } from './file-name.js';
 import type { BackupHistory, Gap, Span } from './history.js';
 
@@ -12,7 +15,10 @@ export const describeSpans = (spans: readonly Span[]): string =>
 
 const stateText = ({ revision, index }: Moment): string => `revision ${revision} (entry ${index})`;
 
-/** `end` is the newest state that was backed up. */
+/**
+ * Describes a range of revisions that a backup history cannot restore. `end` is the newest restore point that was
+ * backed up.
+ */
 export function describeGap({ after, before, isLoss }: Gap, end: Moment): string {
   if (after === undefined) {
     return `there is no usable full backup, so nothing up to ${stateText(end)} can be restored`;
@@ -26,7 +32,7 @@ export function describeGap({ after, before, isLoss }: Gap, end: Moment): string
     : `the log ${between} was never backed up`;
 }
 
-const beginnings: Readonly<Record<ForkCause, string>> = {
+const BEGINNINGS: Readonly<Record<ForkCause, string>> = {
   new: 'began with a store that is not known to descend from another history',
   restore: 'began with a restore',
   'force-new-cluster': 'began with --force-new-cluster',
@@ -39,11 +45,11 @@ export function describeOrigin({ origin, isLegacy }: BackupHistory): string {
   if (isLegacy) return 'written by release 0.2.0';
   if (origin === undefined) return 'its origin is not recorded';
   const { cause, parent } = origin;
-  if (parent === undefined) return beginnings[cause];
-  return `${beginnings[cause]}; forked from ${parent.id} at ${stateText(parent.at)}`;
+  if (parent === undefined) return BEGINNINGS[cause];
+  return `${BEGINNINGS[cause]}; forked from ${parent.id} at ${stateText(parent.at)}`;
 }
 
-/** One indented line for each history. */
+/** Describes each backup history on one indented line. */
 export const describeHistories = (histories: readonly BackupHistory[]): string =>
   histories
     .map((history) => {

@@ -1,4 +1,7 @@
-/** Every file of a backup ends with the SHA-256 of what comes before, as snapshots of etcd do. */
+/**
+ * Appends and verifies the checksum of backup files. Like a snapshot of etcd, every file ends with the SHA-256 of the
+ * bytes before it.
+ */
 import { createHash } from 'node:crypto';
 import { DamagedFile } from './errors.js';
 
@@ -13,7 +16,10 @@ export async function* withDigest(chunks: AsyncIterable<Uint8Array>): AsyncGener
   yield hash.digest();
 }
 
-/** The content without its digest. Throws `damaged` at the end: until then nothing of it may be relied on. */
+/**
+ * Yields the contents of a file without its digest. A mismatch throws BackupError `damaged` only after the last chunk,
+ * so the caller must not trust any chunk before then.
+ */
 export async function* verified(
   name: string,
   chunks: AsyncIterable<Uint8Array>,

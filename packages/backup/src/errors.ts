@@ -1,12 +1,14 @@
-/** What can be wrong with a backup. */
+/** The errors of this package. */
 import { brandError, CodedError } from '@kv/wire';
 
 /**
- * - `damaged`: a file contradicts its checksum or its name, or one is missing. An older moment may be intact.
- * - `missing`: the backup does not have that state, or has several that could be meant; the message says what it has.
- * - `different`: what a trial restored is not what the member has.
- * - `notInstalled`: the client of S3 is not there.
- * - `badAddress`: neither a folder nor an address of a bucket.
+ * - `damaged`: a file does not match its checksum or its name, or a file is missing. An older restore point may be
+ * intact.
+ * - `missing`: the backup does not have the requested state, or several states could be meant. The message lists what
+ * it has.
+ * - `different`: a restore verification produced other data than the member has.
+ * - `notInstalled`: the S3 client package is not installed.
+ * - `badAddress`: the address is neither a folder nor a valid bucket address.
  */
 export type BackupErrorCode = 'damaged' | 'missing' | 'different' | 'notInstalled' | 'badAddress';
 
@@ -16,7 +18,10 @@ export class BackupError extends CodedError<BackupErrorCode> {
   }
 }
 
-/** A file that cannot be used. A restore then looks for a way around it. */
+/**
+ * The error for one backup file that cannot be used. A restore then tries to reach the requested state with other
+ * files.
+ */
 export class DamagedFile extends BackupError {
   readonly file: string;
 

@@ -21,11 +21,14 @@
 export interface EntryId {
   readonly index: number;
   readonly term: number;
-  /** CRC-32C of the newest entry with data at or before `index`; 0 if unknown. Every request carries a unique id, so this is unique too. */
+  /**
+   * The CRC-32C of the newest entry with data at or before `index`, or 0 if it is unknown. Every request carries a
+   * unique id, so different clusters get different checksums.
+   */
   readonly checksum: number;
 }
 
-/** A state of a cluster, and when it was observed. */
+/** A restore point: the state of a cluster after one log entry, and the time at which that state was observed. */
 export interface Moment extends EntryId {
   readonly revision: number;
   readonly timeMs: number;
@@ -36,22 +39,28 @@ export type FileKind = 'db' | 'log' | 'ok' | 'idle';
 interface Place {
   readonly name: string;
   readonly bytes: number;
-  /** The folder of the file, including the folders above it. */
+  /** The path of the folder that holds the file, relative to the target. */
   readonly chain: string;
-  /** The folders above `chain`; empty if there are none. */
+  /**
+   * The part of the folder path `chain` above the backup history's own folder, normally the cluster id. It is empty if
+   * there is no such part.
+   */
   readonly cluster: string;
 }
 
 export interface BackupFile extends Moment, Place {
   readonly kind: FileKind;
-  /** The first entry of a log file. For other kinds it equals `index`. */
+  /** The index of the first entry in a log file. For other kinds of file it equals `index`. */
   readonly first: number;
-  /** The earliest time in a log or idle file. Release 0.2.0 did not record it. */
+  /** The earliest time that a log file or an idle file covers. Release 0.2.0 did not record it. */
   readonly sinceMs?: number;
 }
 
-/** Why a history began. `log`: the leader's log did not continue any history. `verification`: the parent restored to other data. */
-export const forkCauses = [
+/**
+ * The reasons for which a backup history can begin. `log` means that the leader's log did not continue any existing
+ * history. `verification` means that restoring the parent history gave other data than the member has.
+ */
+export const FORK_CAUSES = [
   'new',
   'restore',
   'force-new-cluster',
@@ -59,15 +68,18 @@ export const forkCauses = [
   'upgrade',
   'verification',
 ] as const;
-export type ForkCause = (typeof forkCauses)[number];
+export type ForkCause = (typeof FORK_CAUSES)[number];
 
-/** What a note says. `parent` and `other` are ids of histories. */
+/**
+ * The fact that a note (an empty marker file) records about its backup history. `parent` and `other` are ids of
+ * histories.
+ */
 export type NoteSubject =
   | { readonly kind: 'origin'; readonly cause: ForkCause; readonly parent: string | undefined }
   | { readonly kind: 'contains'; readonly other: string }
   | { readonly kind: 'resumed' };
 
-/** An empty file that describes its history. */
+/** A note is a file without contents whose name records a fact about its backup history, such as its origin. */
 export type Note = Moment & Place & NoteSubject;
 
 const INDEX_DIGITS = 16;
@@ -80,7 +92,7 @@ const placePattern = new RegExp(
     String.raw`(?<index>\d{16})-(?<term>\d+)(?:-(?<since>${TIME}))?-(?<checksum>[\da-f]{8})-(?<revision>\d+)-(?<time>${TIME})(?<rest>[^/]*)$`,
 );
 const originPattern = new RegExp(
-  String.raw`^-(${forkCauses.join('|')})-(${ID}|${NO_PARENT})\.origin$`,
+  String.raw`^-(${FORK_CAUSES.join('|')})-(${ID}|${NO_PARENT})\.origin$`,
 );
 const containsPattern = new RegExp(String.raw`^-(${ID})\.contains$`);
 const folderPattern = new RegExp(String.raw`(?:history-${TIME}-([\da-f]{8})|(${TIME})-[\da-f]+)$`);
@@ -88,17 +100,20 @@ const folderPattern = new RegExp(String.raw`(?:history-${TIME}-([\da-f]{8})|(${T
 export const indexText = (index: number): string => index.toString().padStart(INDEX_DIGITS, '0');
 const hexText = (value: number): string => value.toString(16).padStart(8, '0');
 
-/** `20300131T120000123Z`, so that names sort as times do. */
+/** Formats a time as `20300131T120000123Z`, so that file names sort in time order. */
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString().replace(/[-:.]/g, '');
 
 const timeOf = (text: string): number =>
   Date.parse(text.replace(/^(....)(..)(..)T(..)(..)(..)(...)Z$/, '$1-$2-$3T$4:$5:$6.$7Z'));
 
-/** The folder of a new history. `id` is a random 32-bit number. */
+/** Returns the folder name for a new backup history. `id` is a random 32-bit number. */
 export const historyFolder = (timeMs: number, id: number): string =>
   `history-${timeText(timeMs)}-${hexText(id)}`;
 
-/** The id of the history in this folder. A folder of release 0.2.0 has none, and is named after the time at which it began. */
+/**
+ * Returns the id of the backup history in this folder. A folder of release 0.2.0 has no id, so one is derived from the
+ * time in its name.
+ */
 export function historyIdOf(folder: string): string {
   const [, id, started = ''] = folderPattern.exec(folder) ?? [];
   return id ?? `legacy-${started}`;
@@ -107,25 +122,25 @@ export function historyIdOf(folder: string): string {
 export const isLegacyFolder = (folder: string): boolean =>
   historyIdOf(folder).startsWith('legacy-');
 
-function stem(folder: string, moment: Moment, sinceMs?: number): string {
+function stem(folder: string, state: Moment, sinceMs?: number): string {
   const since = sinceMs === undefined ? '' : `-${timeText(sinceMs)}`;
-  const { index, term, checksum, revision, timeMs } = moment;
+  const { index, term, checksum, revision, timeMs } = state;
   return `${folder}/${indexText(index)}-${term}${since}-${hexText(checksum)}-${revision}-${timeText(timeMs)}`;
 }
 
-export const imageName = (folder: string, moment: Moment): string => `${stem(folder, moment)}.db`;
+export const fullBackupName = (folder: string, state: Moment): string =>
+  `${stem(folder, state)}.db`;
 
-export const verifiedName = (folder: string, moment: Moment): string =>
-  `${stem(folder, moment)}.ok`;
+export const verifiedName = (folder: string, state: Moment): string => `${stem(folder, state)}.ok`;
 
-export const idleName = (folder: string, moment: Moment, sinceMs: number): string =>
-  `${stem(folder, moment, sinceMs)}.idle`;
+export const idleName = (folder: string, state: Moment, sinceMs: number): string =>
+  `${stem(folder, state, sinceMs)}.idle`;
 
-export const logName = (folder: string, moment: Moment, sinceMs: number, first: number): string =>
-  `${stem(folder, moment, sinceMs)}-${indexText(first)}.log`;
+export const logName = (folder: string, state: Moment, sinceMs: number, first: number): string =>
+  `${stem(folder, state, sinceMs)}-${indexText(first)}.log`;
 
-export function noteName(folder: string, moment: Moment, subject: NoteSubject): string {
-  const start = stem(folder, moment);
+export function noteName(folder: string, state: Moment, subject: NoteSubject): string {
+  const start = stem(folder, state);
   switch (subject.kind) {
     case 'origin':
       return `${start}-${subject.cause}-${subject.parent ?? NO_PARENT}.origin`;
@@ -136,7 +151,7 @@ export function noteName(folder: string, moment: Moment, subject: NoteSubject): 
   }
 }
 
-/** Returns undefined for a name that does not belong to a backup. */
+/** Parses the name of a backup file or note. Returns undefined for any other name. */
 export function parseName(name: string, bytes: number): BackupFile | Note | undefined {
   const parts = placePattern.exec(name)?.groups;
   if (parts === undefined) return undefined;
@@ -180,7 +195,10 @@ function parseSubject(rest: string): NoteSubject | undefined {
 
 export const isBackupFile = (parsed: BackupFile | Note): parsed is BackupFile => 'first' in parsed;
 
-/** False only if the two are certainly different entries: an unknown checksum matches every other. */
+/**
+ * Whether two entry ids (index, term and checksum) may denote the same log entry. An unknown checksum (0) matches any
+ * checksum, so only `false` is certain.
+ */
 export const isSameEntry = (a: EntryId, b: EntryId): boolean =>
   a.index === b.index &&
   a.term === b.term &&

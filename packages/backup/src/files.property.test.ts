@@ -1,4 +1,7 @@
-/** Goal: a log file or a name with any content is read or refused as damaged, also when its digest matches, and the result is linear in it. */
+/**
+ * Goal: any log file or file name is either parsed or refused as damaged, even if its digest matches, and the size of
+ * the result is linear in the size of the input.
+ */
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { toIndex, toTerm, type Entry } from '@kv/raft';

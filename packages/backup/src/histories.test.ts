@@ -1,6 +1,7 @@
 /**
- * Promises: separate, restorable. Goal: stores with equal flags never hide, extend or expire each other's backup, and a restore gives the
- * state that was asked for or names what is in the way. Method: members in memory share one target, whose files the test damages.
+ * Promises: separate, restorable. Goal: stores with equal flags never hide, extend or expire each other's backup, and a
+ * restore either gives the requested state or reports why it cannot. Method: in-memory members share one backup
+ * target, whose files the test damages.
  */
 import { MemoryCluster } from '@kv/member/testing';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
@@ -8,7 +9,7 @@ import { backUp, removeFolders, until } from '../test/memory-backup.js';
 import {
   catalogueOf,
   fileOf,
-  intervalMs,
+  INTERVAL_MS,
   memoryLineage,
   nameAsReleased,
   problemsOf,
@@ -25,7 +26,7 @@ afterAll(removeFolders);
 
 const hourMs = 3_600_000;
 
-/** A backup of the revisions 2, 3 and 4, whose writer is gone. */
+/** Creates a backup of the revisions 2, 3 and 4 that no member is writing any more. */
 async function backedUp(): Promise<Site> {
   const site = (await Site.open(new MemoryTarget())).startBackup();
   await site.save('a', 'b', 'c');
@@ -38,7 +39,7 @@ describe('a store that does not descend from the backup', () => {
     const { target, history } = await backedUp();
     const before = [...target.files.keys()];
     const empty = await Site.open(target, hourMs);
-    await empty.startBackup({ keep: 1, fullIntervalMs: intervalMs }).save('x', 'y', 'z', 'w');
+    await empty.startBackup({ keep: 1, fullIntervalMs: INTERVAL_MS }).save('x', 'y', 'z', 'w');
     expect([...target.files.keys()]).toEqual(expect.arrayContaining(before));
     expect(empty.lines.filter((line) => line.startsWith('warn'))).toEqual([
       expect.stringMatching(`other histories.*${history}`),
@@ -51,7 +52,7 @@ describe('a store that does not descend from the backup', () => {
 
   it('runs beside it, and each expires only its own files', async () => {
     const target = new MemoryTarget();
-    const settings = { keep: 1, fullIntervalMs: intervalMs };
+    const settings = { keep: 1, fullIntervalMs: INTERVAL_MS };
     const sites = [await Site.open(target), await Site.open(target, 7)];
     for (const site of sites) site.startBackup(settings);
     for (let n = 0; n < 5; n++) {
@@ -71,7 +72,8 @@ describe('a store that does not descend from the backup', () => {
     await first.stopBackup();
     const second = await Site.open(target, hourMs);
     await second.put('x');
-    // The same index and term, and no checksum, as release 0.2.0 names such an entry.
+    // Rename the files to have the same index and term but no checksum, which is how release 0.2.0 names an empty
+    // entry.
     for (const [name, content] of [...target.files]) {
       target.files.delete(name);
       target.files.set(name.replace(/-[\da-f]{8}-2-/, '-00000000-2-'), content);
@@ -125,7 +127,8 @@ describe('a fork', () => {
     await site.startBackup().save('e');
     expect(site.history).toBe(forked?.id);
 
-    // The former members may still come back to the old history, so it stays theirs even when the new one is gone.
+    // The members of the former cluster may still return and continue the old backup history. The cluster that was
+    // started with `--force-new-cluster` must not write to that history, even after its own is deleted.
     if (forked !== undefined) await deleteHistory(site.target, forked);
     await site.save('f');
     expect(site.history).not.toBe(old);
@@ -258,7 +261,7 @@ describe('the files of release 0.2.0', () => {
     const { target } = site;
     nameAsReleased(target);
     const before = [...target.files.keys()];
-    await site.startBackup({ keep: 1, fullIntervalMs: intervalMs }).save('d', 'e', 'f');
+    await site.startBackup({ keep: 1, fullIntervalMs: INTERVAL_MS }).save('d', 'e', 'f');
     expect([...target.files.keys()]).toEqual(expect.arrayContaining(before));
     expect(await restore(target)).toMatchObject({ history: site.history, state: 'k0=f' });
     const old = await restore(target, { at: { revision: 3 } });
@@ -268,7 +271,7 @@ describe('the files of release 0.2.0', () => {
   it('do not make a new history each time the leadership returns to this release', async () => {
     const site = await backedUp();
     const { target, history } = site;
-    // A leader of release 0.2.0 does not see the history, and writes beside it.
+    // A leader of release 0.2.0 does not recognize the backup history's folder, and writes into a folder of its own.
     const own = new Map(target.files);
     await site.startBackup().save('d');
     await site.stopBackup();
@@ -298,13 +301,19 @@ describe('a backup that stops advancing', () => {
     const lines: string[] = [];
     const leader = await cluster.leader();
     const [follower = leader] = cluster.others(leader);
-    const watcher = backUp(follower, target, cluster.clock, { intervalMs }, recordingLogger(lines));
+    const watcher = backUp(
+      follower,
+      target,
+      cluster.clock,
+      { intervalMs: INTERVAL_MS },
+      recordingLogger(lines),
+    );
     await until(cluster.clock, () => watcher.status().error !== '', 'it is reported');
     expect(watcher.status().error).toMatch(/older than --backup-interval.*not etcd/);
 
-    const writer = backUp(leader, target, cluster.clock, { intervalMs });
+    const writer = backUp(leader, target, cluster.clock, { intervalMs: INTERVAL_MS });
     await until(cluster.clock, () => watcher.status().error === '', 'it is up to date');
-    const endMs = cluster.clock.wallMs() + 5 * intervalMs;
+    const endMs = cluster.clock.wallMs() + 5 * INTERVAL_MS;
     await until(cluster.clock, () => cluster.clock.wallMs() > endMs, 'time passes');
     expect(lines.map((line) => line.split(' {')[0])).toEqual([
       'warn: the backup is older than --backup-interval',

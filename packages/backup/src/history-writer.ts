@@ -1,4 +1,8 @@
-/** What the leader adds to the backup: the log, full backups, and the notes that relate one history to another. */
+/**
+ * Writes everything that the leader adds to the backup: log files, full backups, and notes. A note is an empty file
+ * whose name records a fact about a backup history (one sequence of Raft log entries), such as which history it forked
+ * from.
+ */
 import type { BackupSource, Clock, Logger, Random } from '@kv/member';
 import type { Ancestry } from './ancestry.js';
 import type { AppliedMarks } from './applied-marks.js';
@@ -9,7 +13,7 @@ import {
   historyFolder,
   historyIdOf,
   idleName,
-  imageName,
+  fullBackupName,
   noteName,
   type EntryId,
   type Moment,
@@ -21,9 +25,13 @@ import type { OwnLog } from './own-log.js';
 import type { BackupTarget } from './target/target.js';
 import { writeEmpty, writeLog } from './write-files.js';
 
-/** The log in one file; more only if one sample spans more. Once this much is waiting, it is written before the interval is over. */
+/**
+ * The size limit of a backup log file. A file ends at an entry with a time mark, so it exceeds the limit only if more
+ * was written between two time samples. Once this much log is waiting, the leader writes it without waiting for the
+ * next backup round.
+ */
 export const LOG_FILE_BYTES: number = 32 * 1024 * 1024;
-/** A file that is still incomplete after this time never will be complete. */
+/** An upload that is still incomplete after this time is considered abandoned, and its remains are deleted. */
 const ABANDONED_AFTER_MS: number = 24 * 60 * 60 * 1000;
 
 export interface WriterParts {
@@ -39,7 +47,7 @@ export interface WriterParts {
   readonly signal: AbortSignal;
 }
 
-/** The log continues in this folder, after this entry. */
+/** The position at which the backed-up log continues: the next log file goes into `folder` and starts after `entry`. */
 export interface Tip {
   readonly folder: string;
   readonly entry: EntryId;
@@ -47,11 +55,18 @@ export interface Tip {
 
 export class HistoryWriter {
   readonly #parts: WriterParts;
-  /** Set while a full backup is uploaded that no log leads to. The log after it is written meanwhile, so that the member need not keep it. */
+  /**
+   * Where the next log file goes while a full backup is being uploaded that no earlier log file leads up to. The
+   * entries after that backup are written during the upload, so that the member does not have to retain them.
+   */
   #opening: Tip | undefined;
-  /** A history that this member began and that has no data yet. Another attempt uses it again. */
+  /** The folder of a history that this member began but that has no full backup yet. The next attempt reuses it. */
   #unused: string | undefined;
-  /** The idle files of this leadership. Those of other leaders stay: they may hold the only record of when their last entry was current. */
+  /**
+   * The idle files (empty files whose names record how long an entry was the newest) that this member wrote since it
+   * became leader. It replaces only these. Idle files of other leaders are kept, because they may be the only record of
+   * how long their entry was the newest.
+   */
   #idleFiles: readonly string[] = [];
 
   constructor(parts: WriterParts) {
@@ -62,27 +77,34 @@ export class HistoryWriter {
     return this.#opening;
   }
 
-  /** Another member leads now. */
+  /**
+   * Called while this member is not the leader. It forgets which idle files (records of how long an entry was the
+   * newest) it wrote, so that it never replaces them.
+   */
   resign(): void {
     this.#idleFiles = [];
   }
 
-  /** Where this member's log can continue the history; undefined if it no longer has the entries. */
+  /**
+   * Returns the position at which this member can continue the backup history, or undefined if its log no longer has
+   * the entries that follow.
+   */
   tipOf({ files, folder }: BackupHistory): Tip | undefined {
-    // The newest log file is preferred to a newer full backup, so that older full backups also reach the end.
+    // Continue after the newest log file even if a full backup is newer. The log then has no gap, so older full backups
+    // also reach the newest state.
     const entry = (['log', 'db'] as const)
       .map((kind) => files.findLast((file) => file.kind === kind))
       .find((file) => file !== undefined && this.#parts.log.hasAllAfter(file.index));
     return entry && { folder, entry };
   }
 
-  /** Keeps the member's log and its time marks from this entry on. */
+  /** Makes the member retain its log entries and time marks from this index on. */
   keepFrom(index: number): void {
     this.#parts.source.keepFrom(index);
     this.#parts.marks.trim(index);
   }
 
-  /** Writes every entry that has been sampled. */
+  /** Writes log files for all entries after the given position, up to the newest entry that has a time mark. */
   async appendLog({ folder, entry }: Tip, history: BackupHistory | undefined): Promise<void> {
     const { marks, signal } = this.#parts;
     if (history !== undefined) await this.#noteResumption(history, entry);
@@ -101,10 +123,14 @@ export class HistoryWriter {
     await this.#noteIdle(folder, base.index);
   }
 
-  /** Records which other histories this one includes, so that a restore need not ask the operator about them. True if it wrote a note. */
+  /**
+   * Writes a `contains` note for each other backup history whose entries are all part of the history `own`, so that a
+   * restore need not ask the operator to choose between them. Returns whether a note was written.
+   */
   async noteContained(own: BackupHistory, histories: readonly BackupHistory[]): Promise<boolean> {
     const { ancestry } = this.#parts;
-    // Such a history has the entries of its parent, but the parent restores to other data.
+    // A backup history that began after a failed verification has the same entries as its parent, but the parent
+    // restores to other data. It must not claim to contain the parent.
     if (own.origin?.cause === 'verification' || !own.reachesEnd) return false;
     let hasWritten = false;
     for (const other of histories) {
@@ -118,32 +144,38 @@ export class HistoryWriter {
   }
 
   /**
-   * Writes a full backup into `history`, or into a new history if it is undefined, and then removes what has expired there. `isOpening`: the
-   * log in the backup does not lead to it.
+   * Writes a full backup into `history`, or into a new history if that is undefined, and then deletes the expired files
+   * of that history. `isOpening` is true if no log file in the backup leads up to this full backup.
    */
-  async writeImage(
+  async writeFullBackup(
     history: BackupHistory | undefined,
     isOpening: boolean,
     keep: number,
   ): Promise<void> {
     const { source, target, clock, logger, log, signal } = this.#parts;
-    const image = await source.exportImage(signal);
-    const { consistentIndex, revision } = image;
+    const fullBackup = await source.exportImage(signal);
+    const { consistentIndex, revision } = fullBackup;
     const checksum = log.checksumAt(consistentIndex.index);
-    // The time is read after the copy is complete, because the copy may hold what was written meanwhile.
-    const moment = { ...consistentIndex, checksum, revision, timeMs: clock.wallMs() };
+    // The time is read after the copy of the store is complete, because the copy may include writes that were made
+    // after it was requested.
+    const state = { ...consistentIndex, checksum, revision, timeMs: clock.wallMs() };
     let folder: string;
     try {
-      await this.#remember(moment);
-      folder = history?.folder ?? (await this.#beginHistory(moment));
+      await this.#remember(state);
+      folder = history?.folder ?? (await this.#beginHistory(state));
       if (isOpening && history !== undefined) {
-        await this.#writeNote(folder, moment, { kind: 'resumed' });
+        await this.#writeNote(folder, state, { kind: 'resumed' });
       }
-      if (isOpening) this.#opening = { folder, entry: moment };
-      await target.write(imageName(folder, moment), withDigest(image.chunks), signal, image.bytes);
+      if (isOpening) this.#opening = { folder, entry: state };
+      await target.write(
+        fullBackupName(folder, state),
+        withDigest(fullBackup.chunks),
+        signal,
+        fullBackup.bytes,
+      );
     } finally {
       this.#opening = undefined;
-      await image.close();
+      await fullBackup.close();
     }
     this.#unused = undefined;
     logger.log('info', 'wrote a full image to the backup', {
@@ -151,29 +183,32 @@ export class HistoryWriter {
       history: historyIdOf(folder),
       revision,
     });
-    await this.#removeExpired(folder, keep, imageName(folder, moment));
+    await this.#removeExpired(folder, keep, fullBackupName(folder, state));
   }
 
-  /** Before a file names an entry, the member records that it had this entry, so that it recognizes the file after a crash. */
+  /**
+   * Records in the lineage file that the member has applied this entry. This happens before a backup file names the
+   * entry, so that the member recognizes that file as its own after a crash.
+   */
   async #remember(entry: EntryId): Promise<void> {
     this.#parts.log.remember(entry);
     await this.#parts.ancestry.save();
   }
 
-  async #beginHistory(moment: Moment): Promise<string> {
+  async #beginHistory(state: Moment): Promise<string> {
     const { ancestry, listing, random, logger, target } = this.#parts;
-    const { histories } = await listing.look();
+    const { histories } = await listing.refresh();
     const unused = histories.find(({ folder, end }) => folder === this.#unused && !end);
     if (unused !== undefined) return unused.folder;
-    const folder = historyFolder(moment.timeMs, random(0x10000) * 0x10000 + random(0x10000));
-    const { cause, parent } = ancestry.originAmong(histories, moment.timeMs);
-    await this.#writeNote(folder, parent?.at ?? moment, {
+    const folder = historyFolder(state.timeMs, random(0x10000) * 0x10000 + random(0x10000));
+    const { cause, parent } = ancestry.originAmong(histories, state.timeMs);
+    await this.#writeNote(folder, parent?.at ?? state, {
       kind: 'origin',
       cause,
       parent: parent?.id,
     });
     this.#unused = folder;
-    const begun = (await listing.look()).histories.find((each) => each.folder === folder);
+    const begun = (await listing.refresh()).histories.find((each) => each.folder === folder);
     logger.log('info', 'began a new history in the backup', {
       target: target.address,
       history: historyIdOf(folder),
@@ -182,19 +217,23 @@ export class HistoryWriter {
     return folder;
   }
 
-  /** If the log continues from a full backup that no log leads to, a note says that the files in between never existed. */
+  /**
+   * If the log continues from a full backup that no log file leads up to, this writes a `resumed` note (an empty marker
+   * file). The note shows that the log files before that backup were never written, and so were not lost.
+   */
   async #noteResumption({ files, notes, folder }: BackupHistory, entry: EntryId): Promise<void> {
-    const image = files.find(({ kind, index }) => kind === 'db' && index === entry.index);
+    const fullBackup = files.find(({ kind, index }) => kind === 'db' && index === entry.index);
     const isLinked = files.some(({ kind, index }) => kind === 'log' && index >= entry.index);
     const isNoted = notes.some(({ kind, index }) => kind === 'resumed' && index === entry.index);
     const isFirst = files[0]?.index === entry.index;
-    if (image === undefined || isLinked || isNoted || isFirst) return;
-    await this.#writeNote(folder, image, { kind: 'resumed' });
+    if (fullBackup === undefined || isLinked || isNoted || isFirst) return;
+    await this.#writeNote(folder, fullBackup, { kind: 'resumed' });
   }
 
   /**
-   * An idle file lets a time be restored although nothing was written since. It also names the newest entry a second time, so that the loss
-   * of the newest log file is noticed.
+   * Writes an idle file, whose name records how long the entry `index` has been the newest. That makes times restorable
+   * at which nothing was written. The file also names the newest entry a second time, so that the loss of the newest
+   * log file is noticed.
    */
   async #noteIdle(folder: string, index: number): Promise<void> {
     const { marks, target, listing, signal } = this.#parts;
@@ -211,17 +250,18 @@ export class HistoryWriter {
     for (const name of before.filter((each) => !names.includes(each))) await listing.remove(name);
   }
 
-  async #writeNote(folder: string, moment: Moment, subject: NoteSubject): Promise<void> {
+  async #writeNote(folder: string, state: Moment, subject: NoteSubject): Promise<void> {
     const { target, listing, signal } = this.#parts;
-    const name = noteName(folder, moment, subject);
+    const name = noteName(folder, state, subject);
     await writeEmpty(target, name, signal);
     listing.added(name);
   }
 
   async #removeExpired(folder: string, keep: number, written: string): Promise<void> {
     const { listing, ancestry, source, target, clock, signal } = this.#parts;
-    const history = (await listing.look()).histories.find((each) => each.folder === folder);
-    // The upload took time. Another cluster may have written into the history meanwhile, and then its files are not ours to expire.
+    const history = (await listing.refresh()).histories.find((each) => each.folder === folder);
+    // Confirm again that this member leads and that the backup history is its own, because the upload took time. If
+    // another cluster has written into the history meanwhile, this member must not expire its files.
     await source.confirmLeader(signal);
     if (history === undefined || !ancestry.descendsFrom(history)) return;
     for (const name of expiredFiles(history, keep, written)) await listing.remove(name);

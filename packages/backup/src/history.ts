@@ -1,6 +1,7 @@
 /**
- * A _history_ is one sequence of log entries, as a timeline is in PostgreSQL. Within a history, an index or a revision has one meaning. This
- * file works out, from file names alone, which histories a backup has and what each can restore.
+ * A _backup history_ is one sequence of Raft log entries, like a timeline in PostgreSQL. Within a history, an index or
+ * a revision always denotes the same state. This file works out from file names alone which histories a backup has, and
+ * what each can restore.
  */
 import {
   historyIdOf,
@@ -13,45 +14,53 @@ import {
 } from './file-name.js';
 import { runsOf, type Run } from './runs.js';
 
-/** A state to restore: the first one with this revision, or the one after this log entry. */
+/**
+ * A state to restore: either the first state that had this revision, or the state after the log entry with this index.
+ */
 export type Goal = { readonly revision: number } | { readonly index: number };
 
-/** Which counter of a file the goal is compared with, and its value. */
+/**
+ * Returns the field of a backup file that a restore goal is compared with (`revision` or `index`), and the value to
+ * reach.
+ */
 export const counterOf = (goal: Goal): { key: 'revision' | 'index'; wanted: number } =>
   'revision' in goal
     ? { key: 'revision', wanted: goal.revision }
     : { key: 'index', wanted: goal.index };
 
-/** Every state from `from` to `to` can be restored. */
+/** A range of log entries in a backup history. The state after each of them, from `from` to `to`, can be restored. */
 export interface Span {
   readonly from: Moment;
   readonly to: Moment;
 }
 
-/** The states between `after` and `before` cannot be restored. */
+/** A gap in a backup history: the states between the restore points `after` and `before` cannot be restored. */
 export interface Gap {
-  /** The last state that can be restored; undefined if the history has no full backup. */
+  /** The last restorable state before the gap; undefined if the history has no full backup. */
   readonly after: Moment | undefined;
-  /** The next state that can be restored; undefined if the gap reaches the end of the history. */
+  /** The first restorable state after the gap; undefined if the gap reaches the end of the backup history. */
   readonly before: Moment | undefined;
-  /** True if files were written and are gone. False if the leader no longer had these entries when it could write again. */
+  /**
+   * True if the files for this gap were written and then lost. False if they were never written, because the leader had
+   * already discarded those entries when it could reach the target again.
+   */
   readonly isLoss: boolean;
 }
 
 export interface Origin {
   readonly cause: ForkCause;
-  /** The history that this one forked from, and the last state that they share. */
+  /** The backup history that this one forked from, and the last restore point that they share. */
   readonly parent: { readonly id: string; readonly at: Moment } | undefined;
 }
 
 export class BackupHistory {
   readonly id: string;
-  /** Where its newest files are. */
+  /** The folder that holds the newest files of this backup history. */
   readonly folder: string;
   readonly cluster: string;
-  /** Written by release 0.2.0. This release reads such a history and never adds to it. */
+  /** Whether release 0.2.0 wrote this backup history. Such a history is read, but never added to. */
   readonly isLegacy: boolean;
-  /** Sorted by index. */
+  /** The files of this backup history, sorted by the index of their last log entry. */
   readonly files: readonly BackupFile[];
   readonly notes: readonly Note[];
   readonly runs: readonly Run[];
@@ -66,18 +75,21 @@ export class BackupHistory {
     this.runs = runsOf(this.files);
   }
 
-  /** The newest state that was backed up, whether or not it can still be restored. */
+  /** The newest restore point that was backed up, whether or not it can still be restored. */
   get end(): BackupFile | undefined {
     return this.files.at(-1);
   }
 
-  /** The last time at which the history was known to be up to date. */
+  /** The last time at which the backup history was known to be up to date. */
   get untilMs(): number {
     const last = this.files.findLast(({ kind }) => kind !== 'ok');
     return last?.timeMs ?? 0;
   }
 
-  /** Whether the names promise that the newest state can be restored. */
+  /**
+   * Whether the newest backed-up log entry can be restored, judging by the file names alone. The contents of the files
+   * are not checked.
+   */
   get reachesEnd(): boolean {
     return this.runs[0] !== undefined && this.runs[0].end.index === this.end?.index;
   }
@@ -89,7 +101,7 @@ export class BackupHistory {
     return { cause: note.cause, parent };
   }
 
-  /** Whether a leader has confirmed that every entry of `other` is also an entry of this history. */
+  /** Whether a leader has confirmed that every entry of `other` is also an entry of this backup history. */
   contains({ id, end }: BackupHistory): boolean {
     return (
       end !== undefined &&
@@ -100,7 +112,10 @@ export class BackupHistory {
     );
   }
 
-  /** The run that reaches the goal with the least log to apply. */
+  /**
+   * Returns the run (a full backup and the log files after it) that reaches the requested revision or log index with
+   * the least log to apply.
+   */
   runTo(goal: Goal): Run | undefined {
     const { key, wanted } = counterOf(goal);
     return this.runs
@@ -108,13 +123,16 @@ export class BackupHistory {
       .sort((a, b) => b.image.index - a.image.index)[0];
   }
 
-  /** What is left of the history if these files cannot be used. */
+  /** Returns a view of this backup history without the named files, for example because they are damaged. */
   without(names: ReadonlySet<string>): BackupHistory {
     const files = this.files.filter(({ name }) => !names.has(name));
     return new BackupHistory(this.folder, files, this.notes);
   }
 
-  /** Oldest first. */
+  /**
+   * Returns the ranges of log entries that can be restored, oldest first. Each end of a range has an index, a revision
+   * and a time.
+   */
   spans(): readonly Span[] {
     const spans: Span[] = [];
     for (const run of this.runs.toSorted((a, b) => a.image.index - b.image.index)) {
@@ -127,7 +145,10 @@ export class BackupHistory {
     return spans;
   }
 
-  /** Oldest first. `end` is the state that the history should reach. */
+  /**
+   * Returns the ranges of log entries that cannot be restored, oldest first. `end` is the restore point that the backup
+   * history should reach.
+   */
   gaps(end: Moment | undefined = this.end): readonly Gap[] {
     if (end === undefined) return [];
     const spans = this.spans();
@@ -141,8 +162,9 @@ export class BackupHistory {
   }
 
   /**
-   * A leader writes the log without holes, or else leaves a note where it resumes; release 0.2.0 began a new folder instead. So if a later
-   * file shows that the log went on, and there is no such note, then the files in between did exist.
+   * Whether log files once existed for the gap between these two indexes. A leader either writes the log without gaps
+   * or leaves a `resumed` note (release 0.2.0 began a new folder instead). So if the same folder has a later log or
+   * idle file and there is no such note, the files in between were lost.
    */
   #hadLogBetween(after: number, before: number): boolean {
     const isResumed = this.notes.some(
@@ -157,7 +179,7 @@ export class BackupHistory {
   }
 }
 
-/** Groups files into histories, sorted by the names of their folders. */
+/** Groups files into backup histories, sorted by the names of their folders. */
 export function historiesOf(
   files: readonly BackupFile[],
   notes: readonly Note[],
@@ -190,8 +212,9 @@ function byFolder<T extends BackupFile | Note>(all: readonly T[]): ReadonlyMap<s
 }
 
 /**
- * Release 0.2.0 began a new folder whenever it could not continue the log, and did not record why. Its folders count as one history, unless
- * a counter falls from one to the next, which proves that a store was restored or replaced.
+ * Whether two folders of release 0.2.0 form one backup history. That release began a new folder whenever it could not
+ * continue the log, and did not record why. Its folders are joined unless the index, term or revision decreases from
+ * one to the next, which proves that the store was restored or replaced.
  */
 function followsLegacy(earlier: BackupHistory, later: BackupHistory): boolean {
   const { end } = earlier;

@@ -1,4 +1,4 @@
-/** `@kv/backup`: continuous backups of a member, and any moment of them back. */
+/** `@kv/backup`: keeps a continuous backup of a cluster, and restores any revision or time from it. */
 export { Catalogue } from './catalogue.js';
 export type { MomentQuery } from './catalogue.js';
 export type { RestoreQuery } from './choose-history.js';
@@ -11,15 +11,15 @@ export type { BackupErrorCode } from './errors.js';
 export type { BackupFile, Moment } from './file-name.js';
 export type { BackupHistory } from './history.js';
 export { lineageFile, lineageOfRestore } from './lineage.js';
-export { restoreMoment, storeIn } from './restore-moment.js';
+export { restoreMoment, storeIn } from './replay-run.js';
 export { historyFor, restorePoint } from './restore-point.js';
 export type { RestorePoint, RestoreRequest } from './restore-point.js';
 export type { Run } from './runs.js';
 export type { BackupStatus, MomentStatus } from './status.js';
 export { openTarget } from './target/open-target.js';
 export type { BackupTarget, StoredFile } from './target/target.js';
-export { runTrial } from './trial.js';
-export type { TrialResult, TrialTask } from './trial.js';
-export { tryOutInThread } from './try-out-in-thread.js';
-export type { TrialPlace } from './try-out-in-thread.js';
-export { checkFiles, checkHistory } from './verify.js';
+export { runTrial } from './verification/restore-and-hash.js';
+export type { TrialResult, TrialTask } from './verification/restore-and-hash.js';
+export { tryOutInThread } from './verification/run-in-thread.js';
+export type { TrialPlace } from './verification/run-in-thread.js';
+export { checkFiles, checkHistory } from './check-files.js';

@@ -1,35 +1,41 @@
 /**
- * What a member remembers about its own past for the sake of the backup. Losing it loses no data: a leader may then begin a new history where
- * it could have continued one, or, after a forced start, continue an older history that it descends from. So the file is not synced, and a file
- * that cannot be read counts as empty.
+ * The lineage file, in which a member records what it needs to recognize its own backup history (the sequence of Raft
+ * log entries in the backup that its log continues).
+ *
+ * Losing the file loses no data. At worst, a leader begins a new history where it could have continued one, or, after
+ * `--force-new-cluster`, continues an older history that it descends from. So the file is not synced, and a file that
+ * cannot be read counts as empty.
  */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { forkCauses, type EntryId, type ForkCause } from './file-name.js';
+import { FORK_CAUSES, type EntryId, type ForkCause } from './file-name.js';
 import type { RestorePoint } from './restore-point.js';
 
-/** The member must begin a history of its own, and has not done so yet. */
+/** Records that the member must begin a new backup history and has not done so yet. */
 export interface PendingFork {
   readonly cause: ForkCause;
-  /** What the member was restored from. */
+  /** The restore point from which the member's data directory was restored. */
   readonly parent?: RestorePoint;
-  /** The id of a history that must not be continued. */
+  /** The id of a backup history that must not be continued. */
   readonly rejected?: string;
 }
 
 export interface Lineage {
-  /** Entries that this member has applied. They prove its descent from a history after its log has been compacted. */
+  /**
+   * A few log entries that this member has applied. They prove that it descends from a backup history even after its
+   * log has been compacted.
+   */
   readonly entries: readonly EntryId[];
   readonly fork?: PendingFork | undefined;
   /**
-   * Histories that end before this entry are those of the cluster before a forced start, and are never continued again. It is `pending` from
-   * that start until the member has reached a quorum.
+   * The index of the first confirmed entry after `--force-new-cluster`, or `pending` until the member has reached a
+   * quorum. Histories that end before this entry belong to the former cluster and are never continued.
    */
   readonly forcedAt?: number | 'pending' | undefined;
 }
 
 export interface LineageStore {
-  /** Never rejects. */
+  /** Returns the contents of the lineage file, or empty contents if it cannot be read. Never rejects. */
   read(): Promise<Lineage>;
   write(lineage: Lineage): Promise<void>;
 }
@@ -37,7 +43,7 @@ export interface LineageStore {
 const FILE = 'backup-lineage.json';
 const NOTHING: Lineage = { entries: [] };
 
-/** The lineage of the member in this data directory. */
+/** Returns an object that reads and writes `member/backup-lineage.json` in this data directory. */
 export function lineageFile(dataDir: string): LineageStore {
   const path = join(dataDir, 'member', FILE);
   return {
@@ -52,7 +58,10 @@ export function lineageFile(dataDir: string): LineageStore {
   };
 }
 
-/** The file that a restore puts into the folder `member`. `parent` is undefined for a restore from a single snapshot. */
+/**
+ * Returns the lineage file that a restore puts into the new `member` folder, so that the member begins a new backup
+ * history. `parent` is undefined for a restore from a single snapshot file.
+ */
 export function lineageOfRestore(parent: RestorePoint | undefined): {
   readonly name: string;
   readonly content: string;
@@ -61,13 +70,16 @@ export function lineageOfRestore(parent: RestorePoint | undefined): {
   return { name: FILE, content: JSON.stringify({ ...NOTHING, fork }) };
 }
 
-/** For a backup that is given no place to remember anything. */
+/** A stand-in for the lineage file that remembers nothing. It is the default when the caller provides none. */
 export const noLineage: LineageStore = {
   read: () => Promise.resolve(NOTHING),
   write: () => Promise.resolve(),
 };
 
-/** Throws unless the text is a lineage. Parts of it go into file names, where a wrong value would hide a file from the catalogue. */
+/**
+ * Parses and validates a lineage file, and throws if it is invalid. Its values end up in file names, and a backup file
+ * with a malformed name would be ignored by every restore.
+ */
 function parseLineage(text: string): Lineage {
   const lineage = JSON.parse(text) as Lineage;
   const { entries, fork, forcedAt = 0 } = lineage;
@@ -79,7 +91,7 @@ function parseLineage(text: string): Lineage {
   ];
   const isValid =
     numbers.every((value) => Number.isSafeInteger(value) && value >= 0) &&
-    (fork === undefined || forkCauses.includes(fork.cause)) &&
+    (fork === undefined || FORK_CAUSES.includes(fork.cause)) &&
     (parent === undefined || /^[\w-]+$/.test(parent.history));
   if (!isValid) throw new TypeError('not a lineage');
   return lineage;

@@ -1,17 +1,23 @@
-/** A member's view of the target. A week of log files takes many requests to list, so most looks ask only for the newest names. */
+/**
+ * A member's cached listing of the backup target. Listing a week of log files takes many requests, so most refreshes
+ * ask only for the newest names.
+ */
 import { Catalogue } from './catalogue.js';
 import { indexText } from './file-name.js';
 import type { BackupHistory } from './history.js';
 import type { BackupTarget, StoredFile } from './target/target.js';
 
-/** Every so many looks list everything, to notice old files that were deleted and histories that others began. */
-const LOOKS_PER_FULL_LISTING = 20;
+/**
+ * After this many listings of only the newest files, the whole backup target is listed, to notice old files that were
+ * deleted and backup histories that other members began.
+ */
+const REFRESHES_PER_FULL_LISTING = 20;
 
 export class Listing {
   readonly #target: BackupTarget;
   #files: readonly StoredFile[] = [];
   #catalogue: Catalogue = new Catalogue([]);
-  #partialLooks = 0;
+  #partialRefreshes = 0;
 
   constructor(target: BackupTarget) {
     this.#target = target;
@@ -21,21 +27,28 @@ export class Listing {
     return this.#catalogue;
   }
 
-  /** Lists the newest run of `own` and the names after it. Without a history it lists everything. */
-  async look(own?: BackupHistory): Promise<Catalogue> {
-    const image = own?.runs[0]?.image;
-    const isPartial = image !== undefined && this.#partialLooks < LOOKS_PER_FULL_LISTING;
-    const from = isPartial ? `${image.chain}/${indexText(image.index)}` : '';
+  /**
+   * Lists the backup target again, normally only from the newest full backup onwards. `own` is the backup history
+   * (sequence of log entries) that this member continues. Without it, the whole target is listed.
+   */
+  async refresh(own?: BackupHistory): Promise<Catalogue> {
+    const base = own?.runs[0]?.image;
+    const isPartial = base !== undefined && this.#partialRefreshes < REFRESHES_PER_FULL_LISTING;
+    const from = isPartial ? `${base.chain}/${indexText(base.index)}` : '';
     const found = await this.#target.list(from);
-    // Without its newest full backup the history has changed, so the older names may be gone too.
-    if (isPartial && !found.some(({ name }) => name === image.name)) return this.look();
-    this.#partialLooks = isPartial ? this.#partialLooks + 1 : 0;
+    // If the newest full backup has disappeared, older files in the cache may be gone too, so the whole target is
+    // listed.
+    if (isPartial && !found.some(({ name }) => name === base.name)) return this.refresh();
+    this.#partialRefreshes = isPartial ? this.#partialRefreshes + 1 : 0;
     this.#files = [...this.#files.filter(({ name }) => name <= from), ...found];
     this.#catalogue = new Catalogue(this.#files);
     return this.#catalogue;
   }
 
-  /** Records a file that this member has written. A partial look would miss it if its name sorts before the newest run. */
+  /**
+   * Adds a file that this member has written to the cached listing. Most refreshes start at the newest full backup, and
+   * would miss the file if its name sorts before that.
+   */
   added(name: string): void {
     this.#files = [...this.#files.filter((file) => file.name !== name), { name, bytes: 0 }];
   }

@@ -1,5 +1,6 @@
 /**
- * A part of the log as a file. Protobuf, so that it can be written as it is read, and later releases can add to it:
+ * The format of a backup log file, which holds consecutive Raft log entries. It is a protobuf message, so that it can
+ * be written while the entries are read, and so that later releases can add fields:
  *
  * ```
  *   field 1, repeated: raftpb.Entry
@@ -16,21 +17,27 @@ import { DamagedFile } from './errors.js';
 import type { BackupFile, EntryId } from './file-name.js';
 import type { BackupTarget } from './target/target.js';
 
-/** Says when a state was the current one. Times are milliseconds since 1970, by the clock of the member that made the mark. */
+/**
+ * A time mark: records when the log entry `index` was the newest applied one. Times are milliseconds since 1970, by the
+ * clock of the member that made the mark.
+ */
 export interface Mark {
   readonly index: number;
   readonly revision: number;
-  /** The entry had been applied by this time. */
+  /** A time by which the entry had been applied. */
   readonly timeMs: number;
-  /** The state includes every write that was acknowledged before this time. Release 0.2.0 did not record it: then it is 0. */
+  /**
+   * The state after this log entry includes every write that was acknowledged before this time. It is 0 in files of
+   * release 0.2.0, which did not record it.
+   */
   readonly untilMs: number;
 }
 
 export interface LogFile {
   readonly entries: readonly Entry[];
-  /** Sorted by index. The first ones may be of the entry before `entries`. */
+  /** The time marks, sorted by index. The first ones may belong to the entry that precedes `entries`. */
   readonly marks: readonly Mark[];
-  /** The entry that this file continues. Release 0.2.0 did not record it. */
+  /** The entry that precedes the first entry of this file. Release 0.2.0 did not record it. */
   readonly base: EntryId | undefined;
 }
 
@@ -38,14 +45,17 @@ const ENTRY = 0x0a;
 const MARK = 0x12;
 const BASE = 0x1a;
 
-/** Copies the entries. */
+/** Encodes log entries for a log file. The result is a copy, so it stays valid when the log reuses its buffers. */
 export function encodeEntries(entries: readonly Entry[]): Uint8Array {
   const writer = new WireWriter();
   for (const entry of entries) writer.uint32(ENTRY).bytes(encodeEntry(entry));
   return writer.finish();
 }
 
-/** What follows the entries. */
+/**
+ * Encodes the part of a log file that follows the entries: the time marks, and the id of the entry that the file
+ * continues.
+ */
 export function encodeTrailer(marks: readonly Mark[], base: EntryId): Uint8Array {
   const writer = new WireWriter();
   for (const { index, revision, timeMs, untilMs } of marks) {
@@ -55,14 +65,17 @@ export function encodeTrailer(marks: readonly Mark[], base: EntryId): Uint8Array
   return writer.finish();
 }
 
-/** Writes a message whose fields 1, 2, 3 and so on are these numbers. */
+/** Writes a nested protobuf message whose fields 1, 2, 3 and so on hold these numbers. */
 function writeNumbers(writer: WireWriter, tag: number, numbers: readonly number[]): void {
   writer.uint32(tag).fork();
   numbers.forEach((value, n) => writer.uint32((n + 1) << 3).uint64(BigInt(value)));
   writer.join();
 }
 
-/** Reads all of the file. BackupError `damaged` when it is not what was written, or not what its name says. */
+/**
+ * Reads and decodes a whole log file. Throws BackupError `damaged` if its checksum is wrong, or if it holds other
+ * entries than its name says.
+ */
 export async function readLogFile(target: BackupTarget, file: BackupFile): Promise<LogFile> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of verified(file.name, target.read(file.name))) chunks.push(chunk);
@@ -100,7 +113,7 @@ function decode(bytes: Uint8Array): LogFile {
   return { entries, marks, base };
 }
 
-/** Reads the numbers in the fields 1 to `count` of a message. */
+/** Reads the numbers in the fields 1 to `count` of a protobuf message. A missing field reads as 0. */
 function readNumbers(bytes: Uint8Array, count: number): readonly number[] {
   const numbers = new Array<number>(count).fill(0);
   const reader = new WireReader(bytes);

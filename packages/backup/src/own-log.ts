@@ -1,31 +1,46 @@
-/** Answers whether an entry that a backup file names is part of this member's own past. */
+/** Compares the log entries that backup files name with the entries that this member has applied. */
 import type { BackupSource } from '@kv/member';
 import type { Entry } from '@kv/raft';
 import { crc32c } from '@kv/wire/crc32c';
 import type { EntryId } from './file-name.js';
 
-/** `ahead`: the member has not applied that index. `unknown`: its log no longer reaches back that far. */
+/**
+ * How an entry compares with the member's own entry at the same index. `ahead` means that the member has not applied
+ * that index yet. `unknown` means that its log no longer reaches back that far, or that a checksum is missing.
+ */
 export type Relation = 'same' | 'different' | 'ahead' | 'unknown';
 
-/** Each election adds one entry without data. After this many in a row, the search for an entry with data ends. */
+/**
+ * The search backwards for an entry with data gives up after this many empty entries. Each election adds one empty
+ * entry to the log.
+ */
 const EMPTY_ENTRIES_MAX = 64;
 const REMEMBERED_MAX = 16;
 
-/** 0 for an entry without data. */
+/** Returns the CRC-32C of an entry's data, which is 0 for an empty entry. */
 export const checksumOf = ({ data }: Entry): number => crc32c(data, 0, data.length);
 
 export class OwnLog {
   readonly #source: Pick<BackupSource, 'entries' | 'termOf' | 'position'>;
-  /** Entries that backup files name. The one that was needed last is at the end. */
+  /**
+   * Applied entries that backup files name, kept so that they can be compared after the log is compacted. The most
+   * recently used one is last.
+   */
   #remembered: readonly EntryId[] = [];
-  /** The newest entry that was sampled. On an idle cluster it is the one that the next backup file will name. */
+  /**
+   * The newest applied log entry that a periodic time sample has seen. On an idle cluster, the next backup file will
+   * name this entry.
+   */
   #newest: EntryId | undefined;
 
   constructor(source: Pick<BackupSource, 'entries' | 'termOf' | 'position'>) {
     this.#source = source;
   }
 
-  /** What is known beyond the log, to be kept across restarts. */
+  /**
+   * The applied log entries to save in `backup-lineage.json`, so that the member can still compare them with the backup
+   * after a restart.
+   */
   get remembered(): readonly EntryId[] {
     const newest = this.#newest;
     const isListed = this.#remembered.some(({ index }) => index === newest?.index);
@@ -39,8 +54,9 @@ export class OwnLog {
   }
 
   /**
-   * Identifies the newest applied entry, right after a quorum has confirmed that the member is up to date. What it remembers beyond that
-   * entry is from before its disk was rolled back, and is forgotten.
+   * Returns the id of the newest applied entry. It is called right after a quorum has confirmed that the member is up
+   * to date. Any remembered entry with a higher index must therefore date from before the member's disk was rolled
+   * back, and is forgotten.
    */
   confirmed({ index, term }: Pick<EntryId, 'index' | 'term'>): EntryId {
     if (this.#newest?.index === index) return this.#newest;
@@ -49,7 +65,7 @@ export class OwnLog {
     return this.#newest;
   }
 
-  /** The checksum of an `EntryId` with this index; 0 if unknown. */
+  /** Returns the checksum of the newest entry with data at or before this index, or 0 if it is unknown. */
   checksumAt(index: number): number {
     for (let at = index; at > 0 && at > index - EMPTY_ENTRIES_MAX; at--) {
       const [entry] = this.#source.entries(at, at, 1) ?? [];
@@ -60,7 +76,10 @@ export class OwnLog {
     return 0;
   }
 
-  /** An equal index and term prove nothing: clusters with equal flags go through the same terms. Only an equal checksum does. */
+  /**
+   * Compares an entry with the member's own. An equal index and term prove nothing, because clusters with equal flags
+   * go through the same terms; only an equal checksum does.
+   */
   relationTo({ index, term, checksum }: EntryId): Relation {
     if (index > this.#source.position().index) return 'ahead';
     const ownTerm = this.termAt(index);
@@ -75,7 +94,7 @@ export class OwnLog {
     return this.#source.termOf(index) ?? this.#recall(index)?.term;
   }
 
-  /** Whether the log still has every applied entry after this one. */
+  /** Whether the member's log still has every applied entry after this index. */
   hasAllAfter(index: number): boolean {
     const next = index + 1;
     return (

@@ -1,4 +1,7 @@
-/** Restores what an operator asks for: chooses the history and the state, works around damaged files, or refuses and says why. */
+/**
+ * Carries out an operator's restore request: chooses the backup history (one sequence of Raft log entries) and the
+ * entry to restore, and works around damaged files. If the state cannot be restored exactly, it fails with the reason.
+ */
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock, type Replay } from '@kv/member';
@@ -16,19 +19,21 @@ import { BackupError, DamagedFile } from './errors.js';
 import type { BackupFile } from './file-name.js';
 import { counterOf, type BackupHistory, type Goal } from './history.js';
 import { readLogFile } from './log-file.js';
-import { restoreMoment, type OpenStore } from './restore-moment.js';
+import { restoreMoment, type OpenStore } from './replay-run.js';
 import { entryAtTime } from './restore-time.js';
 import type { Run } from './runs.js';
 import type { BackupTarget } from './target/target.js';
 
 export interface RestoreRequest {
-  /** The id of a history. It is needed only where several could be meant. */
+  /** The id of the backup history to restore from. It is needed only if several histories could be meant. */
   readonly history?: string | undefined;
-  /** Default: the newest state that was backed up. */
+  /** The revision, log index or time to restore. The default is the newest state that was backed up. */
   readonly at?: RestoreQuery | undefined;
 }
 
-/** Names a state exactly: a request for this history and this index restores the same data again. */
+/**
+ * Identifies a restored state exactly: a request for this backup history and this index restores the same data again.
+ */
 export interface RestorePoint {
   readonly history: string;
   readonly index: number;
@@ -37,14 +42,17 @@ export interface RestorePoint {
 }
 
 export interface Restored {
-  /** The caller closes it. The store is then at `storeIn(folder)`. */
+  /** The restored store, still open. After the caller has closed it, its file is at `storeIn(folder)`. */
   readonly replay: Replay;
   readonly point: RestorePoint;
-  /** What is wrong with each file that the restore had to work around. */
+  /** One error message for each damaged file that the restore had to work around. */
   readonly bypassed: readonly string[];
 }
 
-/** The history that the request means. Throws BackupError `missing`, which lists the histories. */
+/**
+ * Returns the history that the request refers to. If that is unclear, throws BackupError `missing`, whose message lists
+ * the histories.
+ */
 export function historyFor(
   { address }: BackupTarget,
   catalogue: Catalogue,
@@ -55,7 +63,10 @@ export function historyFor(
   return chooseHistory(catalogue.histories, at);
 }
 
-/** Builds exactly the requested state in `folder`, which is empty and which the caller removes. Throws as `restoreMoment` does. */
+/**
+ * Builds a store with exactly the requested state in `folder`, which must be empty and which the caller removes. Throws
+ * as `restoreMoment` does.
+ */
 export async function restorePoint(
   target: BackupTarget,
   catalogue: Catalogue,
@@ -94,7 +105,8 @@ async function goalOf(
   if (query === undefined) return { index: end.index };
   if (!('timeMs' in query)) return query;
   const index = await entryAtTime(target, files, query.timeMs, systemClock.wallMs());
-  // The marks in the oldest log file may date states from before the oldest full backup.
+  // The time marks in the oldest log file may refer to states from before the oldest full backup, which cannot be
+  // restored.
   const oldest = history.spans()[0]?.from.index ?? 0;
   if (index === undefined || index < oldest) throw notInHistory(history, query);
   return { index };
@@ -127,9 +139,10 @@ function unreachable(
 }
 
 /**
- * Log files overlap when a leader that had just been replaced wrote the same entries as its successor, which is harmless. They also overlap
- * when two clusters that were started from copies of one disk both continued the history before each noticed the other. The entries then
- * differ, and nothing says which cluster the operator means.
+ * Throws if overlapping log files disagree about an entry that the restore has to apply. Files overlap harmlessly when
+ * a leader that had just been replaced wrote the same entries as its successor. They also overlap when two clusters
+ * that were started from copies of one disk both continued the backup history before noticing each other. The entries
+ * then differ, and it is unknown which cluster the operator means.
  */
 async function assertOneWriter(
   target: BackupTarget,

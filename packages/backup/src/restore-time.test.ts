@@ -5,7 +5,7 @@
 import { seededRandom } from '@kv/member/testing';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { removeFolders } from '../test/memory-backup.js';
-import { intervalMs, nameAsReleased, restore, Site, stopAll } from '../test/scenes.js';
+import { INTERVAL_MS, nameAsReleased, restore, Site, stopAll } from '../test/scenes.js';
 import { BackupError } from './errors.js';
 import { MemoryTarget } from './testing/memory-target.js';
 
@@ -13,7 +13,7 @@ afterEach(stopAll);
 afterAll(removeFolders);
 
 const firstSeed = Number(process.env['BACKUP_SEED'] ?? 1);
-/** Beyond the present of the machine that runs the test. */
+/** A clock offset that is far in the future even for the machine that runs the test. */
 const farAheadMs = 100 * 365 * 24 * 3_600_000;
 
 const stateAt = async ({ target }: Site, timeMs: number): Promise<string> =>
@@ -39,7 +39,7 @@ async function crashAfterWrite(site: Site): Promise<number> {
 
 describe.each(['this release', 'release 0.2.0'])('in files of %s', (release) => {
   const finish = async (site: Site): Promise<void> => {
-    await site.wait(intervalMs);
+    await site.wait(INTERVAL_MS);
     await site.stopBackup();
     if (release !== 'this release') nameAsReleased(site.target);
   };
@@ -77,7 +77,7 @@ it('one start with a clock that is far ahead costs only the times of that start'
   site.skewMs = 0;
   await site.startBackup().save('later');
   const laterMs = site.nowMs + 1000;
-  await site.wait(intervalMs);
+  await site.wait(INTERVAL_MS);
   await site.save('last');
   await expect(stateAt(site, duringMs)).rejects.toThrow('cannot tell to a second');
   expect(await stateAt(site, laterMs)).toBe('k0=later');
@@ -101,20 +101,21 @@ it.each([0, 1, 2, 3].map((n) => firstSeed + n))('seed %i: exact or refused', asy
       await site.memory.crash();
       site.startBackup();
     } else if (fault === 1) {
-      // A wrong clock can only be noticed if the right one has left marks before and after it.
-      await site.wait(intervalMs);
+      // A wrong clock can only be noticed if there are time marks from the correct clock before and after the wrong
+      // ones.
+      await site.wait(INTERVAL_MS);
       site.skewMs = [farAheadMs, 8000, -8000][random(3)] ?? 0;
       await write();
       await write();
       site.skewMs = 0;
-      await site.wait(intervalMs);
+      await site.wait(INTERVAL_MS);
     } else await write();
   }
-  await site.wait(3 * intervalMs);
+  await site.wait(3 * INTERVAL_MS);
   let restored = 0;
   const times = 60;
   for (let n = 0; n < times; n++) {
-    const timeMs = startMs + random(site.nowMs - startMs - intervalMs);
+    const timeMs = startMs + random(site.nowMs - startMs - INTERVAL_MS);
     const oldest = writes.findLastIndex((each) => each.timeMs < timeMs - 1000);
     const allowed = writes.slice(oldest).filter((each) => each.timeMs <= timeMs);
     const state = await stateAt(site, timeMs).catch((error: unknown) => {

@@ -1,9 +1,10 @@
 /**
- * Finds the log entry that a time stands for. The answer is exact or refused: the state includes every write that was acknowledged more than
- * a second before the time, and none that began after it.
+ * Finds the log entry to restore for a given time. The result is either exact or refused: the restored state includes
+ * every write that was acknowledged more than a second before that time, and no write that began after it.
  *
- * A time mark proves this for the times that it covers. No mark covers a time at which no member could reach a quorum, or whose marks were
- * lost in a crash. A mark is only as right as the clock that made it, so a time is also refused if other marks contradict the chosen one.
+ * A time mark proves this for the times that it covers. No mark covers a time at which no member could reach a quorum,
+ * or whose marks were lost in a crash. A mark is only as correct as the clock that made it, so a time is also refused
+ * if other marks contradict the chosen one.
  */
 import { isoTime } from './describe.js';
 import { BackupError } from './errors.js';
@@ -14,12 +15,17 @@ import type { BackupTarget } from './target/target.js';
 const PRECISION_MS = 1000;
 /** How far the clock of the restoring machine may be behind those of the members. */
 const CLOCK_SKEW_MS = 60_000;
-/** A member that has restarted is expected to see a new term within this time. */
+/**
+ * A restarted member is expected to see a new term within this time. In backups of release 0.2.0, the time marks up to
+ * this long after the requested time are searched for signs of a restart.
+ */
 const ELECTION_MS = 10_000;
 
 /**
- * `files` are those of one history, sorted by index. `nowMs` is the present: marks from its future are known to be wrong, so they contradict
- * nothing. Returns undefined if the time lies before or after the history. Throws BackupError `missing` if the time is imprecise.
+ * Returns the index of the log entry that was the newest at `timeMs`, or undefined if that time lies before or after
+ * the backup history. `files` are the files of that history, sorted by index. `nowMs` is the current time: time marks
+ * dated after it are known to be wrong, so they cannot contradict others. Throws BackupError `missing` if the entry
+ * cannot be determined to within a second.
  */
 export async function entryAtTime(
   target: BackupTarget,
@@ -57,7 +63,7 @@ export async function entryAtTime(
   return chosen.index;
 }
 
-/** Of the marks that were made by that time, the one of the newest entry. */
+/** Returns the time mark with the highest index among those that were made at or before `timeMs`. */
 async function newestMarkBy(
   target: BackupTarget,
   files: readonly BackupFile[],
@@ -83,8 +89,10 @@ async function marksOf(target: BackupTarget, file: BackupFile): Promise<readonly
 }
 
 /**
- * Release 0.2.0 recorded only when it first saw an entry. Writes that it had not backed up at a crash got the date of the restart, and after
- * a start with a clock that was ahead, all writes got that date. Both cases can be recognized by the marks that follow the time.
+ * Finds the entry for a time in a backup history of release 0.2.0, which recorded only when it first saw an entry.
+ * Writes that it had not backed up before a crash got the time of the restart, and after a start with a clock that ran
+ * ahead, all writes got that clock's time. Both cases are recognized from the marks that follow the requested time, and
+ * are refused.
  */
 async function legacyEntryAt(
   target: BackupTarget,

@@ -10,33 +10,42 @@
  */
 import { isSameEntry, type BackupFile } from './file-name.js';
 
-/** A full backup, and the log files to apply to it, in order. */
+/**
+ * A full backup, and the log files to apply to it, in order. `image` is the full backup, and `end` is the last file of
+ * the run.
+ */
 export interface Run {
   readonly image: BackupFile;
   readonly logs: readonly BackupFile[];
   readonly end: BackupFile;
-  /** Nothing was written between `end` and this time. */
+  /** The last time at which the last log entry of the file `end` is known to have been the cluster's newest. */
   readonly untilMs: number;
-  /** Every file of the run's history. A restore by time checks them for signs of a wrong clock. */
+  /**
+   * Every file of the backup history that this full backup belongs to. A restore by time checks them for signs of a
+   * wrong clock.
+   */
   readonly files?: readonly BackupFile[];
 }
 
-/** One run for each full backup. The runs that reach furthest come first, and among them the one with the least log to apply. */
+/**
+ * Returns one run (a full backup and the log files after it) for each full backup. The runs that reach the highest
+ * index come first, and among them the one with the least log to apply.
+ */
 export function runsOf(files: readonly BackupFile[]): readonly Run[] {
   const logs = files.filter(({ kind }) => kind === 'log').sort((a, b) => a.first - b.first);
   const idle = files.filter(({ kind }) => kind === 'idle');
   return files
     .filter(({ kind }) => kind === 'db')
-    .map((image): Run => {
+    .map((fullBackup): Run => {
       const path = longestPath(
-        image,
-        logs.filter(({ chain }) => chain === image.chain),
+        fullBackup,
+        logs.filter(({ chain }) => chain === fullBackup.chain),
       );
-      const end = path.at(-1) ?? image;
+      const end = path.at(-1) ?? fullBackup;
       const untilMs = idle
         .filter((file) => file.chain === end.chain && isSameEntry(file, end))
         .reduce((newest, { timeMs }) => Math.max(newest, timeMs), end.timeMs);
-      return { image, logs: path, end, untilMs, files };
+      return { image: fullBackup, logs: path, end, untilMs, files };
     })
     .sort(
       (a, b) =>
@@ -46,11 +55,14 @@ export function runsOf(files: readonly BackupFile[]): readonly Run[] {
     );
 }
 
-/** `logs` are sorted by their first entry. Of the files that can follow, the one that reaches furthest is taken. */
-function longestPath(image: BackupFile, logs: readonly BackupFile[]): readonly BackupFile[] {
+/**
+ * Returns the longest gapless sequence of log files after a full backup. `logs` must be sorted by their first entry.
+ * Where several files could come next, the one that reaches the highest index is taken.
+ */
+function longestPath(fullBackup: BackupFile, logs: readonly BackupFile[]): readonly BackupFile[] {
   const path: BackupFile[] = [];
-  let last = image;
-  let next = image;
+  let last = fullBackup;
+  let next = fullBackup;
   for (const log of logs) {
     if (log.first > last.index + 1) {
       if (log.first > next.index + 1) break;

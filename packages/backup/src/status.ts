@@ -1,9 +1,12 @@
-/** What a member says of its backup: to people, to metrics, and in the log. */
+/** Reports the state of the continuous backup in three forms: a status object, Prometheus metrics and log messages. */
 import type { Logger, Metrics } from '@kv/member';
 import type { Moment } from './file-name.js';
 import type { BackupHistory } from './history.js';
 
-/** A moment as JSON has it: a revision may exceed what JSON's numbers hold elsewhere. */
+/**
+ * A restore point in JSON. The revision is a string, because a 64-bit integer does not fit into a JSON number in every
+ * client.
+ */
 export interface MomentStatus {
   readonly revision: string;
   readonly time: string;
@@ -11,15 +14,18 @@ export interface MomentStatus {
 
 export interface BackupStatus {
   readonly target: string;
-  /** Whether this member writes the backup: the leader does. */
+  /** Whether this member writes the backup, which is the case while it is the leader. */
   readonly isWriter: boolean;
-  /** The newest moment that can be restored. */
+  /** The newest restore point in the backup; null if there is none. */
   readonly backup: MomentStatus | null;
-  /** The newest moment that a trial has restored, and when. */
+  /** The revision and the time of the last successful restore verification; null if there was none. */
   readonly trial: MomentStatus | null;
-  /** Why the last attempt of this member failed, or that the backup is outdated; empty if all is well. */
+  /**
+   * The reason why this member's last attempt to write or verify the backup failed, or a notice that the backup is
+   * outdated. It is empty if all is well.
+   */
   readonly error: string;
-  /** The id of the history that this member's log continues; null if there is none. */
+  /** The id of the backup history that this member's log continues; null if there is none. */
   readonly history?: string | null;
 }
 
@@ -27,10 +33,10 @@ const OUTDATED = 'the backup is older than --backup-interval';
 
 export type Work = 'backup' | 'trial';
 
-export const momentStatus = (moment: Moment | undefined): MomentStatus | null =>
-  moment === undefined
+export const restorePointStatus = (state: Moment | undefined): MomentStatus | null =>
+  state === undefined
     ? null
-    : { revision: String(moment.revision), time: new Date(moment.timeMs).toISOString() };
+    : { revision: String(state.revision), time: new Date(state.timeMs).toISOString() };
 
 export class BackupReports {
   readonly #logger: Logger;
@@ -45,14 +51,15 @@ export class BackupReports {
     this.#logger = logger;
     this.#failures = metrics.counter(
       'kv_backup_failures_total',
-      'Attempts to write the backup, or to restore it on trial, that failed.',
+      'Failed attempts to write the backup or to verify a restore.',
       ['work'],
     );
-    // Prometheus sees no increase in a counter that first appears with its first failure.
+    // Start the failure counters of backups and of verifications at 0. Prometheus would see no increase in a counter
+    // that first appears with the value 1.
     for (const work of ['backup', 'trial'] satisfies Work[]) this.#failures.inc(0, work);
     this.#succeeded = metrics.gauge(
       'kv_backup_last_success_timestamp_seconds',
-      'When the backup last had everything, and when it was last restored on trial, as far as this member knows.',
+      'Unix time at which the backup was last up to date, and of the last successful restore verification, as far as this member knows.',
       ['work'],
     );
     this.#otherCount = metrics.gauge(
@@ -87,7 +94,7 @@ export class BackupReports {
     if (!wasOutdated) this.#logger.log('warn', OUTDATED, { hint });
   }
 
-  /** Warns whenever the set of histories beside the cluster's own changes. */
+  /** Logs a warning whenever the set of backup histories other than the cluster's own changes. */
   otherHistories(own: BackupHistory, all: readonly BackupHistory[], target: string): void {
     const others = all.filter(({ id, end }) => id !== own.id && end !== undefined);
     const ids = others.map(({ id }) => id).join(',');
@@ -111,7 +118,7 @@ export class BackupReports {
     if (this.#errors.delete(work)) this.#logger.log('info', `the ${work} works again`);
   }
 
-  /** The same reason is logged once. */
+  /** Counts a failure and logs it. A failure with the same message as the previous one is not logged again. */
   failed(work: Work, error: Error): void {
     this.#failures.inc(1, work);
     if (this.#errors.get(work) === error.message) return;

@@ -1,4 +1,4 @@
-/** Writes single files of a backup. Each appears only when it is complete. */
+/** Writes log files and empty marker files to the backup target. A file becomes visible only when it is complete. */
 import type { BackupSource, Clock } from '@kv/member';
 import type { AppliedMark } from './applied-marks.js';
 import { withDigest } from './digest.js';
@@ -6,7 +6,7 @@ import { logName, type EntryId } from './file-name.js';
 import { encodeEntries, encodeTrailer } from './log-file.js';
 import type { BackupTarget } from './target/target.js';
 
-/** Bytes of entries that one event-loop iteration copies and hashes. */
+/** How many bytes of log entries are copied and hashed in one event-loop iteration. */
 const SLICE_BYTES: number = 256 * 1024;
 
 export interface LogWriterParts {
@@ -15,7 +15,10 @@ export interface LogWriterParts {
   readonly clock: Pick<Clock, 'soon'>;
 }
 
-/** A log file to write: the entries after `base` up to `end`, and the marks of these entries and of `base`. */
+/**
+ * The contents of one log file: the entries after `base` up to `end`, and the time marks of these entries and of
+ * `base`.
+ */
 export interface LogPart {
   readonly base: EntryId;
   readonly end: AppliedMark;
@@ -29,7 +32,7 @@ export async function writeLog(
   signal: AbortSignal,
 ): Promise<void> {
   const { base, end, marks } = part;
-  // The clock may have been set, so the first mark need not be the earliest.
+  // The clock may have been set back, so the first time mark is not necessarily the earliest.
   const sinceMs = marks.reduce((min, { timeMs }) => Math.min(min, timeMs), Infinity);
   const timeMs = marks.reduce((max, mark) => Math.max(max, mark.timeMs, mark.untilMs), 0);
   const name = logName(folder, { ...end, timeMs }, sinceMs, base.index + 1);
@@ -52,7 +55,9 @@ async function* logContent(
   yield encodeTrailer(marks, base);
 }
 
-/** Writes a file whose name says everything. */
+/**
+ * Writes a marker file, whose information is all in its name. It holds only the SHA-256 that ends every backup file.
+ */
 export const writeEmpty = (
   target: BackupTarget,
   name: string,
@@ -60,5 +65,5 @@ export const writeEmpty = (
 ): Promise<void> => target.write(name, withDigest(nothing()), signal);
 
 async function* nothing(): AsyncGenerator<Uint8Array> {
-  // The file consists of its digest.
+  // No chunks are yielded, so the file consists of its trailing SHA-256 alone.
 }

@@ -1,21 +1,21 @@
-/** A history from a seed: written to a member, and remembered by a model as the keys that there were at each revision. */
+/** Generates a seeded workload, applies it to a member, and records in a model which keys existed at each revision. */
 import { keyFromBytes, valueOf, type MvccStore } from '@kv/mvcc';
 
 const KEYS = 30;
 const nameOf = (n: number): string => `k${n}`;
 
-/** What a history does to a member; each resolves to the revision after it. */
+/** The operations that the workload performs on a member. Each resolves to the revision after it. */
 export interface HistoryWriter {
   put(key: string, value: string, lease: bigint): Promise<number>;
   remove(keys: readonly string[]): Promise<number>;
-  /** In one revision. */
+  /** Puts all keys in a single revision. */
   putAll(keys: readonly string[], value: string): Promise<number>;
   grant(lease: bigint): Promise<void>;
   revoke(lease: bigint): Promise<number>;
 }
 
 export class History {
-  /** By revision: the pairs, as text. */
+  /** The key-value pairs at each revision, formatted as text. */
   readonly states = new Map<number, string>();
   readonly #writer: HistoryWriter;
   readonly #random: (bound: number) => number;
@@ -78,7 +78,7 @@ const textOf = (pairs: ReadonlyMap<string, { readonly value: string }>): string 
     .sort()
     .join(' ');
 
-/** The newest state of a store, in the form of {@link History.states}. */
+/** Returns the store's current key-value pairs as text, in the form of {@link History.states}. */
 export function stateOf(store: MvccStore): string {
   const view = store.readNewest();
   const pairs = new Map<string, { readonly value: string }>();

@@ -1,4 +1,4 @@
-/** Backups of members in memory, on a clock that the test turns. */
+/** Test helpers that back up in-memory members on a fake clock, and restore from those backups. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,12 +21,12 @@ import {
   type BackupParts,
   type BackupSettings,
 } from '../src/continuous-backup.js';
-import { restoreMoment, type OpenStore } from '../src/restore-moment.js';
+import { restoreMoment, type OpenStore } from '../src/replay-run.js';
 import type { BackupTarget } from '../src/target/target.js';
-import { runTrial } from '../src/trial.js';
+import { runTrial } from '../src/verification/restore-and-hash.js';
 import type { HistoryWriter } from './history.js';
 
-/** Test files share a process, so the folder is made again after one of them has removed it. */
+/** The scratch folder. Test files share a process, so it is created again after one of them has removed it. */
 let scratch: string | undefined;
 
 export function newFolder(): string {
@@ -39,7 +39,7 @@ export function removeFolders(): void {
   scratch = undefined;
 }
 
-export const hourMs = 3_600_000;
+export const HOUR_MS = 3_600_000;
 
 export function backUp(
   { member }: MemoryMember,
@@ -56,7 +56,10 @@ export function backUp(
     logger,
     metrics: noMetrics,
     settings: {
-      ...{ intervalMs: 60_000, fullIntervalMs: 24 * hourMs, keep: 3, verifyIntervalMs: 0 },
+      intervalMs: 60_000,
+      fullIntervalMs: 24 * HOUR_MS,
+      keep: 3,
+      verifyIntervalMs: 0,
       ...settings,
     },
     tryOut: (task) => runTrial(target, { ...task, folder: newFolder() }),
@@ -66,7 +69,10 @@ export function backUp(
   return backup;
 }
 
-/** Lets time pass, real and that of the test, until it holds: disks take their own. */
+/**
+ * Advances the fake clock until `holds` returns true. Real time passes as well, because disk I/O does not follow the
+ * fake clock.
+ */
 export async function until(clock: FakeClock, holds: () => boolean, what: string): Promise<void> {
   for (let n = 0; n < 2000; n++) {
     if (holds()) return;
@@ -75,25 +81,25 @@ export async function until(clock: FakeClock, holds: () => boolean, what: string
   throw new Error(`it never came to this: ${what}`);
 }
 
-/** Hands the store of that moment to `look`. */
-export async function atMoment<T>(
+/** Restores the requested state into a scratch store, and passes that store to `inspect`. */
+export async function withRestored<T>(
   target: BackupTarget,
   query: MomentQuery | undefined,
-  look: (replay: Replay) => T,
+  inspect: (replay: Replay) => T,
   openStore?: OpenStore,
 ): Promise<T> {
   const folder = newFolder();
   const run = new Catalogue(await target.list()).find(query);
   const replay = await restoreMoment(target, run, folder, query, openStore);
   try {
-    return look(replay);
+    return inspect(replay);
   } finally {
     await replay.store.close();
     rmSync(folder, { recursive: true });
   }
 }
 
-/** Far quicker, for many moments. */
+/** Restores into memory instead of SQLite, which is much faster for tests that restore many states. */
 export const inMemory: OpenStore = () => Promise.resolve(new MemoryBackend());
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
@@ -101,7 +107,7 @@ const revisionOf = (answer: {
   readonly header?: { readonly revision: bigint } | undefined;
 }): number => Number(answer.header?.revision);
 
-/** `leader`: which member is asked. */
+/** `leader` returns the member to which the requests are sent. */
 export function historyWriter(leader: () => MemoryMember): HistoryWriter {
   const transact = async (ops: readonly RequestOp[]) =>
     revisionOf(await leader().call(kvService.txn, TxnRequest.create({ success: [...ops] })));

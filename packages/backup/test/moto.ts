@@ -1,4 +1,7 @@
-/** A server that speaks S3's protocol on this machine: moto, from PyPI, where it is installed. Nothing else is ever asked. */
+/**
+ * Starts moto, an S3 mock server from PyPI, on this machine if it is installed. The tests never contact any other S3
+ * server.
+ */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
@@ -9,13 +12,15 @@ const program = process.env['MOTO_SERVER'] ?? 'moto_server';
 
 export const isMotoInstalled = spawnSync(program, ['--help']).status === 0;
 
-/** To be set before a client is made: it looks for credentials elsewhere otherwise. */
-export const awsVariables = {
+/**
+ * Environment variables to set before an S3 client is created. Without them the client would look for real credentials.
+ */
+export const AWS_VARIABLES = {
   AWS_ACCESS_KEY_ID: 'test',
   AWS_SECRET_ACCESS_KEY: 'test',
   AWS_REGION: 'us-east-1',
   AWS_EC2_METADATA_DISABLED: 'true',
-  // What the user of this machine has set up there is not for tests.
+  // The tests must not read the AWS configuration of the user who runs them.
   AWS_CONFIG_FILE: '/dev/null',
   AWS_SHARED_CREDENTIALS_FILE: '/dev/null',
 } as const;
@@ -39,9 +44,9 @@ export class Moto {
     this.#process = process;
   }
 
-  /** With a bucket of this name. */
+  /** Starts the server, and creates a bucket with this name. */
   static async start(bucket: string): Promise<Moto> {
-    Object.assign(process.env, awsVariables);
+    Object.assign(process.env, AWS_VARIABLES);
     const port = await freePort();
     const server = spawn(program, ['-H', '127.0.0.1', '-p', String(port)], { stdio: 'ignore' });
     const moto = new Moto(`http://127.0.0.1:${port}`, server);

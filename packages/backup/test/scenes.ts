@@ -1,4 +1,7 @@
-/** What the tests of histories and of times share: members with a backup, and restores as `kvutl` makes them. */
+/**
+ * Helpers for the tests of backup histories (separate sequences of log entries in one backup) and of restores by time:
+ * members with a backup, and restores that work as those of `kvutl` do.
+ */
 import type { LogFields, Logger } from '@kv/member';
 import { FakeClock, MemoryMember } from '@kv/member/testing';
 import { kvService, PutRequest } from '@kv/proto';
@@ -7,11 +10,11 @@ import type { BackupParts, BackupSettings, ContinuousBackup } from '../src/conti
 import type { Lineage, LineageStore } from '../src/lineage.js';
 import { restorePoint, type RestoreRequest } from '../src/restore-point.js';
 import type { MemoryTarget } from '../src/testing/memory-target.js';
-import { checkHistory } from '../src/verify.js';
+import { checkHistory } from '../src/check-files.js';
 import { stateOf } from './history.js';
 import { backUp, inMemory, newFolder, until } from './memory-backup.js';
 
-export const intervalMs = 4000;
+export const INTERVAL_MS = 4000;
 
 const running: (() => Promise<void>)[] = [];
 
@@ -38,13 +41,13 @@ export function recordingLogger(lines: string[]): Logger {
   };
 }
 
-/** One member and its backup. All have the same flags, and so the same cluster id. */
+/** One member and its backup. All such members have the same flags, and so the same cluster id. */
 export class Site {
   readonly memory: MemoryMember;
   readonly target: MemoryTarget;
   readonly lines: string[] = [];
   lineage = memoryLineage();
-  /** Added to the wall clock that the backup reads. */
+  /** An offset that is added to the wall clock that the backup reads. */
   skewMs = 0;
   #backup: ContinuousBackup | undefined;
 
@@ -53,7 +56,10 @@ export class Site {
     this.target = target;
   }
 
-  /** Members that start in the same millisecond of a test's clock make the same entries: they are copies of one disk. */
+  /**
+   * Two members that start in the same millisecond of the fake clock create identical log entries, so they act like
+   * copies of one disk.
+   */
   static async open(target: MemoryTarget, startMs = 0): Promise<Site> {
     const clock = new FakeClock(Date.parse('2024-01-01T00:00:00Z') + startMs);
     const config = { snapshotCatchupEntries: 20 };
@@ -81,23 +87,30 @@ export class Site {
   startBackup(settings: Partial<BackupSettings> = {}, more: Partial<BackupParts> = {}): this {
     const { clock } = this.memory;
     const logger = recordingLogger(this.lines);
-    this.#backup = backUp(this.memory, this.target, clock, { intervalMs, ...settings }, logger, {
-      lineage: this.lineage,
-      clock: {
-        wallMs: () => clock.wallMs() + this.skewMs,
-        monotonicMs: () => clock.monotonicMs(),
-        after: (ms, callback) => clock.after(ms, callback),
-        every: (ms, callback) => clock.every(ms, callback),
-        soon: (callback) => {
-          clock.soon(callback);
+    this.#backup = backUp(
+      this.memory,
+      this.target,
+      clock,
+      { intervalMs: INTERVAL_MS, ...settings },
+      logger,
+      {
+        lineage: this.lineage,
+        clock: {
+          wallMs: () => clock.wallMs() + this.skewMs,
+          monotonicMs: () => clock.monotonicMs(),
+          after: (ms, callback) => clock.after(ms, callback),
+          every: (ms, callback) => clock.every(ms, callback),
+          soon: (callback) => {
+            clock.soon(callback);
+          },
         },
+        ...more,
       },
-      ...more,
-    });
+    );
     return this;
   }
 
-  /** As a crash does: what was not written is lost. */
+  /** Stops the backup as a crash would, without writing the entries that it still lacks. */
   async stopBackup(): Promise<void> {
     const closing = this.#backup?.close();
     await this.memory.clock.settle();
@@ -152,7 +165,7 @@ export async function problemsOf(target: MemoryTarget): Promise<readonly string[
   return problems;
 }
 
-/** The name of the file of this kind that ends with this revision. */
+/** Returns the name of the backup file of this kind (such as `db` or `log`) whose last entry has this revision. */
 export async function fileOf(target: MemoryTarget, kind: string, revision: number) {
   const { files } = await catalogueOf(target);
   const found = files.find((file) => file.kind === kind && file.revision === revision);
@@ -160,7 +173,10 @@ export async function fileOf(target: MemoryTarget, kind: string, revision: numbe
   return found.name;
 }
 
-/** Gives the files of every history the names of release 0.2.0, which had no notes. Its reader ignores the other additions. */
+/**
+ * Renames the files of every backup history to the scheme of release 0.2.0, which had no notes (the marker files that
+ * record forks and gaps). The contents can stay, because the reader for that release's files ignores the newer fields.
+ */
 export function nameAsReleased(target: MemoryTarget): void {
   for (const [name, content] of [...target.files]) {
     target.files.delete(name);

@@ -2,10 +2,10 @@
  * The branch pages above the leaves of one bucket, a page under way for each level. Each has two children at least, which bbolt relies on
  * when it removes keys: so a page that is full is written without its last two children, and the next one begins with them.
  */
-import { elementBytes, pageHeaderBytes, PageType } from './layout.js';
+import { ELEMENT_BYTES, PAGE_HEADER_BYTES, PageType } from './layout.js';
 import type { PageOutput } from './page-output.js';
 
-const childrenMin = 2;
+const CHILDREN_MIN = 2;
 
 interface Child {
   readonly firstKey: Uint8Array;
@@ -19,47 +19,47 @@ interface Level {
 }
 
 export class Branches {
-  private readonly output: PageOutput;
+  readonly #output: PageOutput;
   /** From the leaves upwards. */
-  private readonly levels: Level[] = [];
+  readonly #levels: Level[] = [];
 
   constructor(output: PageOutput) {
-    this.output = output;
+    this.#output = output;
   }
 
   /** A page of the level below, behind all earlier ones. */
   add(firstKey: Uint8Array, page: number, at = 0): void {
-    const level = (this.levels[at] ??= { children: [], bytes: pageHeaderBytes });
+    const level = (this.#levels[at] ??= { children: [], bytes: PAGE_HEADER_BYTES });
     level.children.push({ firstKey, page });
-    level.bytes += elementBytes + firstKey.length;
-    const isFull = level.bytes > this.output.pageBytes;
-    if (isFull && level.children.length >= 2 * childrenMin) {
-      this.write(level, at, level.children.length - childrenMin);
+    level.bytes += ELEMENT_BYTES + firstKey.length;
+    const isFull = level.bytes > this.#output.pageBytes;
+    if (isFull && level.children.length >= 2 * CHILDREN_MIN) {
+      this.#write(level, at, level.children.length - CHILDREN_MIN);
     }
   }
 
   /** Writes what is left. Returns the page of the root. */
   finish(): number {
     for (let at = 0; ; at++) {
-      const level = this.levels[at];
+      const level = this.#levels[at];
       const [only, second] = level?.children ?? [];
       if (level === undefined || only === undefined) throw new Error('a bucket has a leaf');
       if (second === undefined) return only.page;
-      this.write(level, at, level.children.length);
+      this.#write(level, at, level.children.length);
     }
   }
 
   /** Writes a page with the first `count` children, which leave the level. */
-  private write(level: Level, at: number, count: number): void {
+  #write(level: Level, at: number, count: number): void {
     const children = level.children.splice(0, count);
-    const table = count * elementBytes;
+    const table = count * ELEMENT_BYTES;
     const size = children.reduce(
       (sum, { firstKey }) => sum + firstKey.length,
-      pageHeaderBytes + table,
+      PAGE_HEADER_BYTES + table,
     );
-    level.bytes -= size - pageHeaderBytes;
-    const { id, bytes, start } = this.output.add(PageType.branch, count, size);
-    let element = start + pageHeaderBytes;
+    level.bytes -= size - PAGE_HEADER_BYTES;
+    const { id, bytes, start } = this.#output.add(PageType.branch, count, size);
+    let element = start + PAGE_HEADER_BYTES;
     let data = element + table;
     for (const { firstKey, page } of children) {
       bytes.writeUInt32LE(data - element, element);
@@ -67,7 +67,7 @@ export class Branches {
       bytes.writeUInt32LE(page % 2 ** 32, element + 8);
       bytes.writeUInt32LE(Math.floor(page / 2 ** 32), element + 12);
       bytes.set(firstKey, data);
-      element += elementBytes;
+      element += ELEMENT_BYTES;
       data += firstKey.length;
     }
     this.add(children[0]?.firstKey ?? new Uint8Array(0), id, at + 1);

@@ -3,11 +3,11 @@
  * that all of them are named.
  */
 import { BoltError, damaged } from './errors.js';
-import { bucketFlag, metaPages } from './layout.js';
+import { BUCKET_FLAG, META_PAGES } from './layout.js';
 import type { TreePage } from './page.js';
 import type { BoltReader } from './reader.js';
 
-const problemsMax = 100;
+const PROBLEMS_MAX = 100;
 /** Of branches and buckets together. etcd's files have fewer than ten levels, and the stack has room for some thousands. */
 const DEPTH_MAX = 256;
 
@@ -19,103 +19,103 @@ export function checkDatabase(database: BoltReader): readonly string[] {
 }
 
 class Check {
-  private readonly database: BoltReader;
-  private readonly seen: Uint8Array;
-  private readonly problems: string[] = [];
-  private depth = 0;
+  readonly #database: BoltReader;
+  readonly #seen: Uint8Array;
+  readonly #problems: string[] = [];
+  #depth = 0;
 
   constructor(database: BoltReader) {
-    this.database = database;
-    this.seen = new Uint8Array(database.meta.pageCount);
+    this.#database = database;
+    this.#seen = new Uint8Array(database.meta.pageCount);
   }
 
   run(): readonly string[] {
-    const { root, freeList, pageCount } = this.database.meta;
-    this.reach(0, metaPages - 1);
+    const { root, freeList, pageCount } = this.#database.meta;
+    this.#reach(0, META_PAGES - 1);
     if (freeList !== undefined) {
-      this.attempt(() => {
-        this.checkFreeList(freeList);
+      this.#attempt(() => {
+        this.#checkFreeList(freeList);
       });
     }
-    this.checkTree(root, undefined, undefined);
+    this.#checkTree(root, undefined, undefined);
     for (let id = 0; freeList !== undefined && id < pageCount; id++) {
-      if (this.seen[id] === 0) this.report(`page ${id}: unreachable unfreed`);
+      if (this.#seen[id] === 0) this.#report(`page ${id}: unreachable unfreed`);
     }
-    return this.problems;
+    return this.#problems;
   }
 
-  private checkFreeList(id: number): void {
-    const { header, free } = this.database.pages.readFreeList(id);
-    this.reach(id, header.overflow);
+  #checkFreeList(id: number): void {
+    const { header, free } = this.#database.pages.readFreeList(id);
+    this.#reach(id, header.overflow);
     for (const page of free) {
-      if (page < metaPages || page >= this.seen.length)
-        this.report(`page ${page}: out of bounds, and free`);
-      else if (this.seen[page] !== 0) this.report(`page ${page}: already freed`);
-      else this.seen[page] = Seen.free;
+      if (page < META_PAGES || page >= this.#seen.length)
+        this.#report(`page ${page}: out of bounds, and free`);
+      else if (this.#seen[page] !== 0) this.#report(`page ${page}: already freed`);
+      else this.#seen[page] = Seen.free;
     }
   }
 
   /** Recursion is as deep as the tree: a page that is reached twice is not entered again. */
-  private checkTree(id: number, from: Uint8Array | undefined, to: Uint8Array | undefined): void {
-    if (this.problems.length >= problemsMax) return;
-    this.depth++;
-    this.attempt(() => {
-      const { pages } = this.database;
-      if (this.depth > DEPTH_MAX)
+  #checkTree(id: number, from: Uint8Array | undefined, to: Uint8Array | undefined): void {
+    if (this.#problems.length >= PROBLEMS_MAX) return;
+    this.#depth++;
+    this.#attempt(() => {
+      const { pages } = this.#database;
+      if (this.#depth > DEPTH_MAX)
         throw damaged(pages.name, id, `it lies more than ${DEPTH_MAX} levels deep`);
       // The header decides, so that a large page is not read again for each reference to it.
-      const page = pages.read(id, ({ overflow }) => this.reach(id, overflow));
+      const page = pages.read(id, ({ overflow }) => this.#reach(id, overflow));
       if (page === undefined) return;
-      this.attempt(() => {
+      this.#attempt(() => {
         page.checkRange(from, to);
       });
       for (let i = 0; i < page.count; i++) {
-        if (page.isLeaf) this.checkBucket(page, i);
+        if (page.isLeaf) this.#checkBucket(page, i);
         else
-          this.checkTree(
+          this.#checkTree(
             page.childAt(i),
             page.keyAt(i),
             i + 1 < page.count ? page.keyAt(i + 1) : to,
           );
       }
     });
-    this.depth--;
+    this.#depth--;
   }
 
-  private checkBucket(page: TreePage, index: number): void {
-    if ((page.flagsAt(index) & bucketFlag) === 0) return;
-    const { root } = this.database;
+  #checkBucket(page: TreePage, index: number): void {
+    if ((page.flagsAt(index) & BUCKET_FLAG) === 0) return;
+    const { root } = this.#database;
     const entry = { key: page.keyAt(index), value: page.valueAt(index), isBucket: true };
-    this.attempt(() => {
+    this.#attempt(() => {
       const { rootId } = root.open(entry);
-      if (rootId !== 0) this.checkTree(rootId, undefined, undefined);
+      if (rootId !== 0) this.#checkTree(rootId, undefined, undefined);
     });
   }
 
   /** False if one of these pages was reached before. */
-  private reach(id: number, overflow: number): boolean {
+  #reach(id: number, overflow: number): boolean {
     for (let page = id; page <= id + overflow; page++) {
-      const before = this.seen[page];
-      if (before === Seen.free) this.report(`page ${page}: reachable freed`);
+      const before = this.#seen[page];
+      if (before === Seen.free) this.#report(`page ${page}: reachable freed`);
       else if (before !== 0) {
-        this.report(`page ${page}: multiple references`);
+        this.#report(`page ${page}: multiple references`);
         return false;
       }
-      this.seen[page] = Seen.reached;
+      this.#seen[page] = Seen.reached;
     }
     return true;
   }
 
-  private attempt(work: () => void): void {
+  #attempt(work: () => void): void {
     try {
       work();
     } catch (error) {
       if (!(error instanceof BoltError) || error.code !== 'damaged') throw error;
-      this.report(error.message);
+      this.#report(error.message);
     }
   }
 
-  private report(problem: string): void {
-    if (this.problems.length < problemsMax) this.problems.push(problem);
+  #report(problem: string): void {
+    if (this.#problems.length < PROBLEMS_MAX) this.#problems.push(problem);
   }
 }

@@ -1,6 +1,6 @@
 /** Order of keys. Most are short, and a call into native code costs more than comparing them here. */
 
-const nativeFrom = 64;
+const NATIVE_FROM = 64;
 
 /** Below 0, 0 or above 0, as `a` from `aStart` to `aEnd` (exclusive) comes before `b`, equals it, or comes after it. */
 export function compareBytes(
@@ -12,7 +12,7 @@ export function compareBytes(
   bEnd: number,
 ): number {
   const shorter = Math.min(aEnd - aStart, bEnd - bStart);
-  if (shorter >= nativeFrom) {
+  if (shorter >= NATIVE_FROM) {
     return Buffer.compare(a.subarray(aStart, aEnd), b.subarray(bStart, bEnd));
   }
   for (let i = 0; i < shorter; i++) {

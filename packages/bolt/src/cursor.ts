@@ -9,26 +9,27 @@ export class BoltCursor {
   /** Where the key ends, and the value begins. */
   valueStart = 0;
   valueEnd = 0;
-  private readonly leaves: Iterator<TreePage, void, undefined>;
-  private page: TreePage | undefined;
-  private index = 0;
+  readonly #leaves: Iterator<TreePage, void, undefined>;
+  #page: TreePage | undefined;
+  #index = 0;
 
   /** `leaves`: of the bucket, in order. */
   constructor(leaves: Iterator<TreePage, void, undefined>) {
-    this.leaves = leaves;
+    this.#leaves = leaves;
   }
 
   /** Moves to the next pair; false at the end. BoltError `damaged`, `io`. */
   next(): boolean {
-    while (this.page === undefined || this.index === this.page.count) {
-      const { done, value } = this.leaves.next();
+    while (this.#page === undefined || this.#index === this.#page.count) {
+      const { done, value } = this.#leaves.next();
       if (done === true) return false;
-      this.page = value;
+      this.#page = value;
       this.bytes = value.bytes;
-      this.index = 0;
+      this.#index = 0;
     }
-    const { index, page } = this;
-    this.index++;
+    const index = this.#index;
+    const page = this.#page;
+    this.#index++;
     this.keyStart = page.keyStart(index);
     this.valueStart = this.keyStart + page.keyBytes(index);
     this.valueEnd = this.valueStart + page.valueBytes(index);

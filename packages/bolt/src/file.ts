@@ -14,52 +14,53 @@ import type { ByteSink, ByteSource } from './ports.js';
 export class FileSource implements ByteSource {
   readonly name: string;
   readonly bytes: number;
-  private readonly file: number;
+  readonly #file: number;
 
   /** Opens the file at `path`. BoltError `io`. */
   constructor(path: string) {
     this.name = path;
-    this.file = attempt(path, () => openSync(path, 'r'));
-    this.bytes = attempt(path, () => fstatSync(this.file).size);
+    this.#file = attempt(path, () => openSync(path, 'r'));
+    this.bytes = attempt(path, () => fstatSync(this.#file).size);
   }
 
   read(at: number, length: number): Uint8Array {
     const bytes = Buffer.allocUnsafeSlow(length);
     for (let done = 0; done < length;) {
       const count = attempt(this.name, () =>
-        readSync(this.file, bytes, done, length - done, at + done),
+        readSync(this.#file, bytes, done, length - done, at + done),
       );
-      if (count === 0) throw new BoltError('io', `${this.name}: it was cut while it was read`);
+      if (count === 0)
+        throw new BoltError('io', `${this.name}: the file was truncated while it was read`);
       done += count;
     }
     return bytes;
   }
 
   close(): void {
-    closeSync(this.file);
+    closeSync(this.#file);
   }
 }
 
 export class FileSink implements ByteSink {
-  private readonly path: string;
-  private readonly file: number;
+  readonly #path: string;
+  readonly #file: number;
 
   /** Opens the file at `path`, which is made or emptied; `mode` as of a new file. BoltError `io`. */
   constructor(path: string, mode = 0o600) {
-    this.path = path;
-    this.file = attempt(path, () => openEmpty(path, mode));
+    this.#path = path;
+    this.#file = attempt(path, () => openEmpty(path, mode));
   }
 
   write(bytes: Uint8Array, at: number): void {
     for (let done = 0; done < bytes.length;) {
-      done += attempt(this.path, () =>
-        writeSync(this.file, bytes, done, bytes.length - done, at + done),
+      done += attempt(this.#path, () =>
+        writeSync(this.#file, bytes, done, bytes.length - done, at + done),
       );
     }
   }
 
   close(): void {
-    closeSync(this.file);
+    closeSync(this.#file);
   }
 }
 

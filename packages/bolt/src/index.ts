@@ -1,4 +1,4 @@
-/** `@kv/bolt`: database files of bbolt, the format of etcd's store and snapshots. */
+/** `@kv/bolt`: reads and writes etcd's file format, bbolt, at the level of pages and buckets. `@kv/snapshot` converts their contents. */
 export type { BoltBucket, BoltEntry } from './bucket-reader.js';
 export { checkDatabase } from './check.js';
 export type { BoltCursor } from './cursor.js';

@@ -12,25 +12,25 @@
  */
 
 /** Pages 0 and 1: the newer one of those that are whole is the one that counts. */
-export const metaPages = 2;
+export const META_PAGES = 2;
 
-export const pageHeaderBytes = 16;
+export const PAGE_HEADER_BYTES = 16;
 /** Of a leaf and of a branch alike. */
-export const elementBytes = 16;
-export const bucketHeaderBytes = 16;
+export const ELEMENT_BYTES = 16;
+export const BUCKET_HEADER_BYTES = 16;
 
 export const PageType = { branch: 1, leaf: 2, meta: 4, freeList: 16 } as const;
 
 /** Of a leaf element whose value is a bucket. */
-export const bucketFlag = 1;
+export const BUCKET_FLAG = 1;
 
 /** `MaxKeySize` and `MaxValueSize` of bbolt. */
-export const keyBytesMax = 32_768;
-export const valueBytesMax: number = 2 ** 31 - 2;
+export const KEY_BYTES_MAX = 32_768;
+export const VALUE_BYTES_MAX: number = 2 ** 31 - 2;
 
 /** In place of the page of the free list, when there is none: it is then what no bucket uses. */
-export const noFreeList: bigint = 0xffff_ffff_ffff_ffffn;
+export const NO_FREE_LIST: bigint = 0xffff_ffff_ffff_ffffn;
 
 /** What page sizes bbolt looks for. */
-export const pageBytesMin = 1024;
-export const pageBytesMax: number = 16 * 1024 * 1024;
+export const PAGE_BYTES_MIN = 1024;
+export const PAGE_BYTES_MAX: number = 16 * 1024 * 1024;

@@ -1,60 +1,61 @@
 /** The leaf page that is being filled: keys and values of a bucket, in order. */
 import { copyBytes } from './copy-bytes.js';
-import { elementBytes, pageHeaderBytes, PageType } from './layout.js';
+import { ELEMENT_BYTES, PAGE_HEADER_BYTES, PageType } from './layout.js';
 import type { NewPage, PageOutput } from './page-output.js';
 
 /** More than that and a count of 16 bits would come near its end. */
-const elementsMax = 16_384;
+const ELEMENTS_MAX = 16_384;
 /** Part of a run of pages that may stay empty: values that fit badly into one page share several. */
-const wastedPartMax = 1 / 8;
+const WASTED_PART_MAX = 1 / 8;
 
 export class Leaf {
-  private readonly pageBytes: number;
+  readonly #pageBytes: number;
   /** Keys and values, one after the other. */
-  private data: Buffer = Buffer.allocUnsafe(8192);
-  private dataBytes = 0;
+  #data: Buffer = Buffer.allocUnsafe(8192);
+  #dataBytes = 0;
   /** Of each element: flags, key bytes, value bytes. */
-  private readonly sizes: number[] = [];
-  private firstKeyBytes = 0;
+  readonly #sizes: number[] = [];
+  #firstKeyBytes = 0;
 
   constructor(pageBytes: number) {
-    this.pageBytes = pageBytes;
+    this.#pageBytes = pageBytes;
   }
 
   get count(): number {
-    return this.sizes.length / 3;
+    return this.#sizes.length / 3;
   }
 
   /** Of the page, with its header. */
   get bytes(): number {
-    return pageHeaderBytes + this.count * elementBytes + this.dataBytes;
+    return PAGE_HEADER_BYTES + this.count * ELEMENT_BYTES + this.#dataBytes;
   }
 
   /** A copy. */
   get firstKey(): Uint8Array {
-    return new Uint8Array(this.data.subarray(0, this.firstKeyBytes));
+    return new Uint8Array(this.#data.subarray(0, this.#firstKeyBytes));
   }
 
   /** Whether the page should be written before an element with so many bytes comes. */
   isFullFor(dataBytes: number): boolean {
     if (this.count === 0) return false;
-    const { bytes, pageBytes } = this;
+    const bytes = this.bytes;
+    const pageBytes = this.#pageBytes;
     const room = Math.ceil(bytes / pageBytes) * pageBytes;
-    if (bytes + elementBytes + dataBytes <= room) return this.count >= elementsMax;
-    return room - bytes <= room * wastedPartMax || this.count >= elementsMax;
+    if (bytes + ELEMENT_BYTES + dataBytes <= room) return this.count >= ELEMENTS_MAX;
+    return room - bytes <= room * WASTED_PART_MAX || this.count >= ELEMENTS_MAX;
   }
 
   /** The value is in `bytes`, from `start` to `end` (exclusive). */
   add(flags: number, key: Uint8Array, bytes: Uint8Array, start: number, end: number): void {
-    const at = this.dataBytes;
+    const at = this.#dataBytes;
     const valueAt = at + key.length;
     const dataEnd = valueAt + end - start;
-    if (dataEnd > this.data.length) this.grow(dataEnd);
-    copyBytes(key, 0, key.length, this.data, at);
-    copyBytes(bytes, start, end, this.data, valueAt);
-    if (this.sizes.length === 0) this.firstKeyBytes = key.length;
-    this.sizes.push(flags, key.length, end - start);
-    this.dataBytes = dataEnd;
+    if (dataEnd > this.#data.length) this.#grow(dataEnd);
+    copyBytes(key, 0, key.length, this.#data, at);
+    copyBytes(bytes, start, end, this.#data, valueAt);
+    if (this.#sizes.length === 0) this.#firstKeyBytes = key.length;
+    this.#sizes.push(flags, key.length, end - start);
+    this.#dataBytes = dataEnd;
   }
 
   /** Writes the page, and begins the next one. Returns its number. */
@@ -66,11 +67,12 @@ export class Leaf {
 
   /** Writes elements and data behind the header of `page`, and begins anew. */
   fill({ bytes, start }: NewPage): void {
-    const { sizes, dataBytes } = this;
+    const sizes = this.#sizes;
+    const dataBytes = this.#dataBytes;
     const view = new DataView(bytes.buffer, bytes.byteOffset);
-    let element = start + pageHeaderBytes;
-    let data = element + this.count * elementBytes;
-    this.data.copy(bytes, data, 0, dataBytes);
+    let element = start + PAGE_HEADER_BYTES;
+    let data = element + this.count * ELEMENT_BYTES;
+    this.#data.copy(bytes, data, 0, dataBytes);
     for (let i = 0; i < sizes.length; i += 3) {
       const keyBytes = sizes[i + 1] ?? 0;
       const valueBytes = sizes[i + 2] ?? 0;
@@ -78,16 +80,16 @@ export class Leaf {
       view.setUint32(element + 4, data - element, true);
       view.setUint32(element + 8, keyBytes, true);
       view.setUint32(element + 12, valueBytes, true);
-      element += elementBytes;
+      element += ELEMENT_BYTES;
       data += keyBytes + valueBytes;
     }
     sizes.length = 0;
-    this.dataBytes = 0;
+    this.#dataBytes = 0;
   }
 
-  private grow(bytes: number): void {
-    const data = Buffer.allocUnsafe(Math.max(bytes, 2 * this.data.length));
-    this.data.copy(data, 0, 0, this.dataBytes);
-    this.data = data;
+  #grow(bytes: number): void {
+    const data = Buffer.allocUnsafe(Math.max(bytes, 2 * this.#data.length));
+    this.#data.copy(data, 0, 0, this.#dataBytes);
+    this.#data = data;
   }
 }

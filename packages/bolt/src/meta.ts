@@ -8,20 +8,20 @@
  * ```
  */
 import {
-  metaPages,
-  noFreeList,
-  pageBytesMax,
-  pageBytesMin,
-  pageHeaderBytes,
+  META_PAGES,
+  NO_FREE_LIST,
+  PAGE_BYTES_MAX,
+  PAGE_BYTES_MIN,
+  PAGE_HEADER_BYTES,
   PageType,
 } from './layout.js';
 import type { ByteSource } from './ports.js';
 import { BoltError } from './errors.js';
 
-const magic = 0xed0cdaed;
-const version = 2;
-const checkedBytes = 56;
-export const metaBytes: number = checkedBytes + 8;
+const MAGIC = 0xed0cdaed;
+const VERSION = 2;
+const CHECKED_BYTES = 56;
+export const META_BYTES: number = CHECKED_BYTES + 8;
 
 export interface Meta {
   readonly pageBytes: number;
@@ -36,19 +36,19 @@ export interface Meta {
 
 /** A whole meta page, but for the zeros behind it. */
 export function encodeMeta(page: number, meta: Meta): Uint8Array {
-  const bytes = new Uint8Array(pageHeaderBytes + metaBytes);
+  const bytes = new Uint8Array(PAGE_HEADER_BYTES + META_BYTES);
   const view = new DataView(bytes.buffer);
   view.setBigUint64(0, BigInt(page), true);
   view.setUint16(8, PageType.meta, true);
-  const body = new DataView(bytes.buffer, pageHeaderBytes);
-  body.setUint32(0, magic, true);
-  body.setUint32(4, version, true);
+  const body = new DataView(bytes.buffer, PAGE_HEADER_BYTES);
+  body.setUint32(0, MAGIC, true);
+  body.setUint32(4, VERSION, true);
   body.setUint32(8, meta.pageBytes, true);
   body.setBigUint64(16, BigInt(meta.root), true);
-  body.setBigUint64(32, meta.freeList === undefined ? noFreeList : BigInt(meta.freeList), true);
+  body.setBigUint64(32, meta.freeList === undefined ? NO_FREE_LIST : BigInt(meta.freeList), true);
   body.setBigUint64(40, BigInt(meta.pageCount), true);
   body.setBigUint64(48, BigInt(meta.transaction), true);
-  body.setBigUint64(checkedBytes, fnv1a(bytes, pageHeaderBytes, checkedBytes), true);
+  body.setBigUint64(CHECKED_BYTES, fnv1a(bytes, PAGE_HEADER_BYTES, CHECKED_BYTES), true);
   return bytes;
 }
 
@@ -72,28 +72,28 @@ export function readMeta(source: ByteSource): Meta {
 
 function pageSizes(): readonly number[] {
   const sizes: number[] = [];
-  for (let size = pageBytesMin; size <= pageBytesMax; size *= 2) sizes.push(size);
+  for (let size = PAGE_BYTES_MIN; size <= PAGE_BYTES_MAX; size *= 2) sizes.push(size);
   return sizes;
 }
 
 /** The meta page at this offset, or why it can not be used. */
 function metaAt(source: ByteSource, offset: number): Meta | string {
-  if (offset + pageHeaderBytes + metaBytes > source.bytes) {
+  if (offset + PAGE_HEADER_BYTES + META_BYTES > source.bytes) {
     return `${source.bytes} bytes are too few for a meta page`;
   }
-  const bytes = source.read(offset + pageHeaderBytes, metaBytes);
+  const bytes = source.read(offset + PAGE_HEADER_BYTES, META_BYTES);
   const view = new DataView(bytes.buffer, bytes.byteOffset);
-  if (view.getUint32(0, true) !== magic) return 'it does not begin as one';
+  if (view.getUint32(0, true) !== MAGIC) return 'it does not begin as one';
   const found = view.getUint32(4, true);
-  if (found !== version) return `its format has version ${found}, not ${version}`;
-  if (view.getBigUint64(checkedBytes, true) !== fnv1a(bytes, 0, checkedBytes)) {
+  if (found !== VERSION) return `its format has version ${found}, not ${VERSION}`;
+  if (view.getBigUint64(CHECKED_BYTES, true) !== fnv1a(bytes, 0, CHECKED_BYTES)) {
     return 'the checksum of its first page does not match';
   }
   const freeList = view.getBigUint64(32, true);
   const meta: Meta = {
     pageBytes: view.getUint32(8, true),
     root: Number(view.getBigUint64(16, true)),
-    freeList: freeList === noFreeList ? undefined : Number(freeList),
+    freeList: freeList === NO_FREE_LIST ? undefined : Number(freeList),
     pageCount: Number(view.getBigUint64(40, true)),
     transaction: Number(view.getBigUint64(48, true)),
   };
@@ -102,9 +102,10 @@ function metaAt(source: ByteSource, offset: number): Meta | string {
 
 /** What a checksum that matches does not rule out. */
 function problemOf({ pageBytes, root, pageCount }: Meta): string | undefined {
-  if (pageBytes < pageBytesMin || pageBytes > pageBytesMax) return `pages of ${pageBytes} bytes`;
+  if (pageBytes < PAGE_BYTES_MIN || pageBytes > PAGE_BYTES_MAX)
+    return `pages of ${pageBytes} bytes`;
   if (!Number.isSafeInteger(pageCount * pageBytes)) return `${pageCount} pages`;
-  return root < metaPages || root >= pageCount
+  return root < META_PAGES || root >= pageCount
     ? `its root is page ${root} of ${pageCount}`
     : undefined;
 }

@@ -2,11 +2,11 @@
  * Gives out pages one after the other and writes them in that order, many at a time. What is written is never read back, and only the two
  * meta pages are written out of order, at the end.
  */
-import { metaPages, pageHeaderBytes } from './layout.js';
+import { META_PAGES, PAGE_HEADER_BYTES } from './layout.js';
 import type { ByteSink } from './ports.js';
 
 /** Written at once. */
-const bufferBytes = 1024 * 1024;
+const BUFFER_BYTES = 1024 * 1024;
 
 /** Where a page is to be made: `bytes` from `start` on, where its header is already. What it does not fill are zeros. */
 export interface NewPage {
@@ -17,17 +17,17 @@ export interface NewPage {
 
 export class PageOutput {
   readonly pageBytes: number;
-  private readonly sink: ByteSink;
-  private buffer: Buffer;
-  private used = 0;
+  readonly #sink: ByteSink;
+  #buffer: Buffer;
+  #used = 0;
   /** What comes before `buffer`. */
-  private written: number;
+  #written: number;
 
   constructor(sink: ByteSink, pageBytes: number) {
-    this.sink = sink;
+    this.#sink = sink;
     this.pageBytes = pageBytes;
-    this.buffer = Buffer.alloc(Math.max(bufferBytes, pageBytes));
-    this.written = metaPages * pageBytes;
+    this.#buffer = Buffer.alloc(Math.max(BUFFER_BYTES, pageBytes));
+    this.#written = META_PAGES * pageBytes;
   }
 
   /** All pages so far. */
@@ -36,28 +36,28 @@ export class PageOutput {
   }
 
   get bytes(): number {
-    return this.written + this.used;
+    return this.#written + this.#used;
   }
 
   /** The next page, for so many bytes: longer than one if they need it. To be filled before the next call. */
   add(type: number, count: number, bytes: number): NewPage {
     const pages = Math.ceil(bytes / this.pageBytes);
     const size = pages * this.pageBytes;
-    if (this.used + size > this.buffer.length) this.flush(size);
-    const page: NewPage = { id: this.pageCount, bytes: this.buffer, start: this.used };
-    this.used += size;
+    if (this.#used + size > this.#buffer.length) this.flush(size);
+    const page: NewPage = { id: this.pageCount, bytes: this.#buffer, start: this.#used };
+    this.#used += size;
     // What was written before is still there, and the end of the page may stay empty.
-    this.buffer.fill(0, page.start + bytes, this.used);
+    this.#buffer.fill(0, page.start + bytes, this.#used);
     writePageHeader(page, type, count, pages - 1);
     return page;
   }
 
   /** Writes what is only here yet. */
   flush(needed = 0): void {
-    if (this.used > 0) this.sink.write(this.buffer.subarray(0, this.used), this.written);
-    this.written += this.used;
-    if (needed > this.buffer.length) this.buffer = Buffer.alloc(needed);
-    this.used = 0;
+    if (this.#used > 0) this.#sink.write(this.#buffer.subarray(0, this.#used), this.#written);
+    this.#written += this.#used;
+    if (needed > this.#buffer.length) this.#buffer = Buffer.alloc(needed);
+    this.#used = 0;
   }
 }
 
@@ -76,5 +76,5 @@ export function writePageHeader(
 
 /** Where the elements of a page begin. */
 export function elementsOf({ start }: NewPage): number {
-  return start + pageHeaderBytes;
+  return start + PAGE_HEADER_BYTES;
 }

@@ -6,7 +6,7 @@ import { mutated, randomFrom } from '@kv/wire/testing';
 import { expect, it } from 'vitest';
 import { checkDatabase } from './check.js';
 import { BoltError } from './errors.js';
-import { bucketFlag, PageType } from './layout.js';
+import { BUCKET_FLAG, PageType } from './layout.js';
 import { MemoryFile } from './memory-file.js';
 import { encodeMeta } from './meta.js';
 import { BoltReader } from './reader.js';
@@ -55,7 +55,7 @@ class Crafted {
     const page = this.#page(id, PageType.leaf, buckets.length, overflow);
     for (const [n, [key, root]] of buckets.entries()) {
       const [element, data] = [16 + 16 * n, 16 + 16 * buckets.length + 20 * n];
-      [bucketFlag, data - element, 4, 16].forEach((value, at) =>
+      [BUCKET_FLAG, data - element, 4, 16].forEach((value, at) =>
         page.writeUInt32LE(value, element + 4 * at),
       );
       page.writeUInt32BE(key, data);

@@ -1,4 +1,4 @@
-/** A database file, opened for reading. */
+/** Opens a database in etcd's file format (bbolt) for reading. */
 import { BoltBucket } from './bucket-reader.js';
 import { BoltError } from './errors.js';
 import { readMeta, type Meta } from './meta.js';

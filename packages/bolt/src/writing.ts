@@ -1,3 +1,3 @@
-/** `@kv/bolt/writing`: what a thread needs that writes a database, which loads as little as it can. */
+/** `@kv/bolt/writing`: only the writer of etcd's file format, for worker threads that should load as little as possible. */
 export { FileSink } from './file.js';
 export { BoltWriter } from './writer.js';

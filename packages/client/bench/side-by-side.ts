@@ -10,10 +10,10 @@ import { Etcd3 } from 'etcd3';
 import { Client } from '@kv/client';
 import { grpcJsTransport } from '@kv/client/grpc-js';
 
-const inFlights = [1, 10, 100] as const;
-const keyBytes = 32;
-const value = 'v'.repeat(256);
-const keys = Array.from({ length: 1_000 }, (_, i) => `bench/${i}`.padEnd(keyBytes, '.'));
+const IN_FLIGHTS = [1, 10, 100] as const;
+const KEY_BYTES = 32;
+const VALUE = 'v'.repeat(256);
+const keys = Array.from({ length: 1_000 }, (_, i) => `bench/${i}`.padEnd(KEY_BYTES, '.'));
 
 /** A client under test: what an application would write. */
 interface Contender {
@@ -29,14 +29,14 @@ async function contenders(endpoint: string): Promise<readonly Contender[]> {
   const wire = await Client.open({ endpoints: [endpoint] });
   const ours = (name: string, client: Client): Contender => ({
     name,
-    put: (key) => client.kv.put(key, value),
+    put: (key) => client.kv.put(key, VALUE),
     get: async (key) => (await client.kv.find(key))?.text(),
     close: () => client.close(),
   });
   return [
     {
       name: 'etcd3',
-      put: (key) => etcd3.put(key).value(value).exec(),
+      put: (key) => etcd3.put(key).value(VALUE).exec(),
       get: (key) => etcd3.get(key).string(),
       close: () => {
         etcd3.close();
@@ -81,7 +81,7 @@ async function round(
     throw new Error(`${contender.name}: ${puts.calls} puts, but ${after - before} revisions`);
   }
   const read = async (key: string): Promise<void> => {
-    if ((await contender.get(key)) !== value) throw new Error(`${contender.name}: wrong value`);
+    if ((await contender.get(key)) !== VALUE) throw new Error(`${contender.name}: wrong value`);
   };
   const reads = await measure(read, inFlight, seconds);
   return { puts: puts.perSecond, reads: reads.perSecond };
@@ -97,11 +97,11 @@ async function main(): Promise<void> {
   say(`${cpus().length} cores, Node ${process.version}, ${load()}`);
   say(`${rounds} rounds of ${seconds} s, median; calls per second, and how many times etcd3's\n`);
   await using judge = await Client.open({ endpoints: [endpoint] });
-  for (const key of keys) await judge.kv.put(key, value);
+  for (const key of keys) await judge.kv.put(key, VALUE);
   const all = await contenders(endpoint);
   for (const contender of all) await round(judge, contender, 10, 0.5);
   say('| client | in flight | puts/s | reads/s |\n|---|---|---|---|');
-  for (const inFlight of inFlights) {
+  for (const inFlight of IN_FLIGHTS) {
     const results = all.map(({ name }) => ({ name, puts: [] as number[], reads: [] as number[] }));
     for (let i = 0; i < Number(rounds); i++) {
       for (const [at, contender] of all.entries()) {

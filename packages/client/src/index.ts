@@ -43,6 +43,9 @@ export type {
   Outcome,
 } from './calls/errors.js';
 export type { KeyValue } from './data/key-value.js';
+export type { Counter, CounterAddOptions } from './kv/counter.js';
+export type { GetManyOptions, GetManyResult } from './kv/get-many.js';
+export type { KeySpace } from './kv/key-space.js';
 export type { DeleteOptions, GetOptions, KvClient, PutOptions } from './kv/kv.js';
 export type {
   ClientHooks,
@@ -88,7 +91,9 @@ export type {
 export type { CampaignOptions, Leader } from './recipes/election.js';
 export type { LeaseOptions } from './recipes/lease-scope.js';
 export type { LockOptions } from './recipes/lock.js';
-export type { AddOptions, FailedJob, TakeOptions } from './recipes/queue.js';
+export type { AddOptions, DelayedJob, FailedJob, TakeOptions } from './recipes/queue.js';
+export type { Namespace } from './recipes/namespace.js';
+export type { ReadWriteLock } from './recipes/read-write-lock.js';
 export type { HeldLease, RecipeClient } from './recipes/recipe-client.js';
 export type { PermitOptions } from './recipes/semaphore.js';
 export type { RegisterOptions, ServiceEndpoint } from './recipes/service.js';

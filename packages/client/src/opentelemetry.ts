@@ -40,17 +40,17 @@ export interface OpenTelemetryApi<Context, Span extends OpenTelemetrySpan> {
   };
 }
 
-const libraryName = '@kv/client';
+const LIBRARY_NAME = '@kv/client';
 /** `SpanKind.CLIENT` and `SpanStatusCode.ERROR` of the API. */
-const spanKindClient = 2;
-const statusError = 2;
+const SPAN_KIND_CLIENT = 2;
+const STATUS_ERROR = 2;
 
 /** Streams make no spans, since they last for as long as the program; their ends are counted. */
 export function openTelemetryHooks<Context, Span extends OpenTelemetrySpan>(
   api: OpenTelemetryApi<Context, Span>,
 ): ClientHooks<Span | undefined> {
-  const tracer = api.trace.getTracer(libraryName);
-  const durations = api.metrics.getMeter(libraryName).createHistogram('rpc.client.duration', {
+  const tracer = api.trace.getTracer(LIBRARY_NAME);
+  const durations = api.metrics.getMeter(LIBRARY_NAME).createHistogram('rpc.client.duration', {
     unit: 'ms',
     description: 'Time of calls, with retries.',
   });
@@ -78,7 +78,11 @@ function startSpan<Context, Span extends OpenTelemetrySpan>(
 ): Span {
   const parent = api.context.active();
   const attributes = { ...methodAttributes(methodPath), 'rpc.request.bytes': requestBytes };
-  const span = tracer.startSpan(methodPath.slice(1), { kind: spanKindClient, attributes }, parent);
+  const span = tracer.startSpan(
+    methodPath.slice(1),
+    { kind: SPAN_KIND_CLIENT, attributes },
+    parent,
+  );
   const carrier: Record<string, string> = {};
   api.propagation.inject(api.trace.setSpan(parent, span), carrier);
   for (const [name, value] of Object.entries(carrier)) setHeader(name, value);
@@ -106,6 +110,6 @@ function codeOf(error: unknown): number {
 
 function fail(span: OpenTelemetrySpan, error: unknown): void {
   const cause = error instanceof Error ? error : new Error(String(error));
-  span.setStatus({ code: statusError, message: cause.message });
+  span.setStatus({ code: STATUS_ERROR, message: cause.message });
   span.recordException(cause);
 }

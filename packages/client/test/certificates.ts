@@ -18,7 +18,7 @@ export interface Certificates {
   readonly expired: Pair;
 }
 
-const configuration = `[ca]
+const CONFIGURATION = `[ca]
 default_ca=d
 [d]
 database=index.txt
@@ -61,7 +61,7 @@ function makePair(dir: string, name: string, validity: readonly string[]): Pair 
     execFileSync('openssl', words, { cwd: dir, stdio: 'ignore' });
   };
   for (const [file, content] of [
-    ['ca.cnf', configuration],
+    ['ca.cnf', CONFIGURATION],
     ['index.txt', ''],
     ['serial', '01'],
   ] as const)

@@ -30,24 +30,22 @@ test.skipIf(cases.length === 0).each(cases)(
   async ({ binary, transport }) => {
     await using cluster = await TestCluster.start(binary);
     const { endpoints } = cluster;
-    await using client = await Client.open({ endpoints, transport, timeoutMs: 30_000 });
+    let retries = 0;
+    const hooks = { onRetry: () => (retries += 1) };
+    await using client = await Client.open({ endpoints, transport, hooks, timeoutMs: 30_000 });
     const { revision } = await client.kv.put('begin', '');
     const leader = await leaderOf(client, endpoints);
     await using watch = client.watch('n', { startRevision: revision });
     await watch.created();
 
-    const puts = async (
-      count: number,
-    ): Promise<{ readonly failed: number; readonly slowestMs: number }> => {
-      let [failed, slowestMs] = [0, 0];
+    const puts = async (count: number): Promise<{ readonly failed: number }> => {
+      let failed = 0;
       for (let n = 0; n < count; n++) {
-        const startMs = performance.now();
         await client.kv.put('n', String(n), { timeoutMs: 5_000 }).catch(() => {
           failed += 1;
         });
-        slowestMs = Math.max(slowestMs, performance.now() - startMs);
       }
-      return { failed, slowestMs };
+      return { failed };
     };
     await puts(10);
     const [killed, during] = await Promise.all([cluster.kill(leader), puts(60)]);
@@ -62,10 +60,11 @@ test.skipIf(cases.length === 0).each(cases)(
     // Of the two that are left none can do without the other: so reads that need no majority.
     const other = (leader + 1) % 3;
     cluster.pause(other);
-    const startMs = performance.now();
+    retries = 0;
     for (let n = 0; n < 10; n++)
       await client.kv.find('n', { serializable: true, timeoutMs: 4_000 });
     cluster.resume(other);
-    expect(performance.now() - startMs).toBeLessThan(5_000);
+    // Without avoiding the hung member, every second read would have to be retried.
+    expect(retries).toBeLessThanOrEqual(3);
   },
 );

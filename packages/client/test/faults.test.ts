@@ -20,7 +20,7 @@ import { withServer } from './with-server.js';
 
 const cutCount = Number(process.env['KV_CUTS'] ?? 100);
 const cutAfterBytesMax = Number(process.env['KV_CUT_BYTES'] ?? 8_000);
-const seed = Number(process.env['KV_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
+const seed = Number(process.env['KV_SEED'] ?? process.env['KV_RUN_SEED']);
 console.info(`faults: KV_SEED=${seed} KV_CUTS=${cutCount}`);
 
 const transports = [
@@ -209,12 +209,14 @@ describe.skipIf(servers.length === 0).each(servers)('with $name', (binary) => {
   );
 
   test.each(transports)(
-    '$name: an endpoint that swallows everything is passed over within 5 s',
+    '$name: an endpoint that swallows everything is passed over',
     { timeout: 120_000 },
     async ({ transport }) => {
       await using hole = await FaultyProxy.open(endpoint(), seed);
       const endpoints = [hole.endpoint, endpoint()];
-      await using client = await Client.open({ endpoints, transport, timeoutMs: 2_500 });
+      let retries = 0;
+      const hooks = { onRetry: () => (retries += 1) };
+      await using client = await Client.open({ endpoints, transport, hooks, timeoutMs: 2_500 });
       // Both are connected before one of them goes silent.
       for (let n = 0; n < 4; n++) await client.kv.put('hole', String(n));
       await expect
@@ -224,9 +226,10 @@ describe.skipIf(servers.length === 0).each(servers)('with $name', (binary) => {
         })
         .toBe(true);
       hole.blackHole(true);
-      const started = performance.now();
+      retries = 0;
       for (let n = 0; n < 20; n++) await client.kv.find('hole');
-      expect(performance.now() - started).toBeLessThan(5_000);
+      // Without avoiding the silent endpoint, every second read would have to be retried.
+      expect(retries).toBeLessThanOrEqual(5);
       // Writes are never sent again: at most the one that meets the silence fails.
       const writes = await Promise.allSettled(
         Array.from({ length: 10 }, (_, n) => client.kv.put('hole', String(n))),

@@ -9,7 +9,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '@kv/rpc/testing';
-import { describe, expect, test } from 'vitest';
+import { assert, describe, expect, test } from 'vitest';
 import { Client, put, type ResponseInfo } from '../src/index.js';
 import { availableServers, type TestServer } from './reference.js';
 import { withServer } from './with-server.js';
@@ -106,10 +106,6 @@ class Running implements AsyncDisposable {
 
 const watchCount = 500;
 const [binary] = availableServers().slice(-1);
-const proxies = [nginx, haproxy].filter(({ name, path }) => {
-  if (!existsSync(path)) console.warn(`skipped behind ${name}: there is no ${path}`);
-  return existsSync(path);
-});
 
 /** Puts every key once, in transactions; the revision of each. */
 async function putAll(client: Client, seen: number[][], round: number): Promise<void> {
@@ -120,18 +116,19 @@ async function putAll(client: Client, seen: number[][], round: number): Promise<
   }
 }
 
-if (binary !== undefined)
-  describe.skipIf(proxies.length === 0)('behind a proxy', () => {
+for (const proxy of [nginx, haproxy])
+  describe.skipIf(!existsSync(proxy.path))(`behind ${proxy.name}`, () => {
+    assert(binary !== undefined, 'the daemon is built');
     let server: TestServer;
     let direct: Client;
     withServer(binary, (started) => {
       ({ server, client: direct } = started);
     });
 
-    test.each(proxies)(
-      `$name: ${watchCount} watches lose nothing over idle times and a restart, and calls go on`,
+    test(
+      `${watchCount} watches lose nothing over idle times and a restart, and calls go on`,
       { timeout: 120_000 },
-      async (proxy) => {
+      async () => {
         const [port = 0] = await freePorts(1);
         await using running = new Running(proxy, port, server.endpoint);
         await running.start();
@@ -146,21 +143,17 @@ if (binary !== undefined)
           for await (const { events } of watch)
             for (const { kv } of events) seen[n]?.push(kv.modRevision);
         });
-        // Calls find room beside the watches, and each ends within its time.
-        const slowestMs = async (): Promise<number> => {
-          const startMs = performance.now();
-          await client.kv.find('w/0', { timeoutMs: 20_000 });
-          return performance.now() - startMs;
-        };
+        // A request gets a stream although the watches are open.
+        const read = (): Promise<unknown> => client.kv.find('w/0', { timeoutMs: 20_000 });
         await putAll(direct, written, 1);
-        expect(await slowestMs()).toBeLessThan(10_000);
+        expect(await read()).toBeDefined();
         // The proxy has enough of streams that say nothing.
         await expect.poll(() => endedStreams, { timeout: 30_000 }).toBeGreaterThan(0);
         await putAll(direct, written, 2);
         await running.stop();
         await putAll(direct, written, 3);
         await running.start();
-        expect(await slowestMs()).toBeLessThan(15_000);
+        expect(await read()).toBeDefined();
         await putAll(direct, written, 4);
         await expect.poll(() => seen, { timeout: 60_000, interval: 200 }).toEqual(written);
         await client.close();

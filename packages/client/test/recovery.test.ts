@@ -38,14 +38,17 @@ describe.each(Object.entries({ wire: wireTransport, 'grpc-js': grpcJsTransport }
     test('a read that begins when the store is back does not wait out the backoff', async () => {
       const [port = 0] = await freePorts(1);
       const endpoint = `127.0.0.1:${port}`;
-      // A random number far above 1 stretches the first backoff of our transport to what a long outage would make it.
+      // A random number far above 1 stretches every backoff of our transport beyond the call's deadline. Only the transport gets that
+      // number, because the client draws the pause before it ends a backoff from its own `random`.
+      const stretched: Transport = {
+        channel: (to, options) => transport.channel(to, { ...options, random: () => 10_000 }),
+      };
       const failures: string[] = [];
       const hooks = { onConnection: ({ state }: { state: string }) => failures.push(state) };
       await using client = await Client.open({
         endpoints: [endpoint],
-        transport,
+        transport: stretched,
         hooks,
-        random: () => (failures.length > 0 && failures.length < 2 ? 10_000 : 0.5),
       });
       await expect(client.kv.count('a', { timeoutMs: 50 })).rejects.toMatchObject({
         outcome: 'definite',

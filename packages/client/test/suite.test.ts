@@ -23,7 +23,7 @@ describe.skipIf(cases.length === 0).each(cases)('with $name', (binary) => {
   });
 
   describe.each(Object.entries(transports))('over %s', (_name, transport) => {
-    const context = { transport, endpoint: (): string => server?.endpoint ?? '' };
+    const context = { options: { transport }, endpoint: (): string => server?.endpoint ?? '' };
     transactionsSuite(context);
     rangesSuite(context);
     watchesSuite(context);

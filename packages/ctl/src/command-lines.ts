@@ -1,18 +1,18 @@
-/** Command lines as cobra reads them, for programs that offer commands of their own. */
+/** The entry point `@kv/ctl/grammar`, for programs with commands of their own: the parser of `@kv/cli`, shell completion, and tables. */
 export {
   findCommand,
+  FlagError,
   flagSetOf,
+  formatDuration,
+  fromText,
   last,
   nameOf,
   pathText,
+  toText,
   UnknownCommandError,
-} from './grammar/command.js';
-export type { CommandPath, CommandSpec } from './grammar/command.js';
-export { FlagError } from './grammar/flags.js';
-export type { FlagSet, FlagSpec } from './grammar/flags.js';
-export { usageText } from './grammar/usage.js';
-export { formatDuration } from './go/values.js';
-export { fromText, toText } from './bytes.js';
+} from '@kv/cli';
+export type { CommandPath, CommandSpec, FlagSet, FlagSpec } from '@kv/cli';
+export { usageText } from '@kv/cli/usage';
 export { propose } from './completion/propose.js';
 export { completionScript } from './completion/scripts.js';
 export { Progress } from './print/progress.js';

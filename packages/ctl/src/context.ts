@@ -1,8 +1,6 @@
 /** What a command gets: its flags and arguments, the streams, and a way to the store. */
-import type { ByteString } from './bytes.js';
+import type { ByteString, CommandSpec, FlagSet } from '@kv/cli';
 import type { ExitCode } from './exit.js';
-import type { CommandSpec } from './grammar/command.js';
-import type { FlagSet } from './grammar/flags.js';
 import type { Configuration, ConfigureOptions, Environment, Session } from './connect/session.js';
 import type { Io } from './io.js';
 

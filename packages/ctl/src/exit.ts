@@ -1,5 +1,5 @@
 /** How a command ends: exit codes, and the error that carries one (etcd pkg/cobrautl/error.go). */
-import type { ByteString } from './bytes.js';
+import type { ByteString } from '@kv/cli';
 
 export const ExitCode = {
   success: 0,

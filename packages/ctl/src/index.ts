@@ -4,6 +4,6 @@ export { OutputClosed, processIo } from './io.js';
 export { processArguments, processEnvironment } from './process.js';
 export { ExitCode, ExitError } from './exit.js';
 
-export type { ByteString } from './bytes.js';
+export type { ByteString } from '@kv/cli';
 export type { Environment } from './connect/session.js';
 export type { Io } from './io.js';

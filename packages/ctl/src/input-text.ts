@@ -2,7 +2,7 @@
 
 type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-const marks: readonly (readonly [Encoding, readonly number[]])[] = [
+const MARKS: readonly (readonly [Encoding, readonly number[]])[] = [
   ['utf-8', [0xef, 0xbb, 0xbf]],
   ['utf-16le', [0xff, 0xfe]],
   ['utf-16be', [0xfe, 0xff]],
@@ -17,7 +17,7 @@ export class InputText {
     let rest = chunk;
     if (!this.#begun && chunk.length > 0) {
       this.#begun = true;
-      const found = marks.find(([, mark]) => mark.every((byte, at) => chunk[at] === byte));
+      const found = MARKS.find(([, mark]) => mark.every((byte, at) => chunk[at] === byte));
       if (found === undefined) return chunk;
       const [encoding, mark] = found;
       rest = chunk.subarray(mark.length);

@@ -1,5 +1,5 @@
 /** The process's streams as commands see them, the real ones on file descriptors, and log lines for standard error. */
-import { fromText, type ByteString } from './bytes.js';
+import { fromText, type ByteString } from '@kv/cli';
 import { InputText } from './input-text.js';
 
 /** Ports of a run. Writes are in order and done when they return. */
@@ -31,8 +31,8 @@ export class OutputClosed extends Error {
 // Not imported: the import of a Node module touches each of its exports, which for `fs` loads streams, readline and more (8 ms).
 const fs = process.getBuiltinModule('node:fs');
 
-const chunkBytes = 64 * 1024;
-const newline = 0x0a;
+const CHUNK_BYTES = 64 * 1024;
+const NEWLINE = 0x0a;
 
 export function processIo(): Io {
   const input = new StandardInput();
@@ -94,7 +94,7 @@ class StandardInput {
 
   line(): ByteString {
     for (;;) {
-      const at = this.#pending.indexOf(newline);
+      const at = this.#pending.indexOf(NEWLINE);
       if (at >= 0) return this.#take(at + 1);
       const part = this.#read();
       if (part === undefined) return this.#take(this.#pending.length);
@@ -110,7 +110,7 @@ class StandardInput {
 
   #read(): Buffer | undefined {
     if (this.#isEnded) return undefined;
-    const chunk = Buffer.allocUnsafe(chunkBytes);
+    const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
     const length = readSomething(chunk);
     if (length > 0) return chunk.subarray(0, length);
     this.#isEnded = true;
@@ -120,7 +120,7 @@ class StandardInput {
   async *lines(): AsyncGenerator<ByteString, void, undefined> {
     for await (const chunk of process.stdin) {
       this.#pending = Buffer.concat([this.#pending, this.#text.decode(chunk as Buffer)]);
-      for (let at = this.#pending.indexOf(newline); at >= 0; at = this.#pending.indexOf(newline)) {
+      for (let at = this.#pending.indexOf(NEWLINE); at >= 0; at = this.#pending.indexOf(NEWLINE)) {
         yield this.#take(at + 1);
       }
     }
@@ -145,7 +145,7 @@ function readSomething(chunk: Buffer): number {
  * Echo belongs to the terminal, not to a process: it must come back also when a signal ends us. We wait for the line without running anything, so the
  * shell that waits with us has to see to that. It asks once the echo is off: what is typed early must not show.
  */
-const hiddenRead = `
+const HIDDEN_READ = `
   trap 'stty echo; exit 130' INT TERM HUP QUIT
   stty -echo
   printf %s "$1" >&3
@@ -157,7 +157,7 @@ const hiddenRead = `
 function readWithoutEcho(prompt: ByteString): ByteString {
   const { stdout } = process
     .getBuiltinModule('node:child_process')
-    .spawnSync('sh', ['-c', hiddenRead, 'sh', Buffer.from(prompt, 'latin1').toString()], {
+    .spawnSync('sh', ['-c', HIDDEN_READ, 'sh', Buffer.from(prompt, 'latin1').toString()], {
       stdio: ['inherit', 'pipe', 'ignore', 1],
     });
   return stdout.toString('latin1');

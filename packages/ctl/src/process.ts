@@ -1,13 +1,13 @@
 /** Arguments and environment of this process, as bytes. */
-import { fromText, type ByteString } from './bytes.js';
+import { fromText, type ByteString } from '@kv/cli';
 import type { Environment } from './connect/session.js';
 
-const replacement = '\ufffd';
+const REPLACEMENT = '\ufffd';
 
 /** The words after the script. Node has decoded them as UTF-8: where that lost bytes, the system still has them. */
 export function processArguments(): readonly ByteString[] {
   const words = process.argv.slice(2);
-  if (!words.some((word) => word.includes(replacement))) return words.map(fromText);
+  if (!words.some((word) => word.includes(REPLACEMENT))) return words.map(fromText);
   return originalArguments(words.length) ?? words.map(fromText);
 }
 

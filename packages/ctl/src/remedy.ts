@@ -2,60 +2,61 @@
  * What to do about a failed call, in the words of the command line: a line on stderr after the `Error:` line that programs look for. Loaded
  * only when a command has failed.
  */
+import { fromText, type ByteString } from '@kv/cli';
 import { KvError } from '@kv/client/raw';
-import { fromText, type ByteString } from './bytes.js';
 import { grantCommands, permissionWords } from './commands/shared/permission-words.js';
 
-const sentences: Readonly<Partial<Record<KvError['code'], string>>> = {
+const SENTENCES: Readonly<Partial<Record<KvError['code'], string>>> = {
   deadline:
-    'The cluster did not answer in time: `kvctl endpoint status --cluster` shows whether it has a leader; --command-timeout gives it longer.',
-  connectionRefused: 'Nobody listens there: check --endpoints, and that the member runs.',
-  hostNotFound: 'That name has no address: check --endpoints.',
-  tlsRequired: 'The member speaks TLS: write https:// in --endpoints, and give --cacert.',
+    'The cluster did not respond in time: `kvctl endpoint status` shows whether it has a leader; --command-timeout allows more time.',
+  connectionRefused:
+    'Nothing is listening at that address: check --endpoints, and that the member is running.',
+  hostNotFound: 'That host name does not resolve: check --endpoints.',
+  tlsRequired: 'The member uses TLS: write https:// in --endpoints, and give --cacert.',
   tlsNotSupported:
-    'The member does not speak TLS: write http:// in --endpoints, and leave out --cacert, --cert and --key.',
+    'The member does not use TLS: write http:// in --endpoints, and leave out --cacert, --cert and --key.',
   certificateUntrusted:
-    "Nobody who is trusted vouches for the member's certificate: give the authority that signed it by --cacert.",
+    "The member's certificate is not signed by a trusted CA: pass the CA certificate with --cacert.",
   certificateExpired:
-    "The member's certificate is not valid today: renew it, or check the clocks of both machines.",
+    "The member's certificate has expired or is not yet valid: renew it, or check the clocks of both machines.",
   certificateNameMismatch:
-    "The member's certificate is for another name: use a name that it carries in --endpoints.",
+    "The member's certificate is for another name: use one of the names in the certificate in --endpoints.",
   clientCertificateRefused:
-    'The member wants a certificate that an authority of its --trusted-ca-file has signed: give --cert and --key.',
+    'The member requires a client certificate signed by a CA in its --trusted-ca-file: give --cert and --key.',
   userEmpty:
     'Authentication is on: give --user name:password, or --user name with --password-file.',
   authFailed: 'Check the name and the password of --user; both are case-sensitive.',
   invalidAuthToken:
-    'The token has expired, or is of another cluster: take a new one, or give --user instead of --auth-jwt-token.',
+    'The token has expired, or belongs to another cluster: get a new one, or give --user instead of --auth-jwt-token.',
   permissionDenied:
     "None of the user's roles covers this key: see `kvctl user get NAME --detail`; root may grant with `kvctl role grant-permission`.",
   noSpace:
     'The store has reached its quota, or a member its memory limit: free space with `kvctl compaction` and `kvctl defrag`, then `kvctl alarm disarm`.',
   requestTooLarge: 'Split the request, or raise --max-request-bytes of the members.',
   noLeader:
-    'The cluster has no leader: `kvctl endpoint status --cluster` shows who is missing for a majority.',
+    'The cluster has no leader: `kvctl endpoint status`, with all members in --endpoints, shows which are unreachable.',
   unhealthy:
-    'After this change too few voters would be connected for a majority: remove a lost member first, and wait some seconds after one has started.',
-  compacted: 'That revision is gone: ask for a newer one, or for none.',
+    'After this change too few voters would be connected for a majority: remove a lost member first, and wait a few seconds after a member has started.',
+  compacted: 'That revision has been compacted: ask for a newer one, or leave out --rev.',
 };
 
-const ownLimit =
-  'Split the request, or raise the limit of kvctl by its flag --max-request-bytes; members have one of the same name.';
-const noConnection =
-  'No connection was made: check --endpoints. Members have a port for clients, mostly 2379, and another for each other.';
-const rootNeeded = 'This needs a user with the role root.';
+const OWN_LIMIT =
+  'Split the request, or raise the limit of kvctl with --max-request-bytes; members have a separate flag of the same name.';
+const NO_CONNECTION =
+  'No connection was made: check --endpoints. Use the client port of a member, usually 2379, and not its peer port.';
+const ROOT_NEEDED = 'This needs a user with the role root.';
 
 /** Where one code has several causes. */
 function sentenceFor({ code, message, methodPath, reason }: KvError): string | undefined {
-  if (code === 'deadline' && reason === 'noConnection') return noConnection;
-  if (code === 'requestTooLarge' && message.startsWith('trying to send')) return ownLimit;
+  if (code === 'deadline' && reason === 'noConnection') return NO_CONNECTION;
+  if (code === 'requestTooLarge' && message.startsWith('trying to send')) return OWN_LIMIT;
   if (code === 'permissionDenied' && methodPath?.startsWith('/etcdserverpb.Maintenance/') === true)
-    return rootNeeded;
-  return sentences[code];
+    return ROOT_NEEDED;
+  return SENTENCES[code];
 }
 
 /** Their message names the endpoint and what was wrong there; that of others is OpenSSL's. */
-const tellingReasons: ReadonlySet<KvError['code']> = new Set([
+const TELLING_REASONS: ReadonlySet<KvError['code']> = new Set([
   'connectionRefused',
   'hostNotFound',
   'tlsRequired',
@@ -71,7 +72,7 @@ function permissionSentence({ denied, methodPath }: KvError): ByteString | undef
   const { needs } = denied;
   const [first] = needs;
   if (first === undefined)
-    return `${user} needs the role root for this: give --user of one that has it.`;
+    return `${user} needs the role root for this: pass a user that has it with --user.`;
   const what =
     needs.length === 1
       ? `needs permission to ${permissionWords(first.access, first)}; root can grant it`
@@ -87,7 +88,7 @@ export function remedyOf(error: unknown): ByteString | undefined {
   if (permission !== undefined) return permission;
   const sentence = sentenceFor(failure);
   if (sentence === undefined) return undefined;
-  const reason = tellingReasons.has(failure.code) ? `${failure.message}. ` : '';
+  const reason = TELLING_REASONS.has(failure.code) ? `${failure.message}. ` : '';
   return fromText(`${reason}${sentence}`);
 }
 

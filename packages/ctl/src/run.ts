@@ -1,25 +1,27 @@
 /** One run of kvctl: from the command line to the exit code. The only place that prints `Error: …`. */
-import { fromText, type ByteString } from './bytes.js';
-import type { Command, CommandContext } from './context.js';
-import type { Configuration, ConfigureOptions, Environment, Session } from './connect/session.js';
-import { ExitCode, ExitError } from './exit.js';
 import {
-  UnknownCommandError,
   findCommand,
+  FlagError,
   flagSetOf,
-  helpFlagName,
+  fromText,
+  HELP_FLAG_NAME,
   inheritedFlags,
   last,
   nameOf,
+  UnknownCommandError,
+  type ByteString,
   type CommandPath,
-} from './grammar/command.js';
-import { FlagError, type FlagSet } from './grammar/flags.js';
+  type FlagSet,
+} from '@kv/cli';
+import type { Command, CommandContext } from './context.js';
+import type { Configuration, ConfigureOptions, Environment, Session } from './connect/session.js';
+import { ExitCode, ExitError } from './exit.js';
 import { OutputClosed, type Io } from './io.js';
 import { commandTree } from './commands/table.js';
 import { explainWaiting } from './waiting.js';
 
 /** What a shell reports for a program whose reader went away (128 + SIGPIPE); etcdctl dies of that signal. */
-const outputClosedCode = 141;
+const OUTPUT_CLOSED_CODE = 141;
 
 /** `args` and `environment` are bytes already. Never rejects. */
 export async function run(
@@ -30,7 +32,7 @@ export async function run(
   try {
     return await dispatch(args, environment, io);
   } catch (error) {
-    if (error instanceof OutputClosed) return outputClosedCode;
+    if (error instanceof OutputClosed) return OUTPUT_CLOSED_CODE;
     if (error instanceof ExitError) return await report(io, error);
     io.stderr(`Error: ${fromText(error instanceof Error ? error.message : String(error))}\n`);
     return ExitCode.error;
@@ -89,15 +91,15 @@ async function execute(
   const spec = last(path);
   try {
     flags.parse(args);
-    if (!flags.bool(helpFlagName)) spec.checkArgs?.(flags.args, path);
+    if (!flags.bool(HELP_FLAG_NAME)) spec.checkArgs?.(flags.args, path);
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
-    const { usageText } = await import('./grammar/usage.js');
+    const { usageText } = await import('@kv/cli/usage');
     io.stderr(`Error: ${error.message}\n${usageText(path)}\n${movedHint(path, args)}`);
     return ExitCode.error;
   }
-  if (flags.bool(helpFlagName) || spec.load === undefined) {
-    const { helpText } = await import('./grammar/usage.js');
+  if (flags.bool(HELP_FLAG_NAME) || spec.load === undefined) {
+    const { helpText } = await import('./print/help-page.js');
     io.stdout(helpText(path));
     io.stderr(movedHint(path, args));
     return ExitCode.success;

@@ -1,10 +1,10 @@
 /** Says why nothing happens: commands without a time limit wait for a connection for ever, and etcdctl does so in silence. */
+import { fromText } from '@kv/cli';
 import type { KvError, RawClient } from '@kv/client/raw';
-import { fromText } from './bytes.js';
 import type { Io } from './io.js';
 
 /** What two looks in a row find is told: after more than the 5 s in which a call with a time limit ends, and tells it itself. */
-const lookMs = 3_000;
+const LOOK_MS = 3_000;
 
 /** A line for each time that the connection is missing. Keeps no process alive; ends with the client. */
 export function explainWaiting(
@@ -20,7 +20,7 @@ export function explainWaiting(
     const { cause } = client.problem;
     looks = cause === undefined ? 0 : looks + 1;
     if (cause !== undefined && looks === 2) void tell(cause, io);
-  }, lookMs);
+  }, LOOK_MS);
   timer.unref();
   // For what has no name, as where a port takes connections and ends them.
   client.firstContact.onMissing = (text) => {

@@ -20,7 +20,7 @@ import {
 import type { Printer } from '../src/print/printer.js';
 
 /** Of the server that serves these answers while golden files are made; it shows in some of them. */
-export const goldenEndpoint = '127.0.0.1:21299';
+export const GOLDEN_ENDPOINT = '127.0.0.1:21299';
 
 export interface GoldenAnswer {
   readonly name: string;
@@ -33,7 +33,7 @@ export interface GoldenAnswer {
 }
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
-const header = {
+const HEADER = {
   clusterId: 2n ** 64n - 1n,
   memberId: 2n ** 63n,
   revision: 2n ** 53n + 1n,
@@ -55,51 +55,54 @@ const strange = KeyValue.create({
 });
 const kvs = [plain, strange, KeyValue.create({})];
 
-const range = RangeResponse.create({ header, kvs, more: true, count: 9n });
-const put = PutResponse.create({ header, prevKv: strange });
-const del = DeleteRangeResponse.create({ header, deleted: 2n, prevKvs: [plain, strange] });
-const nested = { revision: 5n };
+const range = RangeResponse.create({ header: HEADER, kvs, more: true, count: 9n });
+const put = PutResponse.create({ header: HEADER, prevKv: strange });
+const del = DeleteRangeResponse.create({ header: HEADER, deleted: 2n, prevKvs: [plain, strange] });
+const NESTED = { revision: 5n };
 const txn = TxnResponse.create({
-  header,
+  header: HEADER,
   succeeded: true,
   responses: [
     {
       response: {
         $case: 'responseRange',
-        value: RangeResponse.create({ header: nested, kvs: [plain], count: 1n }),
+        value: RangeResponse.create({ header: NESTED, kvs: [plain], count: 1n }),
       },
     },
-    { response: { $case: 'responsePut', value: PutResponse.create({ header: nested }) } },
+    { response: { $case: 'responsePut', value: PutResponse.create({ header: NESTED }) } },
     {
       response: {
         $case: 'responseDeleteRange',
-        value: DeleteRangeResponse.create({ header: nested }),
+        value: DeleteRangeResponse.create({ header: NESTED }),
       },
     },
   ],
 });
-const created = WatchResponse.create({ header, created: true });
+const created = WatchResponse.create({ header: HEADER, created: true });
 const events = WatchResponse.create({
-  header,
+  header: HEADER,
   events: [
     { type: 0, kv: plain, prevKv: strange },
     { type: 1, kv: { key: text('gone'), modRevision: 9n }, prevKv: undefined },
   ],
 });
-const cancelled = WatchResponse.create({ header, canceled: true, compactRevision: 4n });
-const grant = LeaseGrantResponse.create({ header, ID: 0xabcn, TTL: 60n });
-const keepAlive = LeaseKeepAliveResponse.create({ header, ID: 0xabcn, TTL: 60n });
+const cancelled = WatchResponse.create({ header: HEADER, canceled: true, compactRevision: 4n });
+const grant = LeaseGrantResponse.create({ header: HEADER, ID: 0xabcn, TTL: 60n });
+const keepAlive = LeaseKeepAliveResponse.create({ header: HEADER, ID: 0xabcn, TTL: 60n });
 const ttl = LeaseTimeToLiveResponse.create({
-  header,
+  header: HEADER,
   ID: 0xabcn,
   TTL: 59n,
   grantedTTL: 60n,
   keys: [text('a'), Uint8Array.of(0xff)],
 });
-const expired = LeaseTimeToLiveResponse.create({ header, ID: 0xabcn, TTL: -1n });
-const leases = LeaseLeasesResponse.create({ header, leases: [{ ID: 1n }, { ID: 2n ** 63n - 1n }] });
+const expired = LeaseTimeToLiveResponse.create({ header: HEADER, ID: 0xabcn, TTL: -1n });
+const leases = LeaseLeasesResponse.create({
+  header: HEADER,
+  leases: [{ ID: 1n }, { ID: 2n ** 63n - 1n }],
+});
 const members = MemberListResponse.create({
-  header: { ...header, revision: 0n },
+  header: { ...HEADER, revision: 0n },
   members: [
     {
       ID: 2n ** 64n - 1n,
@@ -111,14 +114,14 @@ const members = MemberListResponse.create({
   ],
 });
 const alarms = AlarmResponse.create({
-  header,
+  header: HEADER,
   alarms: [
     { memberID: 5n, alarm: 1 },
     { memberID: 2n ** 63n, alarm: 2 },
   ],
 });
 const status = StatusResponse.create({
-  header,
+  header: HEADER,
   version: '3.7.1',
   dbSize: 25_500n,
   leader: 2n ** 63n,
@@ -133,7 +136,7 @@ const status = StatusResponse.create({
   downgradeInfo: { enabled: true, targetVersion: '3.6.0' },
 });
 const hash = HashKVResponse.create({
-  header,
+  header: HEADER,
   hash: 4_294_967_295,
   compactRevision: -1n,
   hashRevision: 13n,
@@ -145,8 +148,8 @@ export const goldenAnswers: readonly GoldenAnswer[] = [
   answer('get', 'get k', kv.range, [range], (p) => {
     p.get(range, false);
   }),
-  answer('get-empty', 'get k', kv.range, [RangeResponse.create({ header })], (p) => {
-    p.get(RangeResponse.create({ header }), false);
+  answer('get-empty', 'get k', kv.range, [RangeResponse.create({ header: HEADER })], (p) => {
+    p.get(RangeResponse.create({ header: HEADER }), false);
   }),
   answer('put', 'put k v', kv.put, [put], (p) => {
     p.put(put);
@@ -189,10 +192,10 @@ export const goldenAnswers: readonly GoldenAnswer[] = [
     p.alarms(alarms);
   }),
   answer('endpoint-status', 'endpoint status', maintenance.status, [status], (p) => {
-    p.endpointStatus([{ endpoint: goldenEndpoint, status }]);
+    p.endpointStatus([{ endpoint: GOLDEN_ENDPOINT, status }]);
   }),
   answer('endpoint-hashkv', 'endpoint hashkv', maintenance.hashKV, [hash], (p) => {
-    p.endpointHashKV([{ endpoint: goldenEndpoint, hashKV: hash }]);
+    p.endpointHashKV([{ endpoint: GOLDEN_ENDPOINT, hashKV: hash }]);
   }),
 ];
 

@@ -52,7 +52,9 @@ it('is a line, a row or a member of a list for each endpoint', async () => {
   const [endpoint = ''] = endpoints;
   const row = [endpoint, 'true', status.backup.revision, status.backup.time, '', '', ''];
   expect(await ask('--endpoints', endpoint)).toEqual({
-    ...{ code: 0, stdout: `${row.join(', ')}\n`, stderr: '' },
+    code: 0,
+    stdout: `${row.join(', ')}\n`,
+    stderr: '',
   });
   const table = await ask('--endpoints', endpoint, '-w', 'table');
   expect(Buffer.from(table.stdout, 'latin1').toString()).toContain('│ BACKUP REVISION  │');
@@ -67,5 +69,7 @@ it('names a member that keeps no backup, and shows the others', async () => {
   const { code, stdout, stderr } = await ask('--endpoints', endpoints.join(','));
   expect(code).toBe(1);
   expect(stdout.split('\n')).toHaveLength(2);
-  expect(stderr).toContain(`${endpoints[1]} (it keeps no backup: start it with --backup-dir)`);
+  expect(stderr).toContain(
+    `${endpoints[1]} (it has no continuous backup: start it with --backup-dir)`,
+  );
 });

@@ -1,10 +1,10 @@
 /** Golden files: one for each answer, with what etcdctl printed of it in every format. Protobuf is in base64. */
 import { readFileSync, writeFileSync } from 'node:fs';
 
-export const formats = ['simple', 'json', 'fields', 'protobuf', 'table'] as const;
+export const FORMATS = ['simple', 'json', 'fields', 'protobuf', 'table'] as const;
 
 /** Title of a section; what follows it is the output, and one newline more. */
-export function optionsOf(format: (typeof formats)[number], hex: boolean): string {
+export function optionsOf(format: (typeof FORMATS)[number], hex: boolean): string {
   return `-w ${format}${hex ? ' --hex' : ''}`;
 }
 

@@ -8,8 +8,8 @@ import { createRequire } from 'node:module';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'vitest';
-import { goldenAnswers, goldenEndpoint, type GoldenAnswer } from './answers.js';
-import { formats, optionsOf, writeGolden } from './golden-file.js';
+import { goldenAnswers, GOLDEN_ENDPOINT, type GoldenAnswer } from './answers.js';
+import { FORMATS, optionsOf, writeGolden } from './golden-file.js';
 
 const etcdctl = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcdctl');
 const isWanted = process.env['UPDATE_TESTDATA'] === '1' && existsSync(etcdctl);
@@ -40,7 +40,7 @@ test.runIf(isWanted)('golden files are made', { timeout: 120_000 }, async () => 
   for (const golden of goldenAnswers) {
     const { server, endpoint } = await serve(golden);
     const outputs = new Map<string, string>();
-    for (const format of formats) {
+    for (const format of FORMATS) {
       for (const hex of [false, true]) {
         const options = optionsOf(format, hex);
         outputs.set(options, await printed(golden, endpoint, options.split(' ')));
@@ -107,7 +107,7 @@ function printed(
   });
   return new Promise((resolve) => {
     child.on('close', (code) => {
-      const text = out.replaceAll(endpoint, goldenEndpoint);
+      const text = out.replaceAll(endpoint, GOLDEN_ENDPOINT);
       resolve(code === 4 ? `${text}! ${errors.trim().replace(/^Error: /, '')}` : text);
     });
   });

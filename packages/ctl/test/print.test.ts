@@ -1,9 +1,9 @@
 /** Printers against golden files that etcdctl 3.7.1 wrote of answers with fixed data, and the parts that files cannot reach. */
+import { fromText } from '@kv/cli';
 import { describe, expect, test } from 'vitest';
 import fc from 'fast-check';
-import { fromText } from '../src/bytes.js';
 import { goldenAnswers } from './answers.js';
-import { formats, optionsOf, readGolden } from './golden-file.js';
+import { FORMATS, optionsOf, readGolden } from './golden-file.js';
 import { JsonObject, always, unlessEmpty, writeJson } from '../src/print/json-value.js';
 import { openPrinter, type Format, type Printer } from '../src/print/printer.js';
 import { table } from '../src/print/table.js';
@@ -30,7 +30,7 @@ async function printed(
 
 describe('golden files of etcdctl', () => {
   const cases = goldenAnswers.flatMap(({ name, print }) =>
-    formats.flatMap((format) => [false, true].map((hex) => ({ name, print, format, hex }))),
+    FORMATS.flatMap((format) => [false, true].map((hex) => ({ name, print, format, hex }))),
   );
   test.each(cases)('$name, $format, hex $hex', async ({ name, print, format, hex }) => {
     expect(await printed(format, hex, print)).toBe(readGolden(name).get(optionsOf(format, hex)));

@@ -6,7 +6,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { convertStore, findEngine, openStore, type EngineName } from '@kv/engine';
-import { MvccStore } from '@kv/mvcc';
+import { featureSetFormat, MvccStore } from '@kv/mvcc';
 import { applyEntries } from '@kv/mvcc/testing';
 import { afterAll, beforeEach, expect, it } from 'vitest';
 import * as engine from './index.js';
@@ -53,6 +53,24 @@ it('takes a store to another engine and back, with the same hash', async () => {
   expect(await convertStore(path, 'sqlite', { load })).toMatchObject({ from: 'leveldb', hash });
   expect(await hashOf()).toBe(hash);
   expect(readdirSync(folder).sort()).toEqual(['db', 'db.lock']);
+});
+
+it('takes a replicated table to another engine and back', async () => {
+  const row = [Uint8Array.of(0, 255), Uint8Array.of(7)] as const;
+  const store = await MvccStore.open(await openStore(path));
+  const txn = store.begin();
+  store.raiseFormat(featureSetFormat);
+  txn.table('table/t').put(...row);
+  txn.end();
+  await store.close();
+  for (const to of ['leveldb', 'sqlite'] as const) {
+    await convertStore(path, to, { load });
+    await using converted = await MvccStore.open(await openStore(path, { load }));
+    const rows = Array.from(converted.table('table/t').entries(), (pair) =>
+      pair.map((bytes) => [...bytes]),
+    );
+    expect(rows).toEqual([[[0, 255], [7]]]);
+  }
 });
 
 it.each(['copying', 'comparing', 'replacing'])(

@@ -3,7 +3,7 @@ import { ClassicLevel } from 'classic-level';
 import type { Change, Listing, Pair, StorageEngine } from '@kv/engine';
 
 /** What one part of a listing has at most. */
-const partPairsMax = 256;
+const PART_PAIRS_MAX = 256;
 
 /** See `EngineModule`. */
 export async function open(path: string): Promise<StorageEngine> {
@@ -14,14 +14,14 @@ export async function open(path: string): Promise<StorageEngine> {
 }
 
 class LevelEngine implements StorageEngine {
-  private readonly database: ClassicLevel<Uint8Array, Uint8Array>;
+  readonly #database: ClassicLevel<Uint8Array, Uint8Array>;
 
   constructor(database: ClassicLevel<Uint8Array, Uint8Array>) {
-    this.database = database;
+    this.#database = database;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.database.getSync(key);
+    return this.#database.getSync(key);
   }
 
   async write(changes: readonly Change[]): Promise<void> {
@@ -31,28 +31,28 @@ class LevelEngine implements StorageEngine {
         : ({ type: 'put', key, value } as const),
     );
     // Each one: LevelDB begins a new log now and then, and never syncs the one before it.
-    await this.database.batch(operations, { sync: true });
+    await this.#database.batch(operations, { sync: true });
   }
 
   pairs(from: Uint8Array, to: Uint8Array): Listing<Pair> {
     // Opened now, as it shows what there is at this moment.
-    const found = this.database.iterator({ gte: from, lt: to, fillCache: false });
+    const found = this.#database.iterator({ gte: from, lt: to, fillCache: false });
     return {
-      next: async () => (await found.nextv(partPairsMax)).map(([key, value]) => ({ key, value })),
+      next: async () => (await found.nextv(PART_PAIRS_MAX)).map(([key, value]) => ({ key, value })),
       close: () => found.close(),
     };
   }
 
   keys(from: Uint8Array, to: Uint8Array): Listing<Uint8Array> {
-    const found = this.database.keys({ gte: from, lt: to, fillCache: false });
-    return { next: () => found.nextv(partPairsMax), close: () => found.close() };
+    const found = this.#database.keys({ gte: from, lt: to, fillCache: false });
+    return { next: () => found.nextv(PART_PAIRS_MAX), close: () => found.close() };
   }
 
   async compact(): Promise<void> {
-    await this.database.compactRange(Uint8Array.of(0), new Uint8Array(16).fill(0xff));
+    await this.#database.compactRange(Uint8Array.of(0), new Uint8Array(16).fill(0xff));
   }
 
   async close(): Promise<void> {
-    await this.database.close();
+    await this.#database.close();
   }
 }

@@ -14,7 +14,7 @@ afterAll(() => {
 });
 
 it(`survives ${rounds} kills on the same files`, async () => {
-  const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e6));
+  const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
   console.log(`kill -9: SEED=${seed}`);
   const program = join(import.meta.dirname, '../test/kill-child.mjs');
   const open = (path: string): Promise<EngineBackend> => openEngineBackend(path, 'leveldb', engine);

@@ -5,8 +5,8 @@ import type { Change, Listing, Pair, StorageEngine } from '@kv/engine';
 import { inOrder } from './in-order.js';
 
 /** What one turn hands over, and what one part of a listing has at most. */
-const turnBytesMax = 1024 * 1024;
-const turnPairsMax = 256;
+const TURN_BYTES_MAX = 1024 * 1024;
+const TURN_PAIRS_MAX = 256;
 
 /** See `EngineModule`. */
 export function open(path: string): Promise<StorageEngine> {
@@ -18,7 +18,7 @@ export function open(path: string): Promise<StorageEngine> {
     // There is one writer: no conflicts are looked for, and tables that were flushed need not stay in memory for that.
     maxWriteBufferSizeToMaintain: 1,
   } as const;
-  const families = familyNames.map((name) => RocksDatabase.open(path, { ...options, name }));
+  const families = FAMILY_NAMES.map((name) => RocksDatabase.open(path, { ...options, name }));
   return Promise.resolve(new RocksEngine(families));
 }
 
@@ -44,46 +44,46 @@ const keyEncoder = {
  * family with the rows each table overlaps everything, and all is rewritten every few seconds, a quarter of the large values included.
  * What a name is for stands in its fifth byte (`Names` of `@kv/engine`).
  */
-const familyNames = ['default', 'heads', 'tails'] as const;
-const kindAt = 4;
+const FAMILY_NAMES = ['default', 'heads', 'tails'] as const;
+const KIND_AT = 4;
 
 class RocksEngine implements StorageEngine {
-  private readonly families: readonly RocksDatabase[];
+  readonly #families: readonly RocksDatabase[];
   /** Of the rest. What is not about pairs concerns all families, whichever is asked. */
-  private readonly database: RocksDatabase;
+  readonly #database: RocksDatabase;
 
   constructor(families: readonly RocksDatabase[]) {
-    this.families = families;
+    this.#families = families;
     const [database] = families;
     if (database === undefined) throw new Error('no column family');
-    this.database = database;
+    this.#database = database;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    const value = this.familyOf(key).getBinarySync(key);
+    const value = this.#familyOf(key).getBinarySync(key);
     return typeof value === 'object' ? value : undefined;
   }
 
   async write(changes: readonly Change[]): Promise<void> {
-    await this.database.transaction(async (transaction) => {
+    await this.#database.transaction(async (transaction) => {
       let bytes = 0;
       for (const { key, value } of changes) {
-        const family = this.familyOf(key);
+        const family = this.#familyOf(key);
         if (value === undefined) family.removeSync(key, { transaction });
         else family.putSync(key, value, { transaction });
         bytes += key.length + (value?.length ?? 0);
-        if (bytes < turnBytesMax) continue;
+        if (bytes < TURN_BYTES_MAX) continue;
         bytes = 0;
         await nextTurn();
       }
     });
     // It would wait for ever for a moment at which nothing has to wait.
-    await this.database.flush({ allowWriteStall: true });
+    await this.#database.flush({ allowWriteStall: true });
   }
 
   pairs(from: Uint8Array, to: Uint8Array): Listing<Pair> {
     const range = { start: from, end: to };
-    const found = this.families.map((family) =>
+    const found = this.#families.map((family) =>
       copies(family.getRange(range) as Iterable<RocksPair>, ({ key, value }) => ({
         key: new Uint8Array(key),
         value: new Uint8Array(value),
@@ -94,23 +94,23 @@ class RocksEngine implements StorageEngine {
 
   keys(from: Uint8Array, to: Uint8Array): Listing<Uint8Array> {
     const range = { start: from, end: to };
-    const found = this.families.map((family) =>
+    const found = this.#families.map((family) =>
       copies(family.getKeys(range) as Iterable<Uint8Array>, (key) => new Uint8Array(key)),
     );
     return inParts(found, (key) => key);
   }
 
   async compact(): Promise<void> {
-    for (const family of this.families) await family.compact({ bottommost: true });
+    for (const family of this.#families) await family.compact({ bottommost: true });
   }
 
   close(): Promise<void> {
-    for (const family of this.families) family.close();
+    for (const family of this.#families) family.close();
     return Promise.resolve();
   }
 
-  private familyOf(key: Uint8Array): RocksDatabase {
-    return this.families[key[kindAt] ?? 0] ?? this.database;
+  #familyOf(key: Uint8Array): RocksDatabase {
+    return this.#families[key[KIND_AT] ?? 0] ?? this.#database;
   }
 }
 
@@ -139,7 +139,7 @@ function inParts<Value>(
     async next() {
       await nextTurn();
       const part: Value[] = [];
-      while (part.length < turnPairsMax) {
+      while (part.length < TURN_PAIRS_MAX) {
         const next = found.next();
         if (next.done === true) break;
         part.push(next.value);

@@ -19,14 +19,14 @@ export class Contents {
   readonly records: Records;
   readonly rows: Rows;
   readonly formats: EngineFormats;
-  private written: string;
+  #written: string;
 
   private constructor(names: Names, records: Records, rows: Rows, format: number, written: string) {
     this.names = names;
     this.records = records;
     this.rows = rows;
     this.formats = new EngineFormats(rows, format);
-    this.written = written;
+    this.#written = written;
   }
 
   /** A store that holds nothing, under a number that no other one has. */
@@ -81,8 +81,8 @@ export class Contents {
     }
     const state: StoredState = { format: this.formats.current, recordBytes: this.records.bytes };
     const text = JSON.stringify(state);
-    if (text !== this.written) changes.push({ key: names.state, value: Buffer.from(text) });
-    this.written = text;
+    if (text !== this.#written) changes.push({ key: names.state, value: Buffer.from(text) });
+    this.#written = text;
     return changes;
   }
 }
@@ -96,5 +96,5 @@ export function decodeState(bytes: Uint8Array, where: string): StoredState {
   } catch {
     // Said below.
   }
-  throw corruptError(where, 'what is recorded of the store is no JSON of ours');
+  throw corruptError(where, 'the metadata of the store is not in the expected JSON format');
 }

@@ -16,7 +16,7 @@ import { MvccError } from '@kv/mvcc';
 import { Contents } from './contents.js';
 import type { Copies, ReadSnapshot } from './copies.js';
 import { storeError } from './errors.js';
-import { timesBucket, type EngineFormats } from './formats.js';
+import { TIMES_BUCKET, type EngineFormats } from './formats.js';
 import { findGeneration, namesToRemove, useGeneration } from './generations.js';
 import { importStore } from './import-store.js';
 import { textOf } from './keys.js';
@@ -27,9 +27,9 @@ import { WriteQueue } from './write-queue.js';
 import { closeSnapshot, openSnapshot } from './snapshot.js';
 
 /** Committed changes in memory from which on they are written without being asked for. */
-const changedBytesMax = 4 * 1024 * 1024;
+const CHANGED_BYTES_MAX = 4 * 1024 * 1024;
 /** Changes on their way into the engine from which on `gate` asks for a pause. */
-const queuedBytesMax = 32 * 1024 * 1024;
+const QUEUED_BYTES_MAX = 32 * 1024 * 1024;
 
 /** What outlives a replacement of the store. */
 export interface EngineParts {
@@ -44,62 +44,63 @@ export interface EngineParts {
 export class EngineBackend implements Backend {
   readonly name: string;
   readonly formats: EngineFormats;
-  private readonly parts: EngineParts;
-  private readonly contents: Contents;
-  private readonly queue: WriteQueue;
-  private isWriting = false;
+  readonly #parts: EngineParts;
+  readonly #contents: Contents;
+  readonly #queue: WriteQueue;
+  #isWriting = false;
   /** Called when the transaction has ended. */
-  private readonly waiting: (() => void)[] = [];
-  private next: Contents | undefined;
-  private removing: Promise<void> | undefined;
-  private closing: Promise<void> | undefined;
+  readonly #waiting: (() => void)[] = [];
+  #next: Contents | undefined;
+  #removing: Promise<void> | undefined;
+  #closing: Promise<void> | undefined;
 
   /** Owns the parts, if it resolves. Begins a store where there is none. MvccError `newer-schema`, `corrupt`. */
   static async open(parts: EngineParts): Promise<EngineBackend> {
     const { path, engine } = parts;
     let generation = findGeneration(engine, path);
     if (generation === 0) await useGeneration(engine, (generation = 1));
-    return EngineBackend.start(parts, await Contents.load(engine, path, generation));
+    return EngineBackend.#start(parts, await Contents.load(engine, path, generation));
   }
 
   /** Clears away what is left of stores before this one, beside its work. */
-  private static start(parts: EngineParts, contents: Contents): EngineBackend {
+  static #start(parts: EngineParts, contents: Contents): EngineBackend {
     const backend = new EngineBackend(parts, contents);
     // What is left after a failure does no harm, and goes at the next start.
-    backend.removing = backend.removeOthers().catch(() => undefined);
+    backend.#removing = backend.#removeOthers().catch(() => undefined);
     return backend;
   }
 
   private constructor(parts: EngineParts, contents: Contents) {
     this.name = parts.path;
-    this.parts = parts;
-    this.contents = contents;
+    this.#parts = parts;
+    this.#contents = contents;
     this.formats = contents.formats;
-    this.queue = new WriteQueue(parts.engine, (error) => storeError(error, this.name, 'writing'));
+    this.#queue = new WriteQueue(parts.engine, (error) => storeError(error, this.name, 'writing'));
   }
 
   begin(): void {
-    if (this.queue.failure !== undefined) throw this.queue.failure;
-    this.contents.begin();
-    this.isWriting = true;
+    if (this.#queue.failure !== undefined) throw this.#queue.failure;
+    this.#contents.begin();
+    this.#isWriting = true;
   }
 
   commit(): void {
-    this.contents.commit();
-    this.endTransaction();
-    if (this.queue.failure !== undefined) throw this.queue.failure;
+    this.#contents.commit();
+    this.#endTransaction();
+    if (this.#queue.failure !== undefined) throw this.#queue.failure;
     // What fails is told by the next transaction, or by the checkpoint.
-    if (this.contents.records.changedBytes >= changedBytesMax) this.write().catch(() => undefined);
+    if (this.#contents.records.changedBytes >= CHANGED_BYTES_MAX)
+      this.#write().catch(() => undefined);
   }
 
   rollback(): void {
-    if (!this.isWriting) return;
-    this.contents.rollback();
-    this.endTransaction();
+    if (!this.#isWriting) return;
+    this.#contents.rollback();
+    this.#endTransaction();
   }
 
   appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void {
-    this.contents.records.append(seq, head, tail);
+    this.#contents.records.append(seq, head, tail);
   }
 
   readRecord(seq: number): Uint8Array | undefined {
@@ -108,10 +109,10 @@ export class EngineBackend implements Backend {
   }
 
   readRecords(seqs: readonly number[]): Uint8Array {
-    return this.read(() => {
+    return this.#read(() => {
       const parts: Uint8Array[] = [];
       for (const seq of seqs) {
-        const found = this.contents.records.find(seq);
+        const found = this.#contents.records.find(seq);
         if (found === undefined) continue;
         const { run, index } = found;
         parts.push(run.headsOf(index, index + 1), run.tailOf(index));
@@ -121,56 +122,56 @@ export class EngineBackend implements Backend {
   }
 
   deleteRecords(first: number, last: number): void {
-    this.read(() => {
-      this.contents.records.delete(first, last);
+    this.#read(() => {
+      this.#contents.records.delete(first, last);
     });
   }
 
   scanHeads(from: number, countMax: number, bytesMax: number): Uint8Array {
-    return this.read(() => scan(this.contents.records, { from, countMax, bytesMax }, false));
+    return this.#read(() => scan(this.#contents.records, { from, countMax, bytesMax }, false));
   }
 
   scanRecords(from: number, countMax: number, bytesMax: number): Uint8Array {
-    return this.read(() => scan(this.contents.records, { from, countMax, bytesMax }, true));
+    return this.#read(() => scan(this.#contents.records, { from, countMax, bytesMax }, true));
   }
 
   readRow(bucket: string, key: Uint8Array): Uint8Array | undefined {
-    return this.contents.rows.get(bucket, textOf(key))?.slice();
+    return this.#contents.rows.get(bucket, textOf(key))?.slice();
   }
 
   writeRow(bucket: string, key: Uint8Array, value: Uint8Array): void {
     // Not `slice`, which of a Buffer is a view.
-    this.contents.rows.write(bucket, textOf(key), new Uint8Array(value));
+    this.#contents.rows.write(bucket, textOf(key), new Uint8Array(value));
   }
 
   deleteRow(bucket: string, key: Uint8Array): void {
-    this.contents.rows.write(bucket, textOf(key), undefined);
+    this.#contents.rows.write(bucket, textOf(key), undefined);
   }
 
   scanRows(bucket: string, after: Uint8Array | undefined, countMax: number): BackendRow[] {
-    return this.contents.rows.scan(bucket, after, countMax);
+    return this.#contents.rows.scan(bucket, after, countMax);
   }
 
   bucketNames(): string[] {
-    return this.contents.rows.bucketNames().filter((name) => name !== timesBucket);
+    return this.#contents.rows.bucketNames().filter((name) => name !== TIMES_BUCKET);
   }
 
   async checkpoint(commitOpen?: () => void): Promise<void> {
-    if (this.isWriting) commitOpen?.();
+    if (this.#isWriting) commitOpen?.();
     // Before anything is waited for: it is the state as of this call.
-    const written = this.write();
-    await Promise.all([written, this.parts.copies.keepRoom()]);
+    const written = this.#write();
+    await Promise.all([written, this.#parts.copies.keepRoom()]);
   }
 
   gate(): Promise<void> | undefined {
-    return this.queue.bytes > queuedBytesMax ? this.queue.idle() : undefined;
+    return this.#queue.bytes > QUEUED_BYTES_MAX ? this.#queue.idle() : undefined;
   }
 
   /** Without what the engine has not cleared away yet, and before compression: what a quota is about. */
   size(): BackendSize {
-    const { records, rows } = this.contents;
+    const { records, rows } = this.#contents;
     const bytes = records.bytes + rows.bytes;
-    return { bytes, inUseBytes: bytes, logBytes: records.changedBytes + this.queue.bytes };
+    return { bytes, inUseBytes: bytes, logBytes: records.changedBytes + this.#queue.bytes };
   }
 
   /** There are no free pages: the engine clears away by itself, or by `compact`. */
@@ -180,9 +181,9 @@ export class EngineBackend implements Backend {
 
   async compact(): Promise<void> {
     try {
-      await this.parts.engine.compact();
+      await this.#parts.engine.compact();
     } catch (error) {
-      throw storeError(error, this.name, 'giving space back');
+      throw storeError(error, this.name, 'reclaiming space');
     }
   }
 
@@ -192,13 +193,16 @@ export class EngineBackend implements Backend {
     form?: ImageForm,
     check?: ImageCheck,
   ): Promise<BackendImage> {
-    const { parts, contents } = this;
-    const written = this.write();
+    const parts = this.#parts;
+    const contents = this.#contents;
+    const written = this.#write();
     // Whoever waits for the copy hears of it.
     written.catch(() => undefined);
     const read: ReadSnapshot = async (use) => {
       await written;
-      const snapshot = await this.queue.write([], () => openSnapshot(parts.engine, contents.names));
+      const snapshot = await this.#queue.write([], () =>
+        openSnapshot(parts.engine, contents.names),
+      );
       try {
         return await use(snapshot);
       } catch (error) {
@@ -212,52 +216,53 @@ export class EngineBackend implements Backend {
   }
 
   assertRoom(bytes: number): Promise<void> {
-    return this.parts.copies.assertRoom(bytes);
+    return this.#parts.copies.assertRoom(bytes);
   }
 
   async prepareReplacement(path: string): Promise<void> {
-    const { copies, engine } = this.parts;
+    const { copies, engine } = this.#parts;
     await copies.stop(
       new MvccError('replaced', `${this.name}: the store was replaced while it was copied`),
     );
-    await this.removing;
-    await this.queue.idle();
+    await this.#removing;
+    await this.#queue.idle();
     try {
-      await this.removeOthers();
+      await this.#removeOthers();
       using file = copies.read(path);
-      this.next = await importStore(engine, this.name, this.contents.names.generation + 1, file);
-      await useGeneration(engine, this.next.names.generation);
+      this.#next = await importStore(engine, this.name, this.#contents.names.generation + 1, file);
+      await useGeneration(engine, this.#next.names.generation);
     } catch (error) {
       throw storeError(error, this.name, `taking over ${path}`);
     }
   }
 
   replace(): EngineBackend {
-    const { next, parts } = this;
+    const next = this.#next;
+    const parts = this.#parts;
     if (next === undefined) throw new MvccError('closed', `${this.name}: nothing was prepared`);
-    this.closing = Promise.resolve();
+    this.#closing = Promise.resolve();
     parts.copies.resume();
-    return EngineBackend.start(parts, next);
+    return EngineBackend.#start(parts, next);
   }
 
   verify(): string[] {
-    return verifyContents(this.contents);
+    return verifyContents(this.#contents);
   }
 
   close(): Promise<void> {
-    this.closing ??= this.closeOnce();
-    return this.closing;
+    this.#closing ??= this.#closeOnce();
+    return this.#closing;
   }
 
-  private async closeOnce(): Promise<void> {
-    const { copies, engine, release } = this.parts;
+  async #closeOnce(): Promise<void> {
+    const { copies, engine, release } = this.#parts;
     try {
-      if (this.isWriting) this.rollback();
+      if (this.#isWriting) this.rollback();
       await copies.stop(new MvccError('closed', `${this.name}: the store was closed`));
-      await this.removing;
+      await this.#removing;
       // Nobody asked for it, but the next start has less to repeat.
-      await this.write().catch(() => undefined);
-      await this.queue.idle();
+      await this.#write().catch(() => undefined);
+      await this.#queue.idle();
       await engine.close();
     } catch (error) {
       throw storeError(error, this.name, 'closing');
@@ -267,34 +272,34 @@ export class EngineBackend implements Backend {
   }
 
   /** Makes durable what is committed, as of this call; if a transaction is open, as of its end. */
-  private write(): Promise<void> {
-    if (this.isWriting) {
-      return new Promise<void>((resolve) => this.waiting.push(resolve)).then(() => this.write());
+  #write(): Promise<void> {
+    if (this.#isWriting) {
+      return new Promise<void>((resolve) => this.#waiting.push(resolve)).then(() => this.#write());
     }
-    const changes = this.contents.takeChanges();
-    return this.queue.write(changes, () => {
-      this.contents.records.written();
+    const changes = this.#contents.takeChanges();
+    return this.#queue.write(changes, () => {
+      this.#contents.records.written();
     });
   }
 
-  private endTransaction(): void {
-    this.isWriting = false;
-    for (const resolve of this.waiting.splice(0)) resolve();
+  #endTransaction(): void {
+    this.#isWriting = false;
+    for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
   /** Removes what is left of stores that this one has replaced. Given up when the backend closes: the next start goes on with it. */
-  private async removeOthers(): Promise<void> {
-    const { engine } = this.parts;
-    for await (const names of namesToRemove(engine, this.contents.names)) {
-      if (this.closing !== undefined) return;
-      await this.queue.write(
+  async #removeOthers(): Promise<void> {
+    const { engine } = this.#parts;
+    for await (const names of namesToRemove(engine, this.#contents.names)) {
+      if (this.#closing !== undefined) return;
+      await this.#queue.write(
         names.map((key) => ({ key, value: undefined })),
         () => undefined,
       );
     }
   }
 
-  private read<T>(work: () => T): T {
+  #read<T>(work: () => T): T {
     try {
       return work();
     } catch (error) {

@@ -4,9 +4,9 @@ import { isDiskFullError, MvccError } from '@kv/mvcc';
 import { corruptError, isDiskFull } from '@kv/mvcc/backend';
 
 /** Engines hand on the text of the system, without its code. */
-const fullText = /no space left|quota exceeded/i;
-const failedWrite = /IO error|IOError/i;
-const damaged = /corrupt/i;
+const FULL_TEXT = /no space left|quota exceeded/i;
+const FAILED_WRITE = /IO error|IOError/i;
+const DAMAGED = /corrupt/i;
 
 /** `doing` says what failed; `path` is where the files are. Errors of ours pass unchanged. */
 export function storeError(error: unknown, path: string, doing: string): MvccError {
@@ -19,8 +19,8 @@ export function storeError(error: unknown, path: string, doing: string): MvccErr
   const message = `${path}: ${doing} failed: ${text}`;
   if (
     isDiskFullError(error) ||
-    fullText.test(text) ||
-    (failedWrite.test(text) && isDiskFull(dirname(path)))
+    FULL_TEXT.test(text) ||
+    (FAILED_WRITE.test(text) && isDiskFull(dirname(path)))
   ) {
     return new MvccError(
       'disk-full',
@@ -28,6 +28,6 @@ export function storeError(error: unknown, path: string, doing: string): MvccErr
       { cause: error },
     );
   }
-  if (damaged.test(text)) return corruptError(path, `${doing}: ${text}`, error);
+  if (DAMAGED.test(text)) return corruptError(path, `${doing}: ${text}`, error);
   return new MvccError('io', message, { cause: error });
 }

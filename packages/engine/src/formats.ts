@@ -6,31 +6,31 @@ import { newestFormat, revisionTimesFormat } from '@kv/mvcc/backend';
 import { textOf } from './keys.js';
 import type { Rows } from './rows.js';
 
-export const timesBucket = '\x01times';
+export const TIMES_BUCKET = '\x01times';
 
 /** Revision (8) and checksum (4). */
-const valueBytes = 12;
+const VALUE_BYTES = 12;
 /** Times that are looked up at once, to be deleted. */
-const deletedMax = 1000;
+const DELETED_MAX = 1000;
 
 export class EngineFormats implements BackendFormats {
   readonly newest: number = newestFormat;
   current: number = firstFormat;
-  private atBegin: number = firstFormat;
-  private readonly rows: Rows;
+  #atBegin: number = firstFormat;
+  readonly #rows: Rows;
 
   constructor(rows: Rows, current: number) {
-    this.rows = rows;
+    this.#rows = rows;
     this.current = current;
-    this.atBegin = current;
+    this.#atBegin = current;
   }
 
   begin(): void {
-    this.atBegin = this.current;
+    this.#atBegin = this.current;
   }
 
   rollback(): void {
-    this.current = this.atBegin;
+    this.current = this.#atBegin;
   }
 
   raise(to: number): void {
@@ -39,48 +39,48 @@ export class EngineFormats implements BackendFormats {
   }
 
   writeTime({ timeMs, revision, checksum }: RevisionTime): void {
-    this.check();
-    const value = Buffer.alloc(valueBytes);
+    this.#check();
+    const value = Buffer.alloc(VALUE_BYTES);
     value.writeBigUInt64BE(BigInt(revision));
     value.writeUInt32BE(checksum, 8);
-    this.rows.write(timesBucket, keyOf(timeMs), value);
+    this.#rows.write(TIMES_BUCKET, keyOf(timeMs), value);
   }
 
   findTime(timeMs: number): RevisionTime | undefined {
-    this.check();
+    this.#check();
     if (timeMs < 0) return undefined;
     const last = Math.min(Math.floor(timeMs), Number.MAX_SAFE_INTEGER);
-    const key = this.rows.keyAtOrBelow(timesBucket, keyOf(last));
-    return key === undefined ? undefined : this.timeOf(key);
+    const key = this.#rows.keyAtOrBelow(TIMES_BUCKET, keyOf(last));
+    return key === undefined ? undefined : this.#timeOf(key);
   }
 
   scanTimes(after: number, countMax: number): RevisionTime[] {
-    this.check();
+    this.#check();
     const key = after < 0 ? undefined : keyOf(after);
-    return this.rows.keys(timesBucket, key, countMax).map((found) => this.timeOf(found));
+    return this.#rows.keys(TIMES_BUCKET, key, countMax).map((found) => this.#timeOf(found));
   }
 
   deleteTimes(first: number, last: number): void {
     for (;;) {
-      const times = this.scanTimes(first - 1, deletedMax).filter(({ timeMs }) => timeMs <= last);
-      for (const { timeMs } of times) this.rows.write(timesBucket, keyOf(timeMs), undefined);
-      if (times.length < deletedMax) return;
+      const times = this.scanTimes(first - 1, DELETED_MAX).filter(({ timeMs }) => timeMs <= last);
+      for (const { timeMs } of times) this.#rows.write(TIMES_BUCKET, keyOf(timeMs), undefined);
+      if (times.length < DELETED_MAX) return;
     }
   }
 
-  private check(): void {
+  #check(): void {
     const format = this.current;
     invariant(format >= revisionTimesFormat, 'there are revision times', { format });
   }
 
-  private timeOf(key: string): RevisionTime {
-    return timeOf(key, this.rows.get(timesBucket, key) ?? new Uint8Array(valueBytes));
+  #timeOf(key: string): RevisionTime {
+    return timeOf(key, this.#rows.get(TIMES_BUCKET, key) ?? new Uint8Array(VALUE_BYTES));
   }
 }
 
 /** Whether `timeOf` can read this row: both of its numbers must be safe integers. */
 export function isTime(key: string, bytes: Uint8Array): boolean {
-  if (key.length !== 8 || bytes.length !== valueBytes) return false;
+  if (key.length !== 8 || bytes.length !== VALUE_BYTES) return false;
   const { timeMs, revision } = timeOf(key, bytes);
   return Number.isSafeInteger(timeMs) && Number.isSafeInteger(revision);
 }

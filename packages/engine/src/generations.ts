@@ -1,12 +1,12 @@
 /** Which of the stores in an engine counts. One takes the place of another by one write. */
 import { corruptError } from '@kv/mvcc/backend';
-import { currentKey, Names } from './keys.js';
+import { CURRENT_KEY, Names } from './keys.js';
 import { partsOf } from './listing.js';
 import type { StorageEngine } from './port.js';
 
 /** 0 if there is none yet. */
 export function findGeneration(engine: StorageEngine, where: string): number {
-  const value = engine.get(currentKey);
+  const value = engine.get(CURRENT_KEY);
   if (value === undefined) return 0;
   if (value.length !== 4) throw corruptError(where, 'it does not say which store is in it');
   return new DataView(value.buffer, value.byteOffset, value.length).getUint32(0);
@@ -15,7 +15,7 @@ export function findGeneration(engine: StorageEngine, where: string): number {
 export async function useGeneration(engine: StorageEngine, generation: number): Promise<void> {
   const value = new Uint8Array(4);
   new DataView(value.buffer).setUint32(0, generation);
-  await engine.write([{ key: currentKey, value }]);
+  await engine.write([{ key: CURRENT_KEY, value }]);
 }
 
 /** The names of all other stores: those that were replaced, and one that a crash has left incomplete. */

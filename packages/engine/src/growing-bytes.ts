@@ -1,29 +1,29 @@
 /** Bytes to which more are appended, in one piece. */
-const firstBytes = 1024;
+const FIRST_BYTES = 1024;
 
 export class GrowingBytes {
-  private bytes = new Uint8Array(0);
-  private length = 0;
+  #bytes = new Uint8Array(0);
+  #length = 0;
 
   /** Returns the length. */
   append(added: Uint8Array): number {
-    const length = this.length + added.length;
-    if (length > this.bytes.length) {
-      const grown = new Uint8Array(Math.max(firstBytes, length, 2 * this.length));
-      grown.set(this.view(0, this.length));
-      this.bytes = grown;
+    const length = this.#length + added.length;
+    if (length > this.#bytes.length) {
+      const grown = new Uint8Array(Math.max(FIRST_BYTES, length, 2 * this.#length));
+      grown.set(this.view(0, this.#length));
+      this.#bytes = grown;
     }
-    this.bytes.set(added, this.length);
-    this.length = length;
+    this.#bytes.set(added, this.#length);
+    this.#length = length;
     return length;
   }
 
   truncate(length: number): void {
-    this.length = length;
+    this.#length = length;
   }
 
   /** What is in `[start, end)` now; valid until something before `end` is taken back. */
   view(start: number, end: number): Uint8Array {
-    return this.bytes.subarray(start, end);
+    return this.#bytes.subarray(start, end);
   }
 }

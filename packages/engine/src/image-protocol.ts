@@ -1,7 +1,7 @@
 /** A store in parts, as the thread that serves it hands them to the one that writes a copy, and what becomes of them there. */
 import type { BackendFormats, SqliteBackend } from '@kv/mvcc';
 import { corruptError, newestFormat, revisionTimesFormat } from '@kv/mvcc/backend';
-import { isTime, timesBucket, timeOf } from './formats.js';
+import { isTime, TIMES_BUCKET, timeOf } from './formats.js';
 import { bytesOf } from './keys.js';
 import { splitPlace } from './rows.js';
 import { StoredRun } from './run.js';
@@ -25,11 +25,6 @@ export type ImageRequest =
   /** Places as in `rowPlace`. */
   | { readonly type: 'rows'; readonly rows: readonly (readonly [string, Uint8Array])[] }
   | { readonly type: 'end' };
-
-export type ImageReply =
-  /** The copy has this size by now. */
-  | { readonly type: 'written'; readonly bytes: number }
-  | { readonly type: 'failed'; readonly code: string; readonly message: string };
 
 /** Where a copy is written: in a transaction. */
 export type CopyTarget = Pick<SqliteBackend, 'name' | 'appendRecord' | 'writeRow'> & {
@@ -57,7 +52,7 @@ export function takePart(copy: CopyTarget, part: ImageRequest): void {
     case 'rows':
       for (const [place, value] of part.rows) {
         const [bucket, key] = splitPlace(place);
-        if (bucket !== timesBucket) copy.writeRow(bucket, bytesOf(key), value);
+        if (bucket !== TIMES_BUCKET) copy.writeRow(bucket, bytesOf(key), value);
         else if (copy.formats.current >= revisionTimesFormat && isTime(key, value)) {
           copy.formats.writeTime(timeOf(key, value));
         } else throw corruptError(copy.name, 'a revision time is damaged');

@@ -6,10 +6,10 @@ import { textOf } from './keys.js';
 import type { StorageEngine } from './port.js';
 
 /** What one turn reads. */
-const turnRecordsMax = 1000;
-const turnBytesMax = 1024 * 1024;
+const TURN_RECORDS_MAX = 1000;
+const TURN_BYTES_MAX = 1024 * 1024;
 /** What one write takes. */
-const partBytes = 8 * 1024 * 1024;
+const PART_BYTES = 8 * 1024 * 1024;
 
 /** Writes all of it under the number `generation`, which nothing has, and returns it. */
 export async function importStore(
@@ -23,10 +23,10 @@ export async function importStore(
   if (file.format > contents.formats.current) contents.formats.raise(file.format);
   importRows(file, contents);
   for (let last = 0; ;) {
-    const records = file.recordsAfter(last, turnRecordsMax, turnBytesMax);
+    const records = file.recordsAfter(last, TURN_RECORDS_MAX, TURN_BYTES_MAX);
     for (const { seq, head, tail } of records) contents.records.append(seq, head, tail);
     const isEnd = records.length === 0;
-    if (isEnd || contents.records.changedBytes >= partBytes) {
+    if (isEnd || contents.records.changedBytes >= PART_BYTES) {
       contents.commit();
       await engine.write(contents.takeChanges());
       contents.records.written();
@@ -43,14 +43,14 @@ export async function importStore(
 function importRows(file: ReceivedStore, { rows, formats }: Contents): void {
   for (const bucket of file.bucketNames()) {
     for (let after: Uint8Array | undefined; ;) {
-      const found = file.scanRows(bucket, after, turnRecordsMax);
+      const found = file.scanRows(bucket, after, TURN_RECORDS_MAX);
       for (const { key, value } of found) rows.write(bucket, textOf(key), value);
       after = found.at(-1)?.key;
       if (after === undefined) break;
     }
   }
   for (let after = -1; ;) {
-    const times = file.scanTimes(after, turnRecordsMax);
+    const times = file.scanTimes(after, TURN_RECORDS_MAX);
     for (const time of times) formats.writeTime(time);
     const last = times.at(-1);
     if (last === undefined) break;

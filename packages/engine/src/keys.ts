@@ -11,13 +11,13 @@
  *
  * All numbers are big endian, so that the order of bytes is theirs.
  */
-const generationBytes = 4;
+const GENERATION_BYTES = 4;
 
-export const currentKey: Uint8Array = Uint8Array.of(0);
+export const CURRENT_KEY: Uint8Array = Uint8Array.of(0);
 
 export type Kind = 'heads' | 'tails' | 'rows' | 'state';
 
-const kinds: Readonly<Record<Kind, number>> = { heads: 1, tails: 2, rows: 3, state: 4 };
+const KINDS: Readonly<Record<Kind, number>> = { heads: 1, tails: 2, rows: 3, state: 4 };
 
 /** The names of one generation. */
 export class Names {
@@ -28,45 +28,45 @@ export class Names {
   }
 
   get state(): Uint8Array {
-    return this.name('state', 0);
+    return this.#name('state', 0);
   }
 
   /** Where the names of a kind begin, and where they end. */
   rangeOf(kind: Kind): readonly [from: Uint8Array, to: Uint8Array] {
-    const from = this.name(kind, 0);
+    const from = this.#name(kind, 0);
     const to = from.slice();
-    to[generationBytes] = kinds[kind] + 1;
+    to[GENERATION_BYTES] = KINDS[kind] + 1;
     return [from, to];
   }
 
   /** All names of this generation. */
   get range(): readonly [from: Uint8Array, to: Uint8Array] {
-    return [this.prefix, new Names(this.generation + 1).prefix];
+    return [this.#prefix, new Names(this.generation + 1).#prefix];
   }
 
   run(kind: 'heads' | 'tails', id: number): Uint8Array {
-    const name = this.name(kind, 8);
+    const name = this.#name(kind, 8);
     const view = new DataView(name.buffer);
-    view.setUint32(generationBytes + 1, Math.floor(id / 2 ** 32));
-    view.setUint32(generationBytes + 5, id >>> 0);
+    view.setUint32(GENERATION_BYTES + 1, Math.floor(id / 2 ** 32));
+    view.setUint32(GENERATION_BYTES + 5, id >>> 0);
     return name;
   }
 
   /** `place`: see `RowPlaces`. */
   row(place: string): Uint8Array {
-    const name = this.name('rows', place.length);
-    for (let i = 0; i < place.length; i++) name[generationBytes + 1 + i] = place.charCodeAt(i);
+    const name = this.#name('rows', place.length);
+    for (let i = 0; i < place.length; i++) name[GENERATION_BYTES + 1 + i] = place.charCodeAt(i);
     return name;
   }
 
-  private get prefix(): Uint8Array {
-    return this.name('heads', 0).slice(0, generationBytes);
+  get #prefix(): Uint8Array {
+    return this.#name('heads', 0).slice(0, GENERATION_BYTES);
   }
 
-  private name(kind: Kind, bytes: number): Uint8Array {
-    const name = new Uint8Array(generationBytes + 1 + bytes);
+  #name(kind: Kind, bytes: number): Uint8Array {
+    const name = new Uint8Array(GENERATION_BYTES + 1 + bytes);
     new DataView(name.buffer).setUint32(0, this.generation);
-    name[generationBytes] = kinds[kind];
+    name[GENERATION_BYTES] = KINDS[kind];
     return name;
   }
 }
@@ -74,12 +74,12 @@ export class Names {
 /** The number that `Names.run` has put into a name. */
 export function idOf(name: Uint8Array): number {
   const view = new DataView(name.buffer, name.byteOffset, name.length);
-  return view.getUint32(generationBytes + 1) * 2 ** 32 + view.getUint32(generationBytes + 5);
+  return view.getUint32(GENERATION_BYTES + 1) * 2 ** 32 + view.getUint32(GENERATION_BYTES + 5);
 }
 
 /** The place that `Names.row` has put into a name. */
 export function placeOf(name: Uint8Array): string {
-  return textOf(name.subarray(generationBytes + 1));
+  return textOf(name.subarray(GENERATION_BYTES + 1));
 }
 
 /** One character for each byte: a string whose order is that of the bytes. */

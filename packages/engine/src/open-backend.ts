@@ -41,11 +41,11 @@ export async function openEngineBackend(
   }
 }
 
-const nameFile = 'engine';
+const NAME_FILE = 'engine';
 
 /** The engine whose store is in the folder `path`; undefined if there is none. */
 export function engineAt(path: string): string | undefined {
-  const file = join(path, nameFile);
+  const file = join(path, NAME_FILE);
   return existsSync(file) ? readFileSync(file, 'utf8').trim() : undefined;
 }
 
@@ -55,7 +55,7 @@ async function createFolder(path: string, name: string): Promise<void> {
   const draft = `${path}.draft`;
   rmSync(draft, { recursive: true, force: true });
   mkdirSync(join(draft, 'data'), { recursive: true, mode: 0o700 });
-  writeFileSync(join(draft, nameFile), `${name}\n`, { flush: true });
+  writeFileSync(join(draft, NAME_FILE), `${name}\n`, { flush: true });
   await syncDirectory(draft);
   renameSync(draft, path);
   await syncDirectory(dirname(path));

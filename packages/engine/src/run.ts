@@ -11,11 +11,11 @@
 import { GrowingBytes } from './growing-bytes.js';
 
 /** A run is read as a whole, so a record costs no more than this. */
-const runBytesMax = 4 * 1024;
+const RUN_BYTES_MAX = 4 * 1024;
 /** A larger tail stands alone: its neighbours would be read with it. */
-const aloneBytesMin = 2 * 1024;
-const offsetMax = 0xffff_ffff;
-const numberBytes = 4;
+const ALONE_BYTES_MIN = 2 * 1024;
+const OFFSET_MAX = 0xffff_ffff;
+const NUMBER_BYTES = 4;
 
 type Column = 'offset' | 'headEnd' | 'tailEnd';
 
@@ -55,28 +55,28 @@ export abstract class Run {
 
   /** The heads of the records in `[from, to)`, one after the other. To be copied. */
   headsOf(from: number, to: number): Uint8Array {
-    return this.heads(this.endBefore('headEnd', from), this.endBefore('headEnd', to));
+    return this.heads(this.#endBefore('headEnd', from), this.#endBefore('headEnd', to));
   }
 
   /** To be copied. */
   tailOf(index: number): Uint8Array {
-    return this.tails(this.endBefore('tailEnd', index), this.endBefore('tailEnd', index + 1));
+    return this.tails(this.#endBefore('tailEnd', index), this.#endBefore('tailEnd', index + 1));
   }
 
   /** Of the heads before `index`, or of whole records. */
   bytesBefore(index: number, withTails: boolean): number {
-    return this.endBefore('headEnd', index) + (withTails ? this.endBefore('tailEnd', index) : 0);
+    return this.#endBefore('headEnd', index) + (withTails ? this.#endBefore('tailEnd', index) : 0);
   }
 
   encodeHeads(): Uint8Array {
     const { count } = this;
     const heads = this.headsOf(0, count);
-    const headsAt = numberBytes * (1 + 3 * count);
+    const headsAt = NUMBER_BYTES * (1 + 3 * count);
     const bytes = new Uint8Array(headsAt + heads.length);
     const view = new DataView(bytes.buffer);
     view.setUint32(0, count, true);
-    const column = numberBytes * count;
-    for (let i = 0, at = numberBytes; i < count; i++, at += numberBytes) {
+    const column = NUMBER_BYTES * count;
+    for (let i = 0, at = NUMBER_BYTES; i < count; i++, at += NUMBER_BYTES) {
       view.setUint32(at, this.number('offset', i), true);
       view.setUint32(at + column, this.number('headEnd', i), true);
       view.setUint32(at + 2 * column, this.number('tailEnd', i), true);
@@ -86,10 +86,10 @@ export abstract class Run {
   }
 
   encodeTails(): Uint8Array {
-    return this.tails(0, this.endBefore('tailEnd', this.count));
+    return this.tails(0, this.#endBefore('tailEnd', this.count));
   }
 
-  private endBefore(column: 'headEnd' | 'tailEnd', index: number): number {
+  #endBefore(column: 'headEnd' | 'tailEnd', index: number): number {
     return index === 0 ? 0 : this.number(column, index - 1);
   }
 }
@@ -97,24 +97,24 @@ export abstract class Run {
 /** As the engine has it: nothing is taken apart before it is asked for. */
 export class StoredRun extends Run {
   readonly count: number;
-  private readonly view: DataView;
-  private readonly encoded: Uint8Array;
-  private readonly readTails: () => Uint8Array;
-  private loadedTails: Uint8Array | undefined;
+  readonly #view: DataView;
+  readonly #encoded: Uint8Array;
+  readonly #readTails: () => Uint8Array;
+  #loadedTails: Uint8Array | undefined;
 
   private constructor(id: number, encoded: Uint8Array, count: number, tails: () => Uint8Array) {
     super(id);
-    this.encoded = encoded;
-    this.view = new DataView(encoded.buffer, encoded.byteOffset, encoded.length);
+    this.#encoded = encoded;
+    this.#view = new DataView(encoded.buffer, encoded.byteOffset, encoded.length);
     this.count = count;
-    this.readTails = tails;
+    this.#readTails = tails;
   }
 
   /** Undefined for bytes that are no run. `tails` is called when one is first asked for. */
   static decode(id: number, bytes: Uint8Array, tails: () => Uint8Array): StoredRun | undefined {
-    if (bytes.length < numberBytes) return undefined;
+    if (bytes.length < NUMBER_BYTES) return undefined;
     const count = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true);
-    const headsAt = numberBytes * (1 + 3 * count);
+    const headsAt = NUMBER_BYTES * (1 + 3 * count);
     if (headsAt > bytes.length) return undefined;
     const run = new StoredRun(id, bytes, count, tails);
     return run.bytesBefore(count, false) === bytes.length - headsAt ? run : undefined;
@@ -122,47 +122,49 @@ export class StoredRun extends Run {
 
   protected number(column: Column, index: number): number {
     const columns = column === 'offset' ? 0 : column === 'headEnd' ? this.count : 2 * this.count;
-    return this.view.getUint32(numberBytes * (1 + columns + index), true);
+    return this.#view.getUint32(NUMBER_BYTES * (1 + columns + index), true);
   }
 
   protected heads(start: number, end: number): Uint8Array {
-    const at = numberBytes * (1 + 3 * this.count);
-    return this.encoded.subarray(at + start, at + end);
+    const at = NUMBER_BYTES * (1 + 3 * this.count);
+    return this.#encoded.subarray(at + start, at + end);
   }
 
   protected tails(start: number, end: number): Uint8Array {
-    this.loadedTails ??= this.readTails();
-    return this.loadedTails.subarray(start, end);
+    this.#loadedTails ??= this.#readTails();
+    return this.#loadedTails.subarray(start, end);
   }
 }
 
 /** To which records are added. */
 export class GrowingRun extends Run {
-  private readonly numbers: Readonly<Record<Column, number[]>> = {
+  readonly #numbers: Readonly<Record<Column, number[]>> = {
     offset: [],
     headEnd: [],
     tailEnd: [],
   };
-  private readonly headBytes = new GrowingBytes();
-  private readonly tailBytes = new GrowingBytes();
+  readonly #headBytes = new GrowingBytes();
+  readonly #tailBytes = new GrowingBytes();
 
   get count(): number {
-    return this.numbers.offset.length;
+    return this.#numbers.offset.length;
   }
 
   /** Whether a record belongs here, behind the others. */
   accepts(seq: number, bytes: number, tailBytes: number): boolean {
     if (this.count === 0) return true;
     return (
-      tailBytes < aloneBytesMin && this.bytes + bytes <= runBytesMax && seq - this.id <= offsetMax
+      tailBytes < ALONE_BYTES_MIN &&
+      this.bytes + bytes <= RUN_BYTES_MAX &&
+      seq - this.id <= OFFSET_MAX
     );
   }
 
   add(seq: number, head: Uint8Array, tail: Uint8Array): void {
-    const { offset, headEnd, tailEnd } = this.numbers;
+    const { offset, headEnd, tailEnd } = this.#numbers;
     offset.push(seq - this.id);
-    headEnd.push(this.headBytes.append(head));
-    tailEnd.push(this.tailBytes.append(tail));
+    headEnd.push(this.#headBytes.append(head));
+    tailEnd.push(this.#tailBytes.append(tail));
   }
 
   /** Adds the records of another run in `[from, to)`, which stand behind those of this one. */
@@ -175,20 +177,20 @@ export class GrowingRun extends Run {
 
   /** Takes back what was added behind the first `count` records. */
   truncate(count: number): void {
-    this.headBytes.truncate(this.bytesBefore(count, false));
-    this.tailBytes.truncate(this.bytesBefore(count, true) - this.bytesBefore(count, false));
-    for (const numbers of Object.values(this.numbers)) numbers.length = count;
+    this.#headBytes.truncate(this.bytesBefore(count, false));
+    this.#tailBytes.truncate(this.bytesBefore(count, true) - this.bytesBefore(count, false));
+    for (const numbers of Object.values(this.#numbers)) numbers.length = count;
   }
 
   protected number(column: Column, index: number): number {
-    return this.numbers[column][index] ?? 0;
+    return this.#numbers[column][index] ?? 0;
   }
 
   protected heads(start: number, end: number): Uint8Array {
-    return this.headBytes.view(start, end);
+    return this.#headBytes.view(start, end);
   }
 
   protected tails(start: number, end: number): Uint8Array {
-    return this.tailBytes.view(start, end);
+    return this.#tailBytes.view(start, end);
   }
 }

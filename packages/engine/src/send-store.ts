@@ -8,8 +8,8 @@ import { rowPlace } from './rows.js';
 import type { Snapshot } from './snapshot.js';
 
 /** What is copied before it is decided whether to go on. */
-const partBytes = 4 * 1024 * 1024;
-const partRowsMax = 10_000;
+const PART_BYTES = 4 * 1024 * 1024;
+const PART_ROWS_MAX = 10_000;
 
 /** Takes one part; the next one comes when it is done. */
 export type Send = (part: ImageRequest) => Promise<void>;
@@ -46,7 +46,7 @@ async function sendRuns({ heads, tails }: Snapshot, send: Send): Promise<void> {
     if (tail.done === true) break;
     runs.push({ id: idOf(key), heads: value, tails: tail.value.value });
     bytes += value.length + tail.value.value.length;
-    if (bytes < partBytes) continue;
+    if (bytes < PART_BYTES) continue;
     await send({ type: 'runs', runs });
     runs = [];
     bytes = 0;
@@ -64,7 +64,7 @@ async function sendRows(
     const place = placeOf(key);
     see(place, value);
     rows.push([place, value]);
-    if (rows.length < partRowsMax) continue;
+    if (rows.length < PART_ROWS_MAX) continue;
     await send({ type: 'rows', rows });
     rows = [];
   }

@@ -1,7 +1,7 @@
 /** Reads everything that a store holds: the engine compares its checksums on the way, and numbers and sizes have to fit. */
 import type { Contents } from './contents.js';
 
-const problemsMax = 100;
+const PROBLEMS_MAX = 100;
 
 export function verifyContents({ records }: Contents): string[] {
   const problems: string[] = [];
@@ -9,9 +9,9 @@ export function verifyContents({ records }: Contents): string[] {
   let bytes = 0;
   try {
     for (const run of records.from(0)) {
-      for (let i = 0; i < run.count && problems.length < problemsMax; i++) {
+      for (let i = 0; i < run.count && problems.length < PROBLEMS_MAX; i++) {
         const seq = run.seqAt(i);
-        if (seq <= last) problems.push(`record ${seq} stands behind record ${last}`);
+        if (seq <= last) problems.push(`record ${seq} comes after record ${last}`);
         last = seq;
         bytes += run.headsOf(i, i + 1).length + run.tailOf(i).length;
       }
@@ -22,5 +22,5 @@ export function verifyContents({ records }: Contents): string[] {
   if (bytes !== records.bytes) {
     problems.push(`the records have ${bytes} bytes, and ${records.bytes} are recorded`);
   }
-  return problems.slice(0, problemsMax);
+  return problems.slice(0, PROBLEMS_MAX);
 }

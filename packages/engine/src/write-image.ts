@@ -1,10 +1,10 @@
 /** Writes a snapshot of a store as a database of SQLite, which every member and every tool reads, or in another form by way of that. */
 import { createRequire } from 'node:module';
 import { rm } from 'node:fs/promises';
-import { Worker } from 'node:worker_threads';
 import { MvccError, type RowAddress } from '@kv/mvcc';
 import { writeCopy, type CopyPlan } from '@kv/mvcc/backend';
-import type { ImageReply, ImageRequest, ImageTask } from './image-protocol.js';
+import { RequestThread, ThreadError } from '@kv/threads';
+import type { ImageRequest, ImageTask } from './image-protocol.js';
 import { sendStore } from './send-store.js';
 import type { Snapshot } from './snapshot.js';
 
@@ -31,50 +31,27 @@ async function writeStore(
   wanted: readonly RowAddress[],
   { room, check }: CopyPlan,
 ): Promise<readonly (Uint8Array | undefined)[]> {
-  const thread = new ImageThread(target);
+  const workerData: ImageTask = { target };
+  const thread = new RequestThread<ImageRequest, number>({
+    // The module is resolved by its package name, because a worker thread runs compiled code only.
+    module: createRequire(import.meta.url).resolve('@kv/engine/image-thread'),
+    name: `the thread that writes ${target}`,
+    workerData,
+  });
   try {
     return await sendStore(snapshot, wanted, async (part) => {
-      room.written(await thread.ask(part));
+      room.written(await thread.request(part).catch(throwCopyError));
       await check();
     });
   } finally {
-    await thread.close();
+    await thread.terminate();
   }
 }
 
-/** One request at a time. */
-class ImageThread {
-  private readonly worker: Worker;
-  private readonly target: string;
-
-  constructor(target: string) {
-    this.target = target;
-    const workerData: ImageTask = { target };
-    // By its name, as a thread runs compiled code only.
-    const module = createRequire(import.meta.url).resolve('@kv/engine/image-thread');
-    this.worker = new Worker(module, { workerData, execArgv: [] });
-  }
-
-  /** The size of the copy so far. */
-  async ask(request: ImageRequest): Promise<number> {
-    const { worker, target } = this;
-    const reply = await new Promise<ImageReply>((resolve, reject) => {
-      const ended = (): void => {
-        reject(new MvccError('io', `${target}: the thread that wrote it has ended`));
-      };
-      worker.once('message', (answer: ImageReply) => {
-        worker.off('error', reject).off('exit', ended);
-        resolve(answer);
-      });
-      worker.once('error', reject).once('exit', ended);
-      worker.postMessage(request);
-    });
-    if (reply.type === 'written') return reply.bytes;
-    const { code, message } = reply;
-    throw new MvccError(code === 'disk-full' || code === 'corrupt' ? code : 'io', message);
-  }
-
-  async close(): Promise<void> {
-    await this.worker.terminate();
-  }
+/** Rethrows an error of the thread as an MvccError. Only a full disk and damage keep their code, because callers react to those. */
+function throwCopyError(error: unknown): never {
+  // A crash keeps its original error, which the caller classifies like any other error of the copy.
+  if (error instanceof ThreadError && error.code === 'crashed') throw error.cause;
+  const { code, message } = error as NodeJS.ErrnoException;
+  throw new MvccError(code === 'disk-full' || code === 'corrupt' ? code : 'io', message);
 }

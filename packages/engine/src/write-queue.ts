@@ -7,30 +7,30 @@ export class WriteQueue {
   failure: MvccError | undefined;
   /** Handed over, and not written yet. */
   bytes = 0;
-  private last: Promise<void> = Promise.resolve();
-  private readonly engine: StorageEngine;
-  private readonly errorOf: (error: unknown) => MvccError;
+  #last: Promise<void> = Promise.resolve();
+  readonly #engine: StorageEngine;
+  readonly #errorOf: (error: unknown) => MvccError;
 
   constructor(engine: StorageEngine, errorOf: (error: unknown) => MvccError) {
-    this.engine = engine;
-    this.errorOf = errorOf;
+    this.#engine = engine;
+    this.#errorOf = errorOf;
   }
 
   /** Resolves when the changes are durable, with what `then` returns: it runs before anything else is written. */
   write<T>(changes: readonly Change[], then: () => T): Promise<T> {
     const bytes = changes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
     this.bytes += bytes;
-    const written = this.last.then(async () => {
+    const written = this.#last.then(async () => {
       if (this.failure !== undefined) throw this.failure;
       try {
-        if (changes.length > 0) await this.engine.write(changes);
+        if (changes.length > 0) await this.#engine.write(changes);
       } catch (error) {
-        throw (this.failure = this.errorOf(error));
+        throw (this.failure = this.#errorOf(error));
       }
       this.bytes -= bytes;
       return then();
     });
-    this.last = written.then(
+    this.#last = written.then(
       () => undefined,
       () => undefined,
     );
@@ -39,6 +39,6 @@ export class WriteQueue {
 
   /** Resolves when nothing is to be written any more; never rejects. */
   idle(): Promise<void> {
-    return this.last;
+    return this.#last;
   }
 }

@@ -222,6 +222,26 @@ export class Primary {
     return { type: 'known', remainingTtlSeconds, grantedTtlSeconds: countdown.lease.ttlSeconds };
   }
 
+  /** The milliseconds that each lease has left; 0 for one that has expired. Empty if not primary. */
+  remainingMs(nowMs: number): ReadonlyMap<LeaseId, number> {
+    this.settle(nowMs);
+    const remaining = new Map<LeaseId, number>();
+    for (const [id, { expiryMs }] of this.#countdowns)
+      remaining.set(id, Math.max(0, expiryMs - this.#nowMs));
+    return remaining;
+  }
+
+  /** Lets leases expire after at most these times. The caller must know that none was renewed since they were measured. */
+  shorten(remainingMs: ReadonlyMap<LeaseId, number>, nowMs: number): void {
+    this.settle(nowMs);
+    for (const [id, leftMs] of remainingMs) {
+      const countdown = this.#countdowns.get(id);
+      if (countdown === undefined) continue;
+      countdown.expiryMs = Math.min(countdown.expiryMs, this.#nowMs + leftMs);
+      this.#offers.move(countdown.offer, countdown.expiryMs);
+    }
+  }
+
   /** All leases: on the primary those that run out soonest first, elsewhere in no order. */
   list(): readonly LeaseId[] {
     if (!this.#isPrimary) return Array.from(this.#lessor.leases(), ({ id }) => id);

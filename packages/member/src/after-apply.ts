@@ -1,38 +1,43 @@
 /**
- * What follows an applied batch of log entries, in order. The store's transaction has ended, so nothing of it can be taken back.
+ * The steps that follow each applied batch of log entries. The store's transaction has ended by then, so none of them
+ * can undo the batch. They run in this order:
  *
- * ```
- *   effects on this member: peers, leadership, leases, alarms ──▶ callers ──▶ watchers, in a turn of their own ──▶ a snapshot, if due
- * ```
+ * 1. Carry out the batch's effects on this member: peers, leadership, leases and alarms.
+ * 2. Respond to the clients.
+ * 3. Notify the watchers. For large changes, that happens in a later event-loop iteration.
+ * 4. Take a snapshot, if one is due.
  */
 import type { Entry } from '@kv/raft';
 import { assertNever } from '@kv/wire';
-import type { Ground, MemberParts } from './assemble.js';
+import type { MemberParts } from './assemble.js';
 import { featuresUsedIn, storedFeatures } from './requests/features.js';
-import { tellAuthChange } from './services/auth/change-log.js';
-import { tellChange, tellFormat, tellVersion } from './services/cluster/change-log.js';
+import { REVISION_MARK } from './requests/features/revision-times.js';
+import { logAuthChange } from './services/auth/change-log.js';
+import {
+  logMembershipChange,
+  logDataFormat,
+  logClusterVersion,
+} from './services/cluster/change-log.js';
 import { logFeatureChange } from './services/features/feature-log.js';
 import type { AppliedBatch, Effect } from './state/applier.js';
 
 type MembershipChanged = Extract<Effect, { readonly type: 'membershipChanged' }>;
 
 export class AfterApply {
-  readonly #ground: Ground;
   readonly #parts: MemberParts;
   readonly #removed: () => void;
 
-  /** `removed`: the cluster has removed this member. */
-  constructor(ground: Ground, parts: MemberParts, removed: () => void) {
-    this.#ground = ground;
+  /** `removed` is called when this member applies its own removal from the cluster. */
+  constructor(parts: MemberParts, removed: () => void) {
     this.#parts = parts;
     this.#removed = removed;
   }
 
-  /** `answer` answers the callers of this batch. */
-  applied(batch: AppliedBatch, entries: readonly Entry[], answer: () => void): void {
+  /** Handles one applied batch. `respond` sends the responses to the clients whose requests are in the batch. */
+  applied(batch: AppliedBatch, entries: readonly Entry[], respond: () => void): void {
     const { quota, replica, spaceAlarm, watch, snapshotter } = this.#parts;
-    const { wal } = this.#ground.storage;
-    this.#ground.ports.witness?.applied(entries, batch.changes);
+    const { wal } = this.#parts.storage;
+    this.#parts.ports.witness?.applied(entries, batch.changes);
     quota.batchApplied();
     for (const effect of batch.effects) this.#follow(effect);
     for (const { proposal, outcome } of batch.overQuota) {
@@ -40,7 +45,7 @@ export class AfterApply {
         replica.pending.resolve(proposal, outcome);
       });
     }
-    answer();
+    respond();
     watch.notify(batch.changes);
     const { index } = batch.last;
     if (index >= snapshotter.dueFrom || wal.bytesWritten >= snapshotter.lookFrom) {
@@ -48,11 +53,14 @@ export class AfterApply {
     }
   }
 
-  /** A snapshot of the leader has replaced log and store, and the state in memory was read anew. */
+  /**
+   * Updates all parts of the member after a snapshot from the leader has replaced the log and the store, and the
+   * in-memory state has been reloaded.
+   */
   restored(): void {
-    const { replica, quota, watch, leases, compaction } = this.#parts;
-    const { store } = this.#ground.storage;
-    this.#ground.ports.logger.log('info', 'applied snapshot', {
+    const { replica, quota, watch, leases, maintenance, auth } = this.#parts;
+    const { store } = this.#parts.storage;
+    this.#parts.ports.logger.log('info', 'applied snapshot', {
       'applied-index': store.consistentIndex.index,
       revision: store.revision,
     });
@@ -61,78 +69,85 @@ export class AfterApply {
     replica.membershipChanged();
     quota.batchApplied();
     watch.restore(store.revision);
-    leases.settle();
-    this.#parts.simpleTokens.restored();
-    this.#parts.access.changed();
-    this.#showState();
-    // The removal of a compaction may have been under way where the store came from.
-    compaction.start();
+    leases.engine.settle();
+    auth.simpleTokens.restored();
+    auth.access.changed();
+    this.#updateMetrics();
+    // The snapshot may have been taken while a compaction was still deleting records, so resume that work here.
+    maintenance.compaction.start();
   }
 
-  /** `purgeIndex` is undefined if the store has no stored set of features. */
+  /**
+   * `purgeIndex` is the index up to which members must discard their logs after a feature was switched. It is undefined
+   * if the store has no stored set of features.
+   */
   #featuresChanged(purgeIndex: number | undefined): void {
-    const { logPurge, features } = this.#parts;
+    const { logPurge, monitor } = this.#parts.features;
     if (purgeIndex === undefined) logPurge.requireFeatures();
     else logPurge.changed(purgeIndex);
-    features.logIgnoredFlags();
+    monitor.logIgnoredFlags();
+    this.#parts.idempotency.ticks.check();
   }
 
-  #showState(): void {
+  #updateMetrics(): void {
     const { metrics, state } = this.#parts;
     metrics.clusterVersion(state.membership.clusterVersion);
     metrics.alarms(state.alarms.known());
   }
 
   #follow(effect: Effect): void {
-    const { replica, leases, versions, features, compaction, state, spaceAlarm } = this.#parts;
+    const { replica, leases, cluster, features, maintenance, auth, state, spaceAlarm } =
+      this.#parts;
     switch (effect.type) {
       case 'termBegan':
         replica.termBegan();
         if (!replica.leads(effect.term)) return;
-        leases.promote(effect.term);
-        versions.check();
-        features.check();
+        leases.engine.promote(effect.term);
+        cluster.versions.check();
+        features.monitor.check();
+        this.#parts.idempotency.ticks.check();
         return;
       case 'leasesChanged':
-        leases.settle();
+        leases.engine.settle();
         return;
       case 'compacted':
-        compaction.start();
+        maintenance.compaction.start();
         return;
       case 'clusterVersionSet':
-        this.#showState();
-        tellVersion(this.#ground.ports.logger, this.#ground.storage.identity, effect);
+        this.#updateMetrics();
+        logClusterVersion(this.#parts.ports.logger, this.#parts.storage.identity, effect);
         return;
       case 'overQuota':
         if (!state.alarms.inForce('nospace')) spaceAlarm.raise();
         return;
       case 'formatRaised':
-        this.#parts.logPurge.requireFeatures();
-        tellFormat(
-          this.#ground.ports.logger,
+        features.logPurge.requireFeatures();
+        logDataFormat(
+          this.#parts.ports.logger,
           effect.format,
-          featuresUsedIn(this.#ground.storage.store),
+          featuresUsedIn(this.#parts.storage.store),
         );
         return;
-      case 'revisionMarked':
-        this.#parts.logPurge.requireFeatures();
-        this.#parts.revisionMarks.marked();
+      case 'featureEntryApplied':
+        if (effect.entry !== REVISION_MARK) return;
+        features.logPurge.requireFeatures();
+        features.revisionMarks.marked();
         return;
       case 'featuresChanged':
-        logFeatureChange(this.#ground.ports.logger, effect.before, effect.after);
+        logFeatureChange(this.#parts.ports.logger, effect.before, effect.after);
         this.#featuresChanged(effect.after.purgeIndex);
         return;
       case 'alarmsChanged':
-        this.#showState();
+        this.#updateMetrics();
         return;
       case 'authChanged':
-        tellAuthChange(this.#ground.ports.logger, effect.operation);
-        this.#parts.simpleTokens.authChanged(effect.operation);
-        this.#parts.access.changed();
+        logAuthChange(this.#parts.ports.logger, effect.operation);
+        auth.simpleTokens.authChanged(effect.operation);
+        auth.access.changed();
         return;
       case 'loggedIn':
-        this.#parts.simpleTokens.loggedIn(effect.login);
-        this.#ground.ports.logger.log('debug', 'authenticated a user', {
+        auth.simpleTokens.loggedIn(effect.login);
+        this.#parts.ports.logger.log('debug', 'authenticated a user', {
           'user-name': effect.login.user,
         });
         return;
@@ -145,13 +160,18 @@ export class AfterApply {
   }
 
   #membershipChanged(effect: MembershipChanged): void {
-    const { replica, reconfiguration, state } = this.#parts;
-    const { ports, storage } = this.#ground;
+    const { ports, storage, replica, cluster, state } = this.#parts;
     const self = storage.identity.memberId;
     replica.membershipChanged(effect.memberId);
     const record = state.membership.find(effect.memberId);
-    tellChange(ports.logger, storage.identity, effect, record, featuresUsedIn(storage.store));
-    reconfiguration.settled(effect.changeId, effect.problem);
+    logMembershipChange(
+      ports.logger,
+      storage.identity,
+      effect,
+      record,
+      featuresUsedIn(storage.store),
+    );
+    cluster.reconfiguration.settled(effect.changeId, effect.problem);
     const isRemoval = effect.change === 'removed' && effect.problem === undefined;
     if (isRemoval && effect.memberId === self) this.#removed();
   }

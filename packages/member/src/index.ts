@@ -1,7 +1,12 @@
-/** One member of a cluster, without sockets: its configuration, the member itself, and the ports by which it meets the world. */
+/**
+ * One member of a cluster, without any sockets: its configuration, the `Member` class, and the ports (injected
+ * interfaces, not TCP ports) through which it does I/O.
+ */
 export { adoptMember, isDatabase, isKeptOriginal } from '@kv/snapshot';
 export type { AdoptOptions } from '@kv/snapshot';
-export type { MemberHandle, MemberPorts, MemberView, Witness } from './member-handle.js';
+export type { MemberHandle, MemberView } from './member-handle.js';
+export type { MemberPorts, Witness } from './member-ports.js';
+export { GATEWAY_METHODS, WAITING_METHODS } from './member-services.js';
 export { Member } from './member.js';
 export { takeOver, tryOpening } from './take-over.js';
 export type { TakeOverOptions } from './take-over.js';

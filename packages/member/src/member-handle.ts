@@ -1,108 +1,66 @@
-/** What a member takes from outside and what it shows: all that a daemon or a test sees of it. */
-import type { Backend, RequestResult } from '@kv/mvcc';
-import type { Entry } from '@kv/raft';
-import type { MemoryBudget, Service } from '@kv/rpc';
-import type { FileSystem } from '@kv/wal';
-import type { Alarm } from './requests/command.js';
-import type { AuditLog } from './ports/audit.js';
-import type { Clock } from './ports/clock.js';
-import type { BootstrapNetwork } from './ports/bootstrap-network.js';
-import type { Logger } from './ports/logger.js';
-import type { MemoryGauge } from './ports/memory.js';
-import type { Metrics } from './ports/metrics.js';
+/** The interface of a running member, as the daemon and tests use it. */
+import type { Service } from '@kv/rpc';
 import type { PeerApi } from './peer-api/peer-api.js';
-import type { PeerTransport } from './ports/peer-transport.js';
-import type { PasswordHasher } from './ports/passwords.js';
-import type { SignedTokens } from './ports/signed-tokens.js';
-import type { Random } from './ports/random.js';
-import type { Lock } from './startup/log-lock.js';
+import type { Alarm } from './requests/command.js';
 
-/** What a member takes from outside. Everything has a default that is right for a process of its own. */
-export interface MemberPorts {
-  readonly clock?: Clock;
-  readonly logger?: Logger;
-  readonly metrics?: Metrics;
-  readonly random?: Random;
-  /** The disk of the log and of snapshot files. */
-  readonly fileSystem?: FileSystem;
-  /** Without it, data are taken until the memory is full. */
-  readonly memory?: MemoryGauge;
-  /** Called while large responses are read, to free the buffers that they have used. By default that is left to the runtime. */
-  readonly collectYoungGarbage?: () => void;
-  /** Bounds the memory that is held for clients; the transports share it. Default: a budget of the member's own, without a limit. */
-  readonly budget?: MemoryBudget;
-  /** Size of the log's segments; etcd's 64 MB by default. */
-  readonly walSegmentBytes?: number;
-  /** Batches that share a commit of the store; 64 by default. */
-  readonly commitBatchesMax?: number;
-  /**
-   * Keeps other members away from the folder that holds the log, which `--wal-dir` may put anywhere. Default: a lock that ends with the
-   * process; none where `fileSystem` is given.
-   */
-  readonly lockLog?: (directory: string) => Lock;
-  /** Opens the database at this path; refuses when another process has it. Default: SQLite. */
-  readonly openBackend?: (path: string) => Backend | Promise<Backend>;
-  /** Opens the copy of a store of another member at this path, beside the open store. Default: SQLite. */
-  readonly openImage?: (path: string) => Backend | Promise<Backend>;
-  readonly peers?: PeerTransport;
-  /** Asked by a member that does not take part yet. Nobody is reached by default. */
-  readonly bootstrap?: BootstrapNetwork;
-  /** Passwords of users can not be set or checked by default. */
-  readonly passwords?: PasswordHasher;
-  /** In place of the tokens that members remember. */
-  readonly signedTokens?: SignedTokens;
-  /** Nothing is recorded by default. */
-  readonly audit?: AuditLog;
-  readonly witness?: Witness;
-}
-
-/** Sees what is applied, before anybody is answered. Must not throw, and changes nothing: for the simulator and for audits. */
-export interface Witness {
-  /** `entries` follow each other, and may begin with some that had been applied before; `changes` are what the others did. The events of a very large request are omitted (`omittedRange`). */
-  applied(entries: readonly Entry[], changes: readonly RequestResult[]): void;
-}
-
-/** What the HTTP side of a member asks; cheap, and never older than this turn. */
+/** The member's current state, as the HTTP handlers need it. It is cheap to build and never cached. */
 export interface MemberView {
   readonly memberId: bigint;
   readonly clusterId: bigint;
-  /** 0n when no leader is known. */
+  /** The ID of the current leader, or 0n if this member knows of none. */
   readonly leaderId: bigint;
   readonly isLearner: boolean;
-  /** Active alarms, of any member. */
+  /** The active alarms of all members of the cluster. */
   readonly alarms: readonly Alarm[];
-  /** Whether callers have to say who they are. */
+  /** Whether authentication is enabled. */
   readonly isAuthEnabled: boolean;
-  /** `3.7.0`; undefined until the cluster has decided. */
+  /** The cluster version, such as `3.7.0`. It is undefined until the leader has set it. */
   readonly clusterVersion: string | undefined;
-  /** `3.7.0`; undefined until the store has one. */
+  /** The storage version, such as `3.7.0`. It is undefined until one has been written to the store. */
   readonly storageVersion: string | undefined;
 }
 
 /**
- * A running member. `Member.open(config, ports?)` resolves when the log has been replayed and the services may be
- * listened on; calls before `ready` wait inside. `Member.load(config, ports?)` is its first half: until `start` the member answers
- * other members what is on its disk (`peerApi`), and takes no part in anything.
+ * A running member. When `Member.open(config, ports?)` resolves, the log has been replayed and the services may be
+ * attached to a listener. Requests that arrive before `ready` wait inside the member.
+ *
+ * `Member.load(config, ports?)` does only the first half of `open`. Until `start` is called, the member answers its
+ * peers' questions about its stored data through `peerApi`, but does not take part in Raft.
  */
 export interface MemberHandle extends AsyncDisposable {
-  /** All gRPC services, free of any transport. */
+  /** All gRPC services, independent of any transport. */
   readonly services: readonly Service[];
-  /** What other members may ask, free of any transport. */
+  /** The handlers for the HTTP requests of other members, independent of any transport. */
   readonly peerApi: PeerApi;
-  /** Resolves when this member has applied its own publication, which proves a leader and a quorum. */
+  /**
+   * Resolves when this member has applied the log entry that announces its name and client URLs. That proves that the
+   * cluster has a leader and a quorum.
+   */
   readonly ready: Promise<void>;
-  /** Resolves (it never rejects) with what went wrong when the member can not go on: answer nothing more, and exit. */
+  /**
+   * Resolves with the cause when the member hits a fatal error; it never rejects. The caller should then stop serving
+   * requests and exit.
+   */
   readonly failed: Promise<Error>;
   view(): MemberView;
-  /** Resolves when a linearizable read would be served now; rejects with an `RpcError` as such a read would fail. */
+  /**
+   * Resolves once a linearizable read could be served. Rejects with the `RpcError` with which such a read would fail.
+   */
   linearizableRead(signal: AbortSignal): Promise<void>;
   /**
-   * For a member that was only loaded: compares its store with those of the others, if so configured, and then takes part. Rejects
-   * with everything closed: MemberError `damaged_data` when its store differs from another one, or `removed`.
+   * Starts a member that was opened with `load`. If the initial corruption check is enabled, the member first compares
+   * its store with those of its peers. On failure it closes itself and rejects with a MemberError: `damaged_data` if
+   * its store differs from a peer's, or `removed` if it was removed from the cluster.
    */
   start(): Promise<void>;
-  /** A leader moves leadership to another voter, so that a stop costs no election. Resolves when it has, or time is up. */
+  /**
+   * If this member is the leader, transfers leadership to another voter, so that stopping it causes no election
+   * timeout. Resolves when the transfer is complete or after `timeoutMs`.
+   */
   handOver(timeoutMs: number): Promise<void>;
-  /** Ends calls that wait inside with `server stopped`, then closes log and store. Idempotent. */
+  /**
+   * Fails all pending requests with `server stopped`, then closes the WAL and the store. It is safe to call more than
+   * once.
+   */
   close(): Promise<void>;
 }

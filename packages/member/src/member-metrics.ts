@@ -1,4 +1,4 @@
-/** Gauges that are read when somebody looks, and how late the event loop is. */
+/** The member's general metrics: gauges that are computed at each scrape, and the delay of the event loop. */
 import type { MvccStore } from '@kv/mvcc';
 import type { Wal } from '@kv/wal';
 import type { Alarm } from './requests/command.js';
@@ -11,6 +11,7 @@ import type { Gauge, Histogram, Metrics } from './ports/metrics.js';
 import type { Pending } from './requests/pending.js';
 import { SERVER_VERSION } from './ports/version.js';
 import type { WatchStats } from '@kv/watch';
+import type { MemberContext } from './services/context.js';
 import type { WatchEngine } from './services/watch/watch-engine.js';
 
 export interface MeasuredParts {
@@ -22,6 +23,20 @@ export interface MeasuredParts {
   readonly watch: WatchEngine;
   readonly wal: Pick<Wal, 'bytesWritten'>;
   readonly auth: { readonly revision: number };
+}
+
+export function assembleMetrics(context: MemberContext, watch: WatchEngine): MemberMetrics {
+  const { ports, storage, state } = context;
+  return new MemberMetrics(ports.metrics, {
+    memberId: storage.identity.memberId,
+    store: storage.store,
+    membership: state.membership,
+    quota: context.quota,
+    pending: context.replica.pending,
+    watch,
+    wal: storage.wal,
+    auth: state.auth,
+  });
 }
 
 export class MemberMetrics {
@@ -38,23 +53,24 @@ export class MemberMetrics {
     describeMember(metrics, parts);
     describeStore(metrics, parts.store);
     describeWatch(metrics, parts.watch);
-    this.#alarms = metrics.gauge('etcd_debugging_server_alarms', 'Alarms in force: 1 for each.', [
-      'server_id',
-      'alarm_type',
-    ]);
+    this.#alarms = metrics.gauge(
+      'etcd_debugging_server_alarms',
+      'Active alarms. The value is 1 for each.',
+      ['server_id', 'alarm_type'],
+    );
     this.#clusterVersion = metrics.gauge(
       'etcd_cluster_version',
-      'The version of the cluster: 1 for the present one.',
+      'The cluster version, as a label. The value is 1 for the current version.',
       ['cluster_version'],
     );
     this.#loopDelay = metrics.histogram(
       'kv_server_loop_delay_seconds',
-      'How late ticks come: the length of the turn that was in the way.',
+      'Delay of Raft ticks, which shows how long the event loop was blocked.',
       doublingBuckets(0.001, 14),
     );
     metrics.gaugeOf(
       'kv_server_loop_delay_max_seconds',
-      'The latest tick since the last look.',
+      'Longest delay of a Raft tick since the last scrape.',
       () => {
         const max = this.#maxDelayMs;
         this.#maxDelayMs = 0;
@@ -63,7 +79,7 @@ export class MemberMetrics {
     );
   }
 
-  /** `3.7` for `3.7.0`. */
+  /** Sets the cluster version metric. Its label has only the major and minor version: `3.7` for `3.7.0`. */
   clusterVersion(version: string | undefined): void {
     if (version === undefined) return;
     const short = version.split('.').slice(0, 2).join('.');
@@ -73,7 +89,10 @@ export class MemberMetrics {
     this.#clusterVersion.set(1, short);
   }
 
-  /** All that are in force. Those of members that do not exist are not shown, so that no client makes labels. */
+  /**
+   * Sets the alarm metric to the given active alarms. Alarms for unknown member IDs are left out, because a client
+   * could otherwise create any number of label values by raising alarms.
+   */
   alarms(inForce: readonly Alarm[]): void {
     const label = ({ memberId, type }: Alarm): readonly [string, string] => [
       hexOf(memberId),
@@ -85,7 +104,7 @@ export class MemberMetrics {
     this.#shownAlarms = shown;
   }
 
-  /** A tick came this much later than it should have. */
+  /** Records that the Raft ticker fired `delayMs` later than it was due. */
   late(delayMs: number): void {
     this.#loopDelay.observe(delayMs / 1000);
     if (delayMs > this.#maxDelayMs) this.#maxDelayMs = delayMs;
@@ -95,11 +114,20 @@ export class MemberMetrics {
 function describeMember(metrics: Metrics, parts: MeasuredParts): void {
   const { memberId, quota, pending, membership, auth } = parts;
   metrics
-    .gauge('etcd_server_version', 'The version of this program.', ['server_version'])
+    .gauge(
+      'etcd_server_version',
+      'Always 1. The label gives the etcd version that this member reports.',
+      ['server_version'],
+    )
     .set(1, SERVER_VERSION);
-  metrics.gauge('etcd_server_id', 'The id of this member.', ['server_id']).set(1, hexOf(memberId));
   metrics
-    .gauge('etcd_server_quota_backend_bytes', 'Size of the store at which puts are refused.')
+    .gauge('etcd_server_id', 'Always 1. The label gives the ID of this member.', ['server_id'])
+    .set(1, hexOf(memberId));
+  metrics
+    .gauge(
+      'etcd_server_quota_backend_bytes',
+      'The storage quota: the database size at which writes that add data are refused.',
+    )
     .set(quota.configuredBytes);
   metrics.gaugeOf(
     'kv_server_memory_full',
@@ -113,12 +141,12 @@ function describeMember(metrics: Metrics, parts: MeasuredParts): void {
   );
   metrics.gaugeOf(
     'etcd_disk_wal_write_bytes_total',
-    'Bytes written to the log.',
+    'Bytes written to the WAL.',
     () => parts.wal.bytesWritten,
   );
   metrics.gaugeOf(
     'etcd_debugging_auth_revision',
-    'How often users, roles or their permissions changed, and 1.',
+    'The auth revision. It starts at 1 and rises with each change of users, roles or permissions.',
     () => auth.revision,
   );
   metrics.gaugeOf('etcd_server_is_learner', 'Whether this member is a learner.', () =>
@@ -139,7 +167,7 @@ function describeStore(metrics: Metrics, store: MvccStore): void {
   );
   metrics.gaugeOf(
     'etcd_debugging_mvcc_keys_total',
-    'Keys that exist.',
+    'Number of keys in the store.',
     () => store.counts.liveKeys,
   );
   metrics.gaugeOf(
@@ -159,7 +187,7 @@ function describeStore(metrics: Metrics, store: MvccStore): void {
   );
   metrics.gaugeOf(
     'etcd_mvcc_db_open_read_transactions',
-    'Reads under way that hold a revision back from compaction.',
+    'Reads in progress that keep a revision from being compacted.',
     () => store.counts.pins,
   );
   metrics.gaugeOf(
@@ -172,15 +200,15 @@ function describeStore(metrics: Metrics, store: MvccStore): void {
 function describeWatch(metrics: Metrics, watch: WatchEngine): void {
   const gauges: readonly (readonly [string, string, (stats: WatchStats) => number])[] = [
     ['etcd_debugging_mvcc_watch_stream_total', 'Open watch streams.', (stats) => stats.streams],
-    ['etcd_debugging_mvcc_watcher_total', 'Watchers.', (stats) => stats.watchers],
+    ['etcd_debugging_mvcc_watcher_total', 'Number of watchers.', (stats) => stats.watchers],
     [
       'etcd_debugging_mvcc_slow_watcher_total',
-      'Watchers that are behind.',
+      'Watchers that have not caught up with the current revision.',
       (stats) => stats.queuedWatchers + stats.parkedWatchers,
     ],
     [
       'etcd_debugging_mvcc_pending_events_total',
-      'Events that wait for their clients.',
+      'Watch events that are waiting to be sent to clients.',
       (stats) => stats.pendingEvents,
     ],
   ];
@@ -189,7 +217,7 @@ function describeWatch(metrics: Metrics, watch: WatchEngine): void {
   }
   metrics.counterOf(
     'etcd_debugging_mvcc_events_total',
-    'Events sent.',
+    'Watch events sent to clients.',
     () => watch.hub.stats().takenEvents,
   );
 }

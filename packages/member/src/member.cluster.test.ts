@@ -1,6 +1,7 @@
 /**
- * Several members as one cluster, whole but for sockets and disks. Goal: what was acknowledged is on all of them and stays,
- * whoever fails; reads are never stale; there is one leader or none. Method: one clock and one network that the test commands.
+ * Tests a cluster of complete members with in-memory network and disks. Goal: every acknowledged write reaches all
+ * members and survives any failure, reads are never stale, and there is at most one leader. Method: the test controls
+ * one shared clock and the network.
  * Promise: committed
  */
 import {
@@ -35,7 +36,7 @@ const status = (m: MemoryMember) => m.call(maintenanceService.status, StatusRequ
 const hash = async (m: MemoryMember) =>
   (await m.call(maintenanceService.hashKV, HashKVRequest.create())).hash;
 
-/** All have applied the same, and hold the same. */
+/** Asserts that all members have applied the same entries and hold the same data. */
 async function expectAgreement(): Promise<void> {
   await cluster.clock.advance(500);
   const hashes = await Promise.all(cluster.members.map(hash));
@@ -100,7 +101,7 @@ describe('one that fails', () => {
     });
     leader.disk.delaySyncs(() => hanging);
     const unknown = leader.begin(kvService.put, kvService.put.request.encode(put('b', '2')));
-    // Reads and heartbeats of others must not keep it in office.
+    // The leader's disk hangs. Reads and heartbeats must not keep it in the leader role.
     const others = cluster.others(leader);
     await cluster.until(
       () =>
@@ -134,7 +135,8 @@ describe('one that fails', () => {
     const second = begin('second');
     await cluster.clock.settle();
     expect([first.end, second.end, syncs.length]).toEqual([undefined, undefined, 1]);
-    // Its own sync of the first ends, that of the second begins; the others have had time to answer.
+    // Finish the leader's sync of the first entry, so that its sync of the second begins. The followers have already
+    // had time to acknowledge the first entry.
     syncs.shift()?.();
     await cluster.clock.settle();
     expect([first.end?.type, second.end, syncs.length]).toEqual(['ok', undefined, 1]);

@@ -1,6 +1,6 @@
 /**
- * Power fails at every point at which the disk changes, and the member comes back: with every change
- * that was acknowledged, at its revision, and with nothing that nobody asked for.
+ * Cuts the power at every disk write in turn. After each restart, the member must have every acknowledged change at its
+ * original revision, and no change that no client requested.
  * Promise: durable
  */
 import { CompactionRequest, HashKVRequest, kvService, maintenanceService } from '@kv/proto';
@@ -16,7 +16,7 @@ interface Ledger {
   asked: number;
 }
 
-/** Puts in small batches, each of a key of its own; between them time passes, so that snapshots fall due. */
+/** Puts distinct keys in small batches. The clock advances between batches, so that snapshots become due. */
 async function work(m: MemoryMember, ledger: Ledger, batches: number): Promise<void> {
   for (let batch = 0; batch < batches; batch++) {
     for (let n = 0; n < 4; n++) {
@@ -41,7 +41,7 @@ async function checkPromises(m: MemoryMember, ledger: Ledger): Promise<void> {
   for (const [number, revision] of ledger.acked) {
     expect(revisions.get(number), `put ${number} was acknowledged`).toBe(revision);
   }
-  // One revision per put, none skipped, none used twice.
+  // Each put must have its own revision, with none skipped and none used twice.
   expect([...revisions.values()].sort((a, b) => Number(a - b))).toEqual(
     [...revisions.values()].map((_, n) => BigInt(n + 2)),
   );
@@ -51,7 +51,10 @@ async function checkPromises(m: MemoryMember, ledger: Ledger): Promise<void> {
 
 const policies: readonly CrashPolicy[] = ['none', 'all', 'sectors', 'prefix'];
 
-/** Runs until power fails at the given change of the disk, comes back, checks, goes on, checks. False: it ran to the end. */
+/**
+ * Cuts the power at the given disk write, restarts the member and checks it, then writes more and checks again. Returns
+ * false if the workload ended before that write.
+ */
 async function crashOnce(
   at: number,
   policy: CrashPolicy,

@@ -27,7 +27,7 @@ beforeEach(async () => {
   [away, healthy] = [first, second];
   await away.powerOff();
   for (let n = 0; n < 300; n++) await leader.call(kvService.put, put(`k${n}`, String(n)));
-  // After this, a checkpoint has ended the transaction of the store.
+  // Wait for a checkpoint, which ends the store's open transaction, before damaging the store.
   await cluster.clock.advance(3000);
   damageStore(leader.backend, 'a bit of a value', seededRandom(1));
   failures = new Map();

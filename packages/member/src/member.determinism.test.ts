@@ -67,7 +67,7 @@ function randomTxn(random: Random, depth: number): TxnRequest {
   });
 }
 
-/** Drawn once, sent to both members: what it is does not depend on what it finds. */
+/** Generates one request to send to both members. The request does not depend on a member's state. */
 function randomRequest(random: Random, step: number): Request {
   switch (random(12)) {
     case 0:
@@ -108,7 +108,7 @@ function randomRequest(random: Random, step: number): Request {
   }
 }
 
-/** An answer or the text of an error, without what tells members apart. */
+/** Returns the response or the error text, without the fields that differ between members. */
 async function resultOf(call: Promise<unknown>): Promise<unknown> {
   try {
     const answer = await call;
@@ -128,7 +128,8 @@ async function replicated(m: MemoryMember): Promise<readonly unknown[]> {
     (await m.call(kvService.range, range('\0', '\0'))).kvs,
     (await m.call(maintenanceService.hashKV, HashKVRequest.create())).hash,
     leases.leases.map(({ ID }) => ID).sort(),
-    // Alarms have no order: a member that has restarted lists them as they are stored.
+    // Alarms have no defined order: a member that has restarted lists them in the order of the store, not of their
+    // activation.
     m.member
       .view()
       .alarms.map(({ memberId, type }) => `${memberId} ${type}`)

@@ -1,6 +1,7 @@
 /**
- * A leader whose process is gone. Goal: the others have another one long before an election timeout; a member that merely believes
- * it changes nothing. Method: one clock and one network that the test commands; heartbeats of 100 ms, election timeouts of 1 to 2 s.
+ * Tests failover after the leader's process dies. Goal: the other members elect a new leader long before an election
+ * timeout, and a member that wrongly believes the leader is dead disrupts nothing. Method: the test controls the clock
+ * and the network; heartbeats are 100 ms and election timeouts 1 to 2 s.
  */
 import { kvService, maintenanceService, StatusRequest } from '@kv/proto';
 import { wireErrorOf } from '@kv/proto/errors';
@@ -22,7 +23,7 @@ const view = ({ member }: MemoryMember) => member.view();
 const termOf = async (member: MemoryMember): Promise<bigint> =>
   (await member.call(maintenanceService.status, StatusRequest.create())).raftTerm;
 
-/** Until all that run follow one of them. */
+/** Returns how long it takes until all running members follow the same running leader. */
 async function nextLeaderMs(): Promise<number> {
   const startedMs = cluster.clock.monotonicMs();
   const running = cluster.members.filter(({ isOpen }) => isOpen);
@@ -88,7 +89,7 @@ describe('the process of the leader is gone', () => {
 });
 
 describe('a write that was handed to a leader that is gone', () => {
-  /** A put at a follower, on its way to a leader that it does not reach any more. */
+  /** Starts a put on a follower, which forwards it to a leader that it can no longer reach. */
   async function lostPut(): Promise<{
     readonly follower: MemoryMember;
     readonly call: ReturnType<MemoryMember['begin']>;

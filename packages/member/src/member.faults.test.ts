@@ -1,7 +1,7 @@
 /**
- * A cluster under random faults. Goal: whatever fails, an acknowledged write is there in the end, a read never shows less than
- * what was acknowledged before it began, and all members end up equal. Method: everything follows from a seed: who writes, who
- * reads, who is cut off, whose power fails, and what its disk keeps; then the faults end, and a leader must come.
+ * Tests a cluster under random faults. Goal: every acknowledged write survives, a read sees every write that was
+ * acknowledged before it began, and all members end up equal. Method: a seed decides which members write, read, are
+ * partitioned or lose power, and what their disks keep. Then the faults stop, and a leader must be elected.
  * Promise: linearizable
  */
 import {
@@ -19,20 +19,20 @@ import { MemoryCluster, seededRandom, type MemoryMember } from './testing/index.
 import { put, range, text } from './testing/requests.js';
 
 const STEPS = 150;
-/** More by hand: each takes a fifth of a second. */
+/** The number of seeds to run. Set KV_FAULT_SEEDS for more; each takes about 0.2 s. */
 const seedCount = Number(process.env['KV_FAULT_SEEDS'] ?? 6);
 const SEEDS: readonly number[] = Array.from({ length: seedCount }, (_, n) => 1000 + n);
 
 interface Asked {
   readonly call: FakeUnaryCall;
-  /** What had been acknowledged when it began. */
+  /** The number of writes that had been acknowledged when the read began. */
   readonly floor: number;
 }
 
 class Trial {
   readonly #cluster: MemoryCluster;
   readonly #random: (bound: number) => number;
-  /** Also of members that are down. */
+  /** The ID of each member, which is needed even while the member is down. */
   readonly #ids: ReadonlyMap<MemoryMember, MemberId>;
   readonly #down = new Set<MemoryMember>();
   #written = 0;
@@ -75,7 +75,7 @@ class Trial {
     this.#collect();
   }
 
-  /** No more faults: a leader comes, and all agree. */
+  /** Stops the faults, waits for a leader, and checks that all members agree. */
   async settle(): Promise<void> {
     this.#cluster.network.heal();
     await this.#startAll();
@@ -100,7 +100,7 @@ class Trial {
     return member;
   }
 
-  /** Of one or of all, in the midst of writing. */
+  /** Cuts the power of one member or of all members while writes are in flight. */
   async #powerCut(member: MemoryMember): Promise<void> {
     for (let n = 0; n < 3; n++) this.#write(this.#pick());
     await this.#cluster.clock.turns(this.#random(12));

@@ -1,6 +1,7 @@
 /**
- * Turning features off and on. Goal: a disabled feature stays off whatever the flags say, and counts as complete only when no log holds
- * its entries. Method: whole members in memory, whose disks and logs are read directly.
+ * Tests turning features off and on. Goal: a disabled feature stays off whatever the flags say, and disabling counts as
+ * complete only when no Raft log holds the feature's entries. Method: whole members in memory, whose disks and logs are
+ * read directly.
  */
 import { MemoryBackend } from '@kv/mvcc/testing';
 import {
@@ -26,7 +27,10 @@ import { put } from './testing/requests.js';
 const on = { revisionTimesIntervalMs: 100 };
 const TIMES = { name: 'revision-times' };
 const IGNORED = 'a flag is ignored because its feature is disabled';
-/** Longer than members that are all up need to cut their logs and to record that. */
+/**
+ * Enough time for all members, if they are running, to remove a disabled feature's entries from their logs and to
+ * record that they have.
+ */
 const PURGE_MS = 2000;
 
 let messages: string[] = [];
@@ -43,7 +47,7 @@ afterEach(async () => {
   messages = [];
 });
 
-/** Writes a key, and waits until the leader would have recorded its time. */
+/** Writes a key, and waits until the leader would have recorded the time of that revision, if revision times are on. */
 async function write(member: MemoryMember): Promise<void> {
   await member.call(kvService.put, put('k', 'v'));
   await member.clock.advance(1500);
@@ -70,7 +74,7 @@ async function openCluster(
 
 async function list(member: MemoryMember): Promise<{ state: unknown; waitsFor: string[] }> {
   const call = member.begin(featuresService.list, new Uint8Array(0));
-  // Members that are down are asked until a timeout.
+  // A request to a member that is down ends only when it times out.
   await member.clock.settle();
   if (call.response === undefined) await member.clock.advance(1100);
   if (call.response === undefined) throw new Error('there is no response');
@@ -89,7 +93,10 @@ async function askRevision(member: MemoryMember, timeMs = member.clock.wallMs())
   return asked;
 }
 
-/** What `kvutl export` would say if the member were killed now. */
+/**
+ * Returns the reason why `kvutl export` would refuse the member's data directory if the member were killed now, or
+ * undefined if there is none.
+ */
 const obstacleOf = ({ backend, disk }: MemoryMember): string | undefined =>
   findExportObstacle(backend.crash(backend.unsyncedCommits), recoveredFrom(disk).entries);
 
@@ -137,7 +144,7 @@ describe('disabling a feature', () => {
       state: State.DISABLING,
       waitsFor: [expect.stringMatching(`^member ${follower.config.name} .* does not respond`)],
     });
-    // The leader's own log is cut, but the member that is down would lock etcd out.
+    // The leader has purged its own log, but the log of the stopped member still holds entries that etcd cannot apply.
     expect(ownEntriesOnDisk(leader.disk)).toEqual([]);
     expect(obstacleOf(leader)).toContain('is not complete');
 
@@ -195,7 +202,7 @@ describe('disabling a feature', () => {
     await member.clock.advance(PURGE_MS);
     expect([accepts(featuresOfEtcd), accepts(featuresUpTo(3))]).toEqual([true, false]);
 
-    // Without its snapshot file the member replays the old entries, so it has to cut them again.
+    // Without its snapshot file the member replays the old entries, so it has to discard them from its log again.
     await member.stop();
     const snapDir = '/data/member/snap';
     for (const name of member.disk.list(snapDir)) {

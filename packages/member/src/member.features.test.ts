@@ -1,6 +1,7 @@
 /**
- * Features that older releases do not know. Goal: one is used only when every member knows it, and an older release that comes after
- * that is left out unharmed. Method: whole members in memory, some of which know no data format but the first, as older releases do.
+ * Tests features that older releases lack. Goal: a feature is used only when every member supports it, and a member
+ * that is downgraded afterwards is excluded without damage. Method: complete in-memory members, some of which support
+ * only the first data format, as older releases do.
  */
 import {
   clusterService,
@@ -56,7 +57,7 @@ async function askRevision(member: MemoryMember, timeMs: number): Promise<unknow
   return asked;
 }
 
-/** Starts this member as the release before this one, on the same disk; and as this one again. */
+/** Restarts the member on the same disk as if it ran the previous release. `startNewest` undoes that. */
 async function startOlder(member: MemoryMember): Promise<void> {
   member.newestFormat = 1;
   await member.restart();
@@ -135,7 +136,7 @@ describe('a member that is alone', () => {
 });
 
 describe('a cluster with a member of an older release', () => {
-  /** The first member is of the older release, and another one leads. */
+  /** Opens a cluster whose first member runs the older release and is not the leader. */
   async function openMixed(size: number): Promise<readonly [MemoryCluster, MemoryMember]> {
     const cluster = await openCluster(size);
     const [older, ...newest] = cluster.members;
@@ -180,7 +181,7 @@ describe('a cluster with a member of an older release', () => {
     const others = cluster.others(away);
     await cluster.until(() => isOn(others), 'the feature is on without it');
 
-    // As the older release it gets nothing, neither by the log nor as a snapshot.
+    // While the member runs the older release, it receives neither log entries nor snapshots.
     const revision = (await write(leader, 'a')).header?.revision;
     away.newestFormat = 1;
     await away.start();
@@ -222,7 +223,7 @@ describe('an older release, once the feature is on', () => {
     const cluster = await openWithFeature();
     const leader = await cluster.leader();
     await write(leader, 'a');
-    // As long as a change of membership asks members to be connected.
+    // A membership change requires the members to have been connected for some time.
     await cluster.clock.advance(6000);
     await leader.call(
       clusterService.memberAdd,

@@ -1,6 +1,6 @@
 /**
- * `--force-new-cluster`. Goal: one member of a cluster without a quorum goes on alone, with all that was
- * acknowledged there, and its ids. Method: whole members in memory; two of three are gone.
+ * Tests `--force-new-cluster`. Goal: a member of a cluster that has lost its quorum continues alone, with its IDs and
+ * every write acknowledged there. Method: three in-memory members, two of which are stopped.
  */
 import {
   clusterService,
@@ -12,12 +12,21 @@ import {
   StatusRequest,
 } from '@kv/proto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { silentLogger, type Logger } from './ports/logger.js';
 import { MemoryCluster, type MemoryMember } from './testing/index.js';
 import { pairs, put, range } from './testing/requests.js';
 
 let cluster: MemoryCluster;
+let warnings: string[];
+const logger: Logger = {
+  ...silentLogger,
+  log: (level, message) => {
+    if (level === 'warn') warnings.push(message);
+  },
+};
 beforeEach(async () => {
-  cluster = await MemoryCluster.open(3);
+  warnings = [];
+  cluster = await MemoryCluster.open(3, {}, 1, logger);
 });
 afterEach(async () => {
   await cluster.stop();
@@ -111,13 +120,15 @@ describe('the last member', () => {
     await cluster.clock.advance(2000);
     for (const member of cluster.members) await member.powerOff();
     await startAlone(learner);
+    expect(warnings).toContain('--force-new-cluster removes the other members');
     expect(learner.member.view().isLearner).toBe(false);
     expect(await read(learner)).toEqual(['k=v']);
   });
 
-  it('without a log founds a cluster as if nothing had been said', async () => {
+  it('without a log founds a cluster and warns of it', async () => {
     await cluster.stop();
-    cluster = await MemoryCluster.open(1, { forceNewCluster: true });
+    cluster = await MemoryCluster.open(1, { forceNewCluster: true }, 1, logger);
     expect(await read(await cluster.leader())).toEqual([]);
+    expect(warnings.join()).toContain('--force-new-cluster found no data');
   });
 });

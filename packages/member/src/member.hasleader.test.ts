@@ -1,6 +1,7 @@
 /**
- * A member that loses its leader. Goal: whoever asked for a leader (metadata `hasleader`) hears of it, at once in a new call and after
- * three election timeouts in a stream that runs; nobody else notices. Method: three members, of which two lose power.
+ * Tests a member that loses its leader. Goal: a client that sent the `hasleader` metadata gets an error, immediately
+ * for a new call and after three election timeouts for a running stream. Other clients are not affected. Method: three
+ * members, two of which lose power.
  */
 import {
   HashKVRequest,
@@ -48,13 +49,13 @@ async function watch(
   return stream;
 }
 
-/** The others lose power; resolves when this member knows that it has no leader. */
+/** Cuts the power of the other members, and resolves when this member knows that it has no leader. */
 async function lose(m: MemoryMember): Promise<void> {
   for (const other of cluster.others(m)) await other.powerOff();
   await cluster.until(() => m.member.view().leaderId === 0n, 'a member without a leader');
 }
 
-/** How long the stream goes on from now. */
+/** Returns how long it takes from now until the stream ends. */
 async function endMs({ call }: TestStream<unknown, unknown>): Promise<number> {
   const fromMs = cluster.clock.monotonicMs();
   await cluster.until(() => call.finished !== undefined, 'the end of the stream');
@@ -70,7 +71,8 @@ it.each(['leader', 'follower'] as const)(
     await lose(m);
     const ms = await endMs(asking);
     expect(asking.call.finished).toMatchObject({ error: NO_LEADER });
-    // The first of the three looks comes within a timeout of the loss.
+    // A stream is aborted after three checks, one per election timeout, have found no leader. The first check runs
+    // within one election timeout of losing the leader.
     const timeoutMs = m.config.electionTimeoutMs;
     expect(ms).toBeGreaterThan(2 * timeoutMs - STEP_MS);
     expect(ms).toBeLessThanOrEqual(3 * timeoutMs + STEP_MS);

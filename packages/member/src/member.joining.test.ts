@@ -1,6 +1,7 @@
 /**
- * Members that come while a cluster serves. Goal: a member that was added gets everything, from an empty log, and takes part;
- * crashes at any point of that change nothing. Method: whole members in memory on one clock and one network.
+ * Tests adding members to a running cluster. Goal: a new member starts from an empty log, receives all data and takes
+ * part in Raft, even if members crash at any point. Method: complete in-memory members that share one clock and one
+ * network.
  */
 import {
   clusterService,
@@ -32,7 +33,7 @@ const readOwn = async (m: MemoryMember) =>
 const hash = async (m: MemoryMember) =>
   (await m.call(maintenanceService.hashKV, HashKVRequest.create())).hash;
 
-/** Adds d, and starts it with an empty disk. */
+/** Adds the member `d` to the cluster, and starts it with an empty disk. */
 async function join(isLearner: boolean): Promise<MemoryMember> {
   const leader = await cluster.leader();
   const peerURLs = [MemoryCluster.peerUrl('d')];
@@ -61,7 +62,7 @@ describe('a member that was added', () => {
     await published(joiner);
     expect(await readOwn(joiner)).toHaveLength(50);
     await write(joiner, 'mine', '1');
-    // Two of four are gone: nothing goes on. One comes back: it does, with the vote of d.
+    // With two of four members down, there is no quorum. When one returns there is, which shows that `d` votes.
     const [x, y] = cluster.members;
     await x?.powerOff();
     await y?.powerOff();

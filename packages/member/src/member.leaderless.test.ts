@@ -1,4 +1,7 @@
-/** A member of three whose others are away: it never has a leader, and says so in etcd's words. */
+/**
+ * Tests one member of a three-member cluster whose peers are down. It never has a leader, and must return the same
+ * errors as etcd.
+ */
 import {
   clusterService,
   LeaseKeepAliveRequest,

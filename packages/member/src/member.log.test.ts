@@ -1,4 +1,7 @@
-/** Lines that operators' tools wait for, with etcd's messages and fields (etcd v3.7.1 printed them for the same calls). */
+/**
+ * Tests the log lines that operators' tools look for. Their messages and fields are those that etcd v3.7.1 logged for
+ * the same requests.
+ */
 import {
   CompactionRequest,
   DefragmentRequest,
@@ -42,7 +45,10 @@ it('what happens to a cluster and its store is logged in the words of etcd', asy
   });
   expect(fieldsOf('set initial cluster version')).toEqual({ ...ids, 'cluster-version': '3.7' });
   expect(fieldsOf('added member')).toMatchObject({
-    ...{ ...ids, 'added-peer-id': ID, 'added-peer-peer-urls': urls, 'added-peer-is-learner': true },
+    ...ids,
+    'added-peer-id': ID,
+    'added-peer-peer-urls': urls,
+    'added-peer-is-learner': true,
   });
   expect(fieldsOf('removed member')).toMatchObject({ ...ids, 'removed-remote-peer-id': ID });
   expect(fieldsOf('triggering snapshot')).toMatchObject({ 'local-member-snapshot-count': 5 });

@@ -20,11 +20,11 @@ import { bytes, compare, deleteOp, deletion, put, putOp, range, text } from './t
 import { eventsOf } from './testing/time/fake-clock.js';
 
 const KEYS = 6000;
-const seed = Number(process.env['SEED'] ?? Date.now() % 1e9);
+const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
 const keyOf = (n: number): string => `k${String(n).padStart(5, '0')}`;
 const deleteAll = kvService.deleteRange.request.encode(deletion('k', 'l'));
 
-/** Makes revision 2. The keys are put in descending order. */
+/** Puts all test keys, in descending order, in one transaction, which creates revision 2. */
 async function fill(m: MemoryMember, lease = 0n): Promise<void> {
   const success = Array.from({ length: KEYS }, (_, n) =>
     putOp(keyOf(KEYS - 1 - n), 'v', { lease }),
@@ -90,7 +90,8 @@ it('a cluster keeps its leader while one entry takes longer than any election ti
     success: [deleteOp('k', 'l')],
   });
   leader.begin(kvService.txn, kvService.txn.request.encode(txn));
-  // Each iteration takes a heartbeat interval.
+  // Advance the simulated clock by a heartbeat interval for each event-loop iteration, so that applying the entry
+  // outlasts the election timeout.
   const events = eventsOf(cluster.clock);
   const startedMs = events.nowMs;
   while (cluster.members.some((m) => look(m) !== '0 at 3')) {

@@ -1,6 +1,7 @@
 /**
- * Members that are removed while power fails. Goal: what a member has applied of a change of membership it does not forget: its
- * former peers may be gone by then, and without them the old membership elects nobody. Method: whole members in memory on one clock.
+ * Tests member removal combined with power failures. Goal: a member never forgets a membership change that it has
+ * applied. Its former peers may be gone by then, and without them the old configuration cannot elect a leader. Method:
+ * complete in-memory members on one clock.
  */
 import { clusterService, kvService, MemberRemoveRequest } from '@kv/proto';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -30,7 +31,7 @@ describe('the one that is left when one of two was removed', () => {
         if (n > 1000) throw new Error('the removal is never applied');
         await cluster.clock.advance(1);
       }
-      // Nothing that was not synced is left, neither of the log nor of the store.
+      // The power cut loses everything that was not synced, in both the WAL and the store.
       await staying.powerOff({ disk: 'none', commitsKept: 0 });
       await leaving.powerOff();
       await staying.start();
@@ -54,7 +55,7 @@ describe('a leader is removed while others write', () => {
       const staying = cluster.others(leader);
       const [first, second] = staying;
       if (first === undefined || second === undefined) throw new Error('there are three');
-      // The strict check wants members that were connected for a while.
+      // `--strict-reconfig-check` allows a membership change only after the members have been connected for some time.
       await cluster.clock.advance(6000);
       const request = MemberRemoveRequest.create({ ID: MemoryCluster.idOf(leader) });
       const asked = through === 'leader' ? leader : second;

@@ -1,6 +1,7 @@
 /**
- * Members that come back by a snapshot of the leader's. Goal: whoever lacks what the log no longer holds is rebuilt while others
- * write, holds the same as they do, and leaves nothing half done whenever power fails. Method: a cluster in memory with a short log.
+ * Tests followers that catch up from a snapshot of the leader. Goal: a follower that needs compacted log entries is
+ * rebuilt while clients write, ends up with the same data, and is never left half restored by a power failure. Method:
+ * an in-memory cluster with a short log.
  */
 import {
   HashKVRequest,
@@ -18,7 +19,7 @@ import { MemoryCluster, type MemoryMember } from './testing/index.js';
 import { pairs, put, range } from './testing/requests.js';
 
 const SHORT_LOG = { snapshotCatchupEntries: 20, snapshotCount: 50 };
-/** After a snapshot the log is kept for so long. */
+/** How long the leader retains its log after sending a snapshot. */
 const HELD_AFTER_MS = 30_000;
 const SNAP_DIR = '/data/member/snap';
 
@@ -49,7 +50,7 @@ async function writeMany(count: number, prefix = 'k'): Promise<void> {
   for (let n = 0; n < count; n++) await write(leader, `${prefix}${n % 50}`, String(n));
 }
 
-/** The member that was away holds what the leader holds. */
+/** Asserts that the member that was down now has the same data as the leader. */
 async function expectCaughtUp(): Promise<void> {
   const target = await revision(leader);
   for (let n = 0; n < 100 && (await revision(away)) !== target; n++)
@@ -67,7 +68,7 @@ describe('a member that was away for longer than the log is kept', () => {
     await expectCaughtUp();
     await writeMany(100, 'later');
     await expectCaughtUp();
-    // What it was sent is gone, and what it has survives.
+    // The received snapshot file has been deleted, and the installed data survives.
     expect(away.disk.list(SNAP_DIR).filter((name) => name.includes('db'))).toEqual([]);
     await away.crash();
     await expectCaughtUp();
@@ -78,7 +79,7 @@ describe('a member that was away for longer than the log is kept', () => {
       cluster.network.isolate(MemoryCluster.idOf(away));
       await writeMany(200, `r${round}-`);
       cluster.network.heal();
-      // The snapshot travels while these are written.
+      // These keys are written while the snapshot is being transferred.
       await writeMany(60, `w${round}-`);
       await expectCaughtUp();
     }
@@ -96,7 +97,7 @@ describe('a member that was away for longer than the log is kept', () => {
     await expectCaughtUp();
     const { leases } = await away.call(leaseService.leaseLeases, LeaseLeasesRequest.create());
     expect(leases).toEqual([{ ID }]);
-    // It knows which keys are the lease's.
+    // The restored member must know which keys are attached to the lease.
     await away.call(leaseService.leaseRevoke, LeaseRevokeRequest.fromPartial({ ID }));
     expect((await away.call(kvService.range, range('leased'))).kvs).toEqual([]);
     expect(away.member.view().clusterVersion).toBe('3.7.0');
@@ -170,7 +171,7 @@ describe('power that fails on the way', () => {
       const target = await revision(leader);
       for (let n = 0; n < 100 && away.disk.operations < crashAt; n++) {
         await cluster.clock.advance(100);
-        // It may be dying of the disk.
+        // The call may fail, because the member may be stopping after the disk failure.
         if ((await revision(away).catch(() => undefined)) === target) break;
       }
       if (away.disk.operations < crashAt) {

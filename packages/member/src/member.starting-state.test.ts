@@ -1,6 +1,7 @@
 /**
- * Members that started from different states. Goal: they never apply one log, only a member that a majority contradicts exits, and the
- * fingerprint follows the state wherever it goes. Method: whole members in memory, restored from snapshots of another member.
+ * Tests members whose stores started from different data, such as different backups. Goal: they never apply the same
+ * log, only a member that a majority contradicts exits, and the fingerprint of the starting data follows that data
+ * wherever it goes. Method: whole members in memory, restored from snapshots of another member.
  * Promise: unforked
  */
 import { findFingerprint, MvccStore } from '@kv/mvcc';
@@ -33,10 +34,13 @@ import { MemoryCluster, MemoryMember, seededRandom } from './testing/index.js';
 import { pairs, put, range } from './testing/requests.js';
 
 const MISMATCH = 'refused a peer that started from another state';
-/** Several election timeouts, and longer than a fingerprint that was heard counts. */
+/** Several election timeouts, and longer than a member remembers the fingerprint of a peer's starting state. */
 const LONG_MS = 10_000;
 
-/** Snapshots of one member, in the order in which they were taken. `leased` differs from `newer` by a lease alone. */
+/**
+ * Snapshots of one member, in the order in which they were taken. `leased` differs from `newer` only by one granted
+ * lease.
+ */
 let older: ByteSource;
 let newer: ByteSource;
 let leased: ByteSource;
@@ -74,7 +78,8 @@ beforeEach(async () => {
   lines = [];
   errors = new Map();
   started = [];
-  // It provides the clock, the network and the configurations. Its own members play the cluster before the restore.
+  // This cluster provides the clock, the network and the configurations. Its own members stand for the cluster before
+  // the restore.
   const shortLog = { snapshotCatchupEntries: 10, snapshotCount: 20 };
   cluster = await MemoryCluster.open(3, shortLog, 1, logger);
   await cluster.stop();
@@ -90,7 +95,7 @@ function former(position: number): MemoryMember {
   return member;
 }
 
-/** An empty member with the flags of the founder at this position. */
+/** Returns a member with an empty disk and the configuration of the initial member at this position. */
 function founder(position: number, wrap = (peers: PeerTransport) => peers): MemoryMember {
   return MemoryMember.unopened({
     config: former(position).config,
@@ -101,7 +106,10 @@ function founder(position: number, wrap = (peers: PeerTransport) => peers): Memo
   });
 }
 
-/** What `restoreMember` does, on a disk in memory. `isStartingState` is false for the restore of etcd or an older release. */
+/**
+ * Restores the member from a snapshot as `restoreMember` does, but on an in-memory disk. With `isStartingState` false,
+ * no fingerprint is recorded, as in a restore by etcd or an older release.
+ */
 async function restore(
   member: MemoryMember,
   snapshot: ByteSource,
@@ -293,7 +301,7 @@ describe('the fingerprint', () => {
     await cluster.until(() => lines.some((l) => l.message === 'applied snapshot'), 'a snapshot');
     await cluster.clock.advance(1000);
     expect(await readOwn(away)).toEqual(await readOwn(leader));
-    // It no longer claims the old fingerprint: a member that has the right one is accepted.
+    // The member has dropped its old fingerprint, so it now accepts a peer that was restored from the `newer` snapshot.
     for (const other of others) await other.stop();
     await startFrom(1, newer);
     await cluster.clock.advance(LONG_MS);
@@ -305,7 +313,8 @@ describe('the fingerprint', () => {
     'survives power cuts, compactions and snapshots (seed %i)',
     async (seed) => {
       const random = seededRandom(seed);
-      // Odd seeds found a cluster, whose members record their fingerprint with the first entry.
+      // With an even seed the members are restored from a snapshot. With an odd seed they found an empty cluster, and
+      // record their fingerprint when they apply the first entry.
       const members = [0, 1, 2].map((position) => founder(position));
       if (seed % 2 === 0) for (const member of members) await restore(member, newer);
       const expected = seed % 2 === 0 ? await fingerprintOf(members[0] ?? former(0)) : '0-1-empty';

@@ -26,12 +26,14 @@ const TERM = toTerm(2);
 const SELF = 0xf000_0000_0000_0001n as MemberId;
 const NO_BYTES = new Uint8Array(0);
 
-/** The log of a cluster of etcd 3.5.17, with its true members and its bucket. */
+/**
+ * Models a cluster of etcd 3.5.17: its Raft log, its true members, and its `members` bucket, which misses some changes.
+ */
 class OldCluster {
   readonly entries: Entry[] = [];
   readonly members = new Map<MemberId, MemberRecord>();
   readonly removed: MemberId[] = [];
-  /** A row is written once and never updated. */
+  /** The rows of the `members` bucket. As in etcd 3.5.17, a row is written once and never updated. */
   readonly bucket = new Map<MemberId, MemberRecord>();
   snapshot: Parameters<typeof saveSnapshotFile>[1] | undefined;
   #next = SELF as bigint;
@@ -44,7 +46,10 @@ class OldCluster {
     return [...this.members.values()];
   }
 
-  /** etcd 3.5 refuses a second learner when it applies the entry. */
+  /**
+   * Logs the addition of a member. A second learner is logged but not added, because etcd 3.5 refuses it when it
+   * applies the entry.
+   */
   add(isLearner: boolean): MemberId {
     const id = this.#next++ as MemberId;
     const member = { id, peerUrls: [`http://${hexOf(id)}:1`], isLearner, name: '', clientUrls: [] };
@@ -109,7 +114,7 @@ class OldCluster {
   }
 }
 
-/** Writes the store as of now. `recorded` is what the `confState` row lists. */
+/** Writes a store with the cluster's current state. `recorded` is the membership to put into its `confState` row. */
 async function writeStore(
   memory: MemoryMember,
   cluster: OldCluster,
@@ -198,7 +203,7 @@ it('finds the true members after any history, and again after a power failure', 
       if (random(15) === 0) cluster.takeSnapshot();
     }
     const memory = MemoryMember.unopened({ seed });
-    // After a restore, the row still lists the members of the cluster that was backed up.
+    // After a restore, the store's `confState` row still lists the members of the cluster that was backed up.
     const stranger = { id: 5n as MemberId, peerUrls: [], isLearner: false };
     const isRestored = random(3) === 0;
     const recorded = isRestored ? [{ ...stranger, name: '', clientUrls: [] }] : cluster.list;

@@ -1,5 +1,5 @@
 /**
- * One member from its first start on: what it has after a restart, and how it starts, stops and fails.
+ * Tests a single member: how it starts, stops and fails, and which data it has after a restart.
  * Promise: monotonic
  */
 import {
@@ -122,7 +122,7 @@ describe('replay', () => {
     const m = await MemoryMember.open();
     await someHistory(m);
     const before = [await everything(m), await hash(m), await revision(m)];
-    // The store lost all it had; the log brings it back.
+    // The crash loses all commits of the store, so the member must recover them from the WAL.
     await m.crash({ commitsKept: 0, disk: 'all' });
     expect([await everything(m), await hash(m), await revision(m)]).toEqual(before);
     await m.stop();
@@ -191,7 +191,7 @@ describe('failure', () => {
     await m.restart();
     const { kvs } = await m.call(kvService.range, range('k', 'l'));
     expect(acknowledged).toBeGreaterThan(0);
-    // The last one was in the log as well, though nobody was told.
+    // The last put reached the WAL too, although it was never acknowledged.
     expect(kvs.length).toBe(acknowledged + 1);
   });
 
@@ -216,7 +216,7 @@ describe('failure', () => {
   it('an entry that this version can not apply ends the member instead of being skipped', async () => {
     const m = await MemoryMember.open();
     await m.stop();
-    // A log that a later version of etcd wrote, with a request that has no number yet.
+    // Imitate a log written by a later version of etcd, with a request type that this version does not know.
     await appendForeignEntry(m.disk, '/data/member/wal', emptyRequest(2000));
     m.backend = m.backend.crash(m.backend.unsyncedCommits);
     await m.start();

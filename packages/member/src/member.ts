@@ -1,47 +1,35 @@
-/** One member of a cluster: how it starts, is seen from outside, and ends. Its parts are made in `assemble.ts`. */
+/** The `Member` class, which opens, starts and closes one member of a cluster. Its parts are built in `assemble.ts`. */
 import type { Status as RaftStatus } from '@kv/raft';
-import { defaultMvccLimits, SqliteBackend } from '@kv/mvcc';
-import { MemoryBudget, type Service } from '@kv/rpc';
-import { nodeFileSystem, SEGMENT_BYTES } from '@kv/wal';
+import type { Service } from '@kv/rpc';
 import { invariant } from '@kv/wire';
-import { systemClock, type Timer } from './ports/clock.js';
+import type { Timer } from './ports/clock.js';
 import { describeIdentity } from './startup/founding.js';
 import { findStorageVersion } from './state/storage-version.js';
-import { noNetwork } from './ports/bootstrap-network.js';
 import { REMOVED_LINGER_MS } from './services/cluster/limits.js';
 import { backupSource } from './services/maintenance/backup-source.js';
 import { initialCheck } from './services/maintenance/initial-check.js';
 import { errorOf, MemberError, removedError } from './ports/errors.js';
-import { silentLogger } from './ports/logger.js';
 import type { MemberConfig } from './ports/member-config.js';
-import { lockLog, noLock } from './startup/log-lock.js';
-import type { MemberHandle, MemberPorts, MemberView } from './member-handle.js';
+import type { MemberHandle, MemberView } from './member-handle.js';
+import { withDefaults, type MemberPorts, type ResolvedPorts } from './member-ports.js';
 import { AfterApply } from './after-apply.js';
-import {
-  assemble,
-  lifecyclesOf,
-  type Lifecycle,
-  type MemberParts,
-  type ResolvedPorts,
-} from './assemble.js';
+import { assemble, lifecyclesOf, type Lifecycle, type MemberParts } from './assemble.js';
+import type { LeaseTimes } from './services/lease/lease-engine.js';
 import { rpcErrorOf } from './services/status.js';
 import { linearizableRead } from './services/linearizable-read.js';
 import { memberServices } from './member-services.js';
-import { noMetrics } from './ports/metrics.js';
 import { promotionAccess } from './peer-api/promotion-access.js';
 import type { PeerApi } from './peer-api/peer-api.js';
 import type { BackupSource } from './ports/backup-source.js';
 import type { RevisionAnswer, RevisionSource } from './ports/revision-source.js';
-import { noPasswords } from './ports/passwords.js';
-import { noPeers } from './ports/peer-transport.js';
-import { systemRandom } from './ports/random.js';
 import { findSuccessor, transferLeadership } from './replication/leader-transfer.js';
 import { isDisabledIn, isReadyFor, revisionTimes } from './requests/features.js';
 import { openStorage, type Storage } from './startup/storage.js';
 
-export type { MemberHandle, MemberPorts, MemberView } from './member-handle.js';
+export type { MemberHandle, MemberView } from './member-handle.js';
+export type { MemberPorts } from './member-ports.js';
 
-/** How often it is looked whether leadership has moved. */
+/** How often `handOver` checks whether the other member has become the leader. */
 const HAND_OVER_POLL_MS = 10;
 
 export class Member implements MemberHandle, RevisionSource {
@@ -54,21 +42,24 @@ export class Member implements MemberHandle, RevisionSource {
   readonly #ports: ResolvedPorts;
   readonly #storage: Storage;
   readonly #parts: MemberParts;
-  /** In the order in which they start. They end the other way round: first no call gets in, last log and store are closed. */
+  /**
+   * The parts in the order in which they start. They close in reverse order, so the WAL and the store close after
+   * everything that uses them.
+   */
   readonly #lifecycles: readonly Lifecycle[];
   readonly #stopping: AbortController = new AbortController();
   #started = false;
   #ticker: Timer | undefined;
-  /** Runs from this member's removal to its end. */
-  #lingering: Timer | undefined;
+  /** The timer that closes this member shortly after it has applied its own removal from the cluster. */
+  #removalTimer: Timer | undefined;
   #expectedTickMs = 0;
   #closing: Promise<void> | undefined;
   #published: () => void = () => undefined;
-  #tellFailure: (error: Error) => void = () => undefined;
+  #resolveFailed: (error: Error) => void = () => undefined;
 
   /**
-   * Opens what is on disk (or founds a cluster there), replays the log, and starts. Throws MemberError, WalError or
-   * MvccError, with everything closed again.
+   * Opens the data directory (or bootstraps a new cluster in it) and starts the member. If that fails, it closes
+   * everything and throws a MemberError, WalError or MvccError.
    */
   static async open(config: MemberConfig, ports: MemberPorts = {}): Promise<Member> {
     const member = await Member.load(config, ports);
@@ -76,7 +67,10 @@ export class Member implements MemberHandle, RevisionSource {
     return member;
   }
 
-  /** As `open`, but for the start: `start` or `close` comes next. */
+  /**
+   * Opens the data directory as `open` does, but does not start the member. The caller must call `start` or `close`
+   * next.
+   */
   static async load(config: MemberConfig, ports: MemberPorts = {}): Promise<Member> {
     const resolved = withDefaults(ports);
     const storage = await openStorage(config, resolved);
@@ -98,39 +92,33 @@ export class Member implements MemberHandle, RevisionSource {
       this.#published = resolve;
     });
     this.failed = new Promise((resolve) => {
-      this.#tellFailure = resolve;
+      this.#resolveFailed = resolve;
     });
     const failed = (error: unknown): void => {
       this.#fail(errorOf(error));
     };
-    // Damage that a snapshot or a backup finds stops the member, as damage that a read finds does.
+    // If a snapshot or a backup finds the store corrupted, the member stops, just as it does when a read finds
+    // corruption.
     storage.store.onDamage(failed);
     const { signal } = this.#stopping;
-    const ground = { config, ports, storage, signal };
-    this.#parts = assemble(ground, {
-      deposed: () => {
-        this.#parts.leases.demote();
-      },
-      published: () => {
-        this.#published();
-      },
-      failed,
+    this.#parts = assemble({ config, ports, storage, signal, fail: failed }, () => {
+      this.#published();
     });
-    const follower = new AfterApply(ground, this.#parts, () => {
+    const follower = new AfterApply(this.#parts, () => {
       this.#removed();
     });
-    this.#lifecycles = lifecyclesOf(ground, this.#parts, follower);
-    this.services = memberServices(ground, this.#parts, failed);
+    this.#lifecycles = lifecyclesOf(this.#parts, follower);
+    this.services = memberServices(this.#parts);
     const { membership } = this.#parts.state;
     this.peerApi = {
       clusterId: storage.identity.clusterId,
       isStarted: () => this.#started,
-      leases: this.#parts.leaseAnswers,
-      promotion: this.#parts.promotion,
-      promotionAccess: promotionAccess(this.#parts.access, membership, ports),
-      hasher: this.#parts.hasher,
+      leases: this.#parts.leases.primary,
+      promotion: this.#parts.cluster.promotion,
+      promotionAccess: promotionAccess(this.#parts.auth.access, membership, ports),
+      hasher: this.#parts.maintenance.hasher,
       members: () => membership.members(),
-      purgeReport: () => this.#parts.logPurge.report(),
+      purgeReport: () => this.#parts.features.logPurge.report(),
       downgradeEnabled: async () => {
         await this.linearizableRead(signal);
         return membership.downgrade.enabled;
@@ -153,31 +141,34 @@ export class Member implements MemberHandle, RevisionSource {
     };
   }
 
-  /** What Raft knows at this moment; on the leader, also of the other members. */
+  /** Returns Raft's current status. On the leader, it includes the replication progress of the other members. */
   raftStatus(): RaftStatus {
     return this.#parts.replica.status();
   }
 
-  /** See `RevisionSource`. */
+  /** Finds the revision that was current at a wall-clock time. See `RevisionSource`. */
   async revisionAt(timeMs: number, signal: AbortSignal): Promise<RevisionAnswer> {
     const { store } = this.#storage;
     const isAsked = (this.#config.revisionTimesIntervalMs ?? 0) > 0;
     const newest = store.revisionTimes.revisionAt(Infinity);
-    // Another feature may have raised the data format.
+    // Check the flag and the recorded times, not the store's data format: another feature may have raised the format
+    // although revision times are not in use.
     if (!isAsked && newest === undefined) return { type: 'off' };
     await this.linearizableRead(signal);
     if (isDisabledIn(store, revisionTimes)) return { type: 'off' };
     if (!isReadyFor(store, revisionTimes)) return { type: 'waiting' };
-    // What is written until then would change the answer.
+    // A time in the future has no answer yet: writes before that time would change it.
     if (timeMs > this.#ports.clock.wallMs()) return { type: 'future' };
     const revision = store.revisionTimes.revisionAt(timeMs);
     if (revision === undefined) return { type: 'unknown' };
     return revision < store.compactRevision ? { type: 'compacted' } : { type: 'known', revision };
   }
 
-  /** See `RevisionSource`. */
+  /**
+   * Resolves if the token identifies a user or authentication is disabled, and rejects otherwise. See `RevisionSource`.
+   */
   admit(token: string | undefined): Promise<void> {
-    const { access } = this.#parts;
+    const { access } = this.#parts.auth;
     return new Promise((resolve, reject) => {
       access.admitToken(token, 'user', (problem) => {
         if (problem === undefined) resolve();
@@ -186,9 +177,25 @@ export class Member implements MemberHandle, RevisionSource {
     });
   }
 
-  /** What a continuous backup reads. Nothing is kept for one until it asks. */
+  /**
+   * Returns the interface through which a continuous backup reads this member. The member retains nothing for a backup
+   * until the backup asks for it.
+   */
   backupSource(): BackupSource {
-    return backupSource(this.#storage, this.#parts.replica, this.#parts.hasher);
+    return backupSource(this.#storage, this.#parts.replica, this.#parts.maintenance.hasher);
+  }
+
+  /**
+   * Returns the time that each lease has left, or undefined if the member is not the leader. This and `resumeLeases` are static, so that
+   * the type `Member` still accepts the test doubles of programs written against earlier releases.
+   */
+  static leaseTimes(member: Member): LeaseTimes | undefined {
+    return member.#parts.leases.engine.times();
+  }
+
+  /** See `LeaseEngine.resume`. */
+  static resumeLeases(member: Member, times: LeaseTimes): Promise<void> {
+    return member.#parts.leases.engine.resume(times);
   }
 
   linearizableRead(signal: AbortSignal): Promise<void> {
@@ -203,7 +210,7 @@ export class Member implements MemberHandle, RevisionSource {
       this.#started = true;
       this.#begin();
     } catch (error) {
-      // Why it did not start is what counts.
+      // Report why the start failed, and ignore any further error from closing.
       await this.close().catch(() => undefined);
       throw error;
     }
@@ -244,28 +251,31 @@ export class Member implements MemberHandle, RevisionSource {
     return this.close();
   }
 
-  /** Whether this member may take part. A store to which nothing was applied has nothing to compare. */
+  /**
+   * Runs the initial corruption check, if it is enabled, and throws if this member must not join the cluster. A store
+   * with no applied entries has nothing to compare, so it skips the check.
+   */
   async #check(): Promise<void> {
     const { identity, store } = this.#storage;
-    const { state, hasher } = this.#parts;
+    const { state, maintenance } = this.#parts;
     if (!this.#config.initialCorruptCheck || store.consistentIndex.index === 0) return;
     await initialCheck({
       self: identity.memberId,
       clusterId: identity.clusterId,
       others: state.membership.others(identity.memberId),
-      hasher,
+      hasher: maintenance.hasher,
       network: this.#ports.bootstrap,
       logger: this.#ports.logger,
       timeoutMs: this.#config.requestTimeoutMs,
     });
   }
 
-  /** Everything exists; now time begins to pass. The first turn of the loop replays the log. */
+  /** Starts all parts and the Raft ticker. The first iteration of the Raft loop replays the log. */
   #begin(): void {
     const { clock, logger } = this.#ports;
     const { identity, recovered, store } = this.#storage;
     if (this.#parts.state.membership.isRemoved(identity.memberId)) {
-      this.#tellEnd(removedError());
+      this.#logFatal(removedError());
       throw removedError();
     }
     logger.log('info', 'opened the data directory', {
@@ -295,39 +305,45 @@ export class Member implements MemberHandle, RevisionSource {
     this.#parts.replica.tick();
   }
 
-  /** The cluster goes on without this member, which ends once the others know: a leader's last messages say that its removal is committed. */
+  /**
+   * Closes the member a short time after it has applied its own removal. The delay matters if it was the leader: its
+   * last messages tell the other members that the removal is committed.
+   */
   #removed(): void {
-    this.#lingering = this.#ports.clock.after(REMOVED_LINGER_MS, () => {
+    this.#removalTimer = this.#ports.clock.after(REMOVED_LINGER_MS, () => {
       this.#fail(removedError());
     });
   }
 
-  /** The member can not go on: nobody is told that anything worked, and whoever holds this member is told to end it. */
+  /**
+   * Handles a fatal error: logs it, resolves `failed` so that the owner of this member can exit, and closes the member.
+   * No pending request is reported as successful.
+   */
   #fail(error: Error): void {
-    this.#tellEnd(error);
-    this.#tellFailure(error);
-    // Whoever calls close hears how that went; what matters was told just now.
+    this.#logFatal(error);
+    this.#resolveFailed(error);
+    // The fatal error has been reported above. An error from closing reaches only the code that calls `close` itself.
     this.close().catch(() => undefined);
   }
 
-  #tellEnd(error: Error): void {
+  #logFatal(error: Error): void {
     const { logger } = this.#ports;
     if (error instanceof MemberError && error.code === 'removed') {
       logger.log('warn', 'server error', { error });
       logger.log('warn', 'data-dir used by this member must be removed', {
         'data-dir': this.#config.dataDir,
       });
-    } else logger.log('fatal', 'the member can not go on', { error });
+    } else logger.log('fatal', 'the member cannot go on', { error });
   }
 
   async #close(): Promise<void> {
     this.#stopping.abort(new MemberError('closed', 'the member is closing'));
     this.#ticker?.cancel();
-    this.#lingering?.cancel();
+    this.#removalTimer?.cancel();
     const failures: unknown[] = [];
     for (const part of [...this.#lifecycles].reverse()) {
       try {
-        // What ends at once does so in the turn of this call.
+        // Await only the parts that close asynchronously, so that the others close without yielding to the event loop.
         const closing = part.close();
         if (closing !== undefined) await closing;
       } catch (error) {
@@ -336,28 +352,4 @@ export class Member implements MemberHandle, RevisionSource {
     }
     if (failures.length > 0) throw new AggregateError(failures, 'the member did not close cleanly');
   }
-}
-
-function withDefaults(ports: MemberPorts): ResolvedPorts {
-  return {
-    clock: ports.clock ?? systemClock,
-    logger: ports.logger ?? silentLogger,
-    metrics: ports.metrics ?? noMetrics,
-    random: ports.random ?? systemRandom,
-    fileSystem: ports.fileSystem ?? nodeFileSystem,
-    walSegmentBytes: ports.walSegmentBytes ?? SEGMENT_BYTES,
-    commitBatchesMax: ports.commitBatchesMax ?? defaultMvccLimits.commitBatchesMax,
-    lockLog: ports.lockLog ?? (ports.fileSystem === undefined ? lockLog : () => noLock),
-    openBackend: ports.openBackend ?? ((path) => SqliteBackend.open(path)),
-    openImage: ports.openImage ?? ((path) => SqliteBackend.open(path, { locked: false })),
-    peers: ports.peers ?? noPeers,
-    bootstrap: ports.bootstrap ?? noNetwork,
-    passwords: ports.passwords ?? noPasswords,
-    budget: ports.budget ?? new MemoryBudget({ limitBytes: Infinity }),
-    collectYoungGarbage: ports.collectYoungGarbage ?? (() => undefined),
-    ...(ports.signedTokens === undefined ? {} : { signedTokens: ports.signedTokens }),
-    ...(ports.audit === undefined ? {} : { audit: ports.audit }),
-    ...(ports.memory === undefined ? {} : { memory: ports.memory }),
-    ...(ports.witness === undefined ? {} : { witness: ports.witness }),
-  };
 }

@@ -1,6 +1,6 @@
 /**
- * Users and roles on whole members in memory. Goal: what one member is told holds on all of them, whoever restarts, joins or is of an older
- * release.
+ * Tests users and roles on complete in-memory members. Goal: a change made through one member takes effect on all, also
+ * when members restart, join or run an older release.
  * Promise: private
  */
 import {

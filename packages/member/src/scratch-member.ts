@@ -1,4 +1,4 @@
-/** A member that is thrown away: alone in its cluster, with log and database in memory. It runs the same code as one that counts. */
+/** A throwaway single-member cluster whose WAL and database are in memory. It runs the same code as a real member. */
 import { SqliteBackend } from '@kv/mvcc';
 import { volatileFileSystem } from '@kv/wal';
 import { Member } from './member.js';
@@ -7,7 +7,9 @@ import type { Metrics } from './ports/metrics.js';
 
 const SEGMENT_BYTES = 1024 * 1024;
 
-/** For a few thousand requests. It touches neither disk nor network, and logs nothing. */
+/**
+ * Opens a member that is meant to serve a few thousand requests. It uses neither disk nor network, and logs nothing.
+ */
 export function openScratchMember(metrics: Metrics): Promise<Member> {
   return Member.open(defaultMemberConfig, {
     metrics,

@@ -1,4 +1,7 @@
-/** The takeover of a data directory of etcd, verified by opening the staged member exactly as its first start will. */
+/**
+ * Takes over a data directory that etcd wrote. The converted copy is verified first, by opening it exactly as the
+ * member's first start will.
+ */
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { MvccStore, SqliteBackend, StoreContents, type Backend } from '@kv/mvcc';
@@ -7,7 +10,7 @@ import { toIndex } from '@kv/raft';
 import { adoptMember, importDatabase } from '@kv/snapshot';
 import type { AdoptedMember, AdoptOptions, StagedTakeover } from '@kv/snapshot';
 import { loadSnapshots, nodeFileSystem, readLog, readSnapshotFile } from '@kv/wal';
-import type { MemberPorts } from './member-handle.js';
+import type { MemberPorts } from './member-ports.js';
 import { Member } from './member.js';
 import { utf8 } from './ports/buffer.js';
 import { silentLogger } from './ports/logger.js';
@@ -21,17 +24,20 @@ import { rehearse } from './startup/replay.js';
 import { assertNoV2Keys } from './startup/v2-leftovers.js';
 import { confStateToJson } from './state/conf-state.js';
 
-/** `openBackend` must open a store on the engine that `finish` has put it on. */
+/**
+ * If the `finish` option moves the store to another storage engine, `openBackend` must open the store with that engine.
+ */
 export interface TakeOverOptions extends Omit<AdoptOptions, 'verify'>, TrialPorts {
-  /** Takes the member over even if it has keys of etcd's v2 API, which are lost. */
+  /** Takes the directory over even if it holds keys of etcd's v2 API. Those keys are lost. */
   readonly dropsV2Keys?: boolean;
 }
 
 type TrialPorts = Pick<MemberPorts, 'logger' | 'openBackend'>;
 
 /**
- * As `adoptMember` of `@kv/snapshot`, but it refuses before anything has changed whatever would keep the member from starting: a damaged
- * log, a log that does not belong to the store, or an entry that cannot be applied. It also throws MemberError and WalError.
+ * Works like `adoptMember` of `@kv/snapshot`, but first checks that the member will be able to start. It throws before
+ * changing anything if the WAL is damaged, does not belong to the store, or holds an entry that cannot be applied. It
+ * can also throw MemberError and WalError.
  */
 export function takeOver(
   config: MemberConfig,
@@ -44,20 +50,21 @@ export function takeOver(
 }
 
 /**
- * Opens and closes a member without starting it, so it sends nothing and applies nothing. Like any start, this cuts off a torn WAL tail and
- * finishes the installation of a snapshot: it is meant for copies. Throws what a start would throw.
+ * Opens and closes a member without starting it, so it sends nothing and applies nothing. It throws the same errors as
+ * a start. Use it only on a copy of a data directory: like any start, it truncates a torn WAL tail and finishes an
+ * interrupted snapshot installation.
  */
 export async function tryOpening(config: MemberConfig, ports: TrialPorts = {}): Promise<void> {
   const { logger = silentLogger, openBackend } = ports;
   const member = await Member.load(
-    // The real start forces the new cluster. It rewrites the log, which must not be done twice.
+    // Leave `--force-new-cluster` to the real start. It rewrites the log, which must not happen twice.
     { ...config, forceNewCluster: false },
     {
       ...(openBackend === undefined ? {} : { openBackend }),
       lockLog: () => noLock,
       logger: {
         ...silentLogger,
-        // What is repaired in the copy stays repaired, so the real start will not mention it.
+        // Pass on warnings and errors. Repairs to the copy are permanent, so the real start will not log them again.
         log: (level, message, fields) => {
           if (level !== 'debug' && level !== 'info') logger.log(level, message, fields);
         },
@@ -74,7 +81,7 @@ async function verify(
 ): Promise<void> {
   const { dataDir, walDir } = staged;
   const final = dataDirOf(config.dataDir, config.walDir);
-  // Another member of ours may be using the --wal-dir.
+  // Fail now if another running member holds the lock on the `--wal-dir`.
   if (exists(join(final.walDir, LOCK_NAME))) lockLog(final.walDir).release();
   const dirs = dataDirOf(dataDir, walDir);
   const { openBackend = (path: string): Promise<Backend> => SqliteBackend.open(path) } = ports;
@@ -104,8 +111,9 @@ async function appliedIndex(backend: Backend): Promise<number> {
 }
 
 /**
- * etcd may have been killed after it had received a snapshot and before that replaced its database. Such a file is converted and put where
- * our member keeps a received snapshot. The member then installs it if the log refers to it, and removes it otherwise, as etcd would.
+ * Converts the snapshots that etcd had received but not yet installed when it was killed. Each is put where our member
+ * keeps a received snapshot. The member then installs it if the WAL refers to it and deletes it otherwise, as etcd
+ * would.
  */
 async function importPendingSnapshots(
   { originalSnapDir }: StagedTakeover,

@@ -1,7 +1,9 @@
-/** The Auth service on replicated state that is applied directly, with a hash that costs nothing. */
-import type { UnaryMethod } from '@kv/proto';
+/** A test fixture for the Auth service. It applies entries directly, without Raft, and uses a trivial password hash. */
+import { authService, type UnaryMethod } from '@kv/proto';
 import { AuthService } from '../src/services/auth/auth-service.js';
 import { LoginAttempts } from '../src/services/auth/login-attempts.js';
+import { AUTH_RPCS } from '../src/services/auth/rpcs.js';
+import { declareService, type BoundService } from '../src/services/declare-service.js';
 import type { PasswordHasher } from '../src/ports/passwords.js';
 import type { ClusterId, MemberId } from '../src/ports/ids.js';
 import type { MemberRecord } from '../src/ports/member-record.js';
@@ -13,12 +15,12 @@ import { DirectMember } from './direct-member.js';
 
 export class AuthBench {
   readonly member: DirectMember;
-  readonly service: AuthService;
-  /** Members of an older release. */
+  readonly service: BoundService;
+  /** The members that the service should regard as running an older release. */
   older: readonly MemberRecord[] = [];
-  /** Passwords that were hashed or compared. */
+  /** The passwords that the service has hashed or checked so far. */
   readonly hashed: string[] = [];
-  /** Runs before a password is compared. */
+  /** A hook that runs before a password is checked against its hash. */
   beforeMatch: () => void = () => undefined;
 
   private constructor(member: DirectMember) {
@@ -34,8 +36,11 @@ export class AuthBench {
         return plainPasswords.matches(password, hash);
       },
     };
-    this.service = new AuthService({
-      ...{ auth: member.state.auth, store: member.store, proposer: member.proposer, passwords },
+    const instance = new AuthService({
+      auth: member.state.auth,
+      store: member.store,
+      proposer: member.proposer,
+      passwords,
       readIndex: {
         join: (reader) => {
           reader.ready();
@@ -50,13 +55,19 @@ export class AuthBench {
       attempts: new LoginAttempts({ monotonicMs: () => 0 }),
       lacking: () => this.older,
     });
+    const declared = declareService({
+      methods: authService,
+      create: () => instance,
+      rpcs: AUTH_RPCS,
+    });
+    this.service = declared.bind(undefined);
   }
 
   static async open(): Promise<AuthBench> {
     return new AuthBench(await DirectMember.open());
   }
 
-  /** Resolves with the response, or with the text of the error. */
+  /** Calls a method as `user`. Resolves with the response, or with the error's message if the call fails. */
   async call<Request, Response>(
     method: UnaryMethod<Request, Response>,
     request: Partial<Request>,
@@ -66,7 +77,9 @@ export class AuthBench {
     const call = new FakeUnaryCall(method.request.encode(whole));
     const caller: Caller | undefined =
       user === undefined ? undefined : { user, authRevision: this.member.state.auth.revision };
-    const found = this.service.service.methods[method.name];
+    const found = this.service.rpcs.find(
+      ({ descriptor }) => descriptor.path === method.path,
+    )?.method;
     if (found?.type !== 'unary') throw new Error(`no method ${method.name}`);
     found.handler(Object.assign(call, { caller }));
     await call.done();

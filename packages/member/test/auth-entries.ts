@@ -1,4 +1,7 @@
-/** Users and roles for tests, made by log entries: `{ reader: ['r a-c', 'w x'] }` are roles, `{ ann: ['reader'] }` users. */
+/**
+ * Creates users and roles for tests by proposing log entries. Roles are written as `{ reader: ['r a-c', 'w x'] }`, and
+ * users as `{ ann: ['reader'] }`.
+ */
 import {
   AuthRoleAddRequest,
   AuthRoleGrantPermissionRequest,
@@ -10,17 +13,20 @@ import { AuthField } from '../src/requests/auth-codec.js';
 import type { DirectMember } from './direct-member.js';
 
 const NO_BYTES = new Uint8Array(0);
-const types: Readonly<Record<string, 0 | 1 | 2>> = { r: 0, w: 1, rw: 2 };
+const TYPES: Readonly<Record<string, 0 | 1 | 2>> = { r: 0, w: 1, rw: 2 };
 
-/** `r a`, `w a-c`, `rw a-`: what may be done, and with which keys. */
+/**
+ * Parses a permission: `r a` reads the key a, `w a-c` writes the range from a to c, and `rw a-` reads and writes all
+ * keys from a on.
+ */
 function permissionOf(text: string) {
   const [type = '', keys = ''] = text.split(' ');
   const [key = '', end] = keys.split('-');
   const rangeEnd = Buffer.from(end === undefined ? '' : end === '' ? '\0' : end, 'latin1');
-  return { permType: types[type] ?? 0, key: Buffer.from(key, 'latin1'), rangeEnd };
+  return { permType: TYPES[type] ?? 0, key: Buffer.from(key, 'latin1'), rangeEnd };
 }
 
-/** Lets a new member turn access control on. There is a user `root`, too. */
+/** Adds the roles, the users and a `root` user to a new member, and then enables authentication. */
 export function addUsers(
   member: Pick<DirectMember, 'request'>,
   roles: Readonly<Record<string, readonly string[]>>,
@@ -48,7 +54,7 @@ export function addUsers(
   run(AuthField.authEnable, NO_BYTES);
 }
 
-/** This user as recognised now. */
+/** Returns the identity of `user` as if it had authenticated at the current auth revision. */
 export function as(user: string, member: DirectMember): Caller {
   return { user, authRevision: member.state.auth.revision };
 }

@@ -1,4 +1,7 @@
-/** Replicated state without Raft: what is proposed is committed and applied at once. For tests of what entries do, and of services. */
+/**
+ * The replicated state of a member without Raft: each proposal is committed and applied at once. It serves tests of the
+ * apply path and of services.
+ */
 import { MvccStore } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { toIndex, toTerm } from '@kv/raft';
@@ -21,9 +24,9 @@ export class DirectMember {
   readonly store: MvccStore;
   readonly state: ReplicatedState;
   readonly proposer: Pick<Proposer, 'draft' | 'propose'>;
-  /** What batches did, in order. */
+  /** The results of all applied batches, in order. */
   readonly batches: AppliedBatch[] = [];
-  /** Payloads of the log. */
+  /** The payloads of all committed entries, in order. */
   readonly entries: Buffer[] = [];
   readonly #ids = new RequestIds(1n as MemberId, 0);
   readonly #pending = new Pending();
@@ -33,7 +36,9 @@ export class DirectMember {
     this.store = store;
     this.state = loadReplicatedState(store, defaultMemberConfig);
     const ports = {
-      ...{ ids: this.#ids, pending: this.#pending, observer },
+      ids: this.#ids,
+      pending: this.#pending,
+      observer,
       quota: new Quota(-1, () => 0),
       applyConfChange: () => {
         throw new Error('there are no other members');
@@ -54,12 +59,15 @@ export class DirectMember {
     };
   }
 
-  /** With what the backend holds, as after a restart or a snapshot. */
+  /** Opens a member on the contents of `backend`, as after a restart or after installing a snapshot. */
   static async open(backend: MemoryBackend = new MemoryBackend()): Promise<DirectMember> {
     return new DirectMember(await MvccStore.open(backend));
   }
 
-  /** Applies an entry, whoever proposed it, and answers its caller. Returns the outcome where somebody waited. */
+  /**
+   * Applies an entry, which may come from another member. If this member proposed it, resolves the proposal and returns
+   * its outcome.
+   */
   commit(data: Buffer): Outcome | undefined {
     this.entries.push(data);
     const index = toIndex(this.store.consistentIndex.index + 1);
@@ -70,7 +78,7 @@ export class DirectMember {
     return batch.answers[0]?.outcome;
   }
 
-  /** Proposes a request in the name of this caller, and returns what became of it. */
+  /** Proposes a request on behalf of a caller, and returns its outcome. */
   request(...draft: Parameters<Proposer['draft']>): Outcome {
     let outcome: Outcome | undefined;
     this.proposer.propose(this.proposer.draft(...draft), {
@@ -86,7 +94,7 @@ export class DirectMember {
   }
 }
 
-/** A new backend with what the store holds, as another member gets it. */
+/** Returns a new backend with a copy of the store, as another member would receive it in a snapshot. */
 export async function imageOf(store: MvccStore): Promise<MemoryBackend> {
   const image = await store.exportImage();
   const parts: Uint8Array[] = [];

@@ -1,6 +1,6 @@
 /**
- * A member in memory on which access control is on and everybody has logged in: by entries as another member could have proposed them, so
- * that no service takes part.
+ * Opens an in-memory member that has authentication enabled and a token for each user. The setup appends entries to the
+ * WAL, as if another member had proposed them, so it does not depend on the Auth service.
  */
 import type { Revision } from '@kv/mvcc';
 import type { MemberId } from '../src/ports/ids.js';
@@ -13,11 +13,11 @@ import { addUsers } from './auth-entries.js';
 
 export interface MemberWithUsers {
   readonly member: MemoryMember;
-  /** Metadata of a call of this user. */
+  /** Returns the gRPC metadata, with a token, for a request by this user. */
   readonly as: (user: string) => Readonly<Record<string, string>>;
 }
 
-/** Roles and users as in {@link addUsers}. */
+/** Opens the member. `roles` and `users` have the same form as in {@link addUsers}. */
 export async function openWithUsers(
   roles: Readonly<Record<string, readonly string[]>>,
   users: Readonly<Record<string, readonly string[]>>,

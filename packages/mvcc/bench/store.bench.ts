@@ -1,10 +1,11 @@
 /**
- * One million keys of 32 bytes with values of 256: load, restart, reads, hashes, compaction, memory.
+ * A benchmark of the store alone, with one million keys of 32 bytes and values of 256 bytes. It measures loading,
+ * restart, reads, hashes, compaction and memory.
  *
  *     node packages/mvcc/bench/store.bench.ts [keys]        (after a build)
  *
- * Prints time and processor time per operation (on a shared machine only the second means much), the longest step where
- * work is sliced, and resident memory. The restart runs in a process of its own. Not measured: anything above the store.
+ * It prints the wall-clock time and the CPU time per operation, the longest step of sliced work, and the resident
+ * memory. On a shared machine, only the CPU time is meaningful. The restart runs in a separate process.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -14,13 +15,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MvccStore, RangeTask, SqliteBackend } from '../dist/index.js';
 import type { Key, KeyRange, LeaseId, RangeQuery, Revision } from '../dist/index.js';
 
-const everything: KeyRange = { type: 'all' };
-const batchRequests = 500;
-const noLease = 0n as LeaseId;
+const EVERYTHING: KeyRange = { type: 'all' };
+const BATCH_REQUESTS = 500;
+const NO_LEASE = 0n as LeaseId;
 const value = new Uint8Array(256).fill(0x41);
 
 const wholeRange: RangeQuery = {
-  range: everything,
+  range: EVERYTHING,
   limit: 0,
   sortOrder: 'none',
   sortTarget: 'key',
@@ -32,7 +33,7 @@ const wholeRange: RangeQuery = {
   maxCreateRevision: 0,
 };
 
-/** Key i of a sequence without order: what an index likes least. */
+/** Returns the i-th key of a scrambled sequence. Random order is the worst case for the index. */
 function keyAt(i: number): Key {
   const mixed = Math.imul(i, 0x9e37_79b1) >>> 0;
   return mixed.toString(16).padStart(32, '/registry/pods/') as Key;
@@ -63,7 +64,7 @@ async function measure(
   );
 }
 
-/** Runs a sliced job to its end; tells the longest step. */
+/** Runs a sliced task to its end, and returns a note with the duration of its longest step. */
 function drain(step: () => unknown): string {
   let longest = 0;
   for (let result: unknown; result === undefined;) {
@@ -76,14 +77,14 @@ function drain(step: () => unknown): string {
 
 async function load(store: MvccStore, keys: number): Promise<undefined> {
   let checkpoint: Promise<unknown> | undefined;
-  for (let i = 0; i < keys; i += batchRequests) {
+  for (let i = 0; i < keys; i += BATCH_REQUESTS) {
     const txn = store.begin();
-    for (let j = i; j < i + batchRequests; j++) {
+    for (let j = i; j < i + BATCH_REQUESTS; j++) {
       txn.beginRequest();
-      txn.put(keyAt(j), value, noLease);
+      txn.put(keyAt(j), value, NO_LEASE);
       txn.endRequest();
     }
-    txn.setConsistentIndex({ index: i + batchRequests, term: 1 });
+    txn.setConsistentIndex({ index: i + BATCH_REQUESTS, term: 1 });
     txn.end();
     checkpoint ??= store.checkpoint().finally(() => {
       checkpoint = undefined;
@@ -124,7 +125,7 @@ async function reads(store: MvccStore, keys: number): Promise<void> {
     return 'type' in task ? task.type : drain(() => task.step());
   });
   await measure('history of everything', keys, () => {
-    const cursor = store.history({ range: everything, from: 2 as Revision });
+    const cursor = store.history({ range: EVERYTHING, from: 2 as Revision });
     return drain(() => {
       const batch = cursor.next();
       return 'type' in batch || batch.done ? batch : undefined;
@@ -146,12 +147,12 @@ if (database === undefined) {
   const folder = mkdtempSync(join(tmpdir(), 'kv-mvcc-bench-'));
   const path = join(folder, 'db');
   const store = await MvccStore.open(await SqliteBackend.open(path));
-  await measure(`put, batches of ${batchRequests}`, size, () => load(store, size));
+  await measure(`put, batches of ${BATCH_REQUESTS}`, size, () => load(store, size));
   await measure('put, batches of 1', 10_000, () => {
     for (let i = 0; i < 10_000; i++) {
       const txn = store.begin();
       txn.beginRequest();
-      txn.put(keyAt(i), value, noLease);
+      txn.put(keyAt(i), value, NO_LEASE);
       txn.endRequest();
       txn.end();
     }

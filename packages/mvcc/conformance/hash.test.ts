@@ -1,5 +1,6 @@
-// The same history in the real etcd and here gives the same HashKV, bit for bit: at every revision, before, during and
-// after compaction, with deletions, transactions, leases and keys of any bytes. Skipped where the real etcd is absent.
+// Tests that the same history gives the same HashKV in the real etcd and in this store, bit for bit: at every revision,
+// before, during and after compaction, with deletions, transactions, leases and keys of any bytes. Skipped if the real
+// etcd is not installed.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,7 +21,7 @@ type Operation =
   | { readonly type: 'put'; readonly key: string; readonly value: string; readonly lease: bigint }
   | { readonly type: 'delete'; readonly key: string; readonly end?: string };
 
-/** Applies each request to both sides. */
+/** Applies each request both to the real etcd and to our store. */
 class Pair {
   readonly etcd: ReferenceEtcd;
   readonly store: MvccStore;
@@ -67,9 +68,10 @@ class Pair {
     txn.end();
   }
 
-  /** Compares at all revisions that can be asked for. */
+  /** Compares the hashes of etcd and our store at every readable revision. */
   expectSame(): void {
-    // While removal runs here, the hash of the compaction itself is known there only.
+    // Skip the compact revision itself while our store is still removing records. Only etcd, which has finished its
+    // compaction, has the hash for that revision.
     const { compactRevision, finishedCompactRevision } = this.store;
     const removed = compactRevision === finishedCompactRevision;
     const first = Math.max(1, removed ? compactRevision : compactRevision + 1);

@@ -1,4 +1,7 @@
-/** One member of the real etcd for comparisons: requests by its JSON gateway, hashes by its own command. */
+/**
+ * Runs a single member of the real etcd for comparison tests. Requests go through its JSON gateway, and hashes come
+ * from `etcdctl`.
+ */
 import { execFileSync, spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { Buffer } from 'node:buffer';
@@ -10,28 +13,39 @@ import type { Revision } from '../src/model.js';
 
 const folder = process.env['REF'] ?? join(homedir(), 'ref');
 
-/** Whether etcd and etcdctl 3.7.1 are here; reference/build.sh builds them. */
+/** Whether the binaries of etcd and etcdctl 3.7.1 are installed. reference/build.sh builds them. */
 export const referenceIsHere: boolean = ['etcd', 'etcdctl'].every((name) =>
   existsSync(join(folder, name)),
 );
 
 export class ReferenceEtcd {
-  private readonly url: string;
-  private readonly process: ChildProcess;
+  readonly #url: string;
+  readonly #process: ChildProcess;
 
   private constructor(url: string, process: ChildProcess) {
-    this.url = url;
-    this.process = process;
+    this.#url = url;
+    this.#process = process;
   }
 
-  /** Resolves when it serves; rejects with the end of its log if it exits before. */
+  /** Starts etcd, and resolves when it serves clients. If it exits first, rejects with the tail of its log. */
   static async start(dataDirectory: string, port: number): Promise<ReferenceEtcd> {
     const client = `http://127.0.0.1:${port}`;
     const peer = `http://127.0.0.1:${port + 1}`;
     const child = spawn(join(folder, 'etcd'), [
-      ...['--name', 'r', '--data-dir', dataDirectory, '--initial-cluster', `r=${peer}`],
-      ...['--listen-client-urls', client, '--advertise-client-urls', client],
-      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+      '--name',
+      'r',
+      '--data-dir',
+      dataDirectory,
+      '--initial-cluster',
+      `r=${peer}`,
+      '--listen-client-urls',
+      client,
+      '--advertise-client-urls',
+      client,
+      '--listen-peer-urls',
+      peer,
+      '--initial-advertise-peer-urls',
+      peer,
     ]);
     let log = '';
     await new Promise<void>((resolve, reject) => {
@@ -46,9 +60,9 @@ export class ReferenceEtcd {
     return new ReferenceEtcd(client, child);
   }
 
-  /** A unary call through the gateway, for example `kv/put`. */
+  /** Makes a unary request through the JSON gateway. `path` is the part after `/v3/`, for example `kv/put`. */
   async call(path: string, request: object): Promise<Readonly<Record<string, unknown>>> {
-    const response = await fetch(`${this.url}/v3/${path}`, {
+    const response = await fetch(`${this.#url}/v3/${path}`, {
       method: 'POST',
       body: JSON.stringify(request),
     });
@@ -57,12 +71,12 @@ export class ReferenceEtcd {
     return JSON.parse(text) as Readonly<Record<string, unknown>>;
   }
 
-  /** `etcdctl endpoint hashkv`. */
+  /** Returns what `etcdctl endpoint hashkv` reports for a revision. */
   hashKv(revision: number): KeyValueHash {
     const [answer] = JSON.parse(
       execFileSync(
         join(folder, 'etcdctl'),
-        [`--endpoints=${this.url}`, 'endpoint', 'hashkv', `--rev=${revision}`, '-w', 'json'],
+        [`--endpoints=${this.#url}`, 'endpoint', 'hashkv', `--rev=${revision}`, '-w', 'json'],
         { encoding: 'utf8' },
       ),
     ) as [{ HashKV: { hash: number; compact_revision: number; hash_revision: number } }];
@@ -75,11 +89,11 @@ export class ReferenceEtcd {
   }
 
   async stop(): Promise<void> {
-    const exited = new Promise((resolve) => this.process.once('exit', resolve));
-    this.process.kill('SIGTERM');
+    const exited = new Promise((resolve) => this.#process.once('exit', resolve));
+    this.#process.kill('SIGTERM');
     await exited;
   }
 }
 
-/** Bytes as the gateway wants them. */
+/** Encodes a latin1 string in Base64, as the JSON gateway expects for bytes fields. */
 export const base64 = (latin1: string): string => Buffer.from(latin1, 'latin1').toString('base64');

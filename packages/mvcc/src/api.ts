@@ -1,37 +1,50 @@
-/** What users of a store hold: views to read by, the transaction to write by, buckets, history. Implemented beside. */
+/**
+ * The interfaces through which callers use a store: read views, write transactions, buckets and history cursors. Other
+ * files of this folder implement them.
+ */
 import type { FixedView } from './fixed-view.js';
 import type { Key, KeyRange, LeaseId, Revision, StoreEvent, StoredKeyValue } from './model.js';
 import type { CompactOutcome, ConsistentIndex, RevisionProblem } from './options.js';
 import type { RangeCursor, RangeQuery, RangeQueryResult, RangeSource } from './range-query.js';
+import type { RowReplacer, TableName, TableWriter } from './tables.js';
 import type { Steps, WorkMeter } from './work-meter.js';
 
 /**
- * The state after one whole request. A view at the newest revision goes on to show later requests; a view made by
- * `read(at)` keeps its revision. It holds nothing and needs no close; to read by it in a later turn, when its revision may
- * have been compacted, is a bug of the caller unless a {@link Pin} holds that revision. A cursor takes its own.
+ * A read-only view of the store's state between two requests. The view of the newest state keeps following later
+ * requests, whereas a view from `read(at)` stays at its revision.
+ *
+ * A view holds no resources and needs no closing. It therefore does not protect its revision from compaction: a caller
+ * that uses it in a later event-loop iteration must hold a {@link Pin} on that revision. A cursor takes a pin of its
+ * own.
  */
 export interface ReadView extends RangeSource {
   readonly type: 'view';
   readonly revision: Revision;
-  /** The pair as of `revision`, or undefined. */
+  /** Returns the key-value pair as of `revision`, or undefined if the key does not exist then. */
   get(key: Key): StoredKeyValue | undefined;
-  /** True when the key exists at `revision`; never touches the disk. */
+  /** Whether the key exists at `revision`. It uses only the in-memory index, never the disk. */
   has(key: Key): boolean;
-  /** O(log n) at the newest revision, O(keys in range) at older ones. */
+  /** Counts the keys in the range. It takes O(log n) at the newest revision, and O(keys in range) at older ones. */
   count(range: KeyRange): number;
   cursor(range: KeyRange, options: { readonly keysOnly: boolean }): RangeCursor;
 }
 
-/** Keeps compaction from removing what reads at `revision` need, until released. Does not affect visibility. */
+/**
+ * Until it is released, a pin keeps compaction from physically removing the records that reads at `revision` need. New
+ * reads below the compact revision still fail.
+ */
 export interface Pin {
   readonly revision: Revision;
   release(): void;
 }
 
-/** A bucket of small rows: leases, alarms, members, users. Keys and values are bytes; both are copied. */
+/**
+ * Reads a bucket: a named table of small rows, such as leases, alarms, members or users. Keys and values are bytes, and
+ * both are copied.
+ */
 export interface BucketReader {
   get(key: Uint8Array): Uint8Array | undefined;
-  /** All rows in byte order of keys. */
+  /** Iterates over all rows, in byte order of their keys. */
   entries(): IterableIterator<readonly [key: Uint8Array, value: Uint8Array]>;
 }
 
@@ -40,7 +53,7 @@ export interface BucketWriter extends BucketReader {
   delete(key: Uint8Array): void;
 }
 
-/** Names are etcd's, and so is what the server stores under them. */
+/** The names of the buckets. Both the names and the contents that the server stores in them are the same as in etcd. */
 export type BucketName =
   | 'meta'
   | 'lease'
@@ -52,62 +65,94 @@ export type BucketName =
   | 'authUsers'
   | 'authRoles';
 
-/** What one request did. */
+/** The effect of one request on the keys of the store. */
 export interface RequestResult {
-  /** The store's revision after the request: a new one exactly if the request changed something. */
+  /** The store's revision after the request. It is a new revision if and only if the request changed a key. */
   readonly revision: Revision;
-  /** In order of sub-revision; all share `kv.modRevision`. Belongs to the caller. */
+  /** The request's events in order of sub-revision, all with the same `kv.modRevision`. The caller owns the array. */
   readonly events: readonly StoreEvent[];
-  /** Set if the request was so large that it paused. `events` is then empty, and the events, whose keys are all in this range, must be read from history. */
+  /**
+   * Set if the request was so large that it paused to let other code run. `events` is then empty, and the events must
+   * be read with a history cursor. All their keys are in this range.
+   */
   readonly omittedRange?: KeyRange;
 }
 
 /**
- * A batch: the effects of some entries and their consistent index, in one transaction of the backend, which may hold other
- * batches. Opened and ended within one turn of the event loop, unless it pauses ({@link PausableTxn}). Any error thrown inside (MvccError, or a failed invariant) is
- * fatal: nothing of the batch is kept, and the store is poisoned.
+ * A batch: it writes the effects of some log entries together with their consistent index, in one transaction of the
+ * backend. Several batches may share that transaction.
+ *
+ * A batch must begin and end within one event-loop iteration, unless it pauses ({@link PausableTxn}). Any error thrown
+ * inside it, whether an MvccError or a failed invariant, is fatal: nothing of the batch is kept, and the store is
+ * poisoned, so that every later call fails.
  */
 export interface WriteTxn {
-  /** Starts a request: what follows up to `endRequest` shares one main revision. Requests do not nest. */
+  /** Starts a request. All changes up to `endRequest` share one main revision. Requests do not nest. */
   beginRequest(): void;
-  /** Ends it. A request that changed nothing leaves the revision alone. */
+  /** Ends the request and returns its events. A request that changed nothing does not advance the revision. */
   endRequest(): RequestResult;
 
-  /** Writes a pair; `value` is copied. `lease` is 0n for none. Returns the new version. Only inside a request. */
+  /**
+   * Writes a key and returns the stored pair. `value` is copied, and `lease` is 0n for no lease. Call it only inside a
+   * request.
+   */
   put(key: Key, value: Uint8Array, lease: LeaseId): StoredKeyValue;
-  /** Deletes every live key of the range, ascending. Returns how many. Only inside a request. */
+  /**
+   * Deletes every key in the range, in ascending order, and returns the number of deleted keys. Call it only inside a
+   * request.
+   */
   deleteRange(range: KeyRange): number;
   /**
-   * The state including the changes of the running request. Its `revision` is the one before the request, or one more
-   * after the first change.
+   * Returns a view that includes the changes of the running request. Its `revision` is the one before the request until
+   * the request's first change, and one higher after that.
    */
   view(): ReadView;
-  /** The state at an older revision (compacted and future are outcomes). */
+  /**
+   * Returns a view of an older revision. A compacted or future revision is reported in the result instead of being
+   * thrown.
+   */
   read(at: Revision): ReadView | RevisionProblem;
-  /** A whole RangeRequest on {@link view}. */
+  /** Runs a complete range query on {@link view}, which includes the changes of the running request. */
   range(query: RangeQuery): RangeQueryResult;
 
   /** The store's revision before the running request. */
   readonly revision: Revision;
   bucket(name: BucketName): BucketWriter;
   /**
-   * Makes `revision` the compaction revision: reads below it fail from now on. Removal is done by `compactSlice`.
-   * Not inside a request.
+   * Makes `revision` the compact revision, so that reads below it fail from now on. `compactSlice` removes the records
+   * later. Do not call it inside a request.
    */
   compact(revision: Revision): CompactOutcome;
-  /** Index and term of the last entry of this batch; `confState` (JSON as etcd stores it) after membership changes. */
+  /**
+   * Records the index and term of the last log entry of this batch. After a membership change, pass Raft's new
+   * configuration as `confState`, in the JSON that etcd stores.
+   */
   setConsistentIndex(at: ConsistentIndex, confState?: Uint8Array): void;
-  /** Ends the batch, of which all is kept or (thrown error) nothing. Visible to readers; durable after the next checkpoint. */
+  /**
+   * Ends the batch atomically: all of it is kept or, if this throws, none. The changes are visible to readers at once,
+   * and durable after the next checkpoint.
+   */
   end(): void;
-  /** Gives the whole batch up, for an error of the caller: nothing is kept, and the store is poisoned with `cause`. */
+  /**
+   * Abandons the batch because of an error in the caller. Nothing of it is kept, and the store is poisoned with
+   * `cause`, so that every later call fails.
+   */
   abort(cause: unknown): void;
 }
 
-/** A batch whose requests can span several event-loop iterations, and can record states to be read later. */
+/**
+ * A batch whose requests can span several event-loop iterations, and which can capture intermediate states to be read
+ * later.
+ */
 export interface PausableTxn extends WriteTxn {
-  /** The state including the changes that the running request has made so far, or the state at revision `at`, which must be readable. */
+  /**
+   * Captures a state for later reading: the current one, including the changes that the running request has made so
+   * far, or the state at revision `at`, which must be readable.
+   */
   fixView(at?: Revision): FixedView;
-  /** Like `deleteRange`, in steps. */
+  /**
+   * Like `deleteRange`, but as a generator that yields whenever `meter` has used up the CPU time allowed for one step.
+   */
   deleteInSteps(range: KeyRange, meter: WorkMeter): Steps<number>;
   /**
    * Lets other code run in the middle of a request. Until `resume`, readers see the state before the request, and checkpoints, copies and
@@ -116,53 +161,74 @@ export interface PausableTxn extends WriteTxn {
    */
   pause(): readonly StoreEvent[];
   resume(): void;
+  /** Opens a replicated table for writing. The store must have data format 4 or later, because older releases would ignore tables. */
+  table(name: TableName): TableWriter & RowReplacer;
 }
 
 /**
- * When revisions were written, for reads as of a time. From data format 2 on. Times come from the log, never from a clock here, so
- * that all members answer alike.
+ * The table of the times at which revisions were written, which serves reads as of a point in time. It exists from data
+ * format 2 on. The times come from log entries, never from the local clock, so that all members return the same
+ * results.
  */
 export interface RevisionTimes {
   /**
-   * `revision` is the store's at `timeMs` (whole milliseconds): between the requests of a batch, with rising revisions. A time
-   * before the last one counts as that one, as clocks of leaders differ; a revision counts from the first time that is recorded
-   * for it. A failed invariant in data format 1, which has no place for it.
+   * Records that the store was at `revision` at `timeMs`, in whole milliseconds. Call it between the requests of a
+   * batch, with revisions that never fall.
+   *
+   * A time before the last recorded one is raised to that one, because the clocks of successive leaders differ. If a
+   * revision is recorded twice, its first time counts. Calling this in data format 1, which has no such table, fails an
+   * invariant.
    */
   record(revision: Revision, timeMs: number): void;
   /**
-   * The newest revision that was recorded at or before `timeMs`; undefined before the first one and in data format 1. If that
-   * revision is compacted, the answer is the first one ever recorded: reading at it says `compacted`.
+   * Returns the newest revision that was recorded at or before `timeMs`. Returns undefined for a time before the first
+   * recorded one, and in data format 1. If that revision has been compacted, it returns the first revision ever
+   * recorded instead, so that a read at the result fails with `compacted`.
    */
   revisionAt(timeMs: number): Revision | undefined;
 }
 
-/** Events of one main revision are never split between batches, unless the query has `inParts`. */
+/**
+ * One batch of past events from a history cursor. The events of one main revision are never split between batches,
+ * unless the query sets `inParts`.
+ */
 export interface HistoryBatch {
-  /** In order of revision and sub-revision. */
+  /** The events, in order of revision and sub-revision. */
   readonly events: readonly StoreEvent[];
   /** Every event up to this revision, inclusive, was delivered by this or an earlier batch. */
   readonly throughRevision: Revision;
   /** True when the cursor has reached its end revision. */
   readonly done: boolean;
-  /** The events are a part of a revision that the next batch continues. */
+  /** Whether the events are only some of those of one revision. The next batch then continues that revision. */
   readonly isPartial?: boolean;
 }
 
-/** Events of past revisions, for watchers that are behind. */
+/** Reads the events of past revisions, for watchers that are catching up. */
 export interface HistoryCursor {
-  /** The next batch, bounded in records examined and in bytes; `compacted` when its position was compacted meanwhile. */
+  /**
+   * Returns the next batch of events, which is limited both in records examined and in bytes. Returns `compacted` if
+   * the cursor's position has been compacted in the meantime.
+   */
   next(): HistoryBatch | { readonly type: 'compacted'; readonly compactRevision: Revision };
 }
 
-/** Which events a history walk is about. */
+/** Selects the events that a history cursor returns. */
 export interface HistoryQuery {
   readonly range: KeyRange;
-  /** First revision wanted, inclusive. */
+  /** The first revision to return, inclusive. */
   readonly from: Revision;
-  /** Last revision wanted, inclusive; the newest when the cursor is opened, if absent. */
+  /**
+   * The last revision to return, inclusive. The default is the newest revision at the time when the cursor is opened.
+   */
   readonly to?: Revision;
-  /** A revision that exceeds the bounds of a batch may be split. */
+  /**
+   * Whether the events of a revision that exceeds the size limits of one batch of events may be split over several
+   * batches.
+   */
   readonly inParts?: boolean;
-  /** The caller will look up the previous pairs, so large ones count towards the bounds of a batch. */
+  /**
+   * Set if the caller will look up each event's previous key-value pair (`prev_kv`). Large previous pairs then count
+   * towards the size limit of a batch of events.
+   */
   readonly withPrevious?: boolean;
 }

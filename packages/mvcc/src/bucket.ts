@@ -1,4 +1,7 @@
-/** Buckets of small rows over the backend: each row carries a checksum, and all rows together a digest. */
+/**
+ * Buckets of small rows on top of the backend. Each row carries a checksum, which is verified on every read. The
+ * store's state row holds a digest of all these checksums, which reveals lost rows.
+ */
 import { Buffer } from 'node:buffer';
 import type { BucketName, BucketReader, BucketWriter } from './api.js';
 import type { Backend } from './backend/backend.js';
@@ -6,11 +9,12 @@ import { crc32c } from '@kv/wire/crc32c';
 import { readUint32, writeUint32 } from './codec/fixed-integers.js';
 import { corruptError } from './errors.js';
 import type { StoreState } from './store-state.js';
+import type { RowReplacer, RowStamp, TableName } from './tables.js';
 
-const checksumBytes = 4;
-const scanRowsMax = 256;
+const CHECKSUM_BYTES = 4;
+const SCAN_ROWS_MAX = 256;
 
-/** Where a bucket takes its backend from: it changes hands when the store closes. */
+/** Gives a bucket access to the backend, and tells it whether the store may still be used. */
 export interface BucketOwner {
   readonly backend: Pick<Backend, 'name' | 'readRow' | 'scanRows'>;
   /** Throws if the store cannot be used now. */
@@ -22,15 +26,27 @@ export interface WritableOwner extends BucketOwner {
   readonly state: StoreState;
 }
 
+/** Each batch makes its own `Bucket` objects, and the names are few. */
+const nameChecksums = new Map<string, number>();
+
+function nameChecksum(name: BucketName | TableName): number {
+  let checksum = nameChecksums.get(name);
+  if (checksum === undefined) {
+    checksum = crc32c(Buffer.from(`${name}\0`, 'latin1'));
+    nameChecksums.set(name, checksum);
+  }
+  return checksum;
+}
+
 export class Bucket implements BucketReader {
   protected readonly owner: BucketOwner;
-  protected readonly name: BucketName;
-  private readonly nameChecksum: number;
+  protected readonly name: BucketName | TableName;
+  readonly #nameChecksum: number;
 
-  constructor(owner: BucketOwner, name: BucketName) {
+  constructor(owner: BucketOwner, name: BucketName | TableName) {
     this.owner = owner;
     this.name = name;
-    this.nameChecksum = crc32c(Buffer.from(`${name}\0`, 'latin1'));
+    this.#nameChecksum = nameChecksum(name);
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -39,24 +55,25 @@ export class Bucket implements BucketReader {
     return stored === undefined ? undefined : this.opened(key, stored);
   }
 
-  *entries(): IterableIterator<readonly [key: Uint8Array, value: Uint8Array]> {
-    let after: Uint8Array | undefined;
+  *entries(after?: Uint8Array): IterableIterator<readonly [key: Uint8Array, value: Uint8Array]> {
     for (;;) {
       this.owner.guard();
-      const rows = this.owner.backend.scanRows(this.name, after, scanRowsMax);
+      const rows = this.owner.backend.scanRows(this.name, after, SCAN_ROWS_MAX);
       for (const row of rows) {
         yield [row.key, this.opened(row.key, row.value)];
         after = row.key;
       }
-      if (rows.length < scanRowsMax) return;
+      if (rows.length < SCAN_ROWS_MAX) return;
     }
   }
 
-  /** The checksum of a row as stored, after it was verified. */
+  /**
+   * Verifies the checksum at the end of a stored row and returns it. Throws MvccError `corrupt` if it does not match.
+   */
   verifiedChecksum(key: Uint8Array, stored: Uint8Array): number {
-    const valueEnd = stored.length - checksumBytes;
+    const valueEnd = stored.length - CHECKSUM_BYTES;
     const expected = valueEnd < 0 ? -1 : readUint32(stored, valueEnd);
-    if (expected !== this.checksum(key, stored, valueEnd)) {
+    if (expected !== this.#checksum(key, stored, valueEnd)) {
       const hex = Buffer.from(key).toString('hex');
       throw corruptError(
         this.owner.backend.name,
@@ -70,72 +87,85 @@ export class Bucket implements BucketReader {
     key: Uint8Array,
     value: Uint8Array,
   ): { readonly stored: Uint8Array; readonly checksum: number } {
-    const stored = new Uint8Array(value.length + checksumBytes);
+    // Every backend copies the row, so it can come from Node's pool, which is much cheaper than a buffer of its own.
+    const stored = Buffer.allocUnsafe(value.length + CHECKSUM_BYTES);
     stored.set(value);
-    const checksum = this.checksum(key, value, value.length);
+    const checksum = this.#checksum(key, value, value.length);
     writeUint32(stored, value.length, checksum);
     return { stored, checksum };
   }
 
-  /** The value of a row as stored, after it was verified. */
+  /** Verifies a stored row, and returns its value without the checksum. */
   opened(key: Uint8Array, stored: Uint8Array): Uint8Array {
     this.verifiedChecksum(key, stored);
     return Bucket.storedValue(stored);
   }
 
-  /** The value of a stored row without its checksum. The caller has verified it. */
+  /** Returns the value of a stored row without its checksum. The caller must have verified the row. */
   static storedValue(stored: Uint8Array): Uint8Array {
-    return stored.subarray(0, stored.length - checksumBytes);
+    return stored.subarray(0, stored.length - CHECKSUM_BYTES);
   }
 
-  private checksum(key: Uint8Array, value: Uint8Array, valueEnd: number): number {
+  #checksum(key: Uint8Array, value: Uint8Array, valueEnd: number): number {
     const length = new Uint8Array(4);
     writeUint32(length, 0, key.length);
     return crc32c(
       value,
       0,
       valueEnd,
-      crc32c(key, 0, key.length, crc32c(length, 0, 4, this.nameChecksum)),
+      crc32c(key, 0, key.length, crc32c(length, 0, 4, this.#nameChecksum)),
     );
   }
 }
 
-/** The same inside a transaction. */
-export class WritableBucket extends Bucket implements BucketWriter {
+/**
+ * A bucket that can also be written, inside a transaction. It keeps the digest of all rows (their count and the sum of
+ * their checksums) up to date.
+ */
+export class WritableBucket extends Bucket implements BucketWriter, RowReplacer {
   declare protected readonly owner: WritableOwner;
-  private readonly fatal: (error: unknown) => never;
+  readonly #fatal: (error: unknown) => never;
 
-  /** `fatal` is told of every error and throws: the transaction cannot go on. */
-  constructor(owner: WritableOwner, name: BucketName, fatal: (error: unknown) => never) {
+  /** `fatal` is called with any error of a write. It must throw, because the transaction cannot continue. */
+  constructor(
+    owner: WritableOwner,
+    name: BucketName | TableName,
+    fatal: (error: unknown) => never,
+  ) {
     super(owner, name);
-    this.fatal = fatal;
+    this.#fatal = fatal;
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
-    try {
-      this.forget(key);
-      const { stored, checksum } = this.seal(key, value);
-      this.owner.backend.writeRow(this.name, key, stored);
-      this.owner.state.rows.add(checksum);
-    } catch (error) {
-      this.fatal(error);
-    }
+    this.replace(key, value, undefined);
   }
 
   delete(key: Uint8Array): void {
+    this.replace(key, undefined, undefined);
+  }
+
+  /** The stamp of a row is its checksum. */
+  replace(key: Uint8Array, value: Uint8Array | undefined, before: RowStamp | undefined): RowStamp {
     try {
-      if (this.forget(key)) this.owner.backend.deleteRow(this.name, key);
+      this.owner.guard();
+      const { backend, state } = this.owner;
+      const old = before === undefined ? this.#readStamp(key) : before;
+      if (old !== null) state.rows.remove(old);
+      if (value === undefined) {
+        if (old !== null) backend.deleteRow(this.name, key);
+        return null;
+      }
+      const { stored, checksum } = this.seal(key, value);
+      backend.writeRow(this.name, key, stored);
+      state.rows.add(checksum);
+      return checksum;
     } catch (error) {
-      this.fatal(error);
+      return this.#fatal(error);
     }
   }
 
-  /** Takes the row out of the digest; false if there is none. */
-  private forget(key: Uint8Array): boolean {
-    this.owner.guard();
-    const before = this.owner.backend.readRow(this.name, key);
-    if (before === undefined) return false;
-    this.owner.state.rows.remove(this.verifiedChecksum(key, before));
-    return true;
+  #readStamp(key: Uint8Array): RowStamp {
+    const stored = this.owner.backend.readRow(this.name, key);
+    return stored === undefined ? null : this.verifiedChecksum(key, stored);
   }
 }

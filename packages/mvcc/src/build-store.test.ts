@@ -1,7 +1,10 @@
-/** Goal: a store that is not complete is never taken for one. Method: what it is made of ends in an error, and it is opened. */
+/**
+ * Goal: a store whose build was interrupted is never accepted as complete. Method: the source of its records throws
+ * midway, and the result is opened.
+ */
 import { expect, it } from 'vitest';
 import { scratch } from '../test/scratch.js';
-import { SqliteBackend } from './backend/sqlite-backend.js';
+import { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
 import { buildStore, type RecordCursor } from './build-store.js';
 import { RecordEncoder } from './codec/record.js';
 import type { Key, LeaseId } from './model.js';
@@ -9,14 +12,25 @@ import { MvccStore } from './store.js';
 
 const { path } = scratch();
 const bytes = new RecordEncoder().put(
-  ...([1, 'k' as Key, Uint8Array.of(1), 2, 0, 2, 1, 0n as LeaseId] as const),
+  1,
+  'k' as Key,
+  Uint8Array.of(1),
+  2,
+  0,
+  2,
+  1,
+  0n as LeaseId,
 ).keyValue;
 
-/** So many records; then it fails, or ends. */
+/** Returns a cursor over `count` records, which then throws if `fails` is set, and otherwise ends. */
 function records(count: number, fails: boolean): RecordCursor {
   let left = count;
   return {
-    ...{ main: 2, isTombstone: false, bytes, start: 0, end: bytes.length },
+    main: 2,
+    isTombstone: false,
+    bytes,
+    start: 0,
+    end: bytes.length,
     get sub() {
       return count - left;
     },
@@ -28,8 +42,11 @@ function records(count: number, fails: boolean): RecordCursor {
 }
 
 const position = {
-  ...{ consistentIndex: 5, term: 1, revision: 2 },
-  ...{ scheduledCompactRevision: -1, finishedCompactRevision: -1 },
+  consistentIndex: 5,
+  term: 1,
+  revision: 2,
+  scheduledCompactRevision: -1,
+  finishedCompactRevision: -1,
 };
 
 it.each([true, false])('is refused with the reason, as a draft or not (%s)', async (isDraft) => {
@@ -45,7 +62,7 @@ it.each([true, false])('is refused with the reason, as a draft or not (%s)', asy
     await expect(buildStore(backend, contents)).rejects.toThrow('the source is damaged');
     await backend.close();
     await expect(SqliteBackend.open(file).then((found) => MvccStore.open(found))).rejects.toThrow(
-      'the restore or import that made it did not end',
+      'the restore or import that created it did not finish',
     );
 
     const whole = await SqliteBackend.open(path(), { isDraft });

@@ -1,4 +1,7 @@
-/** Makes a store out of what another one holds, in another form: the way back of `StoreContents`. */
+/**
+ * Builds a new store from the records and rows of another one, such as a database in etcd's format. It is the inverse
+ * of `StoreContents`.
+ */
 import type { BucketName } from './api.js';
 import type { Backend, RecordLoader } from './backend/backend.js';
 import { WritableBucket } from './bucket.js';
@@ -7,52 +10,73 @@ import { FingerprintBuilder, recordFingerprint } from './fingerprint.js';
 import { revisionTimesFormat } from './formats/formats.js';
 import type { KvHashBuilder } from './kv-hash-builder.js';
 import type { StorePosition } from './store-contents.js';
-import { stateBucket, stateKey } from './store-core.js';
-import { Digest, StoreState, unfinishedState } from './store-state.js';
+import { STATE_BUCKET, stateKey } from './store-core.js';
+import { Digest, StoreState, UNFINISHED_STATE } from './store-state.js';
+import type { TableName } from './tables.js';
 
-/** Records in one transaction, after which they are moved into the database: neither the log nor memory grows with the store. */
-const partBytes = 16 * 1024 * 1024;
+/**
+ * The bytes of records that one transaction writes before a checkpoint, so that neither the backend's write-ahead log
+ * nor memory grows with the size of the store.
+ */
+const PART_BYTES = 16 * 1024 * 1024;
 
-/** Walks the records of another store in the order of (main, sub), without an object for each. */
+/**
+ * Iterates over the records of the source store in order of main revision and sub-revision. It reuses one object for
+ * all records.
+ */
 export interface RecordCursor extends KeyValueSource {
-  /** Moves to the next record; false at the end. */
+  /** Advances to the next record. Returns false at the end. */
   next(): boolean;
 }
 
 export interface NewContents {
-  /** The data format that the store is to have; an older release refuses it from then on. */
+  /** The data format of the new store. Releases that do not know this format will refuse the store. */
   readonly format: number;
   readonly rows: Iterable<
     readonly [bucket: BucketName, row: readonly [key: Uint8Array, value: Uint8Array]]
   >;
+  /** The rows of replicated tables. They need `format` to be 4 or later. */
+  readonly tableRows?: Iterable<
+    readonly [table: TableName, row: readonly [key: Uint8Array, value: Uint8Array]]
+  >;
   readonly records: RecordCursor;
-  /** Asked last. */
+  /**
+   * Returns the consistent index and the revisions of the new store. It is called last, after all rows and records have
+   * been read.
+   */
   readonly position: () => StorePosition;
-  /** The contents are the starting state of a new cluster: the store records their fingerprint. */
+  /**
+   * Set if the contents are the starting state of a new cluster. The store then records their fingerprint, a hash by
+   * which members check that they started from the same data.
+   */
   readonly isStartingState?: boolean;
-  /** Is given every record, and has the store's KV hash afterwards. */
+  /** An optional hash builder. It receives every record, and afterwards holds the HashKV of the new store. */
   readonly hash?: KvHashBuilder | undefined;
 }
 
 /**
- * Writes into `backend`, which is new and stays open; what it holds is durable afterwards. Long turns: not on a thread that serves. WireError
- * for a record that is no KeyValue.
+ * Writes the contents into `backend`, which must be new, and makes them durable. The backend stays open. This blocks
+ * the event loop for long stretches, so do not run it on a thread that serves requests. Throws WireError for a record
+ * that is not a KeyValue message.
  */
 export async function buildStore(backend: Backend, contents: NewContents): Promise<void> {
   const state = new StoreState();
   const fingerprint = contents.isStartingState === true ? new FingerprintBuilder() : undefined;
-  const bucket = (name: BucketName): WritableBucket =>
+  const bucket = (name: BucketName | TableName): WritableBucket =>
     new WritableBucket({ backend, state, guard: () => undefined }, name, (error) => {
       throw error;
     });
   backend.begin();
   if (contents.format > 1) backend.formats?.raise(contents.format);
   if (contents.format >= revisionTimesFormat) state.times = new Digest();
-  // Whoever opens the store before it is complete finds no state in it.
-  backend.writeRow(stateBucket, stateKey, unfinishedState);
-  for (const [name, [key, value]] of contents.rows) {
-    bucket(name).put(key, value);
-    fingerprint?.addRow(name, key, value);
+  // Write a placeholder instead of the state row (the row with the consistent index and the revision), so that a store
+  // whose build was interrupted is refused when it is opened.
+  backend.writeRow(STATE_BUCKET, stateKey, UNFINISHED_STATE);
+  for (const rows of [contents.rows, contents.tableRows ?? []]) {
+    for (const [name, [key, value]] of rows) {
+      bucket(name).put(key, value);
+      fingerprint?.addRow(name, key, value);
+    }
   }
   backend.commit();
   const loader = backend.loadRecords?.();
@@ -68,12 +92,15 @@ export async function buildStore(backend: Backend, contents: NewContents): Promi
   state.verify();
   contents.hash?.finish(position);
   if (fingerprint !== undefined) recordFingerprint({ bucket }, fingerprint.finish(position));
-  backend.writeRow(stateBucket, stateKey, state.encode());
+  backend.writeRow(STATE_BUCKET, stateKey, state.encode());
   backend.commit();
   await backend.checkpoint();
 }
 
-/** For a new file: everything or nothing, and no statement for a record. */
+/**
+ * Writes the records with the backend's bulk loader, which needs no SQL statement per record. It is only for a new
+ * file, which is useless unless the load completes.
+ */
 async function loadRecords(
   loader: RecordLoader,
   state: StoreState,
@@ -119,7 +146,7 @@ async function appendRecords(
     hash?.add(record, bytes, 0);
     backend.appendRecord(seq, bytes.subarray(0, headBytes), bytes.subarray(headBytes));
     written += bytes.length;
-    if (written < partBytes) continue;
+    if (written < PART_BYTES) continue;
     written = 0;
     backend.commit();
     await backend.checkpoint();

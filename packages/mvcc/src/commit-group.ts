@@ -1,62 +1,72 @@
 /**
- * Which batches share a transaction of the backend.
+ * Group commit: lets several batches share one transaction of the backend.
  *
- * A commit costs more than all else that a small batch does: whole pages are written for a few hundred bytes, the same ones
- * again and again. What makes a batch durable is the Raft log; the backend only must never hold a part of one (B1). So
- * its transaction stays open over several batches, reads go on inside of it, and a crash takes whole batches, which the log
- * brings back, as it does after power loss. etcd commits bbolt every 100 ms for the same reason (server/storage/backend/batch_tx.go).
+ * For a small batch, a commit costs more than everything else, because it writes whole pages for a few hundred bytes,
+ * and the same pages each time. Delaying the commit is safe because the Raft log, not the backend, makes a batch
+ * durable. The backend must only never hold part of a batch (guarantee B1 of the backend). So the transaction stays
+ * open over several batches, and reads run inside it. A crash loses whole batches together with their consistent index,
+ * and the member replays them from the Raft log, as it does after a power loss. etcd commits bbolt every 100 ms for the
+ * same reason (server/storage/backend/batch_tx.go).
  */
 import { invariant } from '@kv/wire';
 import type { MvccLimits } from './limits.js';
 
-/** What a group does with the backend. */
+/** The operations on the backend that a group commit needs. */
 export interface GroupPort {
   begin(): void;
-  /** Writes what is to be written once per transaction, and commits. */
+  /** Writes the rows that are written once per transaction, such as the one with the consistent index, and commits. */
   commit(): void;
 }
 
 export class CommitGroup {
-  /** Whether a batch has begun since the store last cleared this, which it does when a checkpoint starts. */
+  /**
+   * Whether a batch of log entries has begun since the last checkpoint started. The store clears this flag when it
+   * starts a checkpoint.
+   */
   hasChanges = false;
-  private readonly port: GroupPort;
-  private readonly limits: Pick<MvccLimits, 'commitBatchesMax' | 'commitBytesMax'>;
-  private open = false;
-  private batches = 0;
-  private bytes = 0;
+  readonly #port: GroupPort;
+  readonly #limits: Pick<MvccLimits, 'commitBatchesMax' | 'commitBytesMax'>;
+  #open = false;
+  #batches = 0;
+  #bytes = 0;
 
   constructor(port: GroupPort, limits: Pick<MvccLimits, 'commitBatchesMax' | 'commitBytesMax'>) {
-    this.port = port;
-    this.limits = limits;
+    this.#port = port;
+    this.#limits = limits;
   }
 
-  /** A batch begins: in the transaction at hand, or in a new one. */
+  /** Begins a batch, and opens a transaction of the backend unless one is already open. */
   begin(): void {
-    if (this.open) return;
-    this.port.begin();
-    this.open = true;
+    if (this.#open) return;
+    this.#port.begin();
+    this.#open = true;
     this.hasChanges = true;
   }
 
-  /** The batch makes the backend write so many bytes. */
+  /**
+   * Counts bytes that the current batch makes the backend write, towards the limit at which the shared transaction is
+   * committed.
+   */
   added(bytes: number): void {
-    this.bytes += bytes;
+    this.#bytes += bytes;
   }
 
-  /** A batch ended. Commits if the group is full. */
+  /**
+   * Ends a batch of log entries, and commits the shared transaction if it has reached its limit of batches or bytes.
+   */
   end(): void {
-    invariant(this.open, 'a batch ends in a transaction');
-    this.batches++;
-    const { commitBatchesMax, commitBytesMax } = this.limits;
-    if (this.batches >= commitBatchesMax || this.bytes >= commitBytesMax) this.commit();
+    invariant(this.#open, 'a batch ends in a transaction');
+    this.#batches++;
+    const { commitBatchesMax, commitBytesMax } = this.#limits;
+    if (this.#batches >= commitBatchesMax || this.#bytes >= commitBytesMax) this.commit();
   }
 
-  /** Commits what is open. Between batches. */
+  /** Commits the open transaction, if there is one. Call it only between batches. */
   commit(): void {
-    if (!this.open) return;
-    this.port.commit();
-    this.open = false;
-    this.batches = 0;
-    this.bytes = 0;
+    if (!this.#open) return;
+    this.#port.commit();
+    this.#open = false;
+    this.#batches = 0;
+    this.#bytes = 0;
   }
 }

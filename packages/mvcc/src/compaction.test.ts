@@ -1,12 +1,13 @@
-// Compaction: what stays, what goes, pins, and a crash at any slice leaves nothing visible and goes on.
+// Tests compaction: which records stay, how pins hold it back, and that a crash at any slice is invisible to readers
+// and the compaction resumes.
 // Promise: repeatable
 import { describe, expect, it } from 'vitest';
 import {
   bytes,
-  everything,
+  EVERYTHING,
   finish,
   key,
-  noLease,
+  NO_LEASE,
   request,
   rev,
   summary,
@@ -19,14 +20,17 @@ import { MvccStore } from './store.js';
 const small: MvccOptions = { verify: true, limits: { compactionRecordsMax: 2 } };
 const open = (backend = new MemoryBackend()): Promise<MvccStore> => MvccStore.open(backend, small);
 
-/** Each word is a request: `a=1` puts, `-a` deletes. Revisions from 2. */
+/**
+ * Applies a script in which each word is one request: `a=1` puts a key, and `-a` deletes it. The first request gets
+ * revision 2.
+ */
 function apply(store: MvccStore, script: string): void {
   const txn = store.begin();
   for (const word of script.split(' ')) {
     const [name = '', value = ''] = word.split('=');
     request(txn, () => {
       if (word.startsWith('-')) txn.deleteRange({ type: 'single', key: key(word.slice(1)) });
-      else txn.put(key(name), bytes(value), noLease);
+      else txn.put(key(name), bytes(value), NO_LEASE);
     });
   }
   txn.end();
@@ -73,7 +77,7 @@ describe('compaction', () => {
     apply(store, 'a=1 b=1 -a -b');
     compact(store, 5);
     removeAll(store);
-    const batch = store.history({ range: everything, from: rev(5) }).next();
+    const batch = store.history({ range: EVERYTHING, from: rev(5) }).next();
     expect('events' in batch && batch.events.map((e) => `${e.type} ${e.kv.key}`)).toEqual([
       'delete b',
     ]);
@@ -132,7 +136,7 @@ describe('compaction', () => {
     compact(store, 5);
     expect(store.work).toEqual({ putBytes: 2 + 4 + 4, removedRecords: 0 });
     removeAll(store);
-    // The first of a, and its deletion.
+    // The two removed records are the first put of `a` and its tombstone.
     expect(store.work).toEqual({ putBytes: 10, removedRecords: 2 });
   });
 

@@ -1,9 +1,10 @@
 /**
- * Removal of what a compaction dropped, in slices, each a transaction: examine some records in order, delete those that no
- * read at or above the compaction revision needs. Visibility changed before, when the compaction was applied.
+ * Physically removes the records that a compaction has made obsolete. The work is split into slices, each of which is
+ * atomic: it examines some records in order, and deletes those that no read at or above the compact revision needs.
+ * Readers are not affected, because the older revisions became unreadable when the compaction was applied.
  *
- * On the side it computes the hash of what it examines, as etcd does, so that members can compare it later.
- * Source: etcd v3.7.1 server/storage/mvcc/kvstore_compaction.go.
+ * As in etcd, it also hashes the records that it examines, so that members can compare the hash later. Source: etcd
+ * v3.7.1 server/storage/mvcc/kvstore_compaction.go.
  */
 import { RecordHasher } from './hash.js';
 import type { Key, Revision } from './model.js';
@@ -12,59 +13,75 @@ import type { RecordRun } from './record-run.js';
 import { keyOf } from './store-core.js';
 import type { StoreCore } from './store-core.js';
 
-/** Bytes that one slice loads at most, more only for one record. */
-const sliceBytesMax = 4 * 1024 * 1024;
+/**
+ * The most bytes of records that one slice (a bounded step) of a compaction loads. A single larger record is still
+ * loaded.
+ */
+const SLICE_BYTES_MAX = 4 * 1024 * 1024;
 
-/** What the backend writes for records that go, at least: the whole page that others stay in. */
-const pageBytes = 4096;
+/**
+ * The least that the backend writes to delete some consecutive records, because it rewrites the whole page in which
+ * other records remain.
+ */
+const PAGE_BYTES = 4096;
 
-/** `waiting`: a pin below the compaction revision, or a paused request, holds removal back. */
+/**
+ * The result of one slice (a bounded step) of a compaction. `waiting` means that removal is held back by a reader that
+ * has pinned a revision below the compact revision, or by a paused request.
+ */
 export type CompactProgress = 'more' | 'waiting' | 'done';
 
-/** A hash that is being computed while its compaction removes. */
+/** The HashKV that is being computed for a compaction whose records are still being removed. */
 interface RunningHash {
   readonly hasher: RecordHasher;
-  /** The compaction before: the `compact_revision` of the answer. */
+  /** The revision of the previous compaction, which is reported as the hash's `compact_revision`. */
   readonly compactRevision: number;
-  /** False if nothing survives the compaction: then etcd hashes all that is there. */
+  /**
+   * Whether any record survives the compaction. If none does, etcd hashes all records without skipping the obsolete
+   * ones.
+   */
   readonly anyKept: boolean;
 }
 
 export class Compactor {
-  private readonly core: StoreCore;
-  private hash: RunningHash | undefined;
-  private pendingHashOf: number | undefined;
-  private finishedHashes: readonly KeyValueHash[] = [];
+  readonly #core: StoreCore;
+  #hash: RunningHash | undefined;
+  #pendingHashOf: number | undefined;
+  #finishedHashes: readonly KeyValueHash[] = [];
 
   constructor(core: StoreCore) {
-    this.core = core;
+    this.#core = core;
   }
 
-  /** Hashes of finished compactions, ascending by revision. */
+  /** The HashKV results of finished compactions, in ascending order of revision. */
   get hashes(): readonly KeyValueHash[] {
-    return this.finishedHashes;
+    return this.#finishedHashes;
   }
 
-  /** A compaction is about to be scheduled. Its hash is only worth having if the one before is complete. */
+  /**
+   * Called before a new compaction is scheduled. The new compaction's HashKV is computed only if the previous
+   * compaction has finished. Otherwise the hash would depend on how far this member's removal had come, and members
+   * could not compare it.
+   */
   onSchedule(): void {
-    const { finishedCompactRevision, scheduledCompactRevision } = this.core.state;
-    this.hash = undefined;
-    this.pendingHashOf =
+    const { finishedCompactRevision, scheduledCompactRevision } = this.#core.state;
+    this.#hash = undefined;
+    this.#pendingHashOf =
       finishedCompactRevision === scheduledCompactRevision ? scheduledCompactRevision : undefined;
   }
 
   slice(): CompactProgress {
-    const { core } = this;
+    const core = this.#core;
     const { state, limits } = core;
     core.guard();
     const revision = state.scheduledCompactRevision;
     if (revision === state.finishedCompactRevision) return 'done';
     if (core.lowestPin() < revision || core.isPaused) return 'waiting';
-    this.startHash(revision);
+    this.#startHash(revision);
     const finished = core.transact(() => {
       const from = state.compactedBelowSeq;
-      const bytes = core.backend.scanRecords(from, limits.compactionRecordsMax, sliceBytesMax);
-      const examined = this.examine(bytes, from - 1, revision);
+      const bytes = core.backend.scanRecords(from, limits.compactionRecordsMax, SLICE_BYTES_MAX);
+      const examined = this.#examine(bytes, from - 1, revision);
       state.compactedBelowSeq = examined.nextSeq;
       const timesAreLeft = core.times.drop(revision, limits.compactionRecordsMax);
       if (!examined.finished || timesAreLeft) return false;
@@ -73,17 +90,20 @@ export class Compactor {
       return true;
     });
     if (!finished) return 'more';
-    this.finishHash(revision);
+    this.#finishHash(revision);
     return 'done';
   }
 
-  /** Deletes what goes, in as few calls as there are gaps. */
-  private examine(
+  /**
+   * Examines the records that one scan returned and deletes the obsolete ones, with one call of the backend for each
+   * consecutive stretch of them.
+   */
+  #examine(
     bytes: Uint8Array,
     after: number,
     revision: number,
   ): { readonly nextSeq: number; readonly finished: boolean } {
-    const { core } = this;
+    const core = this.#core;
     const run = core.records(bytes, after);
     let dropFirst = 0;
     let dropLast = 0;
@@ -91,7 +111,7 @@ export class Compactor {
     const drop = (): void => {
       if (dropFirst === 0) return;
       core.backend.deleteRecords(dropFirst, dropLast);
-      changedBytes += pageBytes;
+      changedBytes += PAGE_BYTES;
       dropFirst = 0;
     };
     let nextSeq = after + 1;
@@ -102,7 +122,7 @@ export class Compactor {
       if (past) break;
       nextSeq = run.seq + 1;
       const stays = core.index.compact(keyOf(head, bytes), run.seq, revision);
-      this.feed(bytes, run, stays);
+      this.#feed(bytes, run, stays);
       if (stays) {
         drop();
         continue;
@@ -114,13 +134,14 @@ export class Compactor {
       dropLast = run.seq;
     }
     drop();
-    // However many records of a page go, it is written once.
+    // A page is written only once however many of its records are deleted, so count no more than the bytes that were
+    // examined.
     core.group.added(Math.min(changedBytes, bytes.length));
     return { nextSeq, finished: past };
   }
 
-  private feed(bytes: Uint8Array, run: RecordRun, stays: boolean): void {
-    const { hash } = this;
+  #feed(bytes: Uint8Array, run: RecordRun, stays: boolean): void {
+    const hash = this.#hash;
     if (hash === undefined) return;
     const { head } = run;
     if (head.main <= hash.compactRevision) {
@@ -130,9 +151,9 @@ export class Compactor {
     hash.hasher.record(run, bytes);
   }
 
-  private startHash(revision: number): void {
-    if (this.pendingHashOf === undefined) return;
-    const { core } = this;
+  #startHash(revision: number): void {
+    if (this.#pendingHashOf === undefined) return;
+    const core = this.#core;
     let anyKept = false;
     const hasher = new RecordHasher();
     hasher.name('key');
@@ -140,21 +161,21 @@ export class Compactor {
       anyKept = signedSeq > 0 || main === revision;
       return !anyKept;
     });
-    this.hash = { hasher, compactRevision: this.pendingHashOf, anyKept };
-    this.pendingHashOf = undefined;
+    this.#hash = { hasher, compactRevision: this.#pendingHashOf, anyKept };
+    this.#pendingHashOf = undefined;
   }
 
-  private finishHash(revision: number): void {
-    const { hash } = this;
-    this.hash = undefined;
+  #finishHash(revision: number): void {
+    const hash = this.#hash;
+    this.#hash = undefined;
     if (hash === undefined) return;
     const made: KeyValueHash = {
       hash: hash.hasher.value,
       compactRevision: hash.compactRevision as Revision,
       hashRevision: revision as Revision,
     };
-    this.finishedHashes = [...this.finishedHashes, made].slice(
-      -this.core.limits.compactionHashesMax,
+    this.#finishedHashes = [...this.#finishedHashes, made].slice(
+      -this.#core.limits.compactionHashesMax,
     );
   }
 }

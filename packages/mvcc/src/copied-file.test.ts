@@ -1,7 +1,8 @@
 /**
- * The database file, copied without SQLite's log. Goal: after a checkpoint it holds all that was written before, however busy the store is,
- * and a torn copy is refused unless it is exactly a state that the store once had. Method: a real store; a seed mixes the pages of its file
- * from before and after checkpoints, or cuts the file short.
+ * Tests the database file when it is copied without SQLite's WAL. Goal: after a checkpoint the file holds everything
+ * that was written before, however busy the store is, and a torn copy is refused unless it is exactly a state that the
+ * store once had. Method: a seed mixes the pages that a real store's file had before and after checkpoints, or
+ * truncates the file.
  * Promise: current
  */
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,7 +11,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { digestOf, digestOfFile } from '../test/copied-contents.js';
 import { bytes, scratch } from '../test/scratch.js';
 import { seededRandom } from '../test/seeded-random.js';
-import { SqliteBackend } from './backend/sqlite-backend.js';
+import { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
 import { StoreContents } from './store-contents.js';
 import { MvccStore } from './store.js';
 import { fillStore, type RandomBelow } from './testing/damage.js';
@@ -34,7 +35,7 @@ it.each([
     const running = store.checkpoint().finally(() => (checkpoint.isDone = true));
     while (!checkpoint.isDone) {
       applyEntries(store, index, ++index);
-      // A read opens a transaction on the commit that is the newest at this moment.
+      // A read opens an SQLite read transaction on the newest commit.
       store.bucket('auth').get(bytes('authEnabled'));
       await nextTurn();
     }
@@ -51,7 +52,10 @@ it.each([
 });
 
 describe('a torn copy', () => {
-  /** The file after each checkpoint, and the digest of what it held. */
+  /**
+   * The bytes of the database file after each checkpoint, and the SHA-256 of the store's contents at each of these
+   * points.
+   */
   const files: Buffer[] = [];
   const states = new Set<string>();
 
@@ -74,7 +78,10 @@ describe('a torn copy', () => {
 
   const version = (at: number): Buffer => files[Math.min(at, files.length - 1)] ?? Buffer.alloc(0);
 
-  /** Joins pages until the version that `choose` names for the next one has no such page. */
+  /**
+   * Builds a torn file, taking each page from the version that `choose` returns for it. It ends at the first page that
+   * the chosen version lacks.
+   */
   function mix(choose: (page: number) => Buffer): Buffer {
     const pages: Buffer[] = [];
     for (let page = 0; ; page++) {

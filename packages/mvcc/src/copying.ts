@@ -1,10 +1,17 @@
-/** `@kv/mvcc/copying`: what a thread reads a store with. No more, as it begins for each copy, and half of a short one is loading modules. */
+/**
+ * `@kv/mvcc/copying`: the entry point with which a worker thread reads a store in order to copy it. It exports as
+ * little as possible, because a thread is started for each copy, and loading modules takes half the time of a small
+ * copy.
+ */
 import type { VerifyDatabase } from './backend/image-form.js';
-import { SqliteSource } from './backend/sqlite-source.js';
+import { SqliteSource } from './backend/sqlite/sqlite-source.js';
 import { verifyStore } from './verification.js';
 
 export { SqliteSource };
 export { StoreContents } from './store-contents.js';
 
-/** Verifies a copy that is an SQLite database: see `ImageCheck`. */
+/**
+ * Verifies every record and row of a copy that is an SQLite database. The worker thread loads this function through
+ * `ImageCheck`.
+ */
 export const verifyDatabase: VerifyDatabase = (database) => verifyStore(SqliteSource.of(database));

@@ -1,18 +1,18 @@
-/** Operating errors of the store: everything that a disk, a file or an operator can cause. */
+/** The operational errors of the store: failures caused by a disk, a file or an operator, as opposed to bugs. */
 import { brandError, CodedError } from '@kv/wire';
 
 /**
- * What went wrong.
- * - `corrupt`: stored bytes contradict their checksum, their order or their count. Rebuild this member.
- * - `disk-full`: no space, or no quota, for a write. The transaction was rolled back and the store is poisoned; only a copy or a
- *   defragmentation that finds no space leaves the store as it was.
- * - `io`: any other failed read, write or sync. The transaction was rolled back and the store is poisoned.
- * - `in-use`: another process (or another store in this one) has the database open.
- * - `not-a-store`: the file is no database of ours.
- * - `newer-schema`: written by a newer version of this package.
- * - `old-engine`: the SQLite library has a known corruption bug, or this Node can not load it.
- * - `poisoned`: an earlier error left memory ahead of disk; `cause` holds it. Only `close` works.
- * - `replaced`: a snapshot took the place of the store while this read was under way. Reading again works.
+ * The kind of failure. A *poisoned* store refuses every further call, because its memory may be ahead of its disk.
+ * - `corrupt`: stored data does not match its checksum, order or count. The member must be rebuilt.
+ * - `disk-full`: a write found no disk space or disk quota. The transaction was rolled back and the store is poisoned.
+ * Only a copy or a defragmentation that runs out of space leaves the store usable.
+ * - `io`: any other read, write or sync failed. The transaction was rolled back and the store is poisoned.
+ * - `in-use`: another process, or another store in this process, has the database open.
+ * - `not-a-store`: the file is not a database of this package.
+ * - `newer-schema`: the database was written by a newer version of this package.
+ * - `old-engine`: the SQLite library has a known corruption bug, or this version of Node cannot load it.
+ * - `poisoned`: the store is unusable after an earlier error, which `cause` holds. Only `close` works.
+ * - `replaced`: a snapshot replaced the store while this read was in progress. The read can be retried.
  * - `closed`: the store was closed.
  */
 export type MvccErrorCode =
@@ -27,26 +27,35 @@ export type MvccErrorCode =
   | 'replaced'
   | 'closed';
 
-/** The one error class of this package. Recognised across duplicate installs by its brand. */
+/**
+ * The only error class of this package. It carries a brand, so that it is recognized even if the package is installed
+ * twice.
+ */
 export class MvccError extends CodedError<MvccErrorCode> {
   static {
     brandError(this, '@kv/mvcc.MvccError');
   }
 }
 
-const corruptAdvice =
+const CORRUPT_ADVICE =
   '. Keep the data directory; let this member join again with a new one, or restore a backup';
 
-/** The message of an error without the advice to rebuild this member, for callers that read a store which is not their own. */
+/**
+ * Returns an error's message without the advice to rebuild this member, for callers that read a store which is not
+ * their own.
+ */
 export function describeDamage(error: MvccError): string {
-  return error.message.replace(corruptAdvice, '');
+  return error.message.replace(CORRUPT_ADVICE, '');
 }
 
-/** The error for bytes on disk that cannot be what was written. `where` names file and row. */
+/**
+ * Creates the `corrupt` error for stored data that cannot be what was written. `where` names the store, and `what`
+ * describes the damage.
+ */
 export function corruptError(where: string, what: string, cause?: unknown): MvccError {
   return new MvccError(
     'corrupt',
-    `${where}: ${what}${corruptAdvice}`,
+    `${where}: ${what}${CORRUPT_ADVICE}`,
     cause === undefined ? undefined : { cause },
   );
 }

@@ -1,8 +1,11 @@
-/** Goal: stores have equal fingerprints exactly if they were built from equal contents. Method: one difference at a time. */
+/**
+ * Goal: stores have equal fingerprints (hashes of their starting state) if and only if they were built from equal
+ * contents. Method: vary one detail of the contents at a time.
+ */
 import { expect, it } from 'vitest';
 import { scratch } from '../test/scratch.js';
 import type { Backend } from './backend/backend.js';
-import { SqliteBackend } from './backend/sqlite-backend.js';
+import { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
 import { buildStore, type NewContents, type RecordCursor } from './build-store.js';
 import { RecordEncoder } from './codec/record.js';
 import { findFingerprint } from './fingerprint.js';
@@ -13,7 +16,7 @@ import { MemoryBackend } from './testing/memory-backend.js';
 const { path } = scratch();
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** More records than one block of checksums holds. */
+/** Use enough records that the fingerprint has to hash their checksums in more than one block. */
 const values = Array.from({ length: 5000 }, (_, n) => `value ${n}`);
 const position = {
   consistentIndex: 3,
@@ -68,7 +71,8 @@ async function build(
 
 it('is the same on every backend and in every release, and does not change Hash', async () => {
   const built = await build();
-  // Members that different releases have restored from one snapshot must accept each other.
+  // The fingerprint must never change between releases: members that different releases have restored from one snapshot
+  // must accept each other.
   expect(built.fingerprint).toMatchInlineSnapshot(`"3-5001-9da05df6338b00dd5c7951ea36e59f7d"`);
   expect(await build({}, await SqliteBackend.open(path(), { isDraft: true }))).toEqual(built);
   expect(await build({ isStartingState: false })).toEqual({ ...built, fingerprint: undefined });

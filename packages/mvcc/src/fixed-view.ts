@@ -1,8 +1,9 @@
 /**
- * A state of the store that later writes do not change: a whole revision, or the state between two changes of one request.
+ * A view of a state that later writes do not change: a whole revision, or the state between two changes of one request.
  *
- * Sequence numbers rise with (revision, sub-revision), so one of them identifies the state that an operation of a transaction saw. Making a
- * view reads nothing and holds nothing. To use it in a later event-loop iteration, pin it in the iteration in which it was made.
+ * Sequence numbers of records rise with (revision, sub-revision), so one sequence number identifies the state that an
+ * operation of a transaction saw. Creating a view reads nothing and holds nothing. To use it in a later event-loop
+ * iteration, pin it in the iteration in which it was created.
  */
 import type { Pin } from './api.js';
 import type { IndexMatches } from './index/key-index.js';
@@ -12,15 +13,20 @@ import { keyOnly, RevisionPin } from './read-view.js';
 import type { StoreCore } from './store-core.js';
 import { COST_US, type Steps, type WorkMeter } from './work-meter.js';
 
-/** The numbers of a pair that the index knows. */
+/** The numeric fields of a key-value pair that the in-memory index holds: version, create revision and mod revision. */
 export type Counter = 'version' | 'create' | 'mod';
 
-/** Records are identified by the index entry of their key and their sequence number. A pin keeps both valid. */
+/**
+ * Reads a state of the store that later writes do not change. Its methods identify a record by its key's entry in the
+ * key index and by its sequence number. Pinning the view keeps compaction from invalidating either.
+ */
 export class FixedView {
   /** The newest revision that the view shows completely. */
   readonly revision: Revision;
   readonly #core: StoreCore;
-  /** The view shows the records below this sequence number. Infinity if it shows the state at `revision`. */
+  /**
+   * The view shows the records below this sequence number. It is Infinity if the view shows the state at `revision`.
+   */
   readonly #belowSeq: number;
 
   constructor(core: StoreCore, revision: number, belowSeq: number) {
@@ -34,7 +40,10 @@ export class FixedView {
     return new RevisionPin(this.#core, this.revision);
   }
 
-  /** The number of keys in the range, if the index can tell without a walk: that is, if nothing was written after this state. */
+  /**
+   * Returns the number of keys in the range if nothing was written after the state that this view shows, because the
+   * key index can then count them without visiting each. Otherwise returns undefined.
+   */
   quickCount(range: KeyRange): number | undefined {
     const { index, state, isPaused } = this.#core;
     const isNewest =
@@ -50,14 +59,17 @@ export class FixedView {
     return seq === 0 ? undefined : this.load(entry, seq, meter);
   }
 
-  /** 0 if the key does not exist. */
+  /** Returns the version, create revision or mod revision of a key, or 0 if the key does not exist. */
   counterOfKey(key: Key, counter: Counter, meter: WorkMeter): number {
     const entry = this.#find(key, meter);
     const seq = entry === 0 ? 0 : this.#seqOf(entry);
     return seq === 0 ? 0 : this.counterOf(entry, seq, counter, meter);
   }
 
-  /** Whether the counter of every key in the range passes the test. Undefined if the range is empty. */
+  /**
+   * Whether `test` accepts the version, create revision or mod revision of every key in the range. Returns undefined if
+   * the range is empty.
+   */
   *everyCounter(
     range: KeyRange,
     counter: Counter,
@@ -76,8 +88,10 @@ export class FixedView {
   }
 
   /**
-   * Visits the keys of `[start, end)` that exist in this state, until `visit` returns false or the meter is spent. Returns the key at which
-   * to continue, which is the one that `visit` refused, or undefined at the end. It always gets past at least one key that is not refused.
+   * Visits the keys of `[start, end)` that exist in this view, until `visit` returns false or `meter` has used up the
+   * CPU time allowed for one step. Returns the key at which to continue, or undefined at the end. If `visit` refused a
+   * key, that key is returned. Unless `visit` refuses it, each call gets past at least one key, so a walk always makes
+   * progress.
    */
   walk(
     start: Key,
@@ -109,18 +123,24 @@ export class FixedView {
       if (counter === 'mod') return index.main(entry);
       return counter === 'create' ? index.created(entry) : index.version(entry);
     }
-    // The index has these numbers only for the newest record of a key.
+    // Load the record, because the index holds the revisions and the version only for the newest record of a key.
     const kv = this.load(entry, seq, meter);
     if (counter === 'mod') return kv.modRevision;
     return counter === 'create' ? kv.createRevision : kv.version;
   }
 
-  /** The length of the record's encoded KeyValue, if it is large. */
+  /**
+   * Returns the length of the record's encoded KeyValue if the record is large (16 KiB or more), and otherwise
+   * undefined.
+   */
   largeBytesOf(seq: number): number | undefined {
     return this.#core.large.bytesOf(seq);
   }
 
-  /** The same, also for a small record that is the newest of its key. */
+  /**
+   * Returns the length of the record's encoded KeyValue if that is known without reading it: if the record is large, or
+   * is the newest of its key.
+   */
   knownBytesOf(entry: number, seq: number): number | undefined {
     return this.#core.index.bytesOf(entry, seq) || this.largeBytesOf(seq);
   }
@@ -132,7 +152,10 @@ export class FixedView {
     return kv;
   }
 
-  /** With `mayCache`, the pairs are cached if the same group was read a short while ago. */
+  /**
+   * Loads the key-value pairs of several records. With `mayCache`, they are added to the read cache if the same records
+   * were also read together recently.
+   */
   loadGroup({ seqs, slots }: IndexMatches, mayCache: boolean, meter: WorkMeter): StoredKeyValue[] {
     this.#assertUsable();
     const { index } = this.#core;
@@ -143,7 +166,7 @@ export class FixedView {
     return kvs;
   }
 
-  /** The pair without its value and lease. */
+  /** Loads a pair without its value and lease. For the newest record of a key, this needs only the index. */
   loadKey(entry: number, seq: number, meter: WorkMeter): StoredKeyValue {
     this.#assertUsable();
     const { index } = this.#core;
@@ -162,7 +185,7 @@ export class FixedView {
     return this.#core.index.find(key);
   }
 
-  /** 0 if the key does not exist in this state. */
+  /** Returns the sequence number of the key's record in this state, or 0 if the key does not exist in it. */
   #seqOf(entry: number): number {
     const { index } = this.#core;
     return this.#belowSeq === Infinity

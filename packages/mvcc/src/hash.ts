@@ -1,9 +1,9 @@
 /**
- * Hashes that members compare: HashKV at a revision, bit for bit etcd's, and Hash over everything. In steps, because a
- * whole store takes longer than one turn of the event loop may.
+ * The hashes that members compare: `HashKV` at a revision, which equals etcd's bit for bit, and `Hash` over all
+ * buckets. Both are computed in steps, because hashing a whole store would block the event loop for too long.
  *
- * Source: etcd v3.7.1 server/storage/mvcc/hash.go, server/storage/backend/backend.go (Hash), semantics of key_index.go's
- * `Keep`.
+ * Source: etcd v3.7.1 server/storage/mvcc/hash.go, server/storage/backend/backend.go (Hash), and the semantics of
+ * `Keep` in key_index.go.
  */
 import { Buffer } from 'node:buffer';
 import type { BucketName } from './api.js';
@@ -17,15 +17,18 @@ import type { RecordRun } from './record-run.js';
 import { keyOf } from './store-core.js';
 import type { StoreCore } from './store-core.js';
 
-/** Records and bytes that one step hashes: about two milliseconds. */
-const stepRecordsMax = 2000;
-const stepBytesMax = 1024 * 1024;
+/** The most records and bytes that one step hashes, which takes about two milliseconds. */
+const STEP_RECORDS_MAX = 2000;
+const STEP_BYTES_MAX = 1024 * 1024;
 
-const underscore = 0x5f;
-const tombstoneMark = 0x74;
+const UNDERSCORE = 0x5f;
+const TOMBSTONE_MARK = 0x74;
 
-/** Etcd's buckets in the order of its Hash. Each exists in every store of etcd's, if only empty. */
-const bucketsInOrder: readonly (BucketName | 'key')[] = [
+/**
+ * etcd's buckets, in the order in which its `Hash` reads them. Every etcd store has all of them, even if they are
+ * empty.
+ */
+const BUCKETS_IN_ORDER: readonly (BucketName | 'key')[] = [
   'alarm',
   'auth',
   'authRoles',
@@ -37,44 +40,47 @@ const bucketsInOrder: readonly (BucketName | 'key')[] = [
   'members_removed',
   'meta',
 ];
-/** Meta entries that differ between members by right. */
-const ignoredMeta: ReadonlySet<string> = new Set(['consistent_index', 'term', 'storageVersion']);
+/** The rows of the bucket `meta` that `Hash` skips, because they legitimately differ between members. */
+const IGNORED_META: ReadonlySet<string> = new Set(['consistent_index', 'term', 'storageVersion']);
 
-/** A generator that yields after each step, as a task. `release` runs once, at the end or when given up. */
+/**
+ * Wraps a generator that yields after each step as a `SlicedTask`. `release` is called when the task finishes, fails or
+ * is closed.
+ */
 class GeneratorTask<T> implements SlicedTask<T> {
-  private readonly steps: Generator<undefined, T>;
-  private readonly release: () => void;
+  readonly #steps: Generator<undefined, T>;
+  readonly #release: () => void;
 
   constructor(steps: Generator<undefined, T>, release: () => void) {
-    this.steps = steps;
-    this.release = release;
+    this.#steps = steps;
+    this.#release = release;
   }
 
   step(): T | undefined {
     try {
-      const { done, value } = this.steps.next();
+      const { done, value } = this.#steps.next();
       if (done !== true) return undefined;
-      this.release();
+      this.#release();
       return value;
     } catch (error) {
-      this.release();
+      this.#release();
       throw error;
     }
   }
 
   close(): void {
-    this.release();
+    this.#release();
   }
 }
 
-/** CRC-32C over record keys and values in etcd's form. */
+/** Computes a CRC-32C over records, laid out as etcd stores them: the revision key, then the KeyValue. */
 export class RecordHasher {
-  private crc = 0;
-  private readonly key = new Uint8Array(18);
+  #crc = 0;
+  readonly #key = new Uint8Array(18);
 
   constructor() {
-    this.key[8] = underscore;
-    this.key[17] = tombstoneMark;
+    this.#key[8] = UNDERSCORE;
+    this.#key[17] = TOMBSTONE_MARK;
   }
 
   name(name: string): void {
@@ -82,25 +88,29 @@ export class RecordHasher {
   }
 
   bytes(bytes: Uint8Array): void {
-    this.crc = crc32c(bytes, 0, bytes.length, this.crc);
+    this.#crc = crc32c(bytes, 0, bytes.length, this.#crc);
   }
 
-  /** Feeds the record that a run over `bytes` is at. */
+  /** Adds the record that the cursor is on to the hash. `bytes` is the buffer that the cursor iterates over. */
   record({ head }: RecordRun, bytes: Uint8Array): void {
-    writeUint53(this.key, 0, head.main);
-    writeUint53(this.key, 9, head.sub);
-    this.crc = crc32c(this.key, 0, head.isTombstone ? 18 : 17, this.crc);
-    this.crc = crc32c(bytes, head.keyValueStart, head.headEnd, this.crc);
-    // The run has verified that of the tail.
-    this.crc = joinChecksums(this.crc, head.tailChecksum, head.tailBytes);
+    writeUint53(this.#key, 0, head.main);
+    writeUint53(this.#key, 9, head.sub);
+    this.#crc = crc32c(this.#key, 0, head.isTombstone ? 18 : 17, this.#crc);
+    this.#crc = crc32c(bytes, head.keyValueStart, head.headEnd, this.#crc);
+    // Combine the stored checksum of the record's value and lease into the hash, instead of reading the value again.
+    // The cursor has already verified that checksum.
+    this.#crc = joinChecksums(this.#crc, head.tailChecksum, head.tailBytes);
   }
 
   get value(): number {
-    return this.crc;
+    return this.#crc;
   }
 }
 
-/** HashKV at `revision`, against the compaction revision of now. Holds back further compaction until done. */
+/**
+ * Starts a `HashKV` at `revision`, against the current compact revision. It pins that compact revision, so a later
+ * compaction removes nothing until the hash is done.
+ */
 export function hashKvTask(core: StoreCore, revision: number): SlicedTask<KeyValueHash> {
   const compactRevision = core.state.scheduledCompactRevision;
   return new GeneratorTask(hashKvSteps(core, revision, compactRevision), core.pin(compactRevision));
@@ -113,11 +123,12 @@ function* hashKvSteps(
 ): Generator<undefined, KeyValueHash> {
   const hasher = new RecordHasher();
   hasher.name('key');
-  // Etcd's keep set is what a compaction at `revision` would leave. If that is empty, nothing is skipped by it, and what
-  // the compaction at `compactRevision` leaves is hashed, whether or not its removal is finished.
+  // Of the records at or below the compact revision, etcd hashes only those in its "keep set": those that a compaction
+  // at `revision` would retain. If that set is empty, etcd skips nothing, and so hashes all that the compaction at
+  // `compactRevision` has left. We hash those same records, whether or not our removal has finished.
   const keepAt = compactRevision >= 0 && anyKeyAt(core, revision) ? revision : compactRevision;
   for (let after = 0; ;) {
-    const bytes = core.backend.scanRecords(after + 1, stepRecordsMax, stepBytesMax);
+    const bytes = core.backend.scanRecords(after + 1, STEP_RECORDS_MAX, STEP_BYTES_MAX);
     if (bytes.length === 0) break;
     const run = core.records(bytes, after);
     let past = false;
@@ -141,29 +152,36 @@ function* hashKvSteps(
 }
 
 /**
- * True when the record that `run` is at is the put that a read of its key at `at` would return. Never for a tombstone: the one
- * that stays at exactly the compaction revision is left out by etcd, too.
+ * Whether the current record of the cursor `run` is the put that a read of its key at revision `at` would return. It is
+ * never true of a tombstone. A tombstone at exactly the compact revision stays in the store, but etcd leaves it out of
+ * the hash too.
  */
 function keeps(core: StoreCore, bytes: Uint8Array, run: RecordRun, at: number): boolean {
   const entry = core.index.find(keyOf(run.head, bytes));
   return entry > 0 && core.index.seqAt(entry, at) === run.seq;
 }
 
-/** True when any key exists at `revision`. Ends at the first: O(n) only in a store of tombstones. */
+/**
+ * Whether any key exists at `revision`. The search stops at the first one, so it takes O(n) only if nearly all keys are
+ * deleted.
+ */
 function anyKeyAt(core: StoreCore, revision: number): boolean {
   const matches = { seqs: [], slots: [] };
   core.index.collect('' as Key, undefined, revision, 1, Infinity, matches);
   return matches.seqs.length > 0;
 }
 
-/** Hash: everything, as of now. For tests, as in etcd: changes between steps may or may not be included. */
+/**
+ * Starts a `Hash` of all buckets and records. As in etcd, it is meant for tests. Changes made between its steps may or
+ * may not be included.
+ */
 export function hashAllTask(core: StoreCore): SlicedTask<number> {
   return new GeneratorTask(hashAllSteps(core), core.pin(core.state.scheduledCompactRevision));
 }
 
 function* hashAllSteps(core: StoreCore): Generator<undefined, number> {
   const hasher = new RecordHasher();
-  for (const name of bucketsInOrder) {
+  for (const name of BUCKETS_IN_ORDER) {
     hasher.name(name);
     if (name === 'key') yield* feedRecords(core, hasher);
     else if (name === 'meta') feedMeta(core, hasher);
@@ -182,7 +200,7 @@ function* hashAllSteps(core: StoreCore): Generator<undefined, number> {
 function* feedRecords(core: StoreCore, hasher: RecordHasher): Generator<undefined, void> {
   for (let after = 0; ;) {
     core.guard();
-    const bytes = core.backend.scanRecords(after + 1, stepRecordsMax, stepBytesMax);
+    const bytes = core.backend.scanRecords(after + 1, STEP_RECORDS_MAX, STEP_BYTES_MAX);
     if (bytes.length === 0) return;
     const run = core.records(bytes, after);
     while (run.next()) {
@@ -193,12 +211,15 @@ function* feedRecords(core: StoreCore, hasher: RecordHasher): Generator<undefine
   }
 }
 
-/** The meta bucket as etcd has it: its rows here, and the two compaction marks, which are in the state row. */
+/**
+ * Hashes the bucket `meta` as etcd would store it: our rows of that bucket, plus the scheduled and finished compact
+ * revisions, which this store keeps elsewhere (in its state row).
+ */
 function feedMeta(core: StoreCore, hasher: RecordHasher): void {
   const entries = new Map<string, Uint8Array>();
   for (const [key, value] of new Bucket(core, 'meta').entries()) {
     const name = Buffer.from(key).toString('latin1');
-    if (!ignoredMeta.has(name)) entries.set(name, value);
+    if (!IGNORED_META.has(name)) entries.set(name, value);
   }
   const { scheduledCompactRevision, finishedCompactRevision } = core.state;
   if (scheduledCompactRevision >= 0) {
@@ -213,10 +234,10 @@ function feedMeta(core: StoreCore, hasher: RecordHasher): void {
   }
 }
 
-/** A revision with sub 0 in record-key form. */
+/** Encodes a main revision with sub-revision 0 as etcd's 17-byte revision key. */
 function revisionKey(main: number): Uint8Array {
   const bytes = new Uint8Array(17);
   writeUint53(bytes, 0, main);
-  bytes[8] = underscore;
+  bytes[8] = UNDERSCORE;
   return bytes;
 }

@@ -1,6 +1,7 @@
-// Reliable, ordered and atomic catch-up: every event once, in order, no revision split between batches.
+// Tests reading the events of past revisions: every event is returned once and in order, and no revision is split
+// between batches.
 import { describe, expect, it } from 'vitest';
-import { bytes, everything, key, noLease, request, rev, textOf } from '../test/scratch.js';
+import { bytes, EVERYTHING, key, NO_LEASE, request, rev, textOf } from '../test/scratch.js';
 import type { HistoryBatch, HistoryQuery } from './api.js';
 import { MemoryBackend } from './testing/memory-backend.js';
 import { MvccStore } from './store.js';
@@ -10,7 +11,7 @@ async function filled(requests: number, keysPerRequest: number): Promise<MvccSto
   const txn = store.begin();
   for (let i = 0; i < requests; i++) {
     txn.beginRequest();
-    for (let j = 0; j < keysPerRequest; j++) txn.put(key(`k${j}`), bytes(`${i}`), noLease);
+    for (let j = 0; j < keysPerRequest; j++) txn.put(key(`k${j}`), bytes(`${i}`), NO_LEASE);
     txn.endRequest();
   }
   txn.end();
@@ -35,7 +36,7 @@ describe('history', () => {
     ['revisions larger than a batch', 3, 2500],
   ])('never splits a revision: %s', async (_name, requests, keysPerRequest) => {
     const store = await filled(requests, keysPerRequest);
-    const found = batches(store, { range: everything, from: rev(2) });
+    const found = batches(store, { range: EVERYTHING, from: rev(2) });
     const events = found.flatMap((batch) => batch.events);
     expect(events).toHaveLength(requests * keysPerRequest);
     expect(events.map((e) => textOf(e.kv))).toEqual(
@@ -68,7 +69,7 @@ describe('history', () => {
 
   it('is empty when the window is ahead of the store, and when nothing matches', async () => {
     const store = await filled(5, 1);
-    expect(batches(store, { range: everything, from: rev(7) })).toEqual([
+    expect(batches(store, { range: EVERYTHING, from: rev(7) })).toEqual([
       { events: [], throughRevision: 6, done: true },
     ]);
     expect(batches(store, { range: { type: 'from', start: key('z') }, from: rev(2) })).toEqual([
@@ -78,16 +79,16 @@ describe('history', () => {
 
   it('tells that its position was compacted, even between batches', async () => {
     const store = await filled(3000, 1);
-    const cursor = store.history({ range: everything, from: rev(2) });
+    const cursor = store.history({ range: EVERYTHING, from: rev(2) });
     expect(cursor.next()).toMatchObject({ done: false });
     const txn = store.begin();
     txn.compact(rev(2500));
     txn.end();
     expect(cursor.next()).toEqual({ type: 'compacted', compactRevision: 2500 });
-    expect(store.history({ range: everything, from: rev(2499) }).next()).toMatchObject({
+    expect(store.history({ range: EVERYTHING, from: rev(2499) }).next()).toMatchObject({
       type: 'compacted',
     });
-    expect(store.history({ range: everything, from: rev(2500) }).next()).toMatchObject({
+    expect(store.history({ range: EVERYTHING, from: rev(2500) }).next()).toMatchObject({
       done: true,
     });
   });
@@ -95,12 +96,12 @@ describe('history', () => {
   it('finds where to start among gaps that compaction left', async () => {
     const store = await filled(300, 1);
     const txn = store.begin();
-    request(txn, () => txn.put(key('other'), bytes(''), noLease));
+    request(txn, () => txn.put(key('other'), bytes(''), NO_LEASE));
     txn.compact(rev(290));
     txn.end();
     while (store.compactSlice() === 'more');
     for (let from = 290; from <= 302; from++) {
-      const events = batches(store, { range: everything, from: rev(from) }).flatMap(
+      const events = batches(store, { range: EVERYTHING, from: rev(from) }).flatMap(
         (b) => b.events,
       );
       expect(events.map((e) => e.kv.modRevision)).toEqual(

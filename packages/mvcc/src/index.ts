@@ -31,7 +31,7 @@ export type {
   StoreSource,
   VerifiableSource,
 } from './backend/image-form.js';
-export { SqliteSource } from './backend/sqlite-source.js';
+export { SqliteSource } from './backend/sqlite/sqlite-source.js';
 export type { BackendFormats, RevisionTime } from './backend/format-port.js';
 export { decodeFeatureSet, encodeFeatureSet, featureSetKey } from './formats/feature-set.js';
 export type { FeatureSet } from './formats/feature-set.js';
@@ -43,7 +43,7 @@ export { InvariantError } from '@kv/wire';
 export { keyFromBytes, keyToBytes } from './key.js';
 export { KvHashBuilder } from './kv-hash-builder.js';
 export type { BuiltHash } from './kv-hash-builder.js';
-export { rangeEnd } from './key-range.js';
+export { rangeEnd, rangeStart } from './key-range.js';
 export { defaultMvccLimits } from './limits.js';
 export type { MvccLimits } from './limits.js';
 export type { Key, KeyRange, LeaseId, Revision, StoredKeyValue, StoreEvent } from './model.js';
@@ -74,12 +74,14 @@ export type { ReaderMemory } from './range-reader.js';
 export { sortInSteps } from './sort-in-steps.js';
 export { COST_US, finishSteps, WorkMeter } from './work-meter.js';
 export type { Steps } from './work-meter.js';
-export { LockFile } from './backend/lock-file.js';
-export { SqliteBackend } from './backend/sqlite-backend.js';
-export type { SqliteBackendOptions } from './backend/sqlite-backend.js';
+export { LockFile } from './backend/sqlite/lock-file.js';
+export { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
+export type { SqliteBackendOptions } from './backend/sqlite/sqlite-backend.js';
 export type { CompactProgress } from './compaction.js';
 export { StoreContents } from './store-contents.js';
 export type { StoredRecords, StorePosition } from './store-contents.js';
 export { MvccStore } from './store.js';
+export { isTableName } from './tables.js';
+export type { RowReplacer, RowStamp, TableName, TableReader, TableWriter } from './tables.js';
 export { verifyStore } from './verification.js';
 export { valueOf } from './codec/record.js';

@@ -1,6 +1,6 @@
 /**
- * Goal: a run that is checked as a whole says the same as one that is checked record by record. Method: every byte of a run damaged in turn, and
- * checksums of random pieces.
+ * Goal: verifying a buffer of consecutive records with one combined checksum gives the same result as verifying each
+ * record. Method: damage each byte of a buffer in turn, and combine the checksums of random pieces.
  */
 import { crc32c } from '@kv/wire/crc32c';
 import fc from 'fast-check';

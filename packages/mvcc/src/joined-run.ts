@@ -1,6 +1,7 @@
 /**
- * Walks a run of records as {@link RecordRun} does, for whoever drops all that was made of them if one is damaged. Their checksums are joined
- * to that of the whole run, which is then computed in one piece.
+ * Iterates over a buffer of records like {@link RecordRun}, but faster: it combines the records' stored checksums, and
+ * verifies the whole buffer with one CRC at the end. Damage may thus be detected only after damaged records were
+ * returned, so the caller must discard everything that it derived from the buffer if `next` throws.
  */
 import { HeadReader } from './codec/record.js';
 import { corruptError } from './errors.js';
@@ -8,19 +9,24 @@ import { JoinedChecksum } from './join-checksums.js';
 import { RecordRun } from './record-run.js';
 
 export class JoinedRun {
-  /** Sequence number of the record at hand; before the first, the one that it must be above. */
+  /**
+   * The sequence number of the current record. Before the first record, it is the number that the first must exceed.
+   */
   seq: number;
-  /** Where the record at hand ends. */
+  /** The offset at which the current record ends. */
   end = 0;
   readonly head: HeadReader;
-  private readonly bytes: Uint8Array;
-  private readonly withTails: boolean;
-  private readonly after: number;
-  private readonly where: string;
-  /** Of all records so far. */
-  private readonly checksum = new JoinedChecksum();
+  readonly #bytes: Uint8Array;
+  readonly #withTails: boolean;
+  readonly #after: number;
+  readonly #where: string;
+  /** The combined checksum of all records so far. */
+  readonly #checksum = new JoinedChecksum();
 
-  /** Over `scanRecords`, or `scanHeads` without tails. `where` names the store in errors. */
+  /**
+   * `bytes` is the result of the backend's `scanRecords` or, if `withTails` is false, of `scanHeads`. `where` names the
+   * store in errors.
+   */
   constructor(
     head: HeadReader,
     bytes: Uint8Array,
@@ -29,33 +35,42 @@ export class JoinedRun {
     where: string,
   ) {
     this.head = head;
-    this.bytes = bytes;
-    this.withTails = withTails;
-    this.after = after;
+    this.#bytes = bytes;
+    this.#withTails = withTails;
+    this.#after = after;
     this.seq = after;
-    this.where = where;
+    this.#where = where;
   }
 
-  /** Moves to the next record; false at the end. MvccError `corrupt` if any was damaged: at the end, or before. */
+  /**
+   * Advances to the next record, and returns false at the end. Throws MvccError `corrupt` if any record is damaged, at
+   * the latest when it reaches the end.
+   */
   next(): boolean {
-    const { bytes, head, end: start } = this;
+    const bytes = this.#bytes;
+    const head = this.head;
+    const start = this.end;
     if (start >= bytes.length) {
-      if (!this.checksum.isOf(bytes)) throw this.damage();
+      if (!this.#checksum.isOf(bytes)) throw this.#damage();
       return false;
     }
-    if (!head.parse(bytes, start, bytes.length) || head.seq <= this.seq) throw this.damage();
-    this.checksum.add(head, bytes, start, this.withTails);
-    this.end = head.headEnd + (this.withTails ? head.tailBytes : 0);
-    if (this.end > bytes.length) throw this.damage();
+    if (!head.parse(bytes, start, bytes.length) || head.seq <= this.seq) throw this.#damage();
+    this.#checksum.add(head, bytes, start, this.#withTails);
+    this.end = head.headEnd + (this.#withTails ? head.tailBytes : 0);
+    if (this.end > bytes.length) throw this.#damage();
     this.seq = head.seq;
     return true;
   }
 
-  /** What is wrong with the first damaged record; undefined if none is. */
+  /**
+   * Verifies the records one by one, and returns the error for the first damaged one, or undefined if all are intact.
+   */
   problem(): Error | undefined {
-    const { bytes, after, where } = this;
+    const bytes = this.#bytes;
+    const after = this.#after;
+    const where = this.#where;
     const head = new HeadReader();
-    const run = this.withTails
+    const run = this.#withTails
       ? RecordRun.records(head, bytes, after, where)
       : RecordRun.heads(head, bytes, after, where);
     try {
@@ -66,8 +81,8 @@ export class JoinedRun {
     }
   }
 
-  private damage(): Error {
-    const reason = `the checksums of the records after ${this.after} do not match`;
-    return this.problem() ?? corruptError(this.where, reason);
+  #damage(): Error {
+    const reason = `the checksums of the records after ${this.#after} do not match`;
+    return this.problem() ?? corruptError(this.#where, reason);
   }
 }

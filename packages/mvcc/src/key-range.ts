@@ -1,7 +1,7 @@
-/** Key ranges as half-open intervals: what every walk over the index and every filter of events asks. */
+/** Treats key ranges as half-open intervals, for walks over the index and for filtering events. */
 import type { Key, KeyRange } from './model.js';
 
-/** The first key that can be in `range`, inclusive. */
+/** Returns the inclusive lower bound of the range. */
 export function rangeStart(range: KeyRange): Key {
   switch (range.type) {
     case 'single':
@@ -14,7 +14,7 @@ export function rangeStart(range: KeyRange): Key {
   }
 }
 
-/** The first key past `range`, exclusive; undefined when the range is open above. */
+/** Returns the exclusive upper bound of the range, or undefined if it has none. */
 export function rangeEnd(range: KeyRange): Key | undefined {
   switch (range.type) {
     case 'single':

@@ -1,4 +1,4 @@
-/** Bytes to `Key` and back: the edge between wire bytes and the strings that the store works with. */
+/** Converts between the key bytes of the wire format and `Key`, the latin1 strings that the store works with. */
 import { Buffer } from 'node:buffer';
 import type { Key } from './model.js';
 

@@ -1,8 +1,9 @@
-// Nothing that was durable is lost by kill -9, and nothing is left half done. Method: see `testing/killed-store.ts`.
+// Tests that `kill -9` loses nothing that was durable, and leaves no entry half applied. `testing/killed-store.ts`
+// describes the method.
 import { join } from 'node:path';
 import { it } from 'vitest';
 import { scratch } from '../test/scratch.js';
-import { SqliteBackend } from './backend/sqlite-backend.js';
+import { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
 import { surviveKills } from './testing/killed-store.js';
 
 const rounds = Number(process.env['KILLS'] ?? 6);
@@ -14,7 +15,7 @@ it.each([
 ])(
   `survives ${rounds} kills on the same files, written by %s`,
   async (_name, child) => {
-    const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e6));
+    const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
     console.log(`kill -9: SEED=${seed}`);
     const program = join(import.meta.dirname, '../test', child);
     const open = (at: string): Promise<SqliteBackend> => SqliteBackend.open(at);

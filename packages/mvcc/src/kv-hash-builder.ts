@@ -12,7 +12,7 @@ import type { StorePosition } from './store-contents.js';
 
 export interface BuiltHash {
   readonly revision: number;
-  /** -1 if the history was never compacted. */
+  /** The compact revision, or -1 if the store was never compacted. */
   readonly compactRevision: number;
   /** HashKV at `revision`. */
   readonly hash: number;
@@ -20,22 +20,23 @@ export interface BuiltHash {
 }
 
 /**
- * The numbers that are kept of a record. Keys are told apart by a hash of 64 bits, as a map of a million strings takes longer than the
- * whole build. A collision, with a chance of 3 in 100 million for that many keys, would make the reported hash wrong and harm no data.
+ * The fields that are kept for each record, as offsets into its row of 32-bit integers. Keys are identified by a 64-bit
+ * hash, because a map of a million strings would take longer than the whole build. A collision has a chance of 3 in 100
+ * million for that many keys. It would make the reported hash wrong, but harm no data.
  */
 const [CHECKSUM, BYTES, KEY_LOW, KEY_HIGH, MAIN_LOW, MAIN_HIGH, FIELDS] = [0, 1, 2, 3, 4, 5, 6];
 const CHUNK_BITS = 14;
 const CHUNK_RECORDS = 1 << CHUNK_BITS;
 const REVISION_KEY_BYTES = 17;
-/** The hash begins with the name of etcd's bucket. */
+/** etcd's HashKV begins with the name of its bucket of records, `key`. */
 const FIRST_CHECKSUM = crc32c(Buffer.from('key'));
-/** `joinChecksums` takes a length of 32 bits. */
+/** The most bytes that are combined at a time, because `joinChecksums` takes a 32-bit length. */
 const RUN_BYTES_MAX = 2 ** 30;
 
 export class KvHashBuilder {
   readonly #head = new HeadReader();
   readonly #views = new ViewCache();
-  /** etcd's key of a record: main revision, `_`, sub revision, and `t` for a tombstone. */
+  /** A buffer for etcd's revision key of a record: main revision, `_`, sub-revision, and `t` for a tombstone. */
   readonly #revisionKey = new DataView(Uint8Array.from(Buffer.from('00000000_00000000t')).buffer);
   #checksum = FIRST_CHECKSUM | 0;
   readonly #chunks: Int32Array[] = [];
@@ -45,12 +46,15 @@ export class KvHashBuilder {
   #sub = 0;
   #result: BuiltHash | undefined;
 
-  /** Undefined until `finish` was called. */
+  /** The HashKV of the store that was built. It is undefined until `finish` has been called. */
   get result(): BuiltHash | undefined {
     return this.#result;
   }
 
-  /** Adds the record that was just written at `bytes[start]`. Throws MvccError `corrupt` if it does not follow the one before. */
+  /**
+   * Adds the record that was just written at `bytes[start]`. Throws MvccError `corrupt` if its revision is not above
+   * that of the previous record.
+   */
   add(record: KeyValueRecord, bytes: Uint8Array, start: number): void {
     const head = this.#head;
     record.locate(head, bytes, start);
@@ -85,7 +89,7 @@ export class KvHashBuilder {
     const length = REVISION_KEY_BYTES + head.headEnd - head.keyValueStart + head.tailBytes;
     const chunk = this.#chunk;
     chunk[at + CHECKSUM] = this.#checksum;
-    // The revision key of a tombstone has one more byte. The sign marks it.
+    // The revision key of a tombstone is one byte longer. A negative length marks the record as a tombstone.
     chunk[at + BYTES] = isTombstone ? -(length + 1) : length;
     chunk[at + KEY_LOW] = low;
     chunk[at + KEY_HIGH] = high;
@@ -107,7 +111,9 @@ export class KvHashBuilder {
       while (record < this.#count && !isHidden(record) && bytes < RUN_BYTES_MAX) {
         bytes += Math.abs(this.#field(record++, BYTES));
       }
-      // A CRC is linear: this replaces what `before` contributed to the checksum after the run with what `hash` contributes.
+      // Append these consecutive records, none of which compaction hides, to the hash. The running checksum after them
+      // covers all earlier records, hidden ones too. A CRC is linear, so the contribution of `before` (the running
+      // checksum before them) can be replaced with that of `hash`.
       hash = joinChecksums(hash ^ before, this.#field(record - 1, CHECKSUM), bytes);
     }
     this.#result = { revision, compactRevision, hash, records: this.#count };
@@ -123,8 +129,9 @@ export class KvHashBuilder {
   }
 
   /**
-   * For each record up to the compacted revision, 1 if HashKV leaves it out. It keeps those that are still the current value of their key.
-   * If no key is left at all, it keeps those that were current at the compacted revision.
+   * Returns a flag for each record at or below the compact revision, which is 1 if HashKV leaves the record out. HashKV
+   * includes such a record only if it is still the current value of its key. If no key exists at all, it includes the
+   * records that were current at the compact revision.
    */
   #findHidden(compactRevision: number): Uint8Array {
     let compacted = 0;
@@ -132,7 +139,8 @@ export class KvHashBuilder {
     const hidden = new Uint8Array(compacted);
     if (compacted === 0) return hidden;
     const repeated = this.#findRepeatedKeys();
-    // Open addressing. A slot has the high half of a key's hash, and the number of its newest record plus 1.
+    // A hash table with open addressing. Each slot holds the high half of a key's hash, and the number of the key's
+    // newest record plus 1.
     const bits = Math.ceil(Math.log2(1.5 * Math.min(this.#count, 2 * repeated.repeats) + 2));
     const slots = new Int32Array(2 << bits);
     const supersededLater: number[] = [];
@@ -168,11 +176,15 @@ export class KvHashBuilder {
 }
 
 /**
- * Tells which hashes may have been added more than once. After a compaction most keys have one record and need no place in a hash table.
- * The filter fits into the processor's cache, and the table does not.
+ * A bit filter that tells which key hashes may have been added more than once. After a compaction most keys have a
+ * single record, and need no slot in the hash table. The filter fits into the CPU cache, whereas a table of all keys
+ * would not.
  */
 class RepeatFilter {
-  /** The number of additions whose bit was already set. `mayHave` accepts at most twice as many of the added hashes, which sizes the table. */
+  /**
+   * How many added key hashes found their bit in the filter already set. `mayHave` accepts at most twice as many of the
+   * added hashes, so this number determines the size of the hash table.
+   */
   repeats = 0;
   readonly #once: Int32Array;
   readonly #twice: Int32Array;

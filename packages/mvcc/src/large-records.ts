@@ -5,13 +5,13 @@
  * know that they are 150 MB. It takes about 40 bytes per record of 16 KiB or more.
  */
 
-/** A KeyValue that is not in the table is smaller than this. */
+/** The size from which a record counts as large. An encoded KeyValue that is not in the table is smaller than this. */
 export const LARGE_RECORD_BYTES: number = 16 * 1024;
 
 export class LargeRecords {
   readonly #bytes = new Map<number, number>();
 
-  /** `bytes` is the length of the record's encoded KeyValue. */
+  /** Remembers the size of a record if it is large. `bytes` is the length of its encoded KeyValue. */
   add(seq: number, bytes: number): void {
     if (bytes >= LARGE_RECORD_BYTES) this.#bytes.set(seq, bytes);
   }

@@ -1,32 +1,44 @@
-/** Every bound of the store, with its default, unit and reason. */
+/** The configurable limits of the store, with their defaults, units and reasons. */
 
-/** Bounds that an owner may change. */
+/** The limits that the caller of `MvccStore.open` may override. */
 export interface MvccLimits {
   /**
-   * Bytes of records kept in memory, half of it for what was written last, half for what was read. Above it the oldest
-   * written ones are dropped, and the older half of those read.
+   * The bytes of records that are cached in memory: half for the most recently written records, and half for recently
+   * read ones. At the limit, the first cache drops its oldest records, and the second drops its older generation.
    */
   readonly recordCacheBytesMax: number;
   /**
-   * Batches that share one transaction of the backend: what a killed process repeats from the log. The last one waits for the commit, so
-   * with fewer than 100 that is a lone writer's p99.
+   * The most batches of log entries that share one transaction of the backend, and so the most that a killed process
+   * must replay from the Raft log. The last of these batches pays for the commit, so with a limit below 100, the commit
+   * determines the p99 latency of a single writer.
    */
   readonly commitBatchesMax: number;
-  /** Bytes that one transaction of the backend writes, more only for one batch: bounds the time of a commit. */
+  /**
+   * A transaction of the backend is committed once its batches have written this many bytes. This limits the duration
+   * of a commit.
+   */
   readonly commitBytesMax: number;
-  /** Records that one compaction slice examines (etcd's compaction-batch-limit). */
+  /** The most records that one compaction slice examines (etcd's compaction-batch-limit). */
   readonly compactionRecordsMax: number;
-  /** Keys that one step of a large read visits before it yields. */
+  /** The most keys that one step of a large read visits before it yields. */
   readonly readKeysPerStepMax: number;
-  /** Records that one step of a large read loads before it yields: about 4 us each when they are not in a cache. */
+  /**
+   * The most records that one step of a large read loads before it yields. Each takes about 4 µs if it is not cached.
+   */
   readonly readRecordsPerStepMax: number;
-  /** Bytes of records that one step of a large read, hash or history batch loads before it yields. */
+  /**
+   * The bytes of records that one step of a large read, or one batch of past events for a watcher, loads before it
+   * yields.
+   */
   readonly readBytesPerStepMax: number;
-  /** Free pages that one reclaiming slice gives back. */
+  /** The most free pages that one call of `reclaimSlice` returns to the file system. */
   readonly reclaimPagesMax: number;
-  /** Hashes of finished compactions that are kept (etcd: 10). */
+  /** The number of finished compactions whose hashes are kept. etcd keeps 10. */
   readonly compactionHashesMax: number;
-  /** Records from which on a store that is opened is read by a thread of its own, which takes 50 ms to start. */
+  /**
+   * When a store with at least this many records is opened, a worker thread reads ahead while the index is built.
+   * Smaller stores do without it, because the thread takes 50 ms to start.
+   */
   readonly readAheadRecordsMin: number;
 }
 

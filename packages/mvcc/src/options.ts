@@ -1,4 +1,7 @@
-/** What the owner of a store decides: limits, what open returns, outcomes of reads and of compaction, counts. */
+/**
+ * The options for opening a store, and the result types of its methods: unreadable revisions, snapshots, counts,
+ * hashes, and long tasks that run in steps.
+ */
 import type { BackendImage } from './backend/backend.js';
 import type { Revision } from './model.js';
 import type { MvccLimits } from './limits.js';
@@ -6,77 +9,86 @@ import type { MvccLimits } from './limits.js';
 export interface MvccOptions {
   readonly limits?: Partial<MvccLimits>;
   /**
-   * Runs O(n) checks of the index after each transaction. For tests and the simulator (etcd's `ETCD_VERIFY`).
+   * Whether to run O(n) consistency checks of the index after each batch. It is meant for tests and the simulator, like
+   * etcd's `ETCD_VERIFY`.
    */
   readonly verify?: boolean;
 }
 
-/** Why a read at a revision is impossible: an outcome, not an error. */
+/** The reason why a revision cannot be read. It is returned as a result, not thrown. */
 export type RevisionProblem =
-  /** `requested` is below `compactRevision`. */
+  /** The requested revision is below the compact revision. */
   | {
       readonly type: 'compacted';
       readonly requested: Revision;
       readonly compactRevision: Revision;
     }
-  /** `requested` is above `revision`, the newest. */
+  /** The requested revision is above `revision`, the store's newest. */
   | { readonly type: 'future'; readonly requested: Revision; readonly revision: Revision };
 
-/** What `WriteTxn.compact` decided. */
+/**
+ * The result of `WriteTxn.compact`: the compaction was scheduled, or its revision is already compacted or in the
+ * future.
+ */
 export type CompactOutcome = { readonly type: 'scheduled' } | RevisionProblem;
 
-/** Where the store stands in the log: the index and term of the last entry whose effects it holds. */
+/** The store's position in the Raft log: the index and term of the last entry whose effects it holds. */
 export interface ConsistentIndex {
   readonly index: number;
   readonly term: number;
 }
 
-/** A consistent copy of a store as a stream, and what it is a copy of. */
+/** A consistent copy of a store as a byte stream, with the log position and revision that it represents. */
 export interface StoreImage extends BackendImage {
-  /** Of the copy: it may be of a later batch than the last one at the call. */
+  /** The consistent index of the copy. It may belong to a batch that ended after the copy was requested. */
   readonly consistentIndex: ConsistentIndex;
-  /** Its newest revision. */
+  /** The newest revision in the copy. */
   readonly revision: number;
-  /** The configuration stored last at or before that index: JSON as etcd writes it. */
+  /** Raft's configuration as of the copy's consistent index, in the JSON that etcd writes. */
   readonly confState: Uint8Array | undefined;
 }
 
-/** Counts for metrics and status; each is O(1). */
+/** Counts of the store's contents, for metrics and status. Reading them takes constant time. */
 export interface StoreCounts {
-  /** Keys that exist. */
+  /** The number of keys that currently exist. */
   readonly liveKeys: number;
-  /** Keys in the index: with deleted ones that were not compacted yet. */
+  /** The number of keys in the index, including deleted keys that have not been compacted yet. */
   readonly indexedKeys: number;
-  /** Revisions in the index. */
+  /** The number of revisions in the index, summed over all keys. */
   readonly revisions: number;
-  /** Records in the caches of what was written and of what was read. */
+  /** The number of records in the caches of recently written and recently read records. */
   readonly cachedRecords: number;
-  /** Reads that hold their revision back from compaction. */
+  /** The number of pins. A reader holds a pin to keep compaction from removing its revision. */
   readonly pins: number;
 }
 
-/** What was done since the store was opened. Only grows. */
+/** Counters of the work done since the store was opened. They never decrease. */
 export interface StoreWork {
-  /** Keys and values of all puts. */
+  /** The total bytes of the keys and values of all puts. */
   readonly putBytes: number;
-  /** Records that compactions have removed. */
+  /** The number of records that compactions have removed. */
   readonly removedRecords: number;
 }
 
-/** Answer of HashKV. Comparable between members only if both revisions agree. */
+/**
+ * The result of HashKV. The hashes of two members are comparable only if `compactRevision` and `hashRevision` are both
+ * equal.
+ */
 export interface KeyValueHash {
-  /** CRC-32C, unsigned. */
+  /** The CRC-32C, as an unsigned integer. */
   readonly hash: number;
-  /** The compaction revision that the hash was computed against; -1 if never compacted. */
+  /** The compact revision that the hash was computed against, or -1 if the store was never compacted. */
   readonly compactRevision: Revision;
-  /** The revision that the hash covers. */
+  /** The newest revision that the hash covers. */
   readonly hashRevision: Revision;
 }
 
-/** A job that is driven in steps, none longer than some milliseconds. */
+/** A long task that its caller runs in steps, each of which takes at most a few milliseconds. */
 export interface SlicedTask<T> {
-  /** Does one slice. Returns undefined while there is more to do, the result once it is done. */
+  /** Runs one step. Returns undefined while there is more to do, and the result once the task is done. */
   step(): T | undefined;
-  /** Gives up and releases what the job holds. Idempotent; needless after the result. */
+  /**
+   * Abandons the task and releases its resources. It is idempotent, and not needed once `step` has returned the result.
+   */
   close(): void;
 }

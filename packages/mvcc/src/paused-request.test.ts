@@ -1,6 +1,7 @@
 /**
- * A request that pauses is invisible until it ends, and a crash keeps all of it or nothing. A seed chooses what happens in each pause: reads,
- * compaction, checkpoints, and copies of the files as a killed process would leave them. SEED repeats a run.
+ * A large request that pauses to let other code run is invisible until it ends, and a crash keeps all of it or nothing.
+ * A seed chooses what happens in each pause: reads, compaction, checkpoints, and copies of the files as a killed
+ * process would leave them. Set the environment variable `SEED` to repeat a test run.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
@@ -8,29 +9,29 @@ import { expect, it } from 'vitest';
 import {
   bytes,
   copyDatabase,
-  everything,
+  EVERYTHING,
   finish,
   key,
-  noLease,
+  NO_LEASE,
   pairsOf,
   request,
   rev,
   scratch,
 } from '../test/scratch.js';
-import { SqliteBackend } from './backend/sqlite-backend.js';
+import { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
 import { MvccStore } from './store.js';
 import { MemoryBackend } from './testing/index.js';
 import { WorkMeter } from './work-meter.js';
 
 const { path } = scratch();
-const seed = Number(process.env['SEED'] ?? Date.now() % 1e9);
+const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
 const KEYS = 1500;
 
 function fill(store: MvccStore): void {
   const txn = store.begin();
   for (const value of ['old', 'new']) {
     request(txn, () => {
-      for (let n = 0; n < KEYS; n++) txn.put(key(`k${n}`), bytes(value), noLease);
+      for (let n = 0; n < KEYS; n++) txn.put(key(`k${n}`), bytes(value), NO_LEASE);
     });
   }
   txn.compact(store.revision);
@@ -52,7 +53,7 @@ it(`a paused deletion is all or nothing for readers, copies and crashes (SEED=${
     const waiting: Promise<unknown>[] = [];
     const txn = store.begin();
     txn.beginRequest();
-    txn.put(key('a'), bytes('added'), noLease);
+    txn.put(key('a'), bytes('added'), NO_LEASE);
     const steps = txn.deleteInSteps({ type: 'from', start: key('k') }, new WorkMeter(0));
     let events = 0;
     for (const action of chosen) {
@@ -61,7 +62,7 @@ it(`a paused deletion is all or nothing for readers, copies and crashes (SEED=${
       const view = store.readNewest();
       expect([
         store.revision,
-        view.count(everything),
+        view.count(EVERYTHING),
         view.has(key('k0')),
         view.get(key('a')),
       ]).toEqual([3, KEYS, true, undefined]);
@@ -105,7 +106,7 @@ it('nothing can be written while a request is paused', async () => {
   const txn = store.begin();
   txn.beginRequest();
   txn.pause();
-  expect(() => txn.put(key('a'), bytes('1'), noLease)).toThrow(/in a request/);
+  expect(() => txn.put(key('a'), bytes('1'), NO_LEASE)).toThrow(/in a request/);
   expect(() => store.begin()).toThrow(/do not nest/);
   txn.resume();
   expect(txn.endRequest()).toEqual({ revision: 1, events: [] });

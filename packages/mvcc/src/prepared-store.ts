@@ -1,15 +1,20 @@
-/** A database that was verified and indexed, and can take the place of a store. */
+/**
+ * A database received from another member that has been verified and indexed, and is ready to replace the running
+ * store.
+ */
 import type { Key, LeaseId } from './model.js';
 import type { ConsistentIndex } from './options.js';
 import type { StoreCore } from './store-core.js';
 
 export class PreparedStore {
-  /** The file that it is in. */
+  /** The path of the database file. */
   readonly path: string;
   readonly consistentIndex: ConsistentIndex;
-  /** JSON as etcd writes it. */
+  /** Raft's configuration as of the consistent index, in the JSON that etcd writes. */
   readonly confState: Uint8Array | undefined;
-  /** Of the store that it is given to. Its backend is closed until then. */
+  /**
+   * The key index and the in-memory state that the store adopts in `install`. Their backend stays closed until then.
+   */
   readonly core: StoreCore;
   readonly leases: ReadonlyMap<Key, LeaseId>;
 

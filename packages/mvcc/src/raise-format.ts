@@ -5,7 +5,7 @@ import { revisionTimesFormat } from './formats/formats.js';
 import type { StoreCore } from './store-core.js';
 import { Digest } from './store-state.js';
 
-/** See `MvccStore.raiseFormat`. */
+/** Implements `MvccStore.raiseFormat`, which documents the rules. */
 export function raiseFormat(core: StoreCore, to: number): void {
   core.guard();
   invariant(core.inTransaction && !core.inRequest, 'the format rises between requests of a batch');

@@ -1,7 +1,8 @@
-// RangeRequest: filters, order, limit and the two quirks, against etcd's rules taken one after the other.
+// Tests the filters, sorting and limit of a RangeRequest, and etcd's two quirks, against a direct implementation of
+// etcd's rules.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { bytes, everything, finish, key, noLease, rev, textOf } from '../test/scratch.js';
+import { bytes, EVERYTHING, finish, key, NO_LEASE, rev, textOf } from '../test/scratch.js';
 import type { LeaseId, StoredKeyValue } from './model.js';
 import { orderChunk, RangeTask, readsKeysOnly, runRangeQuery } from './range-query.js';
 import type { RangeQuery, RangeSource } from './range-query.js';
@@ -9,7 +10,7 @@ import { MemoryBackend } from './testing/memory-backend.js';
 import { MvccStore } from './store.js';
 
 const plain: RangeQuery = {
-  range: everything,
+  range: EVERYTHING,
   limit: 0,
   sortOrder: 'none',
   sortTarget: 'key',
@@ -21,7 +22,7 @@ const plain: RangeQuery = {
   maxCreateRevision: 0,
 };
 
-/** Eight keys whose creation, modification, version and value orders all differ. */
+/** Creates a store with eight keys whose orders by create revision, mod revision, version and value all differ. */
 async function sample(): Promise<MvccStore> {
   const store = await MvccStore.open(new MemoryBackend(), { limits: { readKeysPerStepMax: 3 } });
   const txn = store.begin();
@@ -38,7 +39,7 @@ async function sample(): Promise<MvccStore> {
 const describePair = (kv: StoredKeyValue): string =>
   `${kv.key} ${textOf(kv) ?? ''} c${kv.createRevision} m${kv.modRevision} v${kv.version} l${kv.lease}`;
 
-/** The rules in order, over all pairs at once. */
+/** The reference implementation: applies etcd's rules one after another to all pairs in memory. */
 function byTheBook(
   all: readonly StoredKeyValue[],
   query: RangeQuery,
@@ -87,7 +88,7 @@ function byTheBook(
       ? describePair({
           ...kv,
           encoded: new Uint8Array(0),
-          lease: query.sortTarget === 'value' ? kv.lease : noLease,
+          lease: query.sortTarget === 'value' ? kv.lease : NO_LEASE,
         })
       : describePair(kv),
   );
@@ -96,7 +97,7 @@ function byTheBook(
 
 const bound = fc.constantFrom(0, 0, 0, 2, 5, 9, 12, 20);
 const queries: fc.Arbitrary<RangeQuery> = fc.record({
-  range: fc.constant(everything),
+  range: fc.constant(EVERYTHING),
   limit: fc.constantFrom(-1, 0, 1, 2, 7, 8, 9),
   sortOrder: fc.constantFrom('none', 'ascend', 'descend'),
   sortTarget: fc.constantFrom('key', 'version', 'create', 'mod', 'value'),
@@ -145,7 +146,7 @@ describe('a range query', () => {
     expect(task.step()).toBeUndefined();
     const txn = store.begin();
     txn.beginRequest();
-    txn.deleteRange(everything);
+    txn.deleteRange(EVERYTHING);
     txn.endRequest();
     txn.end();
     expect(finish(task)).toEqual(expected);
@@ -182,7 +183,7 @@ describe('a range query', () => {
       createRevision: rev(1 + (i % 7)),
       modRevision: rev(1 + ((i * 7919) % count)),
       version: 1 + (i % 13),
-      lease: noLease,
+      lease: NO_LEASE,
       encoded: new Uint8Array(0),
     });
     const all = Array.from({ length: count }, (_, i) => pair(i));
@@ -220,7 +221,7 @@ describe('a range query', () => {
     const query: RangeQuery = { ...plain, sortTarget: 'value', keysOnly: true };
     expect(readsKeysOnly(query)).toBe(false);
     expect(readsKeysOnly({ ...query, sortTarget: 'mod' })).toBe(true);
-    const cursor = store.readNewest().cursor(everything, { keysOnly: readsKeysOnly(query) });
+    const cursor = store.readNewest().cursor(EVERYTHING, { keysOnly: readsKeysOnly(query) });
     const chunk = orderChunk(query, cursor.next(3));
     cursor.close();
     expect(chunk.map((kv) => [kv.key, textOf(kv)])).toEqual([

@@ -1,6 +1,7 @@
 /**
- * The semantics of etcd's RangeRequest (count, filters, sort, limit, in this order, and two quirks worth copying), pure
- * and free of the wire: what it needs of the store is {@link RangeSource}.
+ * The semantics of etcd's RangeRequest: count, filter, sort and limit, in this order, including two quirks of etcd that
+ * `RangeTask` describes. The code is pure and independent of the wire format. It reads the store only through {@link
+ * RangeSource}.
  */
 import { encodeKeyOnly, valueOf } from './codec/record.js';
 import type { KeyRange, Revision, StoredKeyValue } from './model.js';
@@ -9,10 +10,10 @@ import type { SlicedTask } from './options.js';
 export type SortOrder = 'none' | 'ascend' | 'descend';
 export type SortTarget = 'key' | 'version' | 'create' | 'mod' | 'value';
 
-/** A RangeRequest, decoded and validated. Revisions of 0 in the four filters mean "off"; bounds are inclusive. */
+/** A decoded and validated RangeRequest. The four revision filters are inclusive bounds, and 0 disables a filter. */
 export interface RangeQuery {
   readonly range: KeyRange;
-  /** At most this many pairs; 0 or negative is no limit. */
+  /** The most pairs to return. 0 or a negative number means no limit. */
   readonly limit: number;
   readonly sortOrder: SortOrder;
   readonly sortTarget: SortTarget;
@@ -24,43 +25,50 @@ export interface RangeQuery {
   readonly maxCreateRevision: number;
 }
 
-/** What a RangeResponse holds besides its header. */
+/** The contents of a RangeResponse, without its header. */
 export interface RangeQueryResult {
   readonly kvs: readonly StoredKeyValue[];
-  /** Keys alive in the range at the read revision, before filters and limit. */
+  /** The number of keys in the range at the read revision, before filters and limit are applied. */
   readonly count: number;
-  /** True when `limit` cut the result. */
+  /** Whether `limit` cut the result short. */
   readonly more: boolean;
 }
 
-/** A walk over pairs in key order that can pause between turns of the event loop. */
+/** Iterates over key-value pairs in key order. The iteration can span several event-loop iterations. */
 export interface RangeCursor {
   /**
-   * The next pairs in key order, at most `keysMax` and at most what one turn of the event loop may cost; can be empty
-   * before the end. The array belongs to the caller.
+   * Returns the next pairs in key order: at most `keysMax`, and no more than can be read without blocking the event
+   * loop for long. The result can be empty before the end is reached. The caller owns the array.
    */
   next(keysMax: number): StoredKeyValue[];
-  /** True when there is nothing left. */
+  /** Whether the cursor has reached the end of its range. */
   readonly done: boolean;
-  /** Releases what an unfinished walk holds back from compaction. Idempotent. */
+  /**
+   * Releases the cursor's pin on its revision, which holds back compaction until the cursor is finished. Idempotent.
+   */
   close(): void;
 }
 
-/** The part of a read view that a query needs. */
+/** The part of a read view that a range query needs. */
 export interface RangeSource {
   readonly revision: Revision;
-  /** Keys alive in `range`. */
+  /** Counts the keys that exist in the range. */
   count(range: KeyRange): number;
-  /** Opens a walk; with `keysOnly` the pairs carry neither value nor lease and no value is read. */
+  /**
+   * Opens a cursor over the range. With `keysOnly`, the pairs have neither value nor lease, which saves reading the
+   * values.
+   */
   cursor(range: KeyRange, options: { readonly keysOnly: boolean }): RangeCursor;
 }
 
-/** How many pairs a whole-range walk asks for at a time; the cursor may return fewer. */
-const stepKeysMax = 10_000;
-/** Pairs that may wait to be sorted out, beside as many as the answer has. */
-const surplusPairsMax = 10_000;
+/** The most pairs that one step asks its cursor for. The cursor may return fewer. */
+const STEP_KEYS_MAX = 10_000;
+/**
+ * With a limit, a query collects up to twice the limit plus this many pairs before it sorts them and drops the excess.
+ */
+const SURPLUS_PAIRS_MAX = 10_000;
 
-/** Filters of a query that are on. */
+/** Whether the query has any of the four revision filters. */
 export function hasFilter(query: RangeQuery): boolean {
   return (
     query.minModRevision !== 0 ||
@@ -70,7 +78,7 @@ export function hasFilter(query: RangeQuery): boolean {
   );
 }
 
-/** True when the pair passes the filters: each bound inclusive, 0 is off. */
+/** Whether the pair passes the query's revision filters. Each bound is inclusive, and 0 disables it. */
 function passes(query: RangeQuery, kv: StoredKeyValue): boolean {
   const { maxModRevision, minModRevision, maxCreateRevision, minCreateRevision } = query;
   return (
@@ -110,7 +118,7 @@ function comparator(target: SortTarget): (a: StoredKeyValue, b: StoredKeyValue) 
   }
 }
 
-/** Sorts in place; pairs that compare equal stay ascending by key, also when descending. */
+/** Sorts the pairs in place. Pairs that compare equal stay in ascending key order, even in a descending sort. */
 function sortPairs(query: RangeQuery, kvs: StoredKeyValue[]): void {
   if (query.sortTarget === 'key' && query.sortOrder !== 'descend') return;
   const compare = comparator(query.sortTarget);
@@ -119,109 +127,130 @@ function sortPairs(query: RangeQuery, kvs: StoredKeyValue[]): void {
 }
 
 /**
- * A RangeRequest in steps, for ranges of any size. Quirks that are etcd's:
- * - with order `none` and no filter, only the first `limit + 1` pairs in key order are fetched, whatever the sort target;
- * - with `keysOnly`, the lease is 0 unless the target is `value`.
+ * Runs a RangeRequest of any size in steps. It reproduces two quirks of etcd:
+ * - With sort order `none` and no filter, only the first `limit + 1` pairs in key order are fetched, whatever the sort
+ * target.
+ * - With `keysOnly`, the lease is reported as 0 unless the sort target is `value`.
  *
- * Filtering happens as pairs arrive, and what a limit cuts off after sorting goes now and then: so memory is bounded by the
- * answer, not by the range.
+ * Pairs are filtered as they arrive, and those that the limit will cut off after sorting are dropped periodically.
+ * Memory is therefore bounded by the size of the response, not of the range.
  */
 export class RangeTask implements SlicedTask<RangeQueryResult> {
-  private readonly query: RangeQuery;
-  private kvs: StoredKeyValue[] = [];
-  private readonly fetchMax: number;
-  private readonly filtered: boolean;
-  private readonly cursor: RangeCursor | undefined;
-  private readonly count: number;
-  /** Whether every pair at hand will be in the answer as it is: nothing is cut by the limit after a sort, nothing loses its value. */
-  private readonly keepsAll: boolean;
-  private bytes = 0;
+  readonly #query: RangeQuery;
+  #kvs: StoredKeyValue[] = [];
+  readonly #fetchMax: number;
+  readonly #filtered: boolean;
+  readonly #cursor: RangeCursor | undefined;
+  readonly #count: number;
+  /**
+   * Whether the collected pairs go into the response as they are: no sort precedes the limit, and no pair has its value
+   * removed.
+   */
+  readonly #keepsAll: boolean;
+  #bytes = 0;
 
   constructor(source: RangeSource, query: RangeQuery) {
-    this.query = query;
-    this.filtered = hasFilter(query);
-    this.count = source.count(query.range);
-    // What comes in key order and stays in it may be cut early; and so is, wrongly but as in etcd, what has no order.
+    this.#query = query;
+    this.#filtered = hasFilter(query);
+    this.#count = source.count(query.range);
+    // A result in ascending key order can stop at the limit. etcd also stops early for sort order `none`, although that
+    // gives the wrong pairs for another sort target, and we do the same.
     const staysInOrder = query.sortTarget === 'key' && query.sortOrder !== 'descend';
-    const cutsEarly = staysInOrder || (query.sortOrder === 'none' && !this.filtered);
-    this.keepsAll = (query.limit <= 0 || cutsEarly) && readsKeysOnly(query) === query.keysOnly;
-    this.fetchMax = query.limit > 0 && cutsEarly ? query.limit + 1 : Infinity;
-    this.cursor =
-      query.countOnly || this.count === 0
+    const cutsEarly = staysInOrder || (query.sortOrder === 'none' && !this.#filtered);
+    this.#keepsAll = (query.limit <= 0 || cutsEarly) && readsKeysOnly(query) === query.keysOnly;
+    this.#fetchMax = query.limit > 0 && cutsEarly ? query.limit + 1 : Infinity;
+    this.#cursor =
+      query.countOnly || this.#count === 0
         ? undefined
         : source.cursor(query.range, { keysOnly: readsKeysOnly(query) });
   }
 
   step(): RangeQueryResult | undefined {
-    const { cursor, query } = this;
-    if (cursor === undefined) return { kvs: [], count: this.count, more: false };
-    // With a filter, how many pairs must be visited is unknown; without one, exactly what is missing.
-    const wanted = this.filtered ? stepKeysMax : this.fetchMax - this.kvs.length;
-    const pairs = cursor.next(Math.min(wanted, stepKeysMax));
-    this.keep(this.filtered ? pairs.filter((kv) => passes(query, kv)) : pairs);
-    this.sortOut();
-    if (!cursor.done && this.kvs.length < this.fetchMax) return undefined;
+    const cursor = this.#cursor;
+    const query = this.#query;
+    if (cursor === undefined) return { kvs: [], count: this.#count, more: false };
+    // With a filter, it is unknown how many pairs must be read. Without one, read exactly the number still missing.
+    const wanted = this.#filtered ? STEP_KEYS_MAX : this.#fetchMax - this.#kvs.length;
+    const pairs = cursor.next(Math.min(wanted, STEP_KEYS_MAX));
+    this.#keep(this.#filtered ? pairs.filter((kv) => passes(query, kv)) : pairs);
+    this.#dropExcess();
+    if (!cursor.done && this.#kvs.length < this.#fetchMax) return undefined;
     cursor.close();
-    return this.finish();
-  }
-
-  /** Bytes of pairs that the answer holds for certain, while it is not complete: what is too large is known before all is read. */
-  get answerBytesMin(): number {
-    return this.keepsAll ? this.bytes : 0;
-  }
-
-  /** Pairs at hand, for tests of the bound on memory. */
-  get pairsHeld(): number {
-    return this.kvs.length;
-  }
-
-  close(): void {
-    this.cursor?.close();
-  }
-
-  /** Takes the array over, and as many of its pairs as are still missing. */
-  private keep(pairs: StoredKeyValue[]): void {
-    const missing = this.fetchMax - this.kvs.length;
-    if (pairs.length > missing) pairs.length = missing;
-    for (const kv of pairs) this.bytes += kv.encoded.length;
-    if (this.kvs.length === 0) this.kvs = pairs;
-    else for (const kv of pairs) this.kvs.push(kv);
+    return this.#finish();
   }
 
   /**
-   * Drops what cannot be in the answer any more. One pair above the limit stays: it says that there is more. Pairs that come
-   * later and compare equal have greater keys and belong behind, where a stable sort leaves them.
+   * A lower bound on the size of the response's pairs, so that an oversized response can be refused before the whole
+   * range is read.
    */
-  private sortOut(): void {
-    const { kvs, query } = this;
-    if (query.limit <= 0 || kvs.length <= 2 * query.limit + surplusPairsMax) return;
+  get answerBytesMin(): number {
+    return this.#keepsAll ? this.#bytes : 0;
+  }
+
+  /** The number of pairs currently held, for tests of the memory bound. */
+  get pairsHeld(): number {
+    return this.#kvs.length;
+  }
+
+  close(): void {
+    this.#cursor?.close();
+  }
+
+  /**
+   * Adds these key-value pairs to the result, up to the number that the query has to fetch. It takes ownership of the
+   * array.
+   */
+  #keep(pairs: StoredKeyValue[]): void {
+    const missing = this.#fetchMax - this.#kvs.length;
+    if (pairs.length > missing) pairs.length = missing;
+    for (const kv of pairs) this.#bytes += kv.encoded.length;
+    if (this.#kvs.length === 0) this.#kvs = pairs;
+    else for (const kv of pairs) this.#kvs.push(kv);
+  }
+
+  /**
+   * Once many pairs have accumulated, sorts them and drops those that can no longer be in the response. One pair beyond
+   * the limit stays, to show that `more` must be set. Ties remain correct: an equal pair that arrives later has a
+   * greater key, so it belongs behind the kept ones, where the stable sort leaves it.
+   */
+  #dropExcess(): void {
+    const kvs = this.#kvs;
+    const query = this.#query;
+    if (query.limit <= 0 || kvs.length <= 2 * query.limit + SURPLUS_PAIRS_MAX) return;
     sortPairs(query, kvs);
     kvs.length = query.limit + 1;
   }
 
-  private finish(): RangeQueryResult {
-    const { kvs, query } = this;
+  #finish(): RangeQueryResult {
+    const kvs = this.#kvs;
+    const query = this.#query;
     sortPairs(query, kvs);
     const more = query.limit > 0 && kvs.length > query.limit;
     if (more) kvs.length = query.limit;
-    return { kvs: asAsked(query, kvs), count: this.count, more };
+    return { kvs: withoutSortValues(query, kvs), count: this.#count, more };
   }
 }
 
-/** Whether the index alone can answer: a sort by value needs the values, also when only keys are wanted. */
+/**
+ * Whether the query can be served without reading values. A sort by value needs them even if the client asked only for
+ * keys.
+ */
 export function readsKeysOnly(query: RangeQuery): boolean {
   return query.keysOnly && query.sortTarget !== 'value';
 }
 
-/** Takes away values that were read for sorting only. */
-function asAsked(query: RangeQuery, kvs: StoredKeyValue[]): StoredKeyValue[] {
+/** Removes the values from the result of a `keysOnly` query that had to read them for sorting. */
+function withoutSortValues(query: RangeQuery, kvs: StoredKeyValue[]): StoredKeyValue[] {
   return query.keysOnly && query.sortTarget === 'value' ? kvs.map(withoutValue) : kvs;
 }
 
-/** One chunk of a walk in key order, as RangeStream sends it: etcd sorts within a chunk where there is a target and no order. */
+/**
+ * Prepares one chunk of a RangeStream response, whose pairs were read in key order. If the query has a sort target but
+ * no sort order, etcd sorts within each chunk, and so does this.
+ */
 export function orderChunk(query: RangeQuery, kvs: StoredKeyValue[]): StoredKeyValue[] {
   sortPairs(query, kvs);
-  return asAsked(query, kvs);
+  return withoutSortValues(query, kvs);
 }
 
 export function withoutValue(kv: StoredKeyValue): StoredKeyValue {
@@ -229,7 +258,10 @@ export function withoutValue(kv: StoredKeyValue): StoredKeyValue {
   return { ...kv, encoded: encodeKeyOnly(key, createRevision, modRevision, version, lease) };
 }
 
-/** A whole RangeRequest at once and in memory. `RangeReader` gives the same result for ranges of any size. */
+/**
+ * Runs a whole RangeRequest at once and in memory. `RangeReader` gives the same result in bounded memory, for ranges of
+ * any size.
+ */
 export function runRangeQuery(source: RangeSource, query: RangeQuery): RangeQueryResult {
   const task = new RangeTask(source, query);
   for (;;) {

@@ -13,26 +13,38 @@ import { RecordGroup } from './record-group.js';
 import { SortedReferences } from './sorted-references.js';
 import type { Steps, WorkMeter } from './work-meter.js';
 
-/** Decides what a reader may hold between its steps. */
+/** Decides how much memory a range reader may hold between its steps. */
 export interface ReaderMemory {
-  /** Asks for memory without which the read cannot go on. */
+  /**
+   * Requests memory without which the read cannot continue, such as that for sorting. Returns false if it is refused.
+   */
   reserve(bytes: number): boolean;
-  /** Asks for memory that saves reading pairs a second time. */
+  /**
+   * Requests optional memory for keeping pairs, which saves reading them a second time. Returns false if it is refused.
+   */
   keep(bytes: number): boolean;
-  /** Returns memory that `keep` granted. */
+  /** The most that `keep` grants in total. A result that is known to be larger is not kept in part. */
+  readonly keptBytesMax?: number;
+  /** Releases memory that `keep` granted for holding key-value pairs. */
   drop(bytes: number): void;
-  /** The reader has loaded this many bytes that it does not keep. */
+  /**
+   * Reports that the reader has loaded this many bytes without keeping them, so that the caller can schedule a garbage
+   * collection.
+   */
   addGarbage?(bytes: number): void;
 }
 
-/** The memory that a pair takes in addition to its bytes. */
+/** The estimated memory of a pair's objects, in addition to its bytes. */
 const PAIR_OVERHEAD_BYTES = 240;
 
-/** Any number below 16 will do: in every response, the tag of a pair takes one byte. */
+/**
+ * The protobuf field number that is assumed when the size of the pairs is computed. Any number below 16 gives the same
+ * size, because its tag takes one byte, as the tag of the pairs does in every response.
+ */
 const PAIR_FIELD = 2;
 
 export class RangeReader {
-  /** Whether the limit cut something off. Known once all pairs were read or measured. */
+  /** Whether the limit cut the result short. It is known once all pairs have been read or measured. */
   more = false;
   /** The number of pairs in the result, and their size as a repeated protobuf field. Set by `measure`. */
   pairCount = 0;
@@ -43,18 +55,24 @@ export class RangeReader {
   readonly #end: Key | undefined;
   readonly #isFiltered: boolean;
   #count: number | undefined;
-  /** Where the walk of the index continues. Undefined at the end of the range. */
+  /** The key at which the walk of the index continues, or undefined at the end of the range. */
   #position: Key | undefined;
-  /** The keys before `#position`, and those of them that passed the filters. */
+  /** How many keys of the range have been visited so far, and how many of those passed the revision filters. */
   #walked = 0;
   #matched = 0;
   #isWalkOver = false;
   #sorted: SortedReferences | undefined;
-  /** The pairs that `next` has returned, if they come from `#sorted` or `#kept`. */
+  /**
+   * The number of pairs that `next` has returned from the sorted result (`#sorted`) or from the pairs that `measure`
+   * kept in memory (`#kept`).
+   */
   #returned = 0;
   #kept: (StoredKeyValue | undefined)[] | undefined;
   #isMeasured = false;
-  /** The size to assume for a small record: the average of the previous group. */
+  /**
+   * The size to assume for a record below 16 KiB when deciding how many records to load next: the average size in the
+   * previous load.
+   */
   #smallBytes = 2048;
 
   constructor(view: FixedView, query: RangeQuery, memory: ReaderMemory) {
@@ -83,12 +101,15 @@ export class RangeReader {
     return this.#sorted === undefined ? this.#isWalkOver : this.#returned === this.#sorted.length;
   }
 
-  /** Sorts if necessary, and computes the counts and the size. Returns false if the memory for sorting was refused. */
+  /**
+   * The first pass: sorts if necessary, and computes the counts and the encoded size of the result. Returns false if
+   * the memory for sorting was refused.
+   */
   *measure(meter: WorkMeter): Steps<boolean> {
     const { sortTarget, sortOrder } = this.#query;
     const isSorted = sortTarget !== 'key' || sortOrder === 'descend';
     if (isSorted && !(yield* this.#sort(meter))) return false;
-    let kept: StoredKeyValue[] | undefined = [];
+    let kept: StoredKeyValue[] | undefined = this.#isTooLargeToKeep() ? undefined : [];
     let keptBytes = 0;
     while (!this.done) {
       if (meter.isSpent) yield;
@@ -108,18 +129,22 @@ export class RangeReader {
   }
 
   /**
-   * The next pairs: about `bytesMax` at most, unless one pair is larger. The result can be empty before the end. Without `measure` before it,
-   * pairs come in key order, whatever order the query asks for.
+   * Returns the next pairs of the result: about `bytesMax` at most, unless a single pair is larger. The array can be
+   * empty before the end is reached. Unless `measure` has run first, pairs come in key order, whatever order the query
+   * asks for.
    */
   next(meter: WorkMeter, bytesMax: number, pairsMax: number = Infinity): StoredKeyValue[] {
     if (this.#kept !== undefined) return this.#takeKept(this.#kept, bytesMax);
-    // The second reading of a measured range must not look like a repeated request to the cache.
+    // Do not cache the pairs if `measure` has already read this range. The cache would mistake this second pass for a
+    // repeated request.
     const kvs = this.#load(this.#nextGroup(meter, bytesMax, pairsMax), !this.#isMeasured, meter);
     this.#memory.addGarbage?.(kvs.reduce((bytes, kv) => bytes + kv.encoded.length, 0));
     return kvs;
   }
 
-  /** Counts the keys that the walk has not reached. */
+  /**
+   * Completes `count` by counting the keys of the range that have not been visited, for example because of the limit.
+   */
   *finishCount(meter: WorkMeter): Steps<void> {
     if (this.#count !== undefined) return;
     const visit = (): boolean => {
@@ -131,6 +156,17 @@ export class RangeReader {
       this.#position = this.#view.walk(this.#position, this.#end, meter, visit);
     }
     this.#count = this.#walked;
+  }
+
+  /**
+   * Returns whether the number of pairs alone shows that they cannot be kept. Trying would load thousands of them
+   * twice.
+   */
+  #isTooLargeToKeep(): boolean {
+    const { limit, countOnly } = this.#query;
+    if (countOnly || this.#isFiltered) return false;
+    const pairs = limit > 0 ? Math.min(limit, this.count) : this.count;
+    return pairs * PAIR_OVERHEAD_BYTES > (this.#memory.keptBytesMax ?? Infinity);
   }
 
   #rewind(): void {
@@ -146,7 +182,7 @@ export class RangeReader {
     const sorted = new SortedReferences(this.#view, this.#query, (bytes) =>
       this.#memory.reserve(bytes),
     );
-    // Without an order and without filters, etcd sorts only the first `limit + 1` keys.
+    // With sort order `none` and no filters, etcd sorts only the first `limit + 1` keys.
     const cutsEarly = limit > 0 && sortOrder === 'none' && !this.#isFiltered;
     const add = (entry: number, seq: number): boolean => sorted.add(entry, seq, meter);
     while (!this.#isWalkOver) {
@@ -161,7 +197,10 @@ export class RangeReader {
     return true;
   }
 
-  /** Offers the keys that pass the filters to `take`, until it refuses one, the meter is spent, or there are more than `matchesMax`. */
+  /**
+   * Passes the keys that match the filters to `take`. It stops when `take` refuses a key, `meter` has used up the CPU
+   * time allowed for one step, or more than `matchesMax` keys have matched.
+   */
   #walk(matchesMax: number, meter: WorkMeter, take: (entry: number, seq: number) => boolean): void {
     if (this.#position === undefined) return;
     this.#position = this.#view.walk(this.#position, this.#end, meter, (entry, seq) => {
@@ -199,7 +238,10 @@ export class RangeReader {
     return group;
   }
 
-  /** Adds the next group to the size, and to `kept` if that is given. Returns the memory that its pairs take. */
+  /**
+   * Adds the next group of records to the computed size of the response, and appends their pairs to `kept` if that is
+   * given. Returns the memory that the loaded pairs take.
+   */
   #measureGroup(kept: StoredKeyValue[] | undefined, meter: WorkMeter): number {
     let group: IndexMatches = this.#nextGroup(meter, Infinity, Infinity);
     this.pairCount += group.seqs.length;
@@ -213,7 +255,10 @@ export class RangeReader {
     return memoryBytes;
   }
 
-  /** Adds the records whose size is known without reading them, and returns the others. */
+  /**
+   * Adds to the computed size of the response those records whose size is known without reading them, and returns the
+   * others.
+   */
   #measureKnown({ seqs, slots }: IndexMatches): IndexMatches {
     const unknown: IndexMatches = { seqs: [], slots: [] };
     for (const [i, seq] of seqs.entries()) {
@@ -264,7 +309,7 @@ function memoryOf(kv: StoredKeyValue): number {
   return kv.encoded.length + kv.key.length + PAIR_OVERHEAD_BYTES;
 }
 
-/** Both bounds are inclusive, and 0 turns a bound off. */
+/** Whether a revision is within a filter's bounds. Both bounds are inclusive, and 0 disables a bound. */
 function isWithin(value: number, min: number, max: number): boolean {
   return (min === 0 || value >= min) && (max === 0 || value <= max);
 }

@@ -1,4 +1,5 @@
-// Goal: recent records are found as they were, and memory is bounded. Method: a list of all records beside it.
+// Goal: the cache of recent records returns them unchanged, and its memory is bounded. Method: compare it with a list
+// of all records.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RecentRecords } from './recent-records.js';
@@ -7,7 +8,7 @@ function read(recent: RecentRecords, seq: number): Uint8Array | undefined {
   return recent.read(seq, (bytes, start, end) => new Uint8Array(bytes.subarray(start, end)));
 }
 
-/** A record with others around it: what memory, from where, up to where. */
+/** Returns a test record inside a larger buffer, as the buffer and the record's start and end. */
 function recordOf(i: number, size: number): readonly [Uint8Array, number, number] {
   const slab = new Uint8Array(size + 20).fill(255);
   return [slab.fill(i % 251, 10, size + 10), 10, size + 10];
@@ -15,7 +16,7 @@ function recordOf(i: number, size: number): readonly [Uint8Array, number, number
 
 describe('recent records', () => {
   it('are all found until the bound, then the newest', () => {
-    const seed = Number(process.env['SEED'] ?? Date.now() % 1e9);
+    const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
     console.log(`recent records: SEED=${seed}`);
     fc.assert(
       fc.property(
@@ -51,7 +52,7 @@ describe('recent records', () => {
     const recent = new RecentRecords(mebibyte);
     recent.add(1, ...recordOf(1, 1000));
     for (let seq = 2; seq <= 5000; seq++) recent.add(seq, ...recordOf(seq, 1000));
-    // Blocks of 256 KiB, of which a record may leave almost its size.
+    // The cache's blocks have 256 KiB, and each may leave almost the size of one record unused.
     expect(recent.count).toBeLessThanOrEqual(1048);
     expect(recent.count).toBeGreaterThan(3 * 262);
     recent.add(5001, ...recordOf(7, 2 * mebibyte));

@@ -1,6 +1,9 @@
-/** Goal: a range that is read again and again comes from memory, and no other displaces it. Method: count what the backend is asked for. */
+/**
+ * Goal: a range that is read repeatedly is served from the cache, and reading another range once does not evict it.
+ * Method: count the records read from the backend.
+ */
 import { beforeEach, expect, it } from 'vitest';
-import { key, noLease, request } from '../test/scratch.js';
+import { key, NO_LEASE, request } from '../test/scratch.js';
 import { valueOf } from './codec/record.js';
 import type { StoredKeyValue } from './model.js';
 import { MvccStore } from './store.js';
@@ -22,7 +25,7 @@ let store: MvccStore;
 function put(from: number, to: number, byte: number): void {
   const txn = store.begin();
   for (let n = from; n < to; n++) {
-    request(txn, () => txn.put(keyOf(n), new Uint8Array(1000).fill(byte), noLease));
+    request(txn, () => txn.put(keyOf(n), new Uint8Array(1000).fill(byte), NO_LEASE));
   }
   txn.end();
 }
@@ -38,7 +41,7 @@ function read(from: number, to: number): { kvs: StoredKeyValue[]; fromBackend: n
 
 beforeEach(async () => {
   backend = new CountingBackend();
-  // Room for some 400 pairs that were read, and for the 500 that were written last.
+  // This cache size has room for about 400 recently read pairs, and for the 500 that were written last.
   store = await MvccStore.open(backend, { limits: { recordCacheBytesMax: 1024 * 1024 } });
   put(0, 3000, 1);
 });

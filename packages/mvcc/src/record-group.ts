@@ -1,11 +1,20 @@
-/** Records that are loaded with one call of the backend: bounded in number and, before they are read, in bytes. */
+/**
+ * Collects the records that one call of the backend loads. A group is limited in its number of records, and also in
+ * bytes, by sizes that are known or estimated before anything is read.
+ */
 import type { FixedView } from './fixed-view.js';
 import type { IndexMatches } from './index/key-index.js';
 
-/** If every record is just too small for its size to be known, a group has 2 MiB. */
+/**
+ * The most records that one call of the backend loads. Only the sizes of large records are known in advance, so in the
+ * worst case, with every record just below 16 KiB, they have 2 MiB.
+ */
 const GROUP_RECORDS_MAX = 128;
 
-/** More bytes than this in one group would make a step too long. A single record may exceed it. */
+/**
+ * The most bytes of records that one call of the backend loads, because more would block the event loop for too long. A
+ * single record may exceed it.
+ */
 export const GROUP_BYTES_MAX: number = 256 * 1024;
 
 export class RecordGroup implements IndexMatches {
@@ -16,7 +25,7 @@ export class RecordGroup implements IndexMatches {
   readonly #smallBytes: number;
   #bytesLeft: number;
 
-  /** `smallBytes` is the size to assume for a record that is not large. */
+  /** `smallBytes` is the size to assume for a record below 16 KiB, whose exact size is not tracked. */
   constructor(
     view: FixedView,
     bytesMax: number,
@@ -29,7 +38,7 @@ export class RecordGroup implements IndexMatches {
     this.#recordsMax = Math.min(recordsMax, GROUP_RECORDS_MAX);
   }
 
-  /** Returns false, and adds nothing, if the record does not fit. The first one always fits. */
+  /** Adds a record to the group. Returns false, and adds nothing, if it does not fit. The first record always fits. */
   add(entry: number, seq: number): boolean {
     const { length } = this.seqs;
     const bytes = this.#view.largeBytesOf(seq) ?? this.#smallBytes;

@@ -1,17 +1,22 @@
-/** Walks the runs of bytes that a backend's scans return: verifies each record and that sequence numbers rise. */
+/**
+ * Iterates over a *run*: the buffer of concatenated records that a scan of the backend returns. It verifies each
+ * record's checksums, and that the sequence numbers rise.
+ */
 import type { HeadReader } from './codec/record.js';
 import { corruptError } from './errors.js';
 
-/** A cursor over one run. After `next` the head reader describes the record, which ends at `end`. */
+/** A cursor over a buffer of concatenated records. After each `next`, `head` describes the current record. */
 export class RecordRun {
-  /** Sequence number of the record at hand; before the first, the one that it must be above. */
+  /**
+   * The sequence number of the current record. Before the first record, it is the number that the first must exceed.
+   */
   seq: number;
-  /** Where the record at hand ends. */
+  /** The offset at which the current record ends. */
   end = 0;
   readonly head: HeadReader;
-  private readonly bytes: Uint8Array;
-  private readonly withTails: boolean;
-  private readonly where: string;
+  readonly #bytes: Uint8Array;
+  readonly #withTails: boolean;
+  readonly #where: string;
 
   private constructor(
     head: HeadReader,
@@ -21,40 +26,44 @@ export class RecordRun {
     where: string,
   ) {
     this.head = head;
-    this.bytes = bytes;
-    this.withTails = withTails;
+    this.#bytes = bytes;
+    this.#withTails = withTails;
     this.seq = after;
-    this.where = where;
+    this.#where = where;
   }
 
-  /** Over `scanHeads`; sequence numbers must be above `after`. `where` names the store in errors. */
+  /**
+   * Iterates over the result of the backend's `scanHeads`. All sequence numbers must be above `after`. `where` names
+   * the store in errors.
+   */
   static heads(head: HeadReader, bytes: Uint8Array, after: number, where: string): RecordRun {
     return new RecordRun(head, bytes, false, after, where);
   }
 
-  /** Over `scanRecords`. */
+  /** Iterates over the result of the backend's `scanRecords`, and verifies the values too. */
   static records(head: HeadReader, bytes: Uint8Array, after: number, where: string): RecordRun {
     return new RecordRun(head, bytes, true, after, where);
   }
 
-  /** Moves to the next record; false at the end. MvccError `corrupt` if it is damaged. */
+  /** Advances to the next record, and returns false at the end. Throws MvccError `corrupt` if the record is damaged. */
   next(): boolean {
-    const { bytes, head } = this;
+    const bytes = this.#bytes;
+    const head = this.head;
     if (this.end >= bytes.length) return false;
     const intact =
       head.read(bytes, this.end, bytes.length) &&
-      (!this.withTails || head.readTail(bytes, bytes.length));
+      (!this.#withTails || head.readTail(bytes, bytes.length));
     if (!intact) {
       throw corruptError(
-        this.where,
+        this.#where,
         `the record after ${this.seq}: ${head.problem ?? 'unreadable'}`,
       );
     }
     if (head.seq <= this.seq) {
-      throw corruptError(this.where, `record ${head.seq} follows record ${this.seq}`);
+      throw corruptError(this.#where, `record ${head.seq} follows record ${this.seq}`);
     }
     this.seq = head.seq;
-    this.end = head.headEnd + (this.withTails ? head.tailBytes : 0);
+    this.end = head.headEnd + (this.#withTails ? head.tailBytes : 0);
     return true;
   }
 }

@@ -1,4 +1,8 @@
-/** Opening: reads the state row, rebuilds the index from the heads of all records, and checks both against the digests. */
+/**
+ * Recovers a store's in-memory state when it is opened. It reads the state row (consistent index and revisions),
+ * rebuilds the key index from the heads of all records (the parts without the value), and checks the rows and records
+ * against the counts and checksum sums in the state row.
+ */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Backend } from './backend/backend.js';
 import { HeadReader } from './codec/record.js';
@@ -6,24 +10,28 @@ import { corruptError } from './errors.js';
 import { newerFormatError, revisionTimesFormat } from './formats/formats.js';
 import { JoinedRun } from './joined-run.js';
 import type { Key, LeaseId } from './model.js';
-import { keyOf, stateBucket, stateKey } from './store-core.js';
+import { keyOf, STATE_BUCKET, stateKey } from './store-core.js';
 import type { StoreCore } from './store-core.js';
 import { Digest, StoreState } from './store-state.js';
 import { verifyBuckets } from './verification.js';
 
-const headsPerScan = 4000;
-const bytesPerScan = 1024 * 1024;
+const HEADS_PER_SCAN = 4000;
+const BYTES_PER_SCAN = 1024 * 1024;
 
-/** Fills the core's state and index. Returns the lease of every live key that has one. */
+/**
+ * Loads the store's consistent index, revisions and key index into `core`. Returns the lease of every existing key that
+ * has one.
+ */
 export async function recover(core: StoreCore): Promise<Map<Key, LeaseId>> {
   const { format, newestFormat } = core;
   if (format > newestFormat) throw newerFormatError(core.backend.name, format, newestFormat);
-  const stored = core.backend.readRow(stateBucket, stateKey);
+  const stored = core.backend.readRow(STATE_BUCKET, stateKey);
   if (stored === undefined) {
     if (core.backend.scanHeads(0, 1, 1).length > 0) {
       throw corruptError(core.backend.name, 'there are records but no state row');
     }
-    // A store without keys may still have users and leases. Taking it for a new one would write a state that disowns them.
+    // A store without keys may still have users and leases. Treating it as a new store would write a state row whose
+    // count and checksum of all bucket rows omit them.
     if (core.backend.bucketNames().length > 0) {
       throw corruptError(core.backend.name, 'there are rows but no state row');
     }
@@ -34,7 +42,7 @@ export async function recover(core: StoreCore): Promise<Map<Key, LeaseId>> {
   }
   core.state = StoreState.decode(stored, core.backend.name);
   verifyBuckets(core.backend, core.state);
-  await inTurns(core.times.load());
+  await runWithYields(core.times.load());
   return restoreIndex(core);
 }
 
@@ -47,13 +55,14 @@ async function restoreIndex(core: StoreCore): Promise<Map<Key, LeaseId>> {
   const ahead =
     state.records.count < core.limits.readAheadRecordsMin
       ? undefined
-      : backend.headsAhead?.(1, headsPerScan, bytesPerScan);
+      : backend.headsAhead?.(1, HEADS_PER_SCAN, BYTES_PER_SCAN);
   for await (const bytes of ahead ?? scannedHeads(backend, position)) {
     const run = new JoinedRun(head, bytes, false, position.after, backend.name);
     try {
       restoreRun(core, run, bytes, position, { found, leases });
     } catch (error) {
-      // What a damaged record says may have led to anything.
+      // A buffer of records is verified only once it has been read to its end, so a damaged record may have caused this
+      // error. If so, report the damage instead.
       throw run.problem() ?? error;
     }
   }
@@ -67,21 +76,24 @@ async function restoreIndex(core: StoreCore): Promise<Map<Key, LeaseId>> {
   return leases;
 }
 
-/** All heads, with a turn of the event loop after each run. */
+/** Reads all records without their values, and yields to the event loop after each scan. */
 async function* scannedHeads(
   backend: Backend,
   position: { readonly after: number },
 ): AsyncGenerator<Uint8Array, void, undefined> {
   for (;;) {
-    const bytes = backend.scanHeads(position.after + 1, headsPerScan, bytesPerScan);
+    const bytes = backend.scanHeads(position.after + 1, HEADS_PER_SCAN, BYTES_PER_SCAN);
     if (bytes.length === 0) return;
     yield bytes;
     await nextTurn();
   }
 }
 
-/** Runs a task with a turn of the event loop between its steps: a store that comes from elsewhere is opened beside others' work. */
-export async function inTurns<T>(steps: Generator<undefined, T>): Promise<T> {
+/**
+ * Runs a generator to its end, and yields to the event loop between its steps. A received snapshot is opened while the
+ * member serves requests, and must not block them.
+ */
+export async function runWithYields<T>(steps: Generator<undefined, T>): Promise<T> {
   for (;;) {
     const { done, value } = steps.next();
     if (done === true) return value;
@@ -89,7 +101,10 @@ export async function inTurns<T>(steps: Generator<undefined, T>): Promise<T> {
   }
 }
 
-/** What one pass over the heads gathers. */
+/**
+ * The results of the scan of all records at start-up: their digest (count and sum of checksums), and the lease of each
+ * key.
+ */
 interface Gathered {
   readonly found: Digest;
   readonly leases: Map<Key, LeaseId>;

@@ -1,17 +1,18 @@
-// A store whose database is replaced under it: nothing of the old one is seen again, a damaged one is refused, a crash leaves either.
+// Tests replacing the database of a running store: nothing of the old one is seen again, a damaged replacement is
+// refused, and a crash leaves either the old or the new one.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import {
   bytes,
   copyDatabase,
   key,
-  noLease,
+  NO_LEASE,
   request,
   scratch,
   summary,
   viewOf,
 } from '../test/scratch.js';
-import { SqliteBackend } from './backend/sqlite-backend.js';
+import { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
 import type { LeaseId, Revision } from './model.js';
 import type { PreparedStore } from './prepared-store.js';
 import { MvccStore } from './store.js';
@@ -22,8 +23,8 @@ async function openStore(database = path()): Promise<MvccStore> {
   return MvccStore.open(await SqliteBackend.open(database), { verify: true });
 }
 
-/** Entries `from` to `to`, each a put of a key of its own. */
-function write(store: MvccStore, from: number, to: number, lease = noLease): void {
+/** Applies the entries `from` to `to`, each of which puts a different key. */
+function write(store: MvccStore, from: number, to: number, lease = NO_LEASE): void {
   for (let index = from; index <= to; index++) {
     const txn = store.begin();
     request(txn, () => txn.put(key(`key-${index}`), bytes('v'), lease));
@@ -32,7 +33,7 @@ function write(store: MvccStore, from: number, to: number, lease = noLease): voi
   }
 }
 
-/** A copy of the store in a file beside `beside`. */
+/** Exports a copy of the store into a file next to the path `beside`. */
 async function copyOf(store: MvccStore, beside: string): Promise<string> {
   const image = await store.exportImage();
   const parts: Uint8Array[] = [];
@@ -46,7 +47,7 @@ async function prepare(store: MvccStore, file: string): Promise<PreparedStore> {
   return store.prepare(file, await SqliteBackend.open(file, { locked: false }));
 }
 
-/** A store with five entries, and a copy of one with nine beside it. */
+/** Creates a store with five entries and, next to it, the copy of a store with nine. */
 async function pair(): Promise<{
   readonly database: string;
   readonly store: MvccStore;
@@ -110,11 +111,11 @@ describe('a store that is replaced', () => {
     const prepared = await prepare(store, file);
     for (let n = 0; n < 40; n++) {
       const txn = store.begin();
-      request(txn, () => txn.put(key(`large-${n}`), new Uint8Array(1_000_000), noLease));
+      request(txn, () => txn.put(key(`large-${n}`), new Uint8Array(1_000_000), NO_LEASE));
       txn.end();
     }
     await store.checkpoint();
-    // Under way when the store is replaced: 40 MB are copied in several parts.
+    // This export is still running when the store is replaced, because its 40 MB are copied in several parts.
     const early = store.exportImage();
     const installing = store.install(prepared);
     const asked = new Promise<void>((resolve, reject) => {

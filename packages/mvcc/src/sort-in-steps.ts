@@ -1,7 +1,9 @@
 /** A stable merge sort that can pause. The built-in sort would block the event loop for a second per million items. */
 import { COST_US, type Steps, type WorkMeter } from './work-meter.js';
 
-/** The meter is read once per this many comparisons. */
+/**
+ * The sort adds its estimated CPU time to the `WorkMeter`, and checks whether to yield, once per this many comparisons.
+ */
 const COMPARISONS_PER_CHECK = 256;
 
 /** Sorts `items` in place. `scratch` must have the same length. */

@@ -16,7 +16,10 @@ import { COST_US, type Steps, type WorkMeter } from './work-meter.js';
 
 const REFERENCE_BYTES = 29;
 const FIRST_CAPACITY = 8;
-/** With a limit, what cannot be in the result is dropped whenever there are this many references more than twice the limit. */
+/**
+ * If the query has a limit, the collected references to records are sorted and those beyond the limit are dropped
+ * whenever their number exceeds twice the limit by this many.
+ */
 const SURPLUS_MAX = 256;
 
 export class SortedReferences {
@@ -25,19 +28,25 @@ export class SortedReferences {
   readonly #query: RangeQuery;
   readonly #reserve: (bytes: number) => boolean;
   readonly #sign: number;
-  /** References beyond this many are not in the result. One more than the limit shows that the limit cut something off. */
+  /**
+   * The number of references to keep after sorting. It is one more than the limit, because the extra one shows that the
+   * limit cut the result short.
+   */
   readonly #wanted: number;
   #added = 0;
-  /** A permutation of all slots of the other arrays. The first `length` are in use. */
+  /** The sort order, as a permutation of the slots of the other arrays. The first `length` elements are in use. */
   #order = new Uint32Array(0);
   #scratch = new Uint32Array(0);
   #entries = new Uint32Array(0);
   #seqs = new Float64Array(0);
   #ranks = new Float64Array(0);
-  /** By position, during a sort by value: 1 if the order of this reference and the next is still unknown. */
+  /**
+   * Used during a sort by value: `#ties[i]` is 1 while the order of the references at positions i and i + 1 is still
+   * unknown.
+   */
   #ties = new Uint8Array(0);
 
-  /** `reserve` is asked before memory is allocated. */
+  /** `reserve` is called before memory is allocated, and can refuse it. */
   constructor(view: FixedView, query: RangeQuery, reserve: (bytes: number) => boolean) {
     this.#view = view;
     this.#query = query;
@@ -46,7 +55,10 @@ export class SortedReferences {
     this.#wanted = query.limit > 0 ? query.limit + 1 : Infinity;
   }
 
-  /** Returns false, and adds nothing, if `makeRoom` must be called first. */
+  /**
+   * Adds a reference to a record. Returns false, and adds nothing, if the arrays are full and `makeRoom` must be called
+   * first.
+   */
   add(entry: number, seq: number, meter: WorkMeter): boolean {
     const slot = this.#order[this.length];
     if (slot === undefined) return false;
@@ -65,7 +77,10 @@ export class SortedReferences {
     return this.length === this.#order.length;
   }
 
-  /** Returns false if the memory was refused. */
+  /**
+   * Makes room for more references, by dropping those beyond the limit or by growing the arrays. Returns false if the
+   * memory was refused.
+   */
   *makeRoom(meter: WorkMeter): Steps<boolean> {
     if (this.length >= 2 * this.#wanted + SURPLUS_MAX) {
       yield* this.sort(meter);
@@ -85,14 +100,17 @@ export class SortedReferences {
     return true;
   }
 
-  /** Sorts, and drops the references that cannot be in the result. */
+  /** Sorts the references to records, and drops those that the query's limit excludes from the result. */
   *sort(meter: WorkMeter): Steps<void> {
     if (this.#query.sortTarget === 'value') yield* this.#sortByValue(meter);
     else yield* this.#sortByRank(0, this.length, meter);
     this.length = Math.min(this.length, this.#wanted);
   }
 
-  /** Adds the references from position `from` on to the group, as far as they fit and stopping before `to`. Returns the next position. */
+  /**
+   * Adds the sorted references from position `from` up to `to`, exclusive, to the group of records to load next, for as
+   * long as they fit. Returns the position of the first that was not added.
+   */
   fill(group: RecordGroup, from: number, to: number): number {
     let at = from;
     for (; at < to; at++) {
@@ -124,7 +142,8 @@ export class SortedReferences {
       yield* this.#sortByRank(from, to, meter);
       for (let at = from; at < to - 1; at++) {
         const rank = this.#ranks[this.#order[at] ?? 0];
-        // Rank 0 means equal to the pivot. That includes the pivot itself, so every round makes progress.
+        // Rank 0 means that a value equals the pivot. That includes the pivot itself, so every round of the sort makes
+        // progress.
         ties[at] = Number(rank !== 0 && rank === this.#ranks[this.#order[at + 1] ?? 0]);
         meter.spend(COST_US.comparison);
         if (meter.isSpent) yield;
@@ -136,13 +155,15 @@ export class SortedReferences {
     const view = this.#view;
     const pivotSlot = this.#order[(from + to) >>> 1] ?? 0;
     for (let at = from; at < to;) {
-      // The pivot comes from the record cache each time, so that a paused sort holds no value.
+      // Load the pivot value again for each group of records, normally from the record cache, so that a paused sort
+      // holds no value in memory.
       const pivot = view.load(this.#entries[pivotSlot] ?? 0, this.#seqs[pivotSlot] ?? 0, meter);
       const pivotValue = valueOf(pivot);
       const group = new RecordGroup(view, Infinity, LARGE_RECORD_BYTES / 4);
       this.fill(group, at, to);
       for (const kv of view.loadGroup(group, false, meter)) {
-        this.#ranks[this.#order[at++] ?? 0] = this.#sign * rankBeside(valueOf(kv), pivotValue);
+        this.#ranks[this.#order[at++] ?? 0] =
+          this.#sign * rankAgainstPivot(valueOf(kv), pivotValue);
       }
       if (meter.isSpent) yield;
     }
@@ -154,12 +175,15 @@ function grown<T extends Uint32Array | Float64Array>(old: T, larger: T): T {
   return larger;
 }
 
-/** A number that never falls as `value` rises in byte order. It is 0 exactly if `value` equals `pivot`. */
-function rankBeside(value: Uint8Array, pivot: Uint8Array): number {
+/**
+ * Ranks a value relative to the pivot. The rank never falls as `value` rises in byte order, and it is 0 if and only if
+ * `value` equals `pivot`.
+ */
+function rankAgainstPivot(value: Uint8Array, pivot: Uint8Array): number {
   const shorter = Math.min(value.length, pivot.length);
   let shared = 0;
   while (shared < shorter && value[shared] === pivot[shared]) shared++;
-  // The end of a value sorts before any byte.
+  // Use -1 for the end of a value, because a value sorts before all longer values that start with it.
   const first = value[shared] ?? -1;
   const side = Math.sign(first - (pivot[shared] ?? -1));
   if (side === 0) return 0;

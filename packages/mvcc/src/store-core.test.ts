@@ -1,21 +1,22 @@
 /**
- * Goal: bytes that a disk gives back are judged, also where every checksum is right: an older page in the place of a newer one.
- * Method: a backend that answers with another record of the same number, or with a state row that contradicts itself.
+ * Goal: the store detects wrong data from the disk even if every checksum is valid, as when a stale page stands in for
+ * a newer one. Method: a backend that returns a different record with the same sequence number, or an inconsistent
+ * state row.
  */
 import { describe, expect, it } from 'vitest';
-import { bytes, everything, key, noLease, pairsOf, request } from '../test/scratch.js';
+import { bytes, EVERYTHING, key, NO_LEASE, pairsOf, request } from '../test/scratch.js';
 import { crc32c } from '@kv/wire/crc32c';
 import { RecordEncoder } from './codec/record.js';
 import { writeUint32 } from './codec/fixed-integers.js';
 import { MvccError } from './errors.js';
 import { MvccStore } from './store.js';
-import { stateBucket, stateKey } from './store-core.js';
+import { STATE_BUCKET, stateKey } from './store-core.js';
 import { StoreState } from './store-state.js';
 import { MemoryBackend } from './testing/memory-backend.js';
 
 type Stand = (encoder: RecordEncoder, seq: number) => Uint8Array;
 
-/** Answers reads of one record with another one, once told to. */
+/** A backend that returns a different record for a read once `instead` is set. */
 class LosingBackend extends MemoryBackend {
   instead: Stand | undefined;
 
@@ -27,11 +28,11 @@ class LosingBackend extends MemoryBackend {
 const stands: readonly (readonly [what: string, stand: Stand])[] = [
   [
     'of another key',
-    (encoder, seq) => whole(encoder.put(seq, key('b'), bytes('v'), 2, 0, 2, 1, noLease)),
+    (encoder, seq) => whole(encoder.put(seq, key('b'), bytes('v'), 2, 0, 2, 1, NO_LEASE)),
   ],
   [
     'of a longer key',
-    (encoder, seq) => whole(encoder.put(seq, key('ab'), bytes('v'), 2, 0, 2, 1, noLease)),
+    (encoder, seq) => whole(encoder.put(seq, key('ab'), bytes('v'), 2, 0, 2, 1, NO_LEASE)),
   ],
   ['that is a tombstone', (encoder, seq) => whole(encoder.tombstone(seq, key('a'), 2, 0))],
 ];
@@ -41,12 +42,12 @@ function whole({ head, tail }: ReturnType<RecordEncoder['put']>): Uint8Array {
 }
 
 async function storeOf(backend: MemoryBackend): Promise<MvccStore> {
-  // Nothing stays in memory, so that reads go to the backend.
+  // Disable the caches, so that reads go to the backend.
   const store = await MvccStore.open(backend, { limits: { recordCacheBytesMax: 0 } });
   const txn = store.begin();
-  request(txn, () => txn.put(key('a'), bytes('value'), noLease));
-  // The newest slab stays whatever its size: another one pushes it out.
-  request(txn, () => txn.put(key('z'), new Uint8Array(20_000), noLease));
+  request(txn, () => txn.put(key('a'), bytes('value'), NO_LEASE));
+  // The cache of recent records always keeps its newest block, so write a large record to evict the previous one.
+  request(txn, () => txn.put(key('z'), new Uint8Array(20_000), NO_LEASE));
   txn.end();
   return store;
 }
@@ -61,7 +62,7 @@ describe('a record with right checksums', () => {
       message: expect.stringContaining('record 1: another one of its number') as string,
     }) as Error;
     expect(() => store.readNewest().get(key('a'))).toThrow(damage);
-    expect(() => pairsOf(store.readNewest(), everything)).toThrow(damage);
+    expect(() => pairsOf(store.readNewest(), EVERYTHING)).toThrow(damage);
     backend.instead = undefined;
     expect(store.readNewest().get(key('a'))?.modRevision).toBe(2);
     await store.close();
@@ -97,10 +98,10 @@ describe('a store that has lost its state row', () => {
     txn.end();
     await store.close();
     backend.begin();
-    backend.deleteRow(stateBucket, stateKey);
+    backend.deleteRow(STATE_BUCKET, stateKey);
     backend.commit();
     await expect(MvccStore.open(backend)).rejects.toMatchObject({ code: 'corrupt' });
-    expect(backend.readRow(stateBucket, stateKey)).toBeUndefined();
+    expect(backend.readRow(STATE_BUCKET, stateKey)).toBeUndefined();
   });
 });
 
@@ -111,7 +112,7 @@ describe('a state row with a right checksum', () => {
   ])('by which %s is damage', async (_, wrong) => {
     const backend = new MemoryBackend();
     backend.begin();
-    backend.writeRow(stateBucket, stateKey, Object.assign(new StoreState(), wrong).encode());
+    backend.writeRow(STATE_BUCKET, stateKey, Object.assign(new StoreState(), wrong).encode());
     backend.commit();
     await expect(MvccStore.open(backend)).rejects.toMatchObject({ code: 'corrupt' });
   });
@@ -127,19 +128,19 @@ describe('a state row with a right checksum', () => {
     writeUint32(row, end, crc32c(row, 0, end));
     const backend = new MemoryBackend();
     backend.begin();
-    backend.writeRow(stateBucket, stateKey, row);
+    backend.writeRow(STATE_BUCKET, stateKey, row);
     backend.commit();
     await expect(MvccStore.open(backend)).rejects.toMatchObject({ code });
   });
 
   it('by which the next record would take the number of one that is there is damage', async () => {
     const backend = new MemoryBackend();
-    const record = new RecordEncoder().put(3, key('a'), bytes('v'), 2, 0, 2, 1, noLease);
+    const record = new RecordEncoder().put(3, key('a'), bytes('v'), 2, 0, 2, 1, NO_LEASE);
     const state = Object.assign(new StoreState(), { revision: 2, nextSeq: 3 });
     state.records.add(record.checksum);
     backend.begin();
     backend.appendRecord(3, record.head, record.tail);
-    backend.writeRow(stateBucket, stateKey, state.encode());
+    backend.writeRow(STATE_BUCKET, stateKey, state.encode());
     backend.commit();
     await expect(MvccStore.open(backend)).rejects.toMatchObject({ code: 'corrupt' });
   });

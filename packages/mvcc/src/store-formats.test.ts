@@ -1,10 +1,10 @@
-// Data formats of a store: raised within the batch of a log entry, kept by copies, refused where they are not known; and the
-// times of revisions, which format 2 adds. The same on SQLite files and in memory.
+// Tests the data formats of a store, on SQLite files and in memory: a format is raised within the batch of a log entry,
+// kept by copies, and refused by a release that does not know it. Also tests the revision times that format 2 adds.
 import { writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { bytes, finish, inMemory, key, noLease, request, rev, scratch } from '../test/scratch.js';
+import { bytes, finish, inMemory, key, NO_LEASE, request, rev, scratch } from '../test/scratch.js';
 import type { Backend } from './backend/backend.js';
-import { SqliteBackend } from './backend/sqlite-backend.js';
+import { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
 import { newestFormat } from './formats/formats.js';
 import type { MvccLimits } from './limits.js';
 import type { Revision } from './model.js';
@@ -14,11 +14,11 @@ import { MemoryBackend } from './testing/memory-backend.js';
 const { path } = scratch();
 const files = new Map<string, Uint8Array>();
 
-/** How stores of one kind are made, opened again and copied. */
+/** How to create, reopen and copy the stores of one kind of backend. */
 interface Kind {
   readonly create: () => Promise<Backend>;
   readonly reopen: (backend: Backend) => Promise<Backend>;
-  /** Puts a copy beside the backend and opens it. */
+  /** Opens a snapshot copy of the backend as a second backend, beside the first. */
   readonly receive: (
     image: Uint8Array,
     beside: Backend,
@@ -57,11 +57,11 @@ function batch(store: MvccStore, work: () => void): void {
   txn.end();
 }
 
-/** One put for each time, with its time. Returns the revisions. */
+/** Makes one put for each time, and records that time for it. Returns the revisions of the puts. */
 function putAt(store: MvccStore, ...times: readonly number[]): Revision[] {
   return times.map((timeMs) => {
     const txn = store.begin();
-    const revision = rev(request(txn, () => txn.put(key(`k${timeMs % 3}`), bytes('v'), noLease)));
+    const revision = rev(request(txn, () => txn.put(key(`k${timeMs % 3}`), bytes('v'), NO_LEASE)));
     store.revisionTimes.record(revision, timeMs);
     txn.end();
     return revision;
@@ -108,7 +108,7 @@ describe.each([
     const backend = await kind.create();
     const store = await open(backend);
     const txn = store.begin();
-    request(txn, () => txn.put(key('a'), bytes('v'), noLease));
+    request(txn, () => txn.put(key('a'), bytes('v'), NO_LEASE));
     store.raiseFormat(2);
     store.raiseFormat(2);
     expect(store.format).toBe(2);
@@ -152,7 +152,7 @@ describe.each([
       store.raiseFormat(newestFormat + 1);
     }).toThrow(expect.objectContaining({ code: 'newer-schema' }) as Error);
     expect(store.format).toBe(2);
-    request(txn, () => txn.put(key('a'), bytes('v'), noLease));
+    request(txn, () => txn.put(key('a'), bytes('v'), NO_LEASE));
     txn.end();
     await store.close();
   });
@@ -267,7 +267,8 @@ describe.each([
     compact(store, store.revision);
     while (store.compactSlice() === 'more');
     expect(backend.formats?.scanTimes(-1, 1000)).toHaveLength(2);
-    // A time below the newest one still counts as that, on a member that was restarted as on all others.
+    // A time below the newest recorded one must still be raised to it after a restart, as on the members that did not
+    // restart.
     await store.checkpoint();
     await store.close();
     const again = await open(await kind.reopen(backend));
@@ -312,10 +313,10 @@ describe.each([
   });
 });
 
-/** As `putAt` does for times that 3 divides. */
+/** Makes the same put that `putAt` makes for a time divisible by 3. */
 function batchPut(store: MvccStore): void {
   const txn = store.begin();
-  request(txn, () => txn.put(key('k0'), bytes('v'), noLease));
+  request(txn, () => txn.put(key('k0'), bytes('v'), NO_LEASE));
   txn.end();
 }
 

@@ -1,14 +1,17 @@
-/** A copy of the store as a stream, and what it is a copy of: read from the copy itself, which may be of a later batch than the call. */
+/**
+ * Exports a copy of the store as a byte stream, with its consistent index, revision and Raft configuration. These are
+ * read from the copy itself, because it may include batches that ended after it was requested.
+ */
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { invariant } from '@kv/wire';
 import type { ImageCheck, ImageForm } from './backend/image-form.js';
 import { Bucket } from './bucket.js';
 import type { StoreImage } from './options.js';
-import { confStateKey, stateBucket, stateKey } from './store-core.js';
+import { confStateKey, STATE_BUCKET, stateKey } from './store-core.js';
 import type { StoreCore } from './store-core.js';
 import { StoreState } from './store-state.js';
-import { atOnce, verifyStore } from './verification.js';
+import { runToCompletion, verifyStore } from './verification.js';
 
 const fullCheck: ImageCheck = {
   // The module is resolved by its package name, because a worker thread runs compiled code only.
@@ -16,11 +19,14 @@ const fullCheck: ImageCheck = {
     return pathToFileURL(createRequire(import.meta.url).resolve('@kv/mvcc/copying')).href;
   },
   verify(source) {
-    atOnce(verifyStore(source));
+    runToCompletion(verifyStore(source));
   },
 };
 
-/** As `MvccStore.exportImage`, of the database that the store has now: `replaced` if another one takes its place meanwhile. */
+/**
+ * Implements `MvccStore.exportImage` for the store's current database. Fails with `replaced` if a snapshot replaces
+ * that database meanwhile.
+ */
 export async function exportStoreImage(
   core: StoreCore,
   signal: AbortSignal | undefined,
@@ -30,7 +36,7 @@ export async function exportStoreImage(
   invariant(!core.inTransaction, 'an image is taken between batches');
   core.commitGroup();
   const rows = [
-    { bucket: stateBucket, key: stateKey },
+    { bucket: STATE_BUCKET, key: stateKey },
     { bucket: 'meta', key: confStateKey },
   ];
   const image = await core.backend.exportImage(rows, signal, form, fullCheck);

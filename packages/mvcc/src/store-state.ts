@@ -1,27 +1,31 @@
 /**
- * The one row that is written once per transaction: where the store stands. Stored beside the buckets under a name of
- * ours, outside of what `Hash` covers.
+ * The state row, which is written once per transaction. It holds the consistent index, the current revision, the
+ * progress of compaction, and the digests. It is in a bucket of our own, which `Hash` does not cover.
  *
- * The current revision is a value of its own, never the highest one found: compaction can remove the newest record (etcd
- * issue 17780). Count and sum of checksums let open notice records and rows that vanished.
+ * The current revision is stored explicitly instead of being derived from the newest record, because a compaction can
+ * remove that record, and the revision would then go back after a restart (etcd issue 17780). The digests, each a count
+ * and a sum of checksums, reveal lost records and rows when the store is opened. The layout, with sizes in bytes:
  *
  * ```
  * version (4) | seven numbers (8 each) | digests of records, rows and, in version 2, revision times (12 each) | crc32c (4)
  * ```
  *
- * Every version begins with its number and ends with the checksum of all before it, so that a newer one is known from damage. A
- * new version comes with a new data format only: an older release then refuses the file before it looks at this row.
+ * Every version of the row begins with its version number and ends with a checksum of all preceding bytes, so that a
+ * newer version can be distinguished from damage. A new version may only be introduced with a new data format, so that an
+ * older release refuses the file before it reads this row.
  */
 import { invariant } from '@kv/wire';
 import { crc32c } from '@kv/wire/crc32c';
 import { readUint32, readUint53, writeUint32, writeUint53 } from './codec/fixed-integers.js';
 import { corruptError, MvccError } from './errors.js';
 
-/** The store's own rows. No bucket of etcd has this name. */
-export const stateBucket = '~store';
+/** The bucket of the state row, which holds the consistent index and the revisions. No bucket of etcd has this name. */
+export const STATE_BUCKET = '~store';
 export const stateKey: Uint8Array = new TextEncoder().encode('state');
 
-/** A count and the sum modulo 2^32 of checksums: equal for equal sets, whatever the order. */
+/**
+ * An order-independent summary of a set of rows or records: their count, and the sum of their checksums modulo 2^32.
+ */
 export class Digest {
   count = 0;
   sum = 0;
@@ -42,32 +46,44 @@ export class Digest {
   }
 }
 
-/** In place of the row while a store is made of another one. */
-export const unfinishedState: Uint8Array = new Uint8Array(0);
+/**
+ * The placeholder that stands in for the state row (consistent index and revisions) while a restore or import builds
+ * the store. Opening a store that still has it fails.
+ */
+export const UNFINISHED_STATE: Uint8Array = new Uint8Array(0);
 
-const newestVersion = 2;
-const checksumBytes = 4;
-const digestBytes = 12;
-/** Where the first digest is: behind the version and seven numbers. */
-const digestsAt = 4 + 7 * 8;
+const NEWEST_VERSION = 2;
+const CHECKSUM_BYTES = 4;
+const DIGEST_BYTES = 12;
+/** The offset of the first digest in the state row, after the version and seven 8-byte numbers. */
+const DIGESTS_AT = 4 + 7 * 8;
 
-/** Mutable; owned by the store, changed by the transaction that is open. */
+/**
+ * The in-memory form of the state row: the consistent index, the revisions, and the digests that reveal lost data. The
+ * store owns it, and the open batch changes it.
+ */
 export class StoreState {
   consistentIndex = 0;
   term = 0;
-  /** Main revision of the newest request. A fresh store is at 1. */
+  /** The store's current main revision. A new store is at 1. */
   revision = 1;
   /** The sequence number that the next record gets. */
   nextSeq = 1;
-  /** Compaction revision: reads below it fail. -1 if never compacted. */
+  /** The compact revision, below which reads fail, or -1 if the store was never compacted. */
   scheduledCompactRevision = -1;
-  /** The last compaction whose removal is complete. -1 if none. */
+  /** The revision of the last compaction whose records have all been removed, or -1 if there is none. */
   finishedCompactRevision = -1;
-  /** Removal of a compaction examined all records below this sequence number; 0 at its start. */
+  /**
+   * The progress of the running compaction: it has examined all records below this sequence number. It is 0 when a
+   * compaction starts.
+   */
   compactedBelowSeq = 0;
   readonly records: Digest = new Digest();
   readonly rows: Digest = new Digest();
-  /** Of the table of revision times; undefined in data formats that have none. */
+  /**
+   * The digest (row count and sum of checksums) of the table of revision times. It is undefined in a data format
+   * without that table.
+   */
   times: Digest | undefined;
 
   encode(): Uint8Array {
@@ -91,13 +107,13 @@ export class StoreState {
     for (const digest of digests) {
       writeUint53(bytes, at, digest.count);
       writeUint32(bytes, at + 8, digest.sum);
-      at += digestBytes;
+      at += DIGEST_BYTES;
     }
     writeUint32(bytes, at, crc32c(bytes, 0, at));
     return bytes;
   }
 
-  /** Reads what `encode` wrote; `where` names the store in errors. MvccError `corrupt`, `newer-schema`. */
+  /** Decodes a state row. Throws MvccError `corrupt` or `newer-schema`, in which `where` names the store. */
   static decode(bytes: Uint8Array, where: string): StoreState {
     const version = verifiedVersion(bytes, where);
     const state = new StoreState();
@@ -112,22 +128,22 @@ export class StoreState {
     readDigest(bytes, 0, state.records);
     readDigest(bytes, 1, state.rows);
     if (version > 1) readDigest(bytes, 2, (state.times = new Digest()));
-    if (!state.compactsInOrder) {
+    if (!state.#compactsInOrder) {
       throw corruptError(where, 'the revisions of the state row contradict each other');
     }
     return state;
   }
 
-  private get compactsInOrder(): boolean {
+  get #compactsInOrder(): boolean {
     return (
       this.finishedCompactRevision <= this.scheduledCompactRevision &&
       this.scheduledCompactRevision <= this.revision
     );
   }
 
-  /** Asserts I4. */
+  /** Asserts invariant I4: finished compact revision <= scheduled compact revision <= current revision. */
   verify(): void {
-    invariant(this.compactsInOrder, 'I4 finished <= scheduled compaction <= revision', {
+    invariant(this.#compactsInOrder, 'I4 finished <= scheduled compaction <= revision', {
       finished: this.finishedCompactRevision,
       scheduled: this.scheduledCompactRevision,
       revision: this.revision,
@@ -136,23 +152,23 @@ export class StoreState {
 }
 
 function encodedBytes(version: number): number {
-  return digestsAt + (version + 1) * digestBytes + checksumBytes;
+  return DIGESTS_AT + (version + 1) * DIGEST_BYTES + CHECKSUM_BYTES;
 }
 
-/** The version of a state row whose checksum matches, and that this release reads. */
+/** Returns the version of a state row, after verifying its checksum and that this release can read that version. */
 function verifiedVersion(bytes: Uint8Array, where: string): number {
-  if (bytes.length === unfinishedState.length) {
-    throw corruptError(where, 'the restore or import that made it did not end: repeat that');
+  if (bytes.length === UNFINISHED_STATE.length) {
+    throw corruptError(where, 'the restore or import that created it did not finish: run it again');
   }
-  const end = bytes.length - checksumBytes;
+  const end = bytes.length - CHECKSUM_BYTES;
   if (end < 4 || crc32c(bytes, 0, end) !== readUint32(bytes, end)) {
     throw corruptError(where, 'the checksum of the state row does not match');
   }
   const version = readUint32(bytes, 0);
-  if (version > newestVersion) {
+  if (version > NEWEST_VERSION) {
     throw new MvccError(
       'newer-schema',
-      `${where}: the state row has version ${version}, and this release reads versions up to ${newestVersion}. ` +
+      `${where}: the state row has version ${version}, and this release reads versions up to ${NEWEST_VERSION}. ` +
         'Start the release that wrote it',
     );
   }
@@ -163,7 +179,7 @@ function verifiedVersion(bytes: Uint8Array, where: string): number {
 }
 
 function readDigest(bytes: Uint8Array, index: number, digest: Digest): void {
-  const at = digestsAt + index * digestBytes;
+  const at = DIGESTS_AT + index * DIGEST_BYTES;
   digest.count = readUint53(bytes, at);
   digest.sum = readUint32(bytes, at + 8);
 }

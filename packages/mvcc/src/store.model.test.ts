@@ -3,17 +3,17 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  everything,
+  EVERYTHING,
   finish,
   inMemory,
   key,
-  noLease,
+  NO_LEASE,
   pairsOf,
   scratch,
   textOf,
 } from '../test/scratch.js';
 import type { Backend } from './backend/backend.js';
-import { SqliteBackend } from './backend/sqlite-backend.js';
+import { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
 import type { KeyRange, LeaseId, Revision } from './model.js';
 import { MemoryBackend } from './testing/memory-backend.js';
 import { NaiveModel } from './testing/naive-model.js';
@@ -28,7 +28,7 @@ const arbitraryRange: fc.Arbitrary<KeyRange> = fc.oneof(
     .tuple(arbitraryKey, arbitraryKey)
     .map(([start, end]): KeyRange => ({ type: 'range', start, end })),
   arbitraryKey.map((start): KeyRange => ({ type: 'from', start })),
-  fc.constant<KeyRange>(everything),
+  fc.constant<KeyRange>(EVERYTHING),
 );
 
 type Operation =
@@ -91,98 +91,99 @@ const arbitraryStep: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ type: fc.constant('restart' as const) }) },
 );
 
-/** Store and model side by side; each step changes and compares both. */
+/** Runs the store and the naive model side by side. Each step changes both and compares them. */
 class Comparison {
-  private readonly model = new NaiveModel();
-  private store: MvccStore;
-  private index = 0;
-  private readonly restart: (store: MvccStore) => Promise<MvccStore>;
+  readonly #model = new NaiveModel();
+  #store: MvccStore;
+  #index = 0;
+  readonly #restart: (store: MvccStore) => Promise<MvccStore>;
 
   constructor(store: MvccStore, restart: (store: MvccStore) => Promise<MvccStore>) {
-    this.store = store;
-    this.restart = restart;
+    this.#store = store;
+    this.#restart = restart;
   }
 
   async step(step: Step): Promise<void> {
     switch (step.type) {
       case 'batch':
-        this.batch(step.requests);
+        this.#batch(step.requests);
         break;
       case 'read':
-        this.read(step.range, this.model.revision - step.back);
+        this.#read(step.range, this.#model.revision - step.back);
         break;
       case 'history':
-        this.history(step.range, this.model.revision - step.back);
+        this.#history(step.range, this.#model.revision - step.back);
         break;
       case 'compact':
-        this.compact((this.model.revision - step.back) as Revision, step.slices);
+        this.#compact((this.#model.revision - step.back) as Revision, step.slices);
         break;
       case 'restart':
-        this.store = await this.restart(this.store);
+        this.#store = await this.#restart(this.#store);
         break;
       default:
         step satisfies never;
     }
-    expect(this.store.revision).toBe(this.model.revision);
-    expect(this.store.compactRevision).toBe(this.model.compactRevision);
-    expect(this.store.consistentIndex.index).toBe(this.index);
+    expect(this.#store.revision).toBe(this.#model.revision);
+    expect(this.#store.compactRevision).toBe(this.#model.compactRevision);
+    expect(this.#store.consistentIndex.index).toBe(this.#index);
   }
 
   async finish(): Promise<void> {
-    while (this.store.compactSlice() === 'more');
-    for (let at = Math.max(0, this.model.compactRevision); at <= this.model.revision; at++) {
-      this.read(everything, at);
+    while (this.#store.compactSlice() === 'more');
+    for (let at = Math.max(0, this.#model.compactRevision); at <= this.#model.revision; at++) {
+      this.#read(EVERYTHING, at);
     }
-    // A hash that compaction stored answers for its revision, and does not survive a restart.
-    const hash = this.hash();
-    this.store = await this.restart(this.store);
-    expect(this.hash()).toEqual(hash);
-    this.leases();
-    await this.store.close();
+    // HashKV must be the same after a restart. `#hash` skips the compact revision, because there the store returns the
+    // hash that the compaction computed, which is kept only in memory and lost in a restart.
+    const hash = this.#hash();
+    this.#store = await this.#restart(this.#store);
+    expect(this.#hash()).toEqual(hash);
+    this.#leases();
+    await this.#store.close();
   }
 
-  private hash(): unknown {
-    const { revision, compactRevision } = this.model;
-    return revision === compactRevision ? undefined : finish(this.store.hashKv(revision));
+  #hash(): unknown {
+    const { revision, compactRevision } = this.#model;
+    return revision === compactRevision ? undefined : finish(this.#store.hashKv(revision));
   }
 
-  private batch(requests: readonly (readonly Operation[])[]): void {
-    const txn = this.store.begin();
+  #batch(requests: readonly (readonly Operation[])[]): void {
+    const txn = this.#store.begin();
     for (const operations of requests) {
       txn.beginRequest();
-      this.model.beginRequest();
+      this.#model.beginRequest();
       for (const operation of operations) {
         if (operation.type === 'put') {
           txn.put(operation.key, Buffer.from(operation.value, 'latin1'), operation.lease);
-          this.model.put(operation.key, operation.value, operation.lease);
+          this.#model.put(operation.key, operation.value, operation.lease);
         } else {
-          expect(txn.deleteRange(operation.range)).toBe(this.model.deleteRange(operation.range));
+          expect(txn.deleteRange(operation.range)).toBe(this.#model.deleteRange(operation.range));
         }
-        this.same(pairsOf(txn.view()), this.model.readDraft(everything));
+        this.#same(pairsOf(txn.view()), this.#model.readDraft(EVERYTHING));
       }
-      const before = this.model.revision;
-      this.model.endRequest();
+      const before = this.#model.revision;
+      this.#model.endRequest();
       const { revision, events } = txn.endRequest();
-      expect(revision).toBe(this.model.revision);
+      expect(revision).toBe(this.#model.revision);
       expect(events.map((e) => [e.type, e.kv.key, e.kv.modRevision])).toEqual(
-        this.model
-          .history(everything, before + 1, revision)
+        this.#model
+          .history(EVERYTHING, before + 1, revision)
           .map((e) => [e.type, e.key, e.modRevision]),
       );
     }
-    txn.setConsistentIndex({ index: ++this.index, term: 1 });
+    txn.setConsistentIndex({ index: ++this.#index, term: 1 });
     txn.end();
   }
 
-  private read(range: KeyRange, at: number): void {
-    const expected = this.model.read(range, at);
-    const view = this.store.read(at as Revision);
+  #read(range: KeyRange, at: number): void {
+    const expected = this.#model.read(range, at);
+    const view = this.#store.read(at as Revision);
     if (typeof expected === 'string') {
       expect(view.type).toBe(expected);
       return;
     }
     if (view.type !== 'view') throw new Error(`revision ${at} is ${view.type}`);
-    this.same(pairsOf(view, range), expected);
+    this.#same(pairsOf(view, range), expected);
     expect(view.count(range)).toBe(expected.length);
     const cursor = view.cursor(range, { keysOnly: true });
     const found = [];
@@ -196,51 +197,51 @@ class Comparison {
     }
   }
 
-  private history(range: KeyRange, from: number): void {
-    const cursor = this.store.history({ range, from: from as Revision });
+  #history(range: KeyRange, from: number): void {
+    const cursor = this.#store.history({ range, from: from as Revision });
     const found = [];
     for (;;) {
       const batch = cursor.next();
       if ('type' in batch) {
-        expect(from).toBeLessThan(this.model.compactRevision);
+        expect(from).toBeLessThan(this.#model.compactRevision);
         return;
       }
       found.push(...batch.events);
       if (batch.done) break;
     }
-    expect(from > this.model.revision || from >= this.model.compactRevision).toBe(true);
+    expect(from > this.#model.revision || from >= this.#model.compactRevision).toBe(true);
     // At the compaction revision itself only the last event of each key must survive.
-    const complete = Math.max(from, this.model.compactRevision + 1);
+    const complete = Math.max(from, this.#model.compactRevision + 1);
     expect(
       found
         .filter((e) => e.kv.modRevision >= complete)
         .map((e) => [e.type, e.kv.key, e.kv.modRevision]),
     ).toEqual(
-      this.model
-        .history(range, complete, this.model.revision)
+      this.#model
+        .history(range, complete, this.#model.revision)
         .map((e) => [e.type, e.key, e.modRevision]),
     );
   }
 
-  private compact(revision: Revision, slices: number): void {
-    const txn = this.store.begin();
-    expect(txn.compact(revision).type).toBe(this.model.compact(revision));
+  #compact(revision: Revision, slices: number): void {
+    const txn = this.#store.begin();
+    expect(txn.compact(revision).type).toBe(this.#model.compact(revision));
     txn.end();
-    for (let i = 0; i < slices; i++) this.store.compactSlice();
+    for (let i = 0; i < slices; i++) this.#store.compactSlice();
   }
 
-  private leases(): void {
-    const expected = this.model.read(everything);
+  #leases(): void {
+    const expected = this.#model.read(EVERYTHING);
     if (typeof expected === 'string') throw new Error('the newest revision is readable');
-    expect([...this.store.takeRecoveredLeases()].sort()).toEqual(
+    expect([...this.#store.takeRecoveredLeases()].sort()).toEqual(
       expected
-        .filter((pair) => pair.lease !== noLease)
+        .filter((pair) => pair.lease !== NO_LEASE)
         .map((pair) => [pair.key, pair.lease])
         .sort(),
     );
   }
 
-  private same(found: ReturnType<typeof pairsOf>, expected: readonly ModelPair[]): void {
+  #same(found: ReturnType<typeof pairsOf>, expected: readonly ModelPair[]): void {
     expect(
       found.map((kv) => ({
         key: kv.key,
@@ -256,7 +257,7 @@ class Comparison {
 
 const options = {
   verify: true,
-  // Small bounds, so that a handful of keys crosses every one of them.
+  // Use small limits, so that a handful of keys exceeds every one of them.
   limits: {
     compactionRecordsMax: 3,
     readKeysPerStepMax: 3,
@@ -280,7 +281,7 @@ async function runBoth(
   const comparison = new Comparison(await MvccStore.open(current, options), restart);
   for (const step of steps) {
     await comparison.step(step);
-    // What works beside the store gets a chance to come in between.
+    // Yield to the event loop, so that the backend's background work can run between the steps.
     await new Promise(setImmediate);
   }
   await comparison.finish();

@@ -1,13 +1,14 @@
-// What a store promises one by one: revisions, isolation, poison, limits of reads, and every method in every life phase.
+// Tests the guarantees of a store one by one: revisions, isolation, poisoning after an error, the limits of reads, and
+// every method in every phase of the store's life cycle.
 // Promise: monotonic
 import { InvariantError } from '@kv/wire';
 import { describe, expect, it, vi } from 'vitest';
 import {
   bytes,
-  everything,
+  EVERYTHING,
   finish,
   key,
-  noLease,
+  NO_LEASE,
   pairsOf,
   request,
   rev,
@@ -28,11 +29,11 @@ const open = (
   limits: Partial<MvccLimits> = {},
 ): Promise<MvccStore> => MvccStore.open(backend, { verify: true, limits });
 
-/** One batch with one request per operation; returns the revisions. */
+/** Puts each key with a request of its own, all in one batch, and returns the revisions. */
 function put(store: MvccStore, ...names: readonly string[]): number[] {
   const txn = store.begin();
   const revisions = names.map((name) =>
-    request(txn, () => txn.put(key(name), bytes(`v-${name}`), noLease)),
+    request(txn, () => txn.put(key(name), bytes(`v-${name}`), NO_LEASE)),
   );
   txn.end();
   return revisions;
@@ -49,9 +50,9 @@ describe('revisions', () => {
     expect(
       request(
         txn,
-        () => txn.put(key('c'), bytes('1'), noLease),
-        () => txn.deleteRange(everything),
-        () => txn.put(key('c'), bytes('2'), noLease),
+        () => txn.put(key('c'), bytes('1'), NO_LEASE),
+        () => txn.deleteRange(EVERYTHING),
+        () => txn.put(key('c'), bytes('2'), NO_LEASE),
       ),
     ).toBe(4);
     txn.end();
@@ -68,7 +69,7 @@ describe('revisions', () => {
       version: 3,
     });
     const txn = store.begin();
-    request(txn, () => txn.deleteRange(everything));
+    request(txn, () => txn.deleteRange(EVERYTHING));
     txn.end();
     put(store, 'a');
     expect(store.readNewest().get(key('a'))).toMatchObject({
@@ -83,8 +84,8 @@ describe('revisions', () => {
     put(store, 'b', 'a');
     const txn = store.begin();
     txn.beginRequest();
-    txn.put(key('b'), bytes('2'), noLease);
-    txn.put(key('c'), bytes('2'), noLease);
+    txn.put(key('b'), bytes('2'), NO_LEASE);
+    txn.put(key('c'), bytes('2'), NO_LEASE);
     txn.deleteRange({ type: 'from', start: key('a') });
     const { events } = txn.endRequest();
     txn.end();
@@ -105,7 +106,7 @@ describe('reads', () => {
     expect(summary(viewOf(store.read(rev(2))))).toBe('a=v-a@2');
     expect(summary(viewOf(store.read(rev(3))))).toBe('a=v-a@2 b=v-b@3');
     expect(store.read(rev(5))).toEqual({ type: 'future', requested: 5, revision: 4 });
-    expect(viewOf(store.read(rev(1))).count(everything)).toBe(0);
+    expect(viewOf(store.read(rev(1))).count(EVERYTHING)).toBe(0);
   });
 
   it('inside a request see its earlier operations; the view of before stays readable', async () => {
@@ -114,7 +115,7 @@ describe('reads', () => {
     const txn = store.begin();
     txn.beginRequest();
     expect([txn.view().revision, txn.revision]).toEqual([2, 2]);
-    txn.put(key('b'), bytes('x'), noLease);
+    txn.put(key('b'), bytes('x'), NO_LEASE);
     expect([txn.view().revision, txn.revision]).toEqual([3, 2]);
     expect(summary(txn.view())).toBe('a=v-a@2 b=x@3');
     expect(summary(viewOf(txn.read(rev(2))))).toBe('a=v-a@2');
@@ -126,11 +127,11 @@ describe('reads', () => {
   it('go on in a cursor at their revision while writes and compaction happen', async () => {
     const store = await MvccStore.open(new MemoryBackend(), { limits: { readKeysPerStepMax: 2 } });
     put(store, 'a', 'b', 'c', 'd', 'e');
-    const cursor = store.readNewest().cursor(everything, { keysOnly: false });
+    const cursor = store.readNewest().cursor(EVERYTHING, { keysOnly: false });
     const seen = cursor.next(9).map((kv) => kv.key);
     const txn = store.begin();
-    request(txn, () => txn.deleteRange(everything));
-    request(txn, () => txn.put(key('bb'), bytes(''), noLease));
+    request(txn, () => txn.deleteRange(EVERYTHING));
+    request(txn, () => txn.put(key('bb'), bytes(''), NO_LEASE));
     txn.compact(rev(8));
     txn.end();
     expect(store.compactSlice()).toBe('waiting');
@@ -159,7 +160,7 @@ describe('reads', () => {
     put(store, 'a');
     const txn = store.begin();
     txn.beginRequest();
-    txn.put(key('a'), bytes('new'), noLease);
+    txn.put(key('a'), bytes('new'), NO_LEASE);
     const [event] = txn.endRequest().events;
     txn.end();
     if (event === undefined) throw new Error('a put makes an event');
@@ -187,19 +188,19 @@ describe('reads', () => {
     const store = await open();
     const value = bytes('before');
     const txn = store.begin();
-    request(txn, () => txn.put(key('a'), value, noLease));
+    request(txn, () => txn.put(key('a'), value, NO_LEASE));
     value.fill(0);
     txn.end();
     expect(textOf(store.readNewest().get(key('a')))).toBe('before');
   });
 });
 
-/** A batch of one entry that sets two keys to its index. */
+/** Applies the log entry `index` in a batch of its own. The entry sets two keys to that index. */
 function writeBoth(store: MvccStore, index: number, valueBytes = 0): void {
   const value = bytes(`${index}`.padEnd(valueBytes, ' '));
   const txn = store.begin();
-  request(txn, () => txn.put(key('a'), value, noLease));
-  request(txn, () => txn.put(key('b'), value, noLease));
+  request(txn, () => txn.put(key('a'), value, NO_LEASE));
+  request(txn, () => txn.put(key('b'), value, NO_LEASE));
   txn.setConsistentIndex({ index, term: 1 });
   txn.end();
 }
@@ -209,7 +210,7 @@ describe('the batch', () => {
     const backend = new MemoryBackend();
     const store = await open(backend);
     const txn = store.begin();
-    request(txn, () => txn.put(key('a'), bytes('1'), noLease));
+    request(txn, () => txn.put(key('a'), bytes('1'), NO_LEASE));
     txn.setConsistentIndex({ index: 7, term: 2 }, bytes('{"voters":[1]}'));
     txn.end();
     expect(await store.checkpoint()).toEqual({ index: 7, term: 2 });
@@ -229,7 +230,7 @@ describe('the batch', () => {
       const store = await open(backend, { commitBatchesMax });
       for (let index = 1; index <= 9; index++) writeBoth(store, index);
       const commits = Math.floor(9 / commitBatchesMax);
-      // The first one is that of the founding.
+      // The extra commit is the one that created the store.
       expect(backend.unsyncedCommits).toBe(1 + commits);
       for (let kept = 0; kept <= commits; kept++) {
         const again = await open(backend.crash(1 + kept));
@@ -272,7 +273,7 @@ describe('the batch', () => {
     request(txn, () => txn.put(key('moved'), bytes(''), lease(1n)));
     request(txn, () => txn.put(key('moved'), bytes(''), lease(2n ** 53n + 1n)));
     request(txn, () => txn.put(key('detached'), bytes(''), lease(1n)));
-    request(txn, () => txn.put(key('detached'), bytes(''), noLease));
+    request(txn, () => txn.put(key('detached'), bytes(''), NO_LEASE));
     request(txn, () => txn.put(key('deleted'), bytes(''), lease(1n)));
     request(txn, () => txn.deleteRange({ type: 'single', key: key('deleted') }));
     txn.end();
@@ -373,7 +374,7 @@ describe('an error inside a transaction', () => {
     put(store, 'a');
     const txn = store.begin();
     txn.beginRequest();
-    txn.put(key('b'), bytes(''), noLease);
+    txn.put(key('b'), bytes(''), NO_LEASE);
     txn.abort(new Error('apply went wrong'));
     txn.abort(new Error('twice'));
     expect(() => store.readNewest()).toThrow(/apply went wrong/);
@@ -395,7 +396,7 @@ describe('an error inside a transaction', () => {
     const again = await open(backend.crash(Infinity, {}));
     expect([again.consistentIndex.index, again.revision]).toEqual([3, 7]);
     expect(again.verify()).toEqual([]);
-    // Closing a store that has stopped commits nothing more.
+    // Closing a store that an error has made unusable (poisoned) must not commit anything more.
     armed = false;
     await store.close();
     expect(backend.unsyncedCommits).toBe(2);
@@ -428,7 +429,7 @@ describe('a defragmentation for which there is no space', () => {
 });
 
 describe('misuse is noticed', () => {
-  /** Takes a view, compacts above it, and uses it. */
+  /** Takes a view, compacts at a later revision, and then passes the view to `use`. */
   function compactBehind(store: MvccStore, use: (view: ReadView) => unknown): void {
     put(store, 'a', 'b', 'a');
     const view = viewOf(store.read(rev(3)));
@@ -439,7 +440,7 @@ describe('misuse is noticed', () => {
   }
 
   const misuses: Readonly<Record<string, (store: MvccStore) => void>> = {
-    'a put outside of a request': (store) => store.begin().put(key('a'), bytes(''), noLease),
+    'a put outside of a request': (store) => store.begin().put(key('a'), bytes(''), NO_LEASE),
     'two transactions': (store) => {
       store.begin();
       store.begin();
@@ -468,10 +469,10 @@ describe('misuse is noticed', () => {
       compactBehind(store, (view) => view.get(key('a')));
     },
     'the same, counting': (store) => {
-      compactBehind(store, (view) => view.count(everything));
+      compactBehind(store, (view) => view.count(EVERYTHING));
     },
     'a cursor that begins after its revision was compacted': (store) => {
-      compactBehind(store, (view) => view.cursor(everything, { keysOnly: true }).next(1));
+      compactBehind(store, (view) => view.cursor(EVERYTHING, { keysOnly: true }).next(1));
     },
     'a compaction slice in a batch': (store) => {
       put(store, 'a');
@@ -498,7 +499,7 @@ describe('the life of a store', () => {
     bucket: (store) => store.bucket('meta'),
     confState: (store) => store.confState,
     pin: (store) => store.pin(rev(1)),
-    history: (store) => store.history({ range: everything, from: rev(1) }),
+    history: (store) => store.history({ range: EVERYTHING, from: rev(1) }),
     compactSlice: (store) => store.compactSlice(),
     hashKv: (store) => store.hashKv(),
     hash: (store) => store.hash(),
@@ -531,15 +532,15 @@ describe('the life of a store', () => {
     const store = await MvccStore.open(new MemoryBackend(), { limits: { readKeysPerStepMax: 1 } });
     put(store, 'a', 'b', 'c');
     const view = store.readNewest();
-    const cursor = view.cursor(everything, { keysOnly: true });
+    const cursor = view.cursor(EVERYTHING, { keysOnly: true });
     cursor.next(1);
-    const history = store.history({ range: everything, from: rev(2) });
+    const history = store.history({ range: EVERYTHING, from: rev(2) });
     const hash = store.hash();
     hash.step();
     await store.close();
     for (const use of [
       () => view.get(key('a')),
-      () => view.count(everything),
+      () => view.count(EVERYTHING),
       () => cursor.next(1),
       () => history.next(),
       () => hash.step(),

@@ -1,6 +1,7 @@
 /**
- * No copy carries damage. Method: a store is damaged through its backend or in its file, as a seed decides, and each way of copying it must
- * refuse or give exactly the undamaged contents. `@kv/utl` repeats this on every storage engine and with the commands.
+ * Goal: no copy of a store contains damage. Method: a seed chooses how to damage a store, through its backend or in its
+ * file. Each way of copying it must then either fail or give exactly the undamaged contents. `@kv/utl` repeats this on
+ * every storage engine and with its commands.
  * Promise: verified
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,14 +10,14 @@ import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { digestOf, digestOfFile } from '../test/copied-contents.js';
 import { bytes, scratch } from '../test/scratch.js';
 import { seededRandom } from '../test/seeded-random.js';
-import { SqliteBackend } from './backend/sqlite-backend.js';
-import { SqliteSource } from './backend/sqlite-source.js';
+import { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
+import { SqliteSource } from './backend/sqlite/sqlite-source.js';
 import { StoreContents } from './store-contents.js';
 import { MvccStore } from './store.js';
 import { damageKinds, damageStore, fillStore } from './testing/damage.js';
 import { MemoryBackend } from './testing/memory-backend.js';
 import { applyEntries } from './testing/workload.js';
-import { atOnce, verifyStore } from './verification.js';
+import { runToCompletion, verifyStore } from './verification.js';
 
 const seeds = Number(process.env['KV_DAMAGE_SEEDS'] ?? 1);
 const { path } = scratch();
@@ -83,12 +84,12 @@ describe('a damaged file of SQLite', () => {
     expect(digest).not.toBe('refused');
   });
 
-  /** Reads over a plain connection, as the thread that makes copies does. */
+  /** Reads the file over a plain SQLite connection, as the worker thread that makes copies does. */
   function readInThread(file: string): string {
     const database = new Database(file);
     try {
       const source = SqliteSource.of(database);
-      atOnce(verifyStore(source));
+      runToCompletion(verifyStore(source));
       return digestOf(source);
     } finally {
       database.close();
@@ -100,7 +101,7 @@ describe('a damaged file of SQLite', () => {
     for (let seed = 1; seed <= 100 * seeds; seed++) {
       const random = seededRandom(seed);
       const damaged = Buffer.from(intact);
-      // Every other flip hits the start of a page, where its structure is described.
+      // Every second bit flip hits the start of a page, where SQLite describes the page's structure.
       const at = 4096 * random(intact.length / 4096) + random(seed % 2 === 0 ? 4096 : 32);
       damaged[at] = (damaged[at] ?? 0) ^ (1 << random(8));
       const file = path();

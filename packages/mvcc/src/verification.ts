@@ -1,9 +1,10 @@
 /**
- * Verifies the contents of a store against its state row. A checksum reveals a changed record or row, and the digests in the state row
- * reveal one that was lost, duplicated or rolled back. Everything that opens, copies or receives a store uses these functions.
+ * Verifies the contents of a store against its state row. A checksum reveals a changed record or row, and the digests
+ * (counts and sums of checksums) in the state row reveal one that was lost, duplicated or rolled back. Everything that
+ * opens, copies or receives a store uses these functions.
  *
- * They throw MvccError `corrupt`. The generators yield after every few milliseconds of work, so that the caller can serve requests between
- * their steps.
+ * They throw MvccError `corrupt`. The generators yield after every few milliseconds of work, so that the caller can
+ * serve requests between their steps.
  */
 import { Buffer } from 'node:buffer';
 import { crc32c } from '@kv/wire/crc32c';
@@ -16,12 +17,12 @@ import { HeadReader } from './codec/record.js';
 import { corruptError } from './errors.js';
 import { firstFormat, revisionTimesFormat } from './formats/formats.js';
 import { JoinedRun } from './joined-run.js';
-import { Digest, stateBucket, stateKey, StoreState } from './store-state.js';
+import { Digest, STATE_BUCKET, stateKey, StoreState } from './store-state.js';
 
-const rowsPerScan = 1000;
-const timesPerStep = 5000;
-const recordsPerStep = 2000;
-const bytesPerStep = 1024 * 1024;
+const ROWS_PER_SCAN = 1000;
+const TIMES_PER_STEP = 5000;
+const RECORDS_PER_STEP = 2000;
+const BYTES_PER_STEP = 1024 * 1024;
 
 /** Verifies everything that a store holds: the state row, the rows of all buckets, the revision times, and every record with its value. */
 export function* verifyStore(source: VerifiableSource): Generator<undefined, void> {
@@ -31,24 +32,27 @@ export function* verifyStore(source: VerifiableSource): Generator<undefined, voi
   yield* verifyRecords(source, state);
 }
 
-/** Runs all steps of a verification at once. */
-export function atOnce(steps: Iterator<undefined, unknown>): void {
+/** Runs all steps of a verification synchronously, without yielding to the event loop. */
+export function runToCompletion(steps: Iterator<undefined, unknown>): void {
   while (steps.next().done !== true);
 }
 
-/** Reads and verifies the state row of a store that must have one. */
+/** Reads and verifies the state row (consistent index, revisions and digests) of a store that must have one. */
 export function readState(source: StoreSource): StoreState {
-  const stored = source.readRow(stateBucket, stateKey);
+  const stored = source.readRow(STATE_BUCKET, stateKey);
   if (!(stored instanceof Uint8Array)) throw corruptError(source.name, 'it has no state row');
   return StoreState.decode(stored, source.name);
 }
 
-/** Verifies the rows of all buckets, including buckets that this release does not know. Returns the digest of each bucket. */
+/**
+ * Verifies the rows of all buckets, including buckets that this release does not know. Returns the digest (row count
+ * and sum of checksums) of each bucket.
+ */
 export function verifyBuckets(source: StoreSource, state: StoreState): ReadonlyMap<string, Digest> {
   const digests = new Map<string, Digest>();
   const found = new Digest();
   for (const name of source.bucketNames()) {
-    if (name === stateBucket) continue;
+    if (name === STATE_BUCKET) continue;
     const digest = new Digest();
     for (const { checksum } of verifiedRows(source, name)) {
       digest.add(checksum);
@@ -74,21 +78,21 @@ export function* verifiedRows(source: StoreSource, name: string): Generator<Veri
   const bucket = new Bucket({ backend: source, guard: () => undefined }, name as BucketName);
   let after: Uint8Array | undefined;
   for (;;) {
-    const rows = source.scanRows(name, after, rowsPerScan);
+    const rows = source.scanRows(name, after, ROWS_PER_SCAN);
     for (const { key, value: stored } of rows) {
-      // One flipped bit in SQLite's header of a row turns a blob into a text or a number.
+      // Check the types, because one flipped bit in SQLite's header of a row turns a blob into a text or a number.
       if (!(key instanceof Uint8Array && stored instanceof Uint8Array)) {
         throw corruptError(source.name, `a row of bucket ${name} is unreadable`);
       }
       const checksum = bucket.verifiedChecksum(key, stored);
-      // A damaged tree can lead back to rows that were read before, and the scan would never end.
+      // A damaged B-tree can lead back to rows that were read before, and the scan would then never end.
       if (after !== undefined && Buffer.compare(key, after) <= 0) {
         throw corruptError(source.name, `the rows of bucket ${name} are out of order`);
       }
       after = key;
       yield { key, value: Bucket.storedValue(stored), checksum };
     }
-    if (rows.length < rowsPerScan) return;
+    if (rows.length < ROWS_PER_SCAN) return;
   }
 }
 
@@ -105,16 +109,16 @@ export function* verifyTimes(
   const found = new Digest();
   let newest: RevisionTime | undefined;
   for (;;) {
-    const rows = formats.scanTimes(newest?.timeMs ?? -1, timesPerStep);
+    const rows = formats.scanTimes(newest?.timeMs ?? -1, TIMES_PER_STEP);
     for (const row of rows) {
       found.add(verifiedTime(row, name).checksum);
       if (row.revision <= (newest?.revision ?? 0) || row.revision > state.revision) {
-        const what = `revision ${row.revision} can not have been written at ${row.timeMs}`;
+        const what = `revision ${row.revision} cannot have been written at ${row.timeMs}`;
         throw corruptError(name, what);
       }
       newest = row;
     }
-    if (rows.length < timesPerStep) break;
+    if (rows.length < TIMES_PER_STEP) break;
     yield undefined;
   }
   if (found.equals(state.times)) return newest;
@@ -124,7 +128,9 @@ export function* verifyTimes(
   );
 }
 
-/** Returns the row if its checksum matches. `where` names the store in errors. */
+/**
+ * Returns a row of the revision times if its checksum matches, and throws otherwise. `where` names the store in errors.
+ */
 export function verifiedTime(row: RevisionTime, where: string): RevisionTime {
   const { timeMs, revision, checksum } = row;
   const isReadable = [timeMs, revision].every((value) => Number.isSafeInteger(value) && value >= 0);
@@ -141,8 +147,9 @@ export function timeChecksum(timeMs: number, revision: number): number {
 }
 
 /**
- * Verifies every record with its value. It reads them as a member does: it scans the heads, then looks each record up by the number in its
- * head. A scan of whole records would miss an intact record that is stored under a damaged number, which no read could find.
+ * Verifies every record with its value. It reads them as a member does: it scans the records without their values, then
+ * looks each up by the sequence number that it contains. A scan of whole records would miss an intact record that is
+ * stored under a damaged sequence number, which no read could find.
  */
 export function* verifyRecords(
   source: VerifiableSource,
@@ -153,13 +160,13 @@ export function* verifyRecords(
   let seqs: number[] = [];
   let bytes = 0;
   for (let after = 0; ;) {
-    const heads = source.scanHeads(after + 1, recordsPerStep, bytesPerStep);
+    const heads = source.scanHeads(after + 1, RECORDS_PER_STEP, BYTES_PER_STEP);
     if (heads.length === 0) break;
     const run = new JoinedRun(head, heads, false, after, source.name);
     while (run.next()) {
       seqs.push(run.seq);
       bytes += head.tailBytes + head.keyEnd - head.keyStart;
-      if (seqs.length < recordsPerStep && bytes < bytesPerStep) continue;
+      if (seqs.length < RECORDS_PER_STEP && bytes < BYTES_PER_STEP) continue;
       lookUp(source, seqs, found);
       seqs = [];
       bytes = 0;
@@ -171,7 +178,10 @@ export function* verifyRecords(
   compareRecords(found, state.records, source.name);
 }
 
-/** Reads and verifies the records with these numbers, and adds them to `found`. */
+/**
+ * Reads and verifies the records with these sequence numbers, and adds them to the count and the sum of checksums in
+ * `found`.
+ */
 function lookUp(source: VerifiableSource, seqs: readonly number[], found: Digest): void {
   const head = new HeadReader();
   const after = (seqs[0] ?? 1) - 1;
@@ -182,11 +192,11 @@ function lookUp(source: VerifiableSource, seqs: readonly number[], found: Digest
     }
     found.add(head.checksum);
   }
-  // The run compares its checksum when it reaches its end.
+  // Advance once more, because the cursor verifies the checksum of its buffer only when it reaches the end.
   if (run.next()) throw corruptError(source.name, `record ${run.seq} is stored twice`);
 }
 
-/** Compares the digest of all records that were read with the one in the state row. */
+/** Compares the count and the sum of checksums of all records that were read with those that the store has recorded. */
 export function compareRecords(found: Digest, records: Digest, where: string): void {
   if (found.equals(records)) return;
   throw corruptError(

@@ -1,35 +1,42 @@
 /**
- * Cuts long work into steps. The work is a generator that yields whenever its meter is spent.
+ * Splits long work into steps, so that it does not block the event loop. The work is a generator that yields whenever
+ * its `WorkMeter` has used up the allowance of the current step.
  *
- * The meter counts estimated microseconds and reads no clock, so the same input is always cut at the same places.
+ * The meter counts estimated microseconds and reads no clock, so the same input is always split at the same points.
  */
 
 /** Work that yields between its steps and returns its result. */
 export type Steps<T> = Generator<void, T, void>;
 
-/** Estimated costs, in microseconds. */
+/** The estimated CPU time of the basic operations, in microseconds. */
 export const COST_US = {
-  /** Visiting one key of the index. */
+  /** The cost of visiting one key during a walk of the index. */
   visit: 0.05,
-  /** Finding a key in the index, or making a pair of an index entry. */
+  /** The cost of finding a key in the index, or of building a key-value pair from an index entry. */
   lookup: 0.7,
-  /** Reading or writing one record, without its bytes. */
+  /** The fixed cost of reading or writing one record, excluding its bytes. */
   record: 3,
-  /** Reading, verifying and copying one byte of a record. */
+  /** The cost of reading, verifying and copying one byte of a record. */
   byte: 0.001,
-  /** One comparison of a sort. */
+  /** The cost of one comparison in a sort. */
   comparison: 0.03,
 } as const;
 
 export class WorkMeter {
   #leftUs: number;
 
-  /** Without an allowance, the meter is never spent. */
+  /**
+   * `allowanceUs` is the estimated time that the first step may take. By default it is unlimited, so the work never
+   * yields.
+   */
   constructor(allowanceUs: number = Infinity) {
     this.#leftUs = allowanceUs;
   }
 
-  /** Negative if the step has done more than its allowance. */
+  /**
+   * The estimated CPU time that the current step may still use, in microseconds. It is negative if the step has
+   * exceeded its allowance.
+   */
   get leftUs(): number {
     return this.#leftUs;
   }
@@ -38,7 +45,7 @@ export class WorkMeter {
     return this.#leftUs <= 0;
   }
 
-  /** Begins the next step. */
+  /** Begins the next step, with a new allowance of estimated CPU time. */
   refill(allowanceUs: number): void {
     this.#leftUs = allowanceUs;
   }
@@ -48,7 +55,7 @@ export class WorkMeter {
   }
 }
 
-/** Runs all steps at once. */
+/** Runs all steps synchronously, and returns the result. */
 export function finishSteps<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next();

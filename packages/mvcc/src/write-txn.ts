@@ -1,4 +1,7 @@
-/** The transaction of a batch of entries: changes of keys request by request, rows of buckets, the consistent index. */
+/**
+ * The write transaction of one batch of log entries. It changes keys request by request, writes bucket rows, and
+ * records the consistent index.
+ */
 import { invariant, offerSpecimen, unreachable } from '@kv/wire';
 import type { BucketName, BucketWriter, PausableTxn, ReadView, RequestResult } from './api.js';
 import { WritableBucket } from './bucket.js';
@@ -6,6 +9,7 @@ import { deletedKeyValue } from './codec/record.js';
 import { FixedView } from './fixed-view.js';
 import type { IndexMatches } from './index/key-index.js';
 import { rangeEnd, rangeStart } from './key-range.js';
+import { featureSetFormat } from './formats/formats.js';
 import type { Key, KeyRange, LeaseId, Revision, StoredKeyValue, StoreEvent } from './model.js';
 import type { CompactOutcome, ConsistentIndex, RevisionProblem } from './options.js';
 import { runRangeQuery } from './range-query.js';
@@ -14,31 +18,35 @@ import { PastView } from './read-view.js';
 import type { NewestView } from './read-view.js';
 import { confStateKey } from './store-core.js';
 import type { StoreCore } from './store-core.js';
+import { isTableName, type RowReplacer, type TableName, type TableWriter } from './tables.js';
 import { COST_US, finishSteps, WorkMeter, type Steps } from './work-meter.js';
 
-/** A deletion looks up this many keys of the index at a time. */
+/** A range deletion looks up this many keys in the index at a time. */
 const DELETE_VISITS_MAX = 256;
 
-/** Where a transaction stands; anything else than what a method needs is a bug of its caller. */
+/** The phase of a write transaction. Calling a method in the wrong phase is a bug of the caller, and throws. */
 type Phase = 'between requests' | 'in a request' | 'paused' | 'ended';
 
 export class BatchTxn implements PausableTxn {
-  private readonly core: StoreCore;
-  private readonly newest: NewestView;
-  private readonly onCompact: (revision: number) => void;
-  private readonly buckets = new Map<BucketName, WritableBucket>();
-  private phase: Phase = 'between requests';
-  private events: StoreEvent[] = [];
-  /** Changes of the running request so far: the next sub-revision. */
-  private changeCount = 0;
-  private revisionBefore: number;
+  readonly #core: StoreCore;
+  readonly #newest: NewestView;
+  readonly #onCompact: (revision: number) => void;
+  readonly #buckets = new Map<BucketName | TableName, WritableBucket>();
+  #phase: Phase = 'between requests';
+  #events: StoreEvent[] = [];
+  /** The number of changes that the running request has made so far, which is also the next sub-revision. */
+  #changeCount = 0;
+  #revisionBefore: number;
 
-  /** Begins a batch in the backend's transaction. `onCompact` hears of a new compaction revision before it takes effect. */
+  /**
+   * Begins a batch in the backend's transaction. `onCompact` is called with a new compact revision just before it takes
+   * effect.
+   */
   constructor(core: StoreCore, newest: NewestView, onCompact: (revision: number) => void) {
-    this.core = core;
-    this.newest = newest;
-    this.onCompact = onCompact;
-    this.revisionBefore = core.state.revision;
+    this.#core = core;
+    this.#newest = newest;
+    this.#onCompact = onCompact;
+    this.#revisionBefore = core.state.revision;
     core.guard();
     invariant(!core.inTransaction, 'transactions do not nest');
     try {
@@ -52,40 +60,40 @@ export class BatchTxn implements PausableTxn {
   }
 
   get revision(): Revision {
-    return this.revisionBefore as Revision;
+    return this.#revisionBefore as Revision;
   }
 
   beginRequest(): void {
-    this.expect('between requests');
-    this.phase = 'in a request';
-    this.core.inRequest = true;
-    this.revisionBefore = this.core.state.revision;
+    this.#expect('between requests');
+    this.#phase = 'in a request';
+    this.#core.inRequest = true;
+    this.#revisionBefore = this.#core.state.revision;
   }
 
   endRequest(): RequestResult {
-    this.expect('in a request');
-    this.phase = 'between requests';
-    this.core.inRequest = false;
-    const { events } = this;
-    const revision = this.core.state.revision;
+    this.#expect('in a request');
+    this.#phase = 'between requests';
+    this.#core.inRequest = false;
+    const events = this.#events;
+    const revision = this.#core.state.revision;
     invariant(
-      revision === this.revisionBefore + (this.changeCount > 0 ? 1 : 0),
+      revision === this.#revisionBefore + (this.#changeCount > 0 ? 1 : 0),
       'I2 a request takes one revision exactly if it changed something',
-      { revision, before: this.revisionBefore, changes: this.changeCount },
+      { revision, before: this.#revisionBefore, changes: this.#changeCount },
     );
-    this.revisionBefore = revision;
-    this.events = [];
-    this.changeCount = 0;
+    this.#revisionBefore = revision;
+    this.#events = [];
+    this.#changeCount = 0;
     return { revision: revision as Revision, events };
   }
 
   put(key: Key, value: Uint8Array, lease: LeaseId): StoredKeyValue {
-    this.expect('in a request');
-    const { core } = this;
+    this.#expect('in a request');
+    const core = this.#core;
     try {
-      const main = this.revisionBefore + 1;
-      const sub = this.changeCount;
-      const seq = this.takeSeq(main);
+      const main = this.#revisionBefore + 1;
+      const sub = this.#changeCount;
+      const seq = this.#takeSeq(main);
       const entry = core.index.put(key, main, seq);
       const created = core.index.created(entry);
       const version = core.index.version(entry);
@@ -101,45 +109,46 @@ export class BatchTxn implements PausableTxn {
         lease,
         encoded: record.keyValue,
       };
-      this.record({ type: 'put', kv, isCreate: created === main });
+      this.#record({ type: 'put', kv, isCreate: created === main });
       return kv;
     } catch (error) {
-      return this.fatal(error);
+      return this.#fatal(error);
     }
   }
 
   deleteRange(range: KeyRange): number {
     if (range.type !== 'single') return finishSteps(this.deleteInSteps(range, new WorkMeter()));
-    this.expect('in a request');
+    this.#expect('in a request');
     try {
-      if (this.core.index.liveSeq(range.key) === 0) return 0;
-      this.deleteKey(range.key);
+      if (this.#core.index.liveSeq(range.key) === 0) return 0;
+      this.#deleteKey(range.key);
       return 1;
     } catch (error) {
-      return this.fatal(error);
+      return this.#fatal(error);
     }
   }
 
   *deleteInSteps(range: KeyRange, meter: WorkMeter): Steps<number> {
-    const { index, large } = this.core;
+    const { index, large } = this.#core;
     const end = rangeEnd(range);
     let deleted = 0;
     for (let position: Key | undefined = rangeStart(range); position !== undefined;) {
-      this.expect('in a request');
+      this.#expect('in a request');
       const matches: IndexMatches = { seqs: [], slots: [] };
       try {
         position = index.collect(position, end, Infinity, Infinity, DELETE_VISITS_MAX, matches);
         for (const entry of matches.slots) {
           const key = index.key(entry);
-          this.deleteKey(key);
+          this.#deleteKey(key);
           meter.spend(COST_US.record + key.length * COST_US.byte);
         }
       } catch (error) {
-        return this.fatal(error);
+        return this.#fatal(error);
       }
       deleted += matches.slots.length;
       meter.spend(DELETE_VISITS_MAX * COST_US.visit);
-      // Watchers may need the deleted values, so a deletion of large values counts as a long one.
+      // Count the size of the deleted values as work too. Watchers may have to load them, so a deletion of large values
+      // must count as long work.
       for (const seq of matches.seqs) meter.spend((large.bytesOf(seq) ?? 0) * COST_US.byte);
       if (meter.isSpent) yield;
     }
@@ -147,65 +156,78 @@ export class BatchTxn implements PausableTxn {
   }
 
   pause(): readonly StoreEvent[] {
-    this.expect('in a request');
-    const { core, events } = this;
-    this.phase = 'paused';
-    this.events = [];
+    this.#expect('in a request');
+    const core = this.#core;
+    const events = this.#events;
+    this.#phase = 'paused';
+    this.#events = [];
     core.inRequest = false;
     core.isPaused = true;
-    core.state.revision = this.revisionBefore;
+    core.state.revision = this.#revisionBefore;
     return events;
   }
 
   resume(): void {
-    this.expect('paused');
-    const { core } = this;
-    this.phase = 'in a request';
+    this.#expect('paused');
+    const core = this.#core;
+    this.#phase = 'in a request';
     core.inRequest = true;
     core.isPaused = false;
-    if (this.changeCount > 0) core.state.revision = this.revisionBefore + 1;
+    if (this.#changeCount > 0) core.state.revision = this.#revisionBefore + 1;
   }
 
   fixView(at?: Revision): FixedView {
-    this.expectOpen();
-    const { core } = this;
-    if (at === undefined) return new FixedView(core, this.revisionBefore, core.state.nextSeq);
+    this.#expectOpen();
+    const core = this.#core;
+    if (at === undefined) return new FixedView(core, this.#revisionBefore, core.state.nextSeq);
     invariant(core.revisionProblem(at) === undefined, 'a fixed view is readable', { at });
     return new FixedView(core, at, Infinity);
   }
 
   view(): ReadView {
-    this.expectOpen();
-    return this.newest;
+    this.#expectOpen();
+    return this.#newest;
   }
 
   read(at: Revision): ReadView | RevisionProblem {
-    this.expectOpen();
-    const problem = this.core.revisionProblem(at);
+    this.#expectOpen();
+    const problem = this.#core.revisionProblem(at);
     if (problem !== undefined) return problem;
-    // The state before the running request's changes is older than what the newest view shows.
-    return at === this.core.state.revision ? this.newest : new PastView(this.core, at);
+    // Once the running request has changed a key, the revision before it must be read through a `PastView`, because the
+    // view of the newest state includes that change.
+    return at === this.#core.state.revision ? this.#newest : new PastView(this.#core, at);
   }
 
   range(query: RangeQuery): RangeQueryResult {
-    this.expectOpen();
-    return runRangeQuery(this.newest, query);
+    this.#expectOpen();
+    return runRangeQuery(this.#newest, query);
   }
 
   bucket(name: BucketName): BucketWriter {
-    this.expectOpen();
-    const known = this.buckets.get(name);
+    return this.#bucket(name);
+  }
+
+  table(name: TableName): TableWriter & RowReplacer {
+    const { format } = this.#core;
+    invariant(format >= featureSetFormat, 'tables need data format 4', { format });
+    invariant(isTableName(name), 'a table has a valid name', { name });
+    return this.#bucket(name);
+  }
+
+  #bucket(name: BucketName | TableName): WritableBucket {
+    this.#expectOpen();
+    const known = this.#buckets.get(name);
     if (known !== undefined) return known;
-    const { backend, state } = this.core;
-    const owner = { backend, state, guard: this.expectOpen.bind(this) };
-    const made = new WritableBucket(owner, name, (error) => this.fatal(error));
-    this.buckets.set(name, made);
+    const { backend, state } = this.#core;
+    const owner = { backend, state, guard: this.#expectOpen.bind(this) };
+    const made = new WritableBucket(owner, name, (error) => this.#fatal(error));
+    this.#buckets.set(name, made);
     return made;
   }
 
   compact(revision: Revision): CompactOutcome {
-    this.expect('between requests');
-    const { state } = this.core;
+    this.#expect('between requests');
+    const { state } = this.#core;
     if (revision <= state.scheduledCompactRevision) {
       return {
         type: 'compacted',
@@ -216,15 +238,15 @@ export class BatchTxn implements PausableTxn {
     if (revision > state.revision) {
       return { type: 'future', requested: revision, revision: state.revision as Revision };
     }
-    this.onCompact(revision);
+    this.#onCompact(revision);
     state.scheduledCompactRevision = revision;
     state.compactedBelowSeq = 0;
     return { type: 'scheduled' };
   }
 
   setConsistentIndex(at: ConsistentIndex, confState?: Uint8Array): void {
-    this.expect('between requests');
-    const { state } = this.core;
+    this.#expect('between requests');
+    const { state } = this.#core;
     invariant(
       at.index >= state.consistentIndex && at.term >= state.term,
       'I5 consistent index and term never fall',
@@ -236,43 +258,49 @@ export class BatchTxn implements PausableTxn {
   }
 
   end(): void {
-    this.expect('between requests');
+    this.#expect('between requests');
     try {
-      this.core.group.end();
+      this.#core.group.end();
     } catch (error) {
-      this.fatal(error);
+      this.#fatal(error);
     }
-    this.finish();
-    if (this.core.verify) this.core.index.verify();
+    this.#finish();
+    if (this.#core.verify) this.#core.index.verify();
   }
 
   abort(cause: unknown): void {
-    if (this.phase === 'ended') return;
-    this.finish();
-    this.core.abandon(cause);
+    if (this.#phase === 'ended') return;
+    this.#finish();
+    this.#core.abandon(cause);
   }
 
-  private deleteKey(key: Key): void {
-    const { core } = this;
-    const main = this.revisionBefore + 1;
-    const sub = this.changeCount;
-    const seq = this.takeSeq(main);
+  #deleteKey(key: Key): void {
+    const core = this.#core;
+    const main = this.#revisionBefore + 1;
+    const sub = this.#changeCount;
+    const seq = this.#takeSeq(main);
     core.index.remove(key, main, seq);
     const record = core.encoder.tombstone(seq, key, main, sub);
     core.append(seq, record);
-    this.record({ type: 'delete', kv: deletedKeyValue(key, main), isCreate: false });
+    this.#record({ type: 'delete', kv: deletedKeyValue(key, main), isCreate: false });
   }
 
-  /** Most requests change one key, and `push` would make room for seventeen. */
-  private record(event: StoreEvent): void {
-    this.changeCount++;
-    if (this.events.length === 0) this.events = [event];
-    else this.events.push(event);
+  /**
+   * Collects an event. The first goes into an array literal, because most requests change one key, and `push` on an
+   * empty array would allocate room for seventeen.
+   */
+  #record(event: StoreEvent): void {
+    this.#changeCount++;
+    if (this.#events.length === 0) this.#events = [event];
+    else this.#events.push(event);
   }
 
-  /** The next sequence number; the first change of a request moves the revision on. */
-  private takeSeq(main: number): number {
-    const { state } = this.core;
+  /**
+   * Allocates the sequence number of the next record, and advances the store's revision to `main` on the request's
+   * first change.
+   */
+  #takeSeq(main: number): number {
+    const { state } = this.#core;
     state.revision = main;
     const seq = state.nextSeq;
     invariant(Number.isSafeInteger(seq + 1), 'I1 sequence numbers do not run out', { seq });
@@ -280,30 +308,30 @@ export class BatchTxn implements PausableTxn {
     return seq;
   }
 
-  private expectOpen(): void {
-    this.core.guard();
+  #expectOpen(): void {
+    this.#core.guard();
     invariant(
-      this.phase !== 'ended' && this.phase !== 'paused',
+      this.#phase !== 'ended' && this.#phase !== 'paused',
       'a transaction is used before it ends',
     );
   }
 
-  private expect(phase: Phase): void {
-    this.core.guard();
-    if (this.phase !== phase) unreachable(`the transaction is ${phase}`, { phase: this.phase });
+  #expect(phase: Phase): void {
+    this.#core.guard();
+    if (this.#phase !== phase) unreachable(`the transaction is ${phase}`, { phase: this.#phase });
   }
 
-  private fatal(error: unknown): never {
+  #fatal(error: unknown): never {
     this.abort(error);
     throw error;
   }
 
-  private finish(): void {
-    this.phase = 'ended';
-    this.core.inTransaction = false;
-    this.core.inRequest = false;
-    this.core.isPaused = false;
-    const { batchWaiters } = this.core;
+  #finish(): void {
+    this.#phase = 'ended';
+    this.#core.inTransaction = false;
+    this.#core.inRequest = false;
+    this.#core.isPaused = false;
+    const { batchWaiters } = this.#core;
     if (batchWaiters.length > 0) for (const waiter of batchWaiters.splice(0)) waiter();
   }
 }

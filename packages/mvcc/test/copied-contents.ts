@@ -1,11 +1,11 @@
 /** Reads a store as a restore does, so that tests can compare what two files hold. */
 import { createHash } from 'node:crypto';
-import { SqliteBackend } from '../src/backend/sqlite-backend.js';
+import { SqliteBackend } from '../src/backend/sqlite/sqlite-backend.js';
 import type { StoreSource } from '../src/backend/image-form.js';
 import { MvccError } from '../src/errors.js';
 import { StoreContents } from '../src/store-contents.js';
 
-/** A digest of the position, the rows and the records. */
+/** Returns a SHA-256 of the store's consistent index and revisions, its auth and lease rows, and its records. */
 export function digestOf(source: StoreSource): string {
   const contents = new StoreContents(source);
   const { consistentIndex, revision, scheduledCompactRevision } = contents.position;
@@ -23,7 +23,10 @@ export function digestOf(source: StoreSource): string {
   return hash.digest('hex');
 }
 
-/** The digest of the database file, or `refused` if it is rejected with an error of the store. `read` may check more. */
+/**
+ * Returns the SHA-256 of a database file's contents as a store, or `refused` if reading it throws an MvccError. Pass
+ * `read` to check more than `digestOf` does.
+ */
 export async function digestOfFile(
   path: string,
   read: (backend: SqliteBackend) => string = digestOf,

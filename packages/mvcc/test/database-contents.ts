@@ -1,8 +1,11 @@
-/** All that a database holds, to compare two of them. */
+/** Dumps everything that an SQLite database holds, so that tests can compare two databases. */
 import { Buffer } from 'node:buffer';
 import Database from 'better-sqlite3';
 
-/** Schema, rows, format and identity as text, read beside whoever has the database open. */
+/**
+ * Returns the schema, all rows, the data format and the application id as text. It uses its own read-only connection,
+ * so the database may be open elsewhere.
+ */
 export function contentsOf(database: string): string {
   const connection = new Database(database, { readonly: true });
   const schema = connection.prepare('SELECT name, sql FROM sqlite_schema').all() as {

@@ -1,4 +1,4 @@
-// As `kill-child.mjs`, with the thread that writes from the start.
+// Like `kill-child.mjs`, but the backend uses its writer thread from the first write on.
 import { SqliteBackend } from '../dist/index.js';
 import { writeForEver } from '../dist/testing/index.js';
 

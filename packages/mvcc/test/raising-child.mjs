@@ -1,6 +1,6 @@
-// Opens the store at argv[2] and applies entries up to the one that raises its data format to argv[3]. While that one is applied, it
-// kills itself before the call number argv[4] that changes anything in SQLite; at the latest when the entry is committed: then it
-// first reports how many calls there were.
+// Opens the store at argv[2], and applies entries up to the one that raises its data format to argv[3]. While it
+// applies that entry, the process kills itself just before its n-th write call to SQLite, where n is argv[4]. If the
+// entry is committed with fewer calls, it prints their number and then kills itself.
 import { writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import process from 'node:process';

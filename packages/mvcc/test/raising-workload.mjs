@@ -1,4 +1,5 @@
-// Entries of which one raises the data format: the same for a process that is killed and for the test that judges what it left.
+// A workload in which one entry raises the data format. Both the process that is killed and the test that checks what
+// survived apply it.
 import { TextEncoder } from 'node:util';
 
 export const raisingEntry = 4;
@@ -6,7 +7,7 @@ export const lastEntry = 6;
 
 const text = new TextEncoder();
 
-/** Applies the entries behind what the store holds, up to `last`, as the log would bring them. */
+/** Applies the entries after the store's consistent index, up to `last`, as a replay of the Raft log would. */
 export function applyUpTo(store, last, format) {
   for (let index = store.consistentIndex.index + 1; index <= last; index++) {
     const txn = store.begin();

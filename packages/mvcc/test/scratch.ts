@@ -11,8 +11,8 @@ import type { Backend } from '../src/backend/backend.js';
 import type { RevisionProblem, SlicedTask } from '../src/options.js';
 import { MemoryBackend } from '../src/testing/memory-backend.js';
 
-export const everything: KeyRange = { type: 'all' };
-export const noLease = 0n as LeaseId;
+export const EVERYTHING: KeyRange = { type: 'all' };
+export const NO_LEASE = 0n as LeaseId;
 
 export const key = (text: string): Key => text as Key;
 export const rev = (revision: number): Revision => revision as Revision;
@@ -20,7 +20,7 @@ export const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(t
 export const textOf = (kv: StoredKeyValue | undefined): string | undefined =>
   kv === undefined ? undefined : Buffer.from(valueOf(kv)).toString('latin1');
 
-/** A folder that is removed after the tests of the file. `path()` names a new database in it. */
+/** Creates a folder that is removed after the file's tests. Each call of `path()` returns a new database path in it. */
 export function scratch(): { readonly path: () => string } {
   const folder = mkdtempSync(join(tmpdir(), 'kv-mvcc-'));
   let count = 0;
@@ -30,36 +30,39 @@ export function scratch(): { readonly path: () => string } {
   return { path: () => join(folder, `db-${++count}`) };
 }
 
-/** Copies database, log and what is to replace them, as they are now: what kill -9 leaves. */
+/**
+ * Copies a database, its write-ahead log and any pending replacement as they are now, which is what `kill -9` would
+ * leave.
+ */
 export function copyDatabase(from: string, to: string): void {
   for (const suffix of ['', '-wal', '.next']) {
     if (existsSync(from + suffix)) copyFileSync(from + suffix, to + suffix);
   }
 }
 
-/** Runs one request in a transaction. */
+/** Runs the operations as one request of the transaction, and returns the revision after it. */
 export function request(txn: WriteTxn, ...operations: readonly (() => void)[]): number {
   txn.beginRequest();
   for (const operation of operations) operation();
   return txn.endRequest().revision;
 }
 
-/** The view, where the test is certain that there is one. */
+/** Returns the view, and throws if the read reported a compacted or future revision instead. */
 export function viewOf(view: ReadView | RevisionProblem): ReadView {
   if (view.type !== 'view') throw new Error(`no view: ${view.type}`);
   return view;
 }
 
-/** Every pair that a view shows in a range, through a cursor. */
-export function pairsOf(view: ReadView, range: KeyRange = everything): StoredKeyValue[] {
+/** Reads all pairs of a range through a cursor. */
+export function pairsOf(view: ReadView, range: KeyRange = EVERYTHING): StoredKeyValue[] {
   const cursor = view.cursor(range, { keysOnly: false });
   const pairs: StoredKeyValue[] = [];
   while (!cursor.done) pairs.push(...cursor.next(1000));
   return pairs;
 }
 
-/** `key=value@mod` for each pair: short to compare. */
-export function summary(view: ReadView, range: KeyRange = everything): string {
+/** Summarizes the pairs of a range as `key=value@modRevision`, for short assertions. */
+export function summary(view: ReadView, range: KeyRange = EVERYTHING): string {
   return pairsOf(view, range)
     .map((kv) => `${kv.key}=${textOf(kv) ?? ''}@${kv.modRevision}`)
     .join(' ');
@@ -73,7 +76,7 @@ export function finish<T>(task: SlicedTask<T> | RevisionProblem): T {
   }
 }
 
-/** The backend as what it is, where a test needs its power cuts. */
+/** Narrows a backend to `MemoryBackend`, for tests that simulate a power loss. */
 export function inMemory(backend: Backend): MemoryBackend {
   if (!(backend instanceof MemoryBackend)) throw new Error(`${backend.name} is not in memory`);
   return backend;

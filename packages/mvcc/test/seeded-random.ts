@@ -1,7 +1,7 @@
-/** Random numbers for tests that a seed decides. */
+/** A seeded random number generator for tests. */
 import type { RandomBelow } from '../src/testing/damage.js';
 
-/** The same seed gives the same numbers. */
+/** Returns a generator that gives the same numbers for the same seed. */
 export function seededRandom(seed: number): RandomBelow {
   let state = seed;
   return (bound) => {

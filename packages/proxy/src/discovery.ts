@@ -37,7 +37,7 @@ export interface Discovered {
 }
 
 /** How long an endpoint may take to show its certificate. */
-const handshakeMsMax = 5_000;
+const HANDSHAKE_MS_MAX = 5_000;
 
 /** What DNS knows and, unless `insecure`, answers with a good certificate. Throws where there are no records at all. */
 export async function discover(
@@ -102,7 +102,7 @@ function problemOf(
       ca,
       allowPartialTrustChain: true,
     });
-    socket.setTimeout(handshakeMsMax, () => {
+    socket.setTimeout(HANDSHAKE_MS_MAX, () => {
       socket.destroy(new Error('i/o timeout'));
     });
     socket.once('secureConnect', () => {

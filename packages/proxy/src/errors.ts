@@ -29,7 +29,7 @@ export class ProxyError extends CodedError<ProxyErrorCode> {
   }
 }
 
-const reasons: Readonly<Record<string, string>> = {
+const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'bind: address already in use',
   EADDRNOTAVAIL: 'bind: cannot assign requested address',
   EACCES: 'bind: permission denied',
@@ -39,5 +39,5 @@ const reasons: Readonly<Record<string, string>> = {
 export function listenError(address: string, cause: unknown): ProxyError {
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : '';
   const said = cause instanceof Error ? cause.message : String(cause);
-  return new ProxyError('listen', `listen tcp ${address}: ${reasons[code] ?? said}`, { cause });
+  return new ProxyError('listen', `listen tcp ${address}: ${REASONS[code] ?? said}`, { cause });
 }

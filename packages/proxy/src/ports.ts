@@ -1,5 +1,5 @@
 /** What a proxy needs of its process, and what it gives back. */
-import type { FlagSet } from '@kv/ctl/grammar';
+import type { FlagSet } from '@kv/cli';
 import type { Logger } from '@kv/member/ports';
 
 /** What the proxies need of the process. */

@@ -1,11 +1,11 @@
 /** From the words after `etcd` to a proxy that runs, or to the exit code of one that does not. */
-import { FlagError, findCommand, flagSetOf, last, usageText } from '@kv/ctl/grammar';
-import type { CommandPath } from '@kv/ctl/grammar';
+import { FlagError, findCommand, flagSetOf, last, type CommandPath } from '@kv/cli';
+import { usageText } from '@kv/cli/usage';
 import { commandTree } from './commands.js';
 import { ProxyError } from './errors.js';
 import type { ProxyPorts, RunningProxy, StartProxy } from './ports.js';
 
-const failure = 1;
+const FAILURE = 1;
 
 /** Never rejects. A number is an exit code: nothing runs. */
 export async function runProxy(
@@ -30,7 +30,7 @@ export async function runProxy(
     if (error instanceof FlagError) ports.stderr(`Error: ${text}\n${usageText(path)}\n${text}`);
     else if (error instanceof ProxyError && error.stream === 'stdout') ports.stdout(text);
     else ports.stderr(`${text}\n`);
-    return failure;
+    return FAILURE;
   }
 }
 

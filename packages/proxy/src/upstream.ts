@@ -7,7 +7,7 @@ import type { MemoryBudget, Metadata, StreamCall, UnaryCall } from '@kv/rpc';
 import { Relay, SHED, type PartRewriter } from './relay.js';
 
 /** What members look at. Everything else is between the caller and this proxy. */
-const handedOn = ['token', 'authorization', 'hasleader'] as const;
+const HANDED_ON = ['token', 'authorization', 'hasleader'] as const;
 
 const raw: Codec<Uint8Array> = {
   name: 'bytes',
@@ -25,7 +25,7 @@ export function rawMethod<Kind extends MethodKind>(
 }
 
 export function callerMetadata(metadata: Metadata): CallMetadata {
-  return handedOn.flatMap((name) => {
+  return HANDED_ON.flatMap((name) => {
     const value = metadata.get(name);
     return value === undefined ? [] : [[name, value] as const];
   });
@@ -101,7 +101,7 @@ export class Upstream {
       });
       if (begun.relay === undefined) return response;
       if (begun.relay.confirm()) return undefined;
-      throw new RpcError(RpcCode.unavailable, 'the response of the member broke off');
+      throw new RpcError(RpcCode.unavailable, 'the response from the member was interrupted');
     } catch (error) {
       begun.relay?.close();
       throw error;

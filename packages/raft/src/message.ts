@@ -131,7 +131,7 @@ export function isResponse(type: MessageType): boolean {
   }
 }
 
-const messageTypes: ReadonlySet<string> = new Set<MessageType>([
+const MESSAGE_TYPES: ReadonlySet<string> = new Set<MessageType>([
   'MsgProp',
   'MsgApp',
   'MsgAppResp',
@@ -149,5 +149,5 @@ const messageTypes: ReadonlySet<string> = new Set<MessageType>([
 ]);
 
 export function isMessageType(text: string): text is MessageType {
-  return messageTypes.has(text);
+  return MESSAGE_TYPES.has(text);
 }

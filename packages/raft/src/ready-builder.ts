@@ -19,7 +19,7 @@ interface Unstable {
   readonly snapshot: Snapshot | undefined;
 }
 
-const nothing: Unstable = { hardState: undefined, entries: [], snapshot: undefined };
+const NOTHING: Unstable = { hardState: undefined, entries: [], snapshot: undefined };
 
 export class ReadyBuilder {
   readonly #core: Core;
@@ -102,7 +102,7 @@ export class ReadyBuilder {
 
   /** What goes to storage, and what is to be sent after it. */
   #takeForStorage(): { readonly unstable: Unstable; readonly after: readonly Message[] } {
-    if (this.#storageWaits()) return { unstable: nothing, after: [] };
+    if (this.#storageWaits()) return { unstable: NOTHING, after: [] };
     const core = this.#core;
     const unstable = {
       hardState: this.#takeHardState(),

@@ -14,6 +14,7 @@ export type {
   UnaryCall,
   UnaryHandler,
 } from './server/handler.js';
+export { acceptBursts } from './server/accept-bursts.js';
 export { MemoryBudget } from './server/memory-budget.js';
 export type { BudgetAccount, BudgetHolder, MemoryBudgetOptions } from './server/memory-budget.js';
 export { openStreamAccount } from './server/budget/stream-account.js';

@@ -1,10 +1,13 @@
-/** Assembles what the HTTP side of a member's listeners serves. The table of routes is in `http/routes.ts`. */
+/**
+ * Assembles the HTTP handlers of a member's client and metrics listeners. The table of routes is in `http/routes.ts`.
+ */
 import { hostname } from 'node:os';
 import type { Logger, Member } from '@kv/member';
 import { InProcessCalls, type MemoryBudget } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import type { DaemonConfig } from './config/daemon-config.js';
 import { gatewayHandler, jsonBytesMax } from './gateway/gateway.js';
+import { BIDI_PATHS } from './gateway/routes.js';
 import { webSocketListener } from './gateway/websocket.js';
 import type { UpgradeListener, WebSocketParts } from './gateway/websocket.js';
 import type { BackupReporter } from './http/backup-route.js';
@@ -20,7 +23,10 @@ import { keysHandler } from './keys/handler.js';
 
 export interface MemberHandlersOptions {
   readonly member: Member;
-  /** An `InProcessCalls` to the services of the member. The type names only the methods that it has had in every release. */
+  /**
+   * Calls the member's services in the process. The value must be an `InProcessCalls`; the type lists only the methods
+   * that this class has had in every release.
+   */
   readonly calls: Omit<InProcessCalls, 'unaryInParts'>;
   readonly metrics: PrometheusMetrics;
   readonly daemon: Pick<
@@ -28,23 +34,27 @@ export interface MemberHandlersOptions {
     'clientTls' | 'corsOrigins' | 'enableGrpcGateway' | 'enablePprof' | 'hostWhitelist'
   > &
     Partial<Pick<DaemonConfig, 'listenClientUrls' | 'listenClientHttpUrls'>>;
-  /** The URLs that the member advertises to clients. A loopback listener accepts their hosts in the `Host` header. */
+  /**
+   * The URLs that the member advertises to clients. A loopback listener accepts their host names in the `Host` header.
+   */
   readonly advertisedUrls?: readonly string[];
   readonly logger: Logger;
-  /** Absent where no backup is kept. */
+  /** Reports the status of the continuous backup. Absent if no backup is configured. */
   readonly backup?: BackupReporter;
-  /** Counts the memory that is held for clients. */
+  /** The budget to which the memory held on behalf of clients is charged. */
   readonly budget?: MemoryBudget;
 }
 
 export interface MemberHandlers {
-  /** For clients, beside gRPC. */
+  /** Serves all client requests that are not gRPC. */
   readonly client: HttpHandler;
-  /** For clients that ask for a WebSocket; absent without the JSON gateway. */
+  /** Serves WebSocket upgrade requests. Absent if the JSON gateway is disabled. */
   readonly upgrade?: UpgradeListener;
-  /** What `upgrade` is made of. */
+  /**
+   * The handlers and the size limit from which `upgrade` is built, for I/O threads that accept WebSockets themselves.
+   */
   readonly webSocket?: WebSocketParts;
-  /** For `--listen-metrics-urls`. */
+  /** Serves the listeners of `--listen-metrics-urls`. */
   readonly metrics: HttpHandler;
 }
 
@@ -75,19 +85,23 @@ export function memberHandlers(options: MemberHandlersOptions): MemberHandlers {
 
   const gateway = gatewayHandler({ calls, budget });
   const keys = keysHandler({ calls, valueBytesMax: calls.receiveMessageBytesMax, budget });
-  // A request for a WebSocket goes through the same table as any other, with the upgrade in the place of the gateway.
+  // A WebSocket request goes through the same route table as any other request, with the upgrade handler in place of
+  // the gateway.
   const guard = (upgrade: HttpHandler): HttpHandler =>
     clientHandler({ ...parts, gateway: upgrade, keys });
   const webSocket = { gateway, guard, messageBytesMax: jsonBytesMax(calls) };
   return {
     metrics: metricsHandler(parts),
     client: clientHandler({ ...parts, gateway, keys }),
-    upgrade: webSocketListener({ ...webSocket, logger, budget }),
+    upgrade: webSocketListener({ ...webSocket, bidiPaths: BIDI_PATHS, logger, budget }),
     webSocket,
   };
 }
 
-/** The names that the operator or the machine has given to the member. Undefined if it does not listen on loopback without TLS. */
+/**
+ * Returns the member's own host names for the check against DNS rebinding: the machine's name and the hosts of the
+ * advertised URLs. Returns undefined unless the member listens on loopback without TLS.
+ */
 function loopbackNamesOf({
   daemon,
   advertisedUrls = [],

@@ -1,4 +1,7 @@
-/** Goal: libraries that most members never use cost them neither memory nor time to start. Method: what a process has loaded. */
+/**
+ * Tests that libraries which most members never use are loaded only on demand, so that they cost no memory and no
+ * start-up time.
+ */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 

@@ -1,6 +1,9 @@
-/** One member of a cluster: its configuration, the member itself, and the ports by which it meets the world. */
+/**
+ * The entry point of `@kv/server`: the member itself, its configuration, and the listeners, transports and loggers that
+ * connect it to the outside.
+ */
 
-// For whoever runs a member.
+// For programs that run a member.
 export { Member } from '@kv/member';
 export type { MemberHandle, MemberPorts, MemberView, Witness } from '@kv/member';
 export { defaultMemberConfig } from '@kv/member';
@@ -10,7 +13,7 @@ export type { MemberErrorCode } from '@kv/member';
 export { FEATURE_VERSION, SERVER_VERSION } from '@kv/member';
 export { hexOf } from '@kv/member';
 
-// Ports, for whoever brings another clock, log, or network.
+// The ports (interfaces) for programs that supply their own clock, logger or network.
 export { systemClock } from '@kv/member';
 export type { Clock, Timer } from '@kv/member';
 export { silentLogger } from '@kv/member';
@@ -43,7 +46,7 @@ export type { PasswordHasher, SignedTokens, TokenClaims, VerifiedClaims } from '
 export type { Random } from '@kv/member';
 export type { Alarm, AlarmType } from '@kv/member';
 
-// For the process around a member.
+// The building blocks of the daemon process around a member.
 export { adoptMember, isDatabase, isKeptOriginal, takeOver } from '@kv/member';
 export { parseConfig } from './config/parse-config.js';
 export type { ReadFile } from './config/parse-config.js';

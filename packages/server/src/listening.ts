@@ -1,4 +1,7 @@
-/** What a program needs to listen as a member does, for programs that serve none: sockets, TLS, logs and metrics. Loads no member. */
+/**
+ * The entry point for programs that listen like a member but run none, such as the proxy: listeners, TLS, logging and
+ * metrics. Importing it does not load the member's code.
+ */
 export { Listener } from './transport/listener.js';
 export { bindingsOf, listenOn } from './transport/bindings.js';
 export { autoCertificate } from './tls/auto-tls.js';

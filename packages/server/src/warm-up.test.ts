@@ -1,4 +1,4 @@
-/** Goal: the warm-up takes the way of real requests to its end, and leaves nothing behind but optimized code. */
+/** Tests that the warm-up runs the complete code path of real requests, and has no effect other than optimized code. */
 import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
@@ -25,7 +25,9 @@ it('leaves code that stays optimized when V8 shrinks the heap', () => {
   const named = (line: RegExp): string[] => [...trace.matchAll(line)].map(([, name = '']) => name);
   const optimized = named(/completed compiling .*<JSFunction (\S+)/g);
   const discarded = named(/<SharedFunctionInfo (\S+)>.*weak objects cleared/g);
-  // One for each kind of specimen: connection, call, waiter, reader, transaction, writer.
+  // V8 discards optimized code when the last object of a kind that it uses is collected. These are one function for
+  // each kind of object that the warm-up keeps alive to prevent that: connection, call, waiter, reader, transaction and
+  // writer.
   const samples = ['#onHeaders', 'takeMessage', 'CallWaiter', 'CallReader', 'BatchTxn', 'Writer'];
   expect(optimized).toEqual(expect.arrayContaining(samples));
   expect(discarded.filter((name) => samples.includes(name))).toEqual([]);

@@ -1,4 +1,7 @@
-/** Runs the commonest requests through a scratch member, from HTTP/2 to the database and back, so that real ones meet compiled code. */
+/**
+ * Warms up the JIT compiler: runs the most common requests through a temporary member, from HTTP/2 to the database and
+ * back, so that the first real requests run optimized code.
+ */
 import { defaultMemberConfig, openScratchMember, silentLogger } from '@kv/member';
 import { Compare_CompareTarget, PutRequest, RangeRequest, TxnRequest, kvService } from '@kv/proto';
 import { warmUp } from '@kv/rpc';
@@ -8,7 +11,9 @@ import { grpcMetrics } from './http/grpc-metrics.js';
 import { PrometheusMetrics } from './http/prometheus.js';
 import { http2ClientTransport } from './transport/http2-client-transport.js';
 
-/** Few enough that each is created, overwritten and read. */
+/**
+ * The number of distinct keys. It is small enough that each key is created, overwritten and read during the warm-up.
+ */
 const KEYS = 61;
 const VALUE_BYTES = 160;
 
@@ -23,7 +28,7 @@ function commonMethods(): readonly WarmUpMethod[] {
   const value = new Uint8Array(VALUE_BYTES);
   const puts = methodOf(put.path, (key) => put.request.encode(PutRequest.create({ key, value })));
   const gets = methodOf(range.path, (key) => range.request.encode(RangeRequest.create({ key })));
-  // As Kubernetes creates an object.
+  // This is the transaction with which Kubernetes creates an object.
   const txns = methodOf(txn.path, (key) =>
     txn.request.encode(
       TxnRequest.create({
@@ -42,7 +47,10 @@ function commonMethods(): readonly WarmUpMethod[] {
   return [puts, gets, txns, puts, puts, puts, puts];
 }
 
-/** Resolves with the number of calls that succeeded. Nothing of them reaches a disk, a socket, the log or the metrics of this process. */
+/**
+ * Runs the warm-up and resolves with the number of successful calls. They touch no disk or socket, and do not appear in
+ * this process's log or metrics.
+ */
 export async function warmUpMember(options: Omit<WarmUpOptions, 'target'>): Promise<number> {
   const metrics = new PrometheusMetrics();
   await using member = await openScratchMember(metrics);

@@ -1,4 +1,4 @@
-/** A transport for clients whose one method answers with what it got. */
+/** A client-facing gRPC transport for tests. Its only method responds with the request that it received. */
 import { silentLogger } from '@kv/member';
 import { clientTransport } from '../src/transport/client-transport.js';
 

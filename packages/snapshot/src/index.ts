@@ -1,14 +1,21 @@
-/** `@kv/snapshot`: a store as a database of etcd, and back. */
+/** `@kv/snapshot`: converts a store from and to etcd's file format, which snapshots and full backups use. */
 export type { ByteSource } from '@kv/bolt';
-export { databaseImage } from './database-image.js';
-export { importedBytes, measureDatabase } from './measure-database.js';
-export { importDatabase } from './import-database.js';
-export { readDatabase } from './read-database.js';
-export type { Row, StoreChanges } from './read-database.js';
-export { writeDatabase } from './write-database.js';
-export { readRevisionKey } from './schema.js';
-export type { RevisionKey } from './schema.js';
-export { adoptMember, isDatabase, isKeptOriginal } from './adopt-member.js';
-export { isLockedByEtcd, lockEtcdDatabase } from './etcd-lock.js';
-export { copyLog, logBytes, segmentNames } from './log-files.js';
-export type { AdoptedMember, AdoptOptions, StagedTakeover } from './adopt-member.js';
+export { databaseImage } from './to-etcd/database-image.js';
+export { importedBytes, measureDatabase } from './from-etcd/measure-database.js';
+export { importDatabase } from './from-etcd/import-database.js';
+export { readDatabase } from './from-etcd/read-database.js';
+export type { Row, StoreChanges } from './from-etcd/read-database.js';
+export { writeDatabase } from './to-etcd/write-database.js';
+export { readRevisionKey } from './etcd-schema.js';
+export type { RevisionKey } from './etcd-schema.js';
+export { adoptMember, isDatabase } from './from-etcd/adopt-member.js';
+// These belong to the offline operations. They are re-exported because programs import them from here.
+export {
+  copyLog,
+  isKeptOriginal,
+  isLockedByEtcd,
+  lockEtcdDatabase,
+  logBytes,
+  segmentNames,
+} from '@kv/mvcc/offline';
+export type { AdoptedMember, AdoptOptions, StagedTakeover } from '@kv/mvcc/offline';

@@ -12,9 +12,9 @@ import { keyFromBytes, MvccStore, SqliteBackend, type BucketName, type LeaseId }
 import type { Revision } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { databaseImage } from './database-image.js';
-import { importDatabase } from './import-database.js';
-import { readDatabase } from './read-database.js';
+import { databaseImage } from './to-etcd/database-image.js';
+import { importDatabase } from './from-etcd/import-database.js';
+import { readDatabase } from './from-etcd/read-database.js';
 
 const etcdutl = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcdutl');
 const folder = mkdtempSync(join(tmpdir(), 'snapshot-'));
@@ -115,7 +115,9 @@ test('a store in memory, restored with other members and a higher revision', asy
   const members = [[bytes('1'), bytes('{}')]] as const;
   await readDatabase(new MemoryFile(Buffer.concat(parts)), backend, {
     buckets: { members, members_removed: [] },
-    ...{ consistentIndex: 1, term: 1, bumpRevision: 1000 },
+    consistentIndex: 1,
+    term: 1,
+    bumpRevision: 1000,
   });
   const copy = await MvccStore.open(backend);
   expect([...copy.bucket('members').entries()]).toHaveLength(1);

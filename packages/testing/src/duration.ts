@@ -4,11 +4,11 @@ import { TestClusterError } from './errors.js';
 /** Text of numbers with units (`ms`, `s`, `m`, `h`, `d`), the larger first; or milliseconds. */
 export type Duration = number | string;
 
-const unitMs = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const;
-type Unit = keyof typeof unitMs;
-const order: readonly Unit[] = ['d', 'h', 'm', 's', 'ms'];
+const UNIT_MS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const;
+type Unit = keyof typeof UNIT_MS;
+const ORDER: readonly Unit[] = ['d', 'h', 'm', 's', 'ms'];
 
-const part = /(\d+(?:\.\d+)?)(ms|[dhms])/y;
+const PART = /(\d+(?:\.\d+)?)(ms|[dhms])/y;
 
 /** Whole milliseconds, rounded up; not negative. Throws `TestClusterError` of code `invalidDuration`. */
 export function millisecondsOf(duration: Duration): number {
@@ -24,13 +24,13 @@ function parse(text: unknown): number {
   if (typeof text !== 'string' || text === '') return NaN;
   let ms = 0;
   let smallest = -1;
-  part.lastIndex = 0;
-  while (part.lastIndex < text.length) {
-    const found = part.exec(text);
+  PART.lastIndex = 0;
+  while (PART.lastIndex < text.length) {
+    const found = PART.exec(text);
     const unit = found?.[2] as Unit | undefined;
-    if (unit === undefined || order.indexOf(unit) <= smallest) return NaN;
-    smallest = order.indexOf(unit);
-    ms += Number(found?.[1]) * unitMs[unit];
+    if (unit === undefined || ORDER.indexOf(unit) <= smallest) return NaN;
+    smallest = ORDER.indexOf(unit);
+    ms += Number(found?.[1]) * UNIT_MS[unit];
   }
   return ms;
 }

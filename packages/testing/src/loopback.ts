@@ -11,7 +11,7 @@ import {
   type Inside,
 } from './transport/in-process-endpoint.js';
 
-const limits: TransportLimits = Object.freeze({
+const LIMITS: TransportLimits = Object.freeze({
   // What is too long is refused by the member's own setting, which is smaller.
   receiveMessageBytesMax: 64 * 1024 * 1024,
   concurrentStreamsMax: 1000,
@@ -51,7 +51,7 @@ export class Loopback {
     this.#expectations = new Expectations(clock);
     this.#transport = new Http2Transport({
       services: inside.services.map((service) => this.#delegate(service)),
-      limits,
+      limits: LIMITS,
       // The caller was told; a handler that throws is a bug, and shows in the test.
       onHandlerError: () => undefined,
     });

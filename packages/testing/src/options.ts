@@ -5,7 +5,7 @@ import { TestClusterError } from './errors.js';
 export type MemberName = 'm1' | 'm2' | 'm3' | 'm4' | 'm5';
 export type MemberCount = 1 | 2 | 3 | 4 | 5;
 
-const names: readonly MemberName[] = ['m1', 'm2', 'm3', 'm4', 'm5'];
+const NAMES: readonly MemberName[] = ['m1', 'm2', 'm3', 'm4', 'm5'];
 
 export interface TestClusterOptions {
   /** Default 1. */
@@ -41,21 +41,21 @@ export interface ClusterPlan {
 /** Throws `TestClusterError` of code `invalidOption`. */
 export function planOf(options: TestClusterOptions): ClusterPlan {
   const { members = 1, seed = 1, time = 'onDemand' } = options;
-  if (!Number.isSafeInteger(members) || members < 1 || members > names.length) {
-    throw invalid('members', members, `give a whole number from 1 to ${names.length}`);
+  if (!Number.isSafeInteger(members) || members < 1 || members > NAMES.length) {
+    throw invalid('members', members, `give a whole number from 1 to ${NAMES.length}`);
   }
   if (!Number.isSafeInteger(seed)) throw invalid('seed', seed, 'give a whole number');
   if (!['onDemand', 'manual'].includes(time)) {
     throw invalid('time', time, `give 'onDemand' or 'manual'`);
   }
-  const chosen = names.slice(0, members);
+  const chosen = NAMES.slice(0, members);
   const initialCluster = chosen.map((name) => ({ name, peerUrls: [peerUrl(name)] }));
   return {
     time,
     members: chosen.map((name, n) => ({
       name,
       endpoint: `${name}:2379`,
-      seed: seed * names.length + n,
+      seed: seed * NAMES.length + n,
       logger: options.logger?.(name),
       config: {
         ...defaultMemberConfig,

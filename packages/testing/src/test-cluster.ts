@@ -22,7 +22,7 @@ import { TestMember, memberFailed } from './test-member.js';
  */
 export type Unsynced = 'lost' | 'torn' | 'kept';
 
-const policies: Readonly<Record<Unsynced, CrashPolicy>> = {
+const POLICIES: Readonly<Record<Unsynced, CrashPolicy>> = {
   lost: 'none',
   torn: 'sectors',
   kept: 'all',
@@ -194,7 +194,7 @@ export class TestCluster implements AsyncDisposable {
    */
   crash(name: MemberName, unsynced: Unsynced = 'lost'): void {
     const member = this.#find(name);
-    member.cutPower(policies[unsynced]);
+    member.cutPower(POLICIES[unsynced]);
     this.#loopbacks.get(member)?.cut();
   }
 

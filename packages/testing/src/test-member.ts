@@ -178,7 +178,7 @@ export class TestMember {
     this.#running = undefined;
     this.#failure = error;
     this.#options.network.refuse(this.name);
-    this.inProcess.close(`it can not go on: ${error.message}`, connectionLost(this.name));
+    this.inProcess.close(`it cannot go on: ${error.message}`, connectionLost(this.name));
   }
 
   #storeOptions(): ConstructorParameters<typeof MemoryBackend>[0] {

@@ -165,6 +165,58 @@ test.each<[string, () => unknown, string]>([
     () => client.queue('q').consume(js(() => undefined)),
     'options must be',
   ],
+  [
+    'a read-write lock without a name',
+    () => client.readWriteLock(js(undefined)),
+    'the name of a lock',
+  ],
+  [
+    'a read lock with a callback',
+    () => client.readWriteLock('a').read(js(() => undefined)),
+    'no callback',
+  ],
+  [
+    'a lock in a namespace without a name',
+    () => client.namespace('n/').lock(js(undefined)),
+    'the name of a lock',
+  ],
+  ['a counter without a key', () => client.counter(''), 'must not be empty'],
+  ['a fraction for a counter', () => client.counter('c').add(0.5), 'amount must be'],
+  ['a string for a counter', () => client.counter('c').add(js('1')), 'amount must be'],
+  ['one key for getMany', () => kv.getMany(js('log/1')), 'keys must be an array'],
+  ['a selector among the keys of getMany', () => kv.getMany([js(prefix(''))]), 'key must be'],
+  [
+    'a negative delay',
+    () => client.queue('q').add('', { delaySeconds: -1 }),
+    'delaySeconds must be',
+  ],
+  [
+    'an endless delay',
+    () => client.queue('q').add('', { delaySeconds: Infinity }),
+    'delaySeconds must be',
+  ],
+  [
+    'a number for runAt',
+    () => client.queue('q').add('', { runAt: js(1_800_000_000) }),
+    'runAt must be a Date',
+  ],
+  ['an invalid runAt', () => client.queue('q').add('', { runAt: new Date(NaN) }), 'invalid Date'],
+  [
+    'a delay and a time',
+    () => client.queue('q').add('', { delaySeconds: 1, runAt: new Date() }),
+    'not both',
+  ],
+  [
+    'an id in place of the job to cancel',
+    () => client.queue('q').cancel(js('a')),
+    'job must be an object',
+  ],
+  ['a queue without its codec', () => client.queue('q').withCodec(js(undefined)), 'codec.encode'],
+  [
+    'a topic with a codec that is none',
+    () => client.topic('t').withCodec(js(JSON)),
+    'codec.encode',
+  ],
   ['a topic without a name', () => client.topic(js(undefined)), 'the name of a topic'],
   [
     'a name for the options of subscribe',

@@ -3,34 +3,44 @@ import { FlagError, pathText, type CommandSpec, type FlagSpec } from '@kv/ctl/gr
 import type { UtilityCommand } from './utility.js';
 
 const text = (name: string, usage: string, value = ''): FlagSpec => ({
-  ...{ name, usage, type: 'string', default: value },
+  name,
+  usage,
+  type: 'string',
+  default: value,
 });
 const yes = (name: string, usage: string): FlagSpec => ({
-  ...{ name, usage, type: 'bool', default: false },
+  name,
+  usage,
+  type: 'bool',
+  default: false,
 });
 
-const formats: readonly string[] = ['fields', 'json', 'protobuf', 'simple', 'table'];
-const shells: readonly string[] = ['bash', 'zsh', 'fish', 'powershell'];
+const FORMATS: readonly string[] = ['fields', 'json', 'protobuf', 'simple', 'table'];
+const SHELLS: readonly string[] = ['bash', 'zsh', 'fish', 'powershell'];
 
 const globalFlags: readonly FlagSpec[] = [
   {
     name: 'timeout',
     usage: 'time to wait to obtain a file lock on db file, 0 to block indefinitely',
-    ...{ type: 'duration', default: 10_000_000_000n },
+    type: 'duration',
+    default: 10_000_000_000n,
   },
   {
     ...text('write-out', 'set the output format (fields, json, protobuf, simple, table)', 'simple'),
     shorthand: 'w',
-    proposals: formats,
+    proposals: FORMATS,
   },
 ];
 
 /** What etcdutl does not have. */
-const beyond = 'Beyond etcdutl:';
+const BEYOND = 'Beyond etcdutl:';
 
 const assumeStopped: FlagSpec = {
-  ...yes('assume-etcd-stopped', "Go on without etcd's lock on a system where it cannot be taken"),
-  group: beyond,
+  ...yes(
+    'assume-etcd-stopped',
+    "Continue without etcd's file lock on a system where it cannot be taken",
+  ),
+  group: BEYOND,
 };
 
 const restoreFlags: readonly FlagSpec[] = [
@@ -60,12 +70,14 @@ const restoreFlags: readonly FlagSpec[] = [
     name: 'initial-memory-map-size',
     usage:
       'Initial memory map size of the database in bytes. It uses the default value if not defined or defined to 0',
-    ...{ type: 'uint', default: 10_737_418_240n },
+    type: 'uint',
+    default: 10_737_418_240n,
   },
   {
     name: 'bump-revision',
     usage: 'How much to increase the latest revision after restore',
-    ...{ type: 'uint', default: 0n },
+    type: 'uint',
+    default: 0n,
   },
   yes(
     'mark-compacted',
@@ -76,22 +88,22 @@ const restoreFlags: readonly FlagSpec[] = [
       'at',
       'From a continuous backup, restore this revision, a time such as 2030-01-31T12:00:00Z, or entry:INDEX (default: the newest state)',
     ),
-    group: beyond,
+    group: BEYOND,
   },
   {
     ...text(
       'history',
       'From a continuous backup with several histories, restore this one (see snapshot list)',
     ),
-    group: beyond,
+    group: BEYOND,
   },
   {
     ...text(
       'storage-engine',
-      "What keeps the new member's data: sqlite, rocksdb or leveldb",
+      'Storage engine of the new member: sqlite, rocksdb or leveldb',
       'sqlite',
     ),
-    group: beyond,
+    group: BEYOND,
   },
 ];
 
@@ -102,7 +114,7 @@ const exactlyOne: NonNullable<CommandSpec['checkArgs']> = (args) => {
 const aShell: NonNullable<CommandSpec['checkArgs']> = (args, path) => {
   exactlyOne(args, path);
   const [shell = ''] = args;
-  if (shells.includes(shell)) return;
+  if (SHELLS.includes(shell)) return;
   throw new FlagError(
     `invalid argument ${JSON.stringify(shell)} for ${JSON.stringify(pathText(path))}`,
   );
@@ -126,9 +138,9 @@ const snapshot: CommandSpec<UtilityCommand> = {
     {
       use: 'verify <filename>',
       short: 'Checks each page, revision, lease and permission of a snapshot',
-      group: beyond,
+      group: BEYOND,
       flags: [
-        yes('skip-hash-check', 'Accept a file without integrity hash value'),
+        yes('skip-hash-check', 'Accept a file without an integrity hash'),
         text('history', 'In a continuous backup, check only this history'),
       ],
       checkArgs: exactlyOne,
@@ -138,14 +150,14 @@ const snapshot: CommandSpec<UtilityCommand> = {
       use: 'list <folder or bucket>',
       short:
         'Lists the histories of a continuous backup, with what each can restore, gaps and damage',
-      group: beyond,
+      group: BEYOND,
       checkArgs: exactlyOne,
       load: async () => (await import('./commands/histories.js')).list,
     },
     {
       use: 'delete <folder or bucket> --history {id}',
-      short: 'Deletes one history of a continuous backup for good',
-      group: beyond,
+      short: 'Permanently deletes one history of a continuous backup',
+      group: BEYOND,
       flags: [
         { ...text('history', 'The history to delete (see snapshot list)'), isRequired: true },
         yes('force', 'Delete it even if it is the newest usable history of its cluster'),
@@ -154,15 +166,15 @@ const snapshot: CommandSpec<UtilityCommand> = {
       load: async () => (await import('./commands/histories.js')).remove,
     },
   ],
-  groups: [beyond],
+  groups: [BEYOND],
 };
 
 const exportCommand: CommandSpec<UtilityCommand> = {
   use: 'export --data-dir {dir} --output {dir}',
-  short: 'Makes a data directory for etcd 3.7 of one that is not in use',
-  group: beyond,
+  short: 'Exports the data directory of a stopped member for etcd 3.7',
+  group: BEYOND,
   flags: [
-    { ...text('data-dir', 'The data directory of a member that is stopped'), isRequired: true },
+    { ...text('data-dir', 'The data directory of a stopped member'), isRequired: true },
     text('wal-dir', 'Path to its WAL directory (use --data-dir if none given)'),
     { ...text('output', 'Path to the output data directory'), isRequired: true },
   ],
@@ -171,10 +183,10 @@ const exportCommand: CommandSpec<UtilityCommand> = {
 
 const convertCommand: CommandSpec<UtilityCommand> = {
   use: 'convert --storage-engine {engine} --data-dir {dir}',
-  short: 'Takes a data directory that is not in use to another storage engine',
-  group: beyond,
+  short: 'Converts the data directory of a stopped member to another storage engine',
+  group: BEYOND,
   flags: [
-    { ...text('data-dir', 'The data directory of a member that is stopped'), isRequired: true },
+    { ...text('data-dir', 'The data directory of a stopped member'), isRequired: true },
     { ...text('storage-engine', 'sqlite, rocksdb or leveldb'), isRequired: true },
   ],
   load: async () => (await import('./commands/convert.js')).convert,
@@ -183,11 +195,11 @@ const convertCommand: CommandSpec<UtilityCommand> = {
 const walCommand: CommandSpec<UtilityCommand> = {
   use: 'wal',
   short: 'Reads write-ahead logs',
-  group: beyond,
+  group: BEYOND,
   commands: [
     {
       use: 'dump <directory>',
-      short: 'Prints what a log holds, a line of JSON for each entry',
+      short: 'Prints the entries of a write-ahead log, one line of JSON each',
       flags: [yes('values', 'Print keys and values as well')],
       checkArgs: exactlyOne,
       load: async () => (await import('./commands/wal-dump.js')).walDump,
@@ -200,7 +212,7 @@ export const commandTree: CommandSpec<UtilityCommand> = {
   use: 'etcdutl',
   short: 'An administrative command line tool for etcd3.',
   persistentFlags: globalFlags,
-  groups: [beyond],
+  groups: [BEYOND],
   commands: [
     convertCommand,
     exportCommand,
@@ -225,7 +237,8 @@ export const commandTree: CommandSpec<UtilityCommand> = {
         {
           name: 'rev',
           usage: 'maximum revision to hash (default: latest revision)',
-          ...{ type: 'int', default: 0n },
+          type: 'int',
+          default: 0n,
         },
       ],
       checkArgs: exactlyOne,
@@ -261,7 +274,7 @@ export const commandTree: CommandSpec<UtilityCommand> = {
       use: 'completion [bash|zsh|fish|powershell]',
       short: 'Generate completion script',
       plainUse: true,
-      validArgs: shells,
+      validArgs: SHELLS,
       checkArgs: aShell,
       load: async () => (await import('./commands/about.js')).completion,
     },

@@ -40,7 +40,7 @@ export function assertContinuous(place: string, needer: string): void {
   if (isContinuous(place)) return;
   if (!existsSync(place)) throw failure(`open ${place}: no such file or directory`);
   throw failure(
-    `${needer} needs what --backup-dir has written: ${place} is one image`,
+    `${needer} needs a continuous backup written by --backup-dir, but ${place} is a single snapshot`,
     new Hint(
       'this is a single snapshot or store. Name the folder or bucket of a continuous backup.',
     ),
@@ -52,7 +52,7 @@ export const historyOf = ({ flags }: Utility): string | undefined =>
   toText(flags.string('history')) || undefined;
 
 /** The value of `--at`; undefined for the newest state. */
-export function parseMoment(text: string): RestoreQuery | undefined {
+export function parseRestoreQuery(text: string): RestoreQuery | undefined {
   if (text === '') return undefined;
   if (/^\d+$/.test(text)) return { revision: Number(text) };
   if (/^entry:\d+$/.test(text)) return { index: Number(text.slice('entry:'.length)) };

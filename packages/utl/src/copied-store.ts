@@ -6,13 +6,13 @@ import { describeDamage, MvccError } from '@kv/mvcc';
 import { failure, Hint } from './utility.js';
 
 /** Where the store is, seen from the data directory, from `member` and from `member/snap`. */
-const placesOfStore = ['member/snap/db', 'snap/db', 'db'] as const;
+const PLACES_OF_STORE = ['member/snap/db', 'snap/db', 'db'] as const;
 
 /** Fails, and says what to give instead, if this folder holds a store or is only a part of one. */
 export function refuseFolderAroundStore(folder: string): void {
-  const store = placesOfStore
-    .map((place) => join(folder, place))
-    .find((path) => findEngine(path) !== undefined);
+  const store = PLACES_OF_STORE.map((place) => join(folder, place)).find(
+    (path) => findEngine(path) !== undefined,
+  );
   if (store !== undefined) {
     throw failure(
       `${folder} is not a backup, but it holds a store: give ${store} with --skip-hash-check`,
@@ -25,7 +25,7 @@ export function refuseFolderAroundStore(folder: string): void {
   }
 }
 
-const copyAgain =
+const COPY_AGAIN =
   'a copy that was made while the member wrote, or that is incomplete, cannot be used. Copy the store again, if possible while the member is ' +
   'stopped, and with the file db-wal beside it if there is one. If that fails too, the store is damaged: use that of another member, or a backup.';
 
@@ -38,5 +38,5 @@ export function explainUnreadable(error: unknown, path: string, scratch: string)
   // The other engines report a file that is missing from their folder as a failed read.
   const isIncomplete = error.code === 'io' && statSync(path).isDirectory();
   if (error.code !== 'corrupt' && error.code !== 'not-a-store' && !isIncomplete) return error;
-  return failure(describeDamage(error).replaceAll(scratch, path), new Hint(copyAgain));
+  return failure(describeDamage(error).replaceAll(scratch, path), new Hint(COPY_AGAIN));
 }

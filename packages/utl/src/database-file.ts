@@ -15,15 +15,13 @@ import { explainUnreadable } from './copied-store.js';
 import { withScratch, type ScratchPlace } from './scratch.js';
 import { failure, Hint } from './utility.js';
 
-const storeMark = Buffer.from('SQLite format 3\0', 'latin1');
-export const digestBytes = 32;
+const STORE_MARK = Buffer.from('SQLite format 3\0', 'latin1');
+export const DIGEST_BYTES = 32;
 /** All databases are of whole sectors. What is left over behind them is the digest. */
-const sectorBytes = 512;
+const SECTOR_BYTES = 512;
 
 /** Whether a digest follows the database. */
-export const hasDigest = (bytes: number): boolean => bytes % sectorBytes === digestBytes;
-
-export { withScratch };
+export const hasDigest = (bytes: number): boolean => bytes % SECTOR_BYTES === DIGEST_BYTES;
 
 /** Runs `work` with the database of etcd that is in the file, or is made of it. `scratch`: the folder to convert a store in. */
 export async function withDatabase<T>(
@@ -70,22 +68,22 @@ async function withSource<T>(
 
 /** A file whose reader can be seen at work. */
 export class WatchedSource extends FileSource {
-  private readonly progress: Progress;
+  readonly #progress: Progress;
 
   /** `passes`: how often all of it will be read. */
   constructor(path: string, progress: Progress, passes = 1) {
     super(path);
-    this.progress = progress;
+    this.#progress = progress;
     progress.begin(`reading ${fromText(path)}`, passes * this.bytes);
   }
 
   override read(at: number, length: number): Uint8Array {
-    this.progress.add(length);
+    this.#progress.add(length);
     return super.read(at, length);
   }
 
   override close(): void {
-    this.progress.clear();
+    this.#progress.clear();
     super.close();
   }
 }
@@ -95,8 +93,8 @@ export function isStore(path: string): boolean {
   if (statSync(path).isDirectory()) return findEngine(path) !== undefined;
   const source = new FileSource(path);
   try {
-    if (source.bytes < storeMark.length) return false;
-    return Buffer.compare(source.read(0, storeMark.length), storeMark) === 0;
+    if (source.bytes < STORE_MARK.length) return false;
+    return Buffer.compare(source.read(0, STORE_MARK.length), STORE_MARK) === 0;
   } finally {
     source.close();
   }
@@ -108,7 +106,7 @@ export async function copyStore(path: string, target: string): Promise<void> {
   const real = followLinks(path);
   await copy(real, target);
   const found = statSync(target);
-  if (found.isFile() && hasDigest(found.size)) truncateSync(target, found.size - digestBytes);
+  if (found.isFile() && hasDigest(found.size)) truncateSync(target, found.size - DIGEST_BYTES);
   if (existsSync(`${real}-wal`)) await copy(`${real}-wal`, `${target}-wal`);
 }
 

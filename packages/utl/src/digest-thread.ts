@@ -1,30 +1,30 @@
-/** The thread that computes the digest of a backup: started by `withDigest`. Loads nothing but what it needs, so that it begins at once. */
+/** The worker thread that computes the SHA-256 of a backup file. `withDigest` starts it. It imports little, so that it starts quickly. */
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readSync } from 'node:fs';
-import { parentPort, workerData } from 'node:worker_threads';
+import { serveJob } from '@kv/threads/worker';
 
 export interface DigestTask {
   readonly path: string;
-  /** How much of the file is covered. */
+  /** How many bytes from the start of the file the digest covers. */
   readonly bytes: number;
   readonly expected: Uint8Array;
-  /** One number: 1 as soon as the digest is known to be another one. */
+  /** A shared flag that the thread sets to 1 if the digest differs from `expected`. The reader sees it even while it is not awaiting anything. */
   readonly isWrong: Int32Array<SharedArrayBuffer>;
 }
 
-/** The digest, or why there is none. */
+/** The digest, or the message of the error that prevented computing it. */
 export type DigestAnswer = Uint8Array | string;
 
-const chunkBytes = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 
 function digestOf({ path, bytes }: DigestTask): Uint8Array {
   const hash = createHash('sha256');
-  const chunk = new Uint8Array(chunkBytes);
+  const chunk = new Uint8Array(CHUNK_BYTES);
   const file = openSync(path, 'r');
   try {
     for (let at = 0; at < bytes;) {
-      const count = readSync(file, chunk, 0, Math.min(chunkBytes, bytes - at), at);
-      if (count === 0) throw new Error(`${path}: it was cut while it was read`);
+      const count = readSync(file, chunk, 0, Math.min(CHUNK_BYTES, bytes - at), at);
+      if (count === 0) throw new Error(`${path}: the file was truncated while it was read`);
       hash.update(chunk.subarray(0, count));
       at += count;
     }
@@ -34,14 +34,8 @@ function digestOf({ path, bytes }: DigestTask): Uint8Array {
   return hash.digest();
 }
 
-function answer(task: DigestTask): DigestAnswer {
-  try {
-    const found = digestOf(task);
-    if (Buffer.compare(found, task.expected) !== 0) Atomics.store(task.isWrong, 0, 1);
-    return found;
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
-  }
-}
-
-parentPort?.postMessage(answer(workerData as DigestTask));
+serveJob((task: DigestTask): Uint8Array => {
+  const found = digestOf(task);
+  if (Buffer.compare(found, task.expected) !== 0) Atomics.store(task.isWrong, 0, 1);
+  return found;
+});

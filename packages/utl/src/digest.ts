@@ -1,21 +1,21 @@
-/** The digest at the end of a backup: the SHA-256 of what comes before. A thread computes it while the backup is read for its contents. */
+/** Checks the SHA-256 at the end of a backup file. A worker thread computes it while the main thread reads the contents of the backup. */
 import { existsSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { Worker } from 'node:worker_threads';
 import { FileSource } from '@kv/bolt';
 import type { ByteSource } from '@kv/snapshot';
-import { digestBytes, hasDigest, isStore } from './database-file.js';
+import { runJob } from '@kv/threads';
+import { DIGEST_BYTES, hasDigest, isStore } from './database-file.js';
 import type { DigestAnswer, DigestTask } from './digest-thread.js';
 import { failure, Hint } from './utility.js';
 
 export interface DigestCheck {
-  /** The same bytes, until the digest turns out to be wrong: reading fails then. */
+  /** Wraps a source so that reading from it fails as soon as the digest is known to be wrong. */
   guard(source: ByteSource): ByteSource;
-  /** Rejects if the digest is another one. To be waited for before anything is made of the backup that could be used. */
+  /** Rejects if the digest is wrong. The caller must await this before it commits anything that was made from the backup. */
   passed(): Promise<void>;
 }
 
-/** Runs `work`, which reads the backup at `path`. Its error is that of the digest, if that is wrong: it says more than what follows from it. */
+/** Runs `work`, which reads the backup at `path`. If `work` fails and the digest is wrong, the digest's error is thrown, because it names the cause. */
 export async function withDigest<T>(
   path: string,
   isSkipped: boolean,
@@ -23,7 +23,7 @@ export async function withDigest<T>(
 ): Promise<T> {
   if (!existsSync(path)) throw failure(`open ${path}: no such file or directory`);
   if (isSkipped) return work({ guard: (source) => source, passed: () => Promise.resolve() });
-  if (statSync(path).isDirectory()) throw failure(missingHash, new Hint(storeFolder));
+  if (statSync(path).isDirectory()) throw failure(MISSING_HASH, new Hint(STORE_FOLDER));
   const digest = new DigestThread(path);
   try {
     return await work(digest);
@@ -35,49 +35,39 @@ export async function withDigest<T>(
   }
 }
 
-const missingHash = 'snapshot missing hash but --skip-hash-check=false';
-const storeFolder =
+const MISSING_HASH = 'snapshot missing hash but --skip-hash-check=false';
+const STORE_FOLDER =
   'this folder is the store of a member, which has no hash: give --skip-hash-check. Its records and rows are verified all the same.';
-const storeFile =
+const STORE_FILE =
   'this file is the store of a member, which has no hash: give --skip-hash-check. Its records and rows are verified all the same.';
-const noDigest =
-  'a backup ends with its hash: this one is cut short, so use another. --skip-hash-check is for the copy of a whole store.';
-const damaged = 'the file is damaged: use another copy of it, or another backup.';
+const NO_DIGEST =
+  'a backup ends with its hash: this one is truncated, so use another. --skip-hash-check is only for a copy of a whole store.';
+const DAMAGED = 'the file is damaged: use another copy of it, or another backup.';
 
 class DigestThread implements DigestCheck {
-  private readonly expected: Uint8Array;
-  private readonly isWrong = new Int32Array(new SharedArrayBuffer(4));
-  private readonly worker: Worker;
-  private readonly answer: Promise<DigestAnswer>;
+  readonly #expected: Uint8Array;
+  readonly #isWrong = new Int32Array(new SharedArrayBuffer(4));
+  readonly #closing = new AbortController();
+  readonly #result: Promise<DigestAnswer>;
 
   constructor(path: string) {
     const source = new FileSource(path);
-    const bytes = source.bytes - digestBytes;
+    const bytes = source.bytes - DIGEST_BYTES;
     try {
       if (!hasDigest(source.bytes)) {
-        throw failure(missingHash, new Hint(isStore(path) ? storeFile : noDigest));
+        throw failure(MISSING_HASH, new Hint(isStore(path) ? STORE_FILE : NO_DIGEST));
       }
-      this.expected = source.read(bytes, digestBytes);
+      this.#expected = source.read(bytes, DIGEST_BYTES);
     } finally {
       source.close();
     }
-    const workerData: DigestTask = {
-      ...{ path, bytes },
-      expected: this.expected,
-      isWrong: this.isWrong,
-    };
-    // By its name, as a thread runs compiled code only.
+    const task: DigestTask = { path, bytes, expected: this.#expected, isWrong: this.#isWrong };
+    // The module is resolved by its package name, because a worker thread runs compiled code only.
     const module = createRequire(import.meta.url).resolve('@kv/utl/digest-thread');
-    this.worker = new Worker(module, { workerData, execArgv: [] });
-    this.answer = new Promise((resolve) => {
-      this.worker.once('message', resolve);
-      this.worker.once('error', (error) => {
-        resolve(String(error));
-      });
-      this.worker.once('exit', () => {
-        resolve('the thread that read it has ended');
-      });
-    });
+    const options = { module, name: 'the digest thread', signal: this.#closing.signal };
+    this.#result = runJob<Uint8Array>(options, task).catch((error: unknown) =>
+      error instanceof Error ? error.message : String(error),
+    );
   }
 
   guard(source: ByteSource): ByteSource {
@@ -85,21 +75,22 @@ class DigestThread implements DigestCheck {
       name: source.name,
       bytes: source.bytes,
       read: (at, length) => {
-        if (Atomics.load(this.isWrong, 0) === 1) throw failure('the digest does not match');
+        if (Atomics.load(this.#isWrong, 0) === 1) throw failure('the digest does not match');
         return source.read(at, length);
       },
     };
   }
 
   async passed(): Promise<void> {
-    const found = await this.answer;
+    const found = await this.#result;
     if (typeof found === 'string') throw failure(found);
-    if (Buffer.compare(found, this.expected) === 0) return;
-    const text = `expected sha256 [${this.expected.join(' ')}], got [${found.join(' ')}]`;
-    throw failure(text, new Hint(damaged));
+    if (Buffer.compare(found, this.#expected) === 0) return;
+    const text = `expected sha256 [${this.#expected.join(' ')}], got [${found.join(' ')}]`;
+    throw failure(text, new Hint(DAMAGED));
   }
 
   async close(): Promise<void> {
-    await this.worker.terminate();
+    this.#closing.abort();
+    await this.#result;
   }
 }

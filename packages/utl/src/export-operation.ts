@@ -6,13 +6,23 @@ import type { Progress } from '@kv/ctl/grammar';
 import { openStore } from '@kv/engine';
 import { defaultMemberConfig, hideV2Entries, tryOpening } from '@kv/member';
 import { LockFile, MvccError, StoreContents } from '@kv/mvcc';
-import { copy, exists, followLinks, makeDirectory, remove, STAGING_NAME } from '@kv/mvcc/offline';
+import {
+  copy,
+  exists,
+  followLinks,
+  makeDirectory,
+  remove,
+  STAGING_NAME,
+  copyLog,
+  logBytes,
+  segmentNames,
+} from '@kv/mvcc/offline';
 import type { Operation, SpaceNeed, Stage } from '@kv/mvcc/offline';
-import { copyLog, logBytes, measureDatabase, segmentNames } from '@kv/snapshot';
+import { measureDatabase } from '@kv/snapshot';
 import { readLog, readSnapshotFile } from '@kv/wal';
 import { copyStore, isStore, storeBytes, writeAsDatabase } from './database-file.js';
 import { checkFeatures } from './export-features.js';
-import { isUsableTarget } from './target-folder.js';
+import { checkTarget } from './target-folder.js';
 import { failure } from './utility.js';
 
 export interface ExportRequest {
@@ -89,8 +99,8 @@ export function currentStoreOf(dataDir: string): string {
 
 function check({ dataDir, walDir, output }: ExportRequest): readonly SpaceNeed[] {
   const store = currentStoreOf(dataDir);
-  if (!isStore(store)) throw failure(`${store} is no store of a member`);
-  if (!isUsableTarget(output)) throw failure(`output "${output}" is not empty`);
+  if (!isStore(store)) throw failure(`${store} is not the store of a member`);
+  checkTarget(output, `output "${output}" is not empty`);
   if (segmentNames(walDir).length === 0) {
     const record = join(dataDir, 'member', 'wal-dir');
     const last = existsSync(record) ? `=${readFileSync(record, 'utf8').trimEnd()}` : '';

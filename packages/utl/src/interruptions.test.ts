@@ -8,8 +8,16 @@ import { SimulatedKill, withStepHook, type Step } from '@kv/mvcc/offline';
 import { VolatileTree } from '@kv/mvcc/offline/testing';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { Answer } from './testing/directories.js';
-import { expectRecovery, prepare, removeScenarios, reset, root } from './testing/scenarios.js';
-import { runScenario, scenarios, type Scenario } from './testing/scenarios.js';
+import {
+  expectRecovery,
+  prepare,
+  removeScenarios,
+  reset,
+  root,
+  runScenario,
+  scenarios,
+  type Scenario,
+} from './testing/scenarios.js';
 
 const isExhaustive = process.env['KV_OFFLINE_STEPS'] === 'all';
 const seed = Number(process.env['KV_OFFLINE_SEED'] ?? 1);

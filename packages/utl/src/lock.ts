@@ -2,11 +2,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ExitError } from '@kv/ctl';
 import { MvccError } from '@kv/mvcc';
-import { lockEtcdDatabase } from '@kv/snapshot';
+import { lockEtcdDatabase } from '@kv/mvcc/offline';
 import { logTo, type Utility } from './utility.js';
 
-const retryMs = 100;
-const panicked = 2;
+const RETRY_MS = 100;
+const PANICKED = 2;
 
 /** Repeats `work`, which takes the lock itself, while it throws MvccError `in-use`. Exit 2 when the store stays in use, as etcdutl. */
 export async function withLock<T>(
@@ -20,10 +20,10 @@ export async function withLock<T>(
     const result = await unlessInUse(work);
     if (result !== undefined) return result.value;
     if (performance.now() >= deadlineMs) break;
-    await sleep(Math.min(retryMs, Math.max(1, deadlineMs - performance.now())));
+    await sleep(Math.min(RETRY_MS, Math.max(1, deadlineMs - performance.now())));
   }
   logTo(io, 'error', 'failed to open database', { path, error: 'timeout' });
-  throw new ExitError(panicked, `timeout: a member has ${path} open. Stop it first`);
+  throw new ExitError(PANICKED, `timeout: a member has ${path} open. Stop it first`);
 }
 
 /** As `withLock`, for a database of etcd: etcd's own lock is held during the work. */

@@ -3,7 +3,7 @@ import { table } from '@kv/ctl/grammar';
 import { ExitError } from '@kv/ctl';
 import type { Utility } from './utility.js';
 
-const badFeature = 4;
+const BAD_FEATURE = 4;
 
 /** One value: its title in a table, its name in JSON and with `-w fields`, and how it looks. */
 export interface Column {
@@ -54,10 +54,10 @@ export function outputOf({ flags, io }: Utility): OutputFormat {
     case 'protobuf':
       return {
         print: () => {
-          throw new ExitError(badFeature, 'protobuf not supported as output format');
+          throw new ExitError(BAD_FEATURE, 'protobuf not supported as output format');
         },
       };
     default:
-      throw new ExitError(badFeature, 'unsupported output format');
+      throw new ExitError(BAD_FEATURE, 'unsupported output format');
   }
 }

@@ -9,8 +9,18 @@ import { findEngine, openStore } from '@kv/engine';
 import { MvccStore } from '@kv/mvcc';
 import { SimulatedKill, withStepHook } from '@kv/mvcc/offline';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { backup, backupState, contentsOf, kvutl, makeEtcdMember } from './testing/directories.js';
-import { makeMember, mustRun, namesBelow, newFolder, stateOf } from './testing/directories.js';
+import {
+  backup,
+  BACKUP_STATE,
+  contentsOf,
+  kvutl,
+  makeEtcdMember,
+  makeMember,
+  mustRun,
+  namesBelow,
+  newFolder,
+  stateOf,
+} from './testing/directories.js';
 
 const root = newFolder();
 const [data, output, elsewhere] = [
@@ -20,7 +30,7 @@ const [data, output, elsewhere] = [
 ];
 const store = join(data, 'member/snap/db');
 const testdata = (name: string): string => join(backup, '..', name);
-const hashLine = `${backupState.hash}, ${backupState.revision}, 7\n`;
+const hashLine = `${BACKUP_STATE.hash}, ${BACKUP_STATE.revision}, 7\n`;
 
 beforeEach(() => {
   fs.rmSync(root, { recursive: true });
@@ -82,6 +92,17 @@ describe('a path', () => {
     expect((await kvutl('hashkv', `${typed}.none`)).stderr).toContain(`stat ${typed}.none:`);
   });
 
+  it('that cannot take a restore is answered with the reason', async () => {
+    const restore = ['snapshot', 'restore', backup, '--data-dir'];
+    fs.mkdirSync(join(elsewhere, 'member'), { recursive: true });
+    expect((await kvutl(...restore, elsewhere)).stderr).toContain(
+      `Hint: ${elsewhere} contains "member"`,
+    );
+    expect((await kvutl(...restore, backup)).stderr).toContain(
+      'cannot be read as a directory: ENOTDIR',
+    );
+  });
+
   it('of the wrong kind is answered with what to give instead', async () => {
     fs.mkdirSync(elsewhere);
     expect((await kvutl('snapshot', 'status', elsewhere)).stderr).toContain('snapshot list');
@@ -108,7 +129,7 @@ describe.each([
     }
     expect((await mustRun('hashkv', file)).stdout).toBe(hashLine);
     await mustRun('snapshot', 'restore', file, '--data-dir', data);
-    expect(await stateOf(data)).toEqual(backupState);
+    expect(await stateOf(data)).toEqual(BACKUP_STATE);
   });
 
   it('is refused if it is damaged or cut short', async () => {
@@ -152,7 +173,7 @@ it.each(['log', 'member/log'])(
   'restore accepts the log directory %s inside the data directory',
   async (name) => {
     await mustRun('snapshot', 'restore', backup, '--data-dir', data, '--wal-dir', join(data, name));
-    expect(await stateOf(data, join(data, name))).toEqual(backupState);
+    expect(await stateOf(data, join(data, name))).toEqual(BACKUP_STATE);
   },
 );
 
@@ -206,7 +227,7 @@ it('convert replaces the target of a link to the store', async () => {
   for (const engine of ['leveldb', 'sqlite']) {
     await mustRun('convert', '--data-dir', data, '--storage-engine', engine);
     expect([fs.readlinkSync(store), findEngine(elsewhere)]).toEqual([elsewhere, engine]);
-    expect(await stateOf(data)).toEqual(backupState);
+    expect(await stateOf(data)).toEqual(BACKUP_STATE);
   }
 });
 
@@ -236,7 +257,7 @@ it('a different command does not claim the result of an interrupted one', async 
   // The usual way to begin anew still works.
   fs.rmSync(join(data, 'member'), { recursive: true });
   await mustRun(...restore, '--initial-cluster-token=other');
-  expect(await stateOf(data, elsewhere)).toEqual(backupState);
+  expect(await stateOf(data, elsewhere)).toEqual(BACKUP_STATE);
 });
 
 it.each([

@@ -11,21 +11,20 @@ import { followLinks, freeSpace, makeDirectory, stageLog, STAGING_NAME } from '@
 import type { Operation, SpaceNeed, Stage, StagedLog } from '@kv/mvcc/offline';
 import { importedBytes, isDatabase } from '@kv/snapshot';
 import { loadSnapshots, readLog } from '@kv/wal';
-import { invariant } from '@kv/wire';
-import { redactUrls } from '@kv/wire';
+import { invariant, redactUrls } from '@kv/wire';
 import {
   historyOf,
   isContinuous,
   logRestorePoint,
-  parseMoment,
+  parseRestoreQuery,
   withBackup,
   withRestorePoint,
   type OpenBackup,
 } from './continuous-backup.js';
-import { digestBytes, isStore, storeBytes, withDatabase } from './database-file.js';
+import { DIGEST_BYTES, isStore, storeBytes, withDatabase } from './database-file.js';
 import { withDigest } from './digest.js';
 import { takeTo } from './storage-engine.js';
-import { isUsableTarget } from './target-folder.js';
+import { checkTarget } from './target-folder.js';
 import { unpackedBytes, withUnpacked } from './unpack.js';
 import { failure, logTo, type Utility } from './utility.js';
 
@@ -98,7 +97,7 @@ function markOf(path: string): string {
   if (!isFile(path)) return '';
   const file = new FileSource(path);
   try {
-    const length = Math.min(digestBytes, file.bytes);
+    const length = Math.min(DIGEST_BYTES, file.bytes);
     return `${file.bytes} ${Buffer.from(file.read(file.bytes - length, length)).toString('hex')}`;
   } finally {
     file.close();
@@ -108,10 +107,8 @@ function markOf(path: string): string {
 async function check(request: RestoreRequest): Promise<readonly SpaceNeed[]> {
   const { config, engine } = request;
   const { dataDir, walDir } = config;
-  if (!isUsableTarget(dataDir, walDir)) {
-    throw failure(`data-dir "${dataDir}" not empty or could not be read`);
-  }
-  if (!isUsableTarget(walDir, dataDir)) throw failure(`wal-dir "${walDir}" exists`);
+  checkTarget(dataDir, `data-dir "${dataDir}" not empty or could not be read`, walDir);
+  checkTarget(walDir, `wal-dir "${walDir}" exists`, dataDir);
   // It may not be installed.
   if (engine !== 'sqlite') await loadEngine(engine);
   return [{ folder: join(dataDir, 'member'), bytes: bytesNeeded(request) }];
@@ -154,7 +151,7 @@ async function build(request: RestoreRequest, stage: Stage): Promise<StagedMembe
   const fromBackup = (backup: OpenBackup): Promise<BuiltHash> =>
     withRestorePoint(
       backup,
-      { history: historyOf(utility), at: parseMoment(at) },
+      { history: historyOf(utility), at: parseRestoreQuery(at) },
       (database, point, bypassed) => {
         logRestorePoint(utility.io, point, bypassed);
         parent = point;
@@ -207,7 +204,7 @@ async function writeMember(
 }
 
 /** Reading a large store back in full would make the restore much slower. Its member checks the digest of all records when it starts. */
-const readBackRecordsMax = 10_000;
+const READ_BACK_RECORDS_MAX = 10_000;
 
 /** Opens store and log again, checks the rows and both ends of the records, and compares all with what was read from the backup. */
 /** Returns the fingerprint of the restored store. */
@@ -220,7 +217,7 @@ async function verify({ memberDir, log, expected }: StagedMember): Promise<strin
     const contents = new StoreContents(backend);
     const { revision, consistentIndex } = contents.position;
     const cursor = contents.records();
-    for (let count = 0; count < readBackRecordsMax && cursor.next();) count += 1;
+    for (let count = 0; count < READ_BACK_RECORDS_MAX && cursor.next();) count += 1;
     // Records are numbered from 1 without gaps.
     const hasRecord = (number: number): boolean => backend.scanHeads(number, 1, 1).length > 0;
     const { records } = expected;

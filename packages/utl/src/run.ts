@@ -19,7 +19,7 @@ import { Hint, usageOf, type UtilityCommand } from './utility.js';
 type Path = CommandPath<UtilityCommand>;
 
 /** What a shell reports for a program whose reader went away. */
-const outputClosedCode = 141;
+const OUTPUT_CLOSED_CODE = 141;
 
 /** `args` are bytes, as of `processArguments`. Never rejects. */
 export async function run(args: readonly string[], io: Io): Promise<ExitCode> {
@@ -31,7 +31,7 @@ export async function run(args: readonly string[], io: Io): Promise<ExitCode> {
     const { path, args: rest } = findCommand(commandTree, args);
     return await execute(path, rest, io);
   } catch (error) {
-    if (error instanceof OutputClosed) return outputClosedCode;
+    if (error instanceof OutputClosed) return OUTPUT_CLOSED_CODE;
     if (error instanceof UnknownCommandError) {
       const text = `Error: ${redactUrls(error.message)}\n`;
       io.stderr(`${text}Run 'etcdutl --help' for usage.\n${text}`);

@@ -17,7 +17,7 @@ export interface AnyPlace {
 /** The folder in which to create the scratch folder, or what is needed to choose one. */
 export type ScratchPlace = string | AnyPlace;
 
-const prefix = 'kvutl-';
+const PREFIX = 'kvutl-';
 
 /** Runs `work` with a new, private folder. */
 export function withScratch<T>(
@@ -29,7 +29,7 @@ export function withScratch<T>(
     if (folder !== undefined) rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   };
   return withSignalListener(remove, async () => {
-    folder = typeof place === 'string' ? mkdtempSync(join(place, prefix)) : createAnywhere(place);
+    folder = typeof place === 'string' ? mkdtempSync(join(place, PREFIX)) : createAnywhere(place);
     try {
       return await work(folder);
     } finally {
@@ -44,7 +44,7 @@ function createAnywhere({ source, bytes, bytesAtLeast }: AnyPlace): string {
   for (const parent of new Set([tmpdir(), ...beside, '.'])) {
     try {
       checkSpace([{ folder: parent, bytes }]);
-      return mkdtempSync(join(parent, prefix));
+      return mkdtempSync(join(parent, PREFIX));
     } catch (error) {
       problems.push(error instanceof Error ? error.message : String(error));
     }
@@ -52,6 +52,7 @@ function createAnywhere({ source, bytes, bytesAtLeast }: AnyPlace): string {
   if (bytesAtLeast !== undefined) {
     return createAnywhere({ ...(source === undefined ? {} : { source }), bytes: bytesAtLeast() });
   }
-  const advice = 'found no folder for intermediate files: set TMPDIR to a writable one with room';
+  const advice =
+    'found no folder for intermediate files: set TMPDIR to a writable folder with free space';
   throw failure([advice, ...problems].join('\n'));
 }

@@ -7,9 +7,19 @@ import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { adopt, backup, backupState, contentsOf, kvutl } from './testing/directories.js';
-import { makeEtcdMember, makeMember, namesBelow, newFolder } from './testing/directories.js';
-import { stateOf, type Answer } from './testing/directories.js';
+import {
+  adopt,
+  backup,
+  BACKUP_STATE,
+  contentsOf,
+  kvutl,
+  makeEtcdMember,
+  makeMember,
+  namesBelow,
+  newFolder,
+  stateOf,
+  type Answer,
+} from './testing/directories.js';
 
 const root = newFolder();
 const disk = join(root, 'disk');
@@ -71,7 +81,7 @@ describe.runIf(canMount)('on a disk that is too small', { timeout: 300_000 }, ()
     fs.writeFileSync(join(disk, 'lost+found'), 'ballast');
     const run = (): Promise<Answer> => kvutl('snapshot', 'restore', backup, '--data-dir', small);
     expect(await untilItFits(run, unchanged())).toMatch(/^Error: not enough space for /);
-    expect(await stateOf(small)).toEqual(backupState);
+    expect(await stateOf(small)).toEqual(BACKUP_STATE);
   });
 
   it('a restore survives a full log disk', async () => {
@@ -79,20 +89,20 @@ describe.runIf(canMount)('on a disk that is too small', { timeout: 300_000 }, ()
       kvutl('snapshot', 'restore', backup, '--data-dir', roomy, '--wal-dir', disk);
     fs.writeFileSync(join(disk, 'lost+found'), 'ballast');
     expect(await untilItFits(run, unchanged())).toMatch(/space/);
-    expect(await stateOf(roomy, disk)).toEqual(backupState);
+    expect(await stateOf(roomy, disk)).toEqual(BACKUP_STATE);
   });
 
   it('a takeover leaves the directory to etcd', async () => {
     await makeEtcdMember(small);
     expect(await untilItFits(() => adopt(small), unchanged())).toContain('not enough space');
-    expect(await stateOf(small)).toEqual(backupState);
+    expect(await stateOf(small)).toEqual(BACKUP_STATE);
   });
 
   it('a takeover survives a full disk under a new --wal-dir', async () => {
     await makeEtcdMember(roomy);
     fs.writeFileSync(join(disk, 'lost+found'), 'ballast');
     expect(await untilItFits(() => adopt(roomy, disk), unchanged())).toMatch(/space/);
-    expect(await stateOf(roomy, disk)).toEqual(backupState);
+    expect(await stateOf(roomy, disk)).toEqual(BACKUP_STATE);
   });
 
   it('an export leaves nothing', async () => {
@@ -100,7 +110,7 @@ describe.runIf(canMount)('on a disk that is too small', { timeout: 300_000 }, ()
     const run = (): Promise<Answer> => kvutl('export', '--data-dir', roomy, '--output', small);
     expect(await untilItFits(run, unchanged())).toContain('not enough space');
     expect((await kvutl('hashkv', join(small, 'member/snap/db'))).stdout).toContain(
-      String(backupState.hash),
+      String(BACKUP_STATE.hash),
     );
   });
 
@@ -113,7 +123,7 @@ describe.runIf(canMount)('on a disk that is too small', { timeout: 300_000 }, ()
       kvutl('convert', '--data-dir', small, '--storage-engine', to);
     const isUsable = async (): Promise<void> => {
       expect(namesBelow(small).filter((name) => name.includes('.converting'))).toEqual([]);
-      expect(await stateOf(small)).toEqual(backupState);
+      expect(await stateOf(small)).toEqual(BACKUP_STATE);
     };
     expect(await untilItFits(run, isUsable)).not.toBe('');
     await isUsable();

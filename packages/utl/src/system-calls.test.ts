@@ -10,8 +10,15 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { Answer } from './testing/directories.js';
-import { expectRecovery, prepare, removeScenarios, reset, root } from './testing/scenarios.js';
-import { scenarios, type Scenario } from './testing/scenarios.js';
+import {
+  expectRecovery,
+  prepare,
+  removeScenarios,
+  reset,
+  root,
+  scenarios,
+  type Scenario,
+} from './testing/scenarios.js';
 
 const trace = `${root}.trace`;
 const CHANGES = /^(mkdir|rename|unlink|rmdir|p?write|f?truncate|fallocate|f?chmod|l?chown|symlink)/;

@@ -3,13 +3,22 @@ import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { takeOver } from '@kv/member';
-import { SimulatedKill, withStepHook, type Step } from '@kv/mvcc/offline';
-import { lockEtcdDatabase } from '@kv/snapshot';
+import { lockEtcdDatabase, SimulatedKill, withStepHook, type Step } from '@kv/mvcc/offline';
 import { loadSnapshots, readSnapshotFile, saveSnapshotFile, Wal } from '@kv/wal';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { adopt, backup, backupState, configOf, contentsOf } from './testing/directories.js';
-import { firstSegment, kvutl, makeEtcdMember, mustRun } from './testing/directories.js';
-import { newFolder, stateOf } from './testing/directories.js';
+import {
+  adopt,
+  backup,
+  BACKUP_STATE,
+  configOf,
+  contentsOf,
+  FIRST_SEGMENT,
+  kvutl,
+  makeEtcdMember,
+  mustRun,
+  newFolder,
+  stateOf,
+} from './testing/directories.js';
 
 const folder = newFolder();
 const root = join(folder, 'root');
@@ -38,7 +47,7 @@ async function expectRefusal(reason: RegExp, walDir = ''): Promise<void> {
 
 async function expectTakeover(walDir = ''): Promise<void> {
   expect(await adopt(data, walDir)).toMatchObject({ code: 0 });
-  expect(await stateOf(data, walDir)).toEqual(backupState);
+  expect(await stateOf(data, walDir)).toEqual(BACKUP_STATE);
 }
 
 async function withLog(work: (log: Wal) => void | Promise<void>, directory = wal): Promise<void> {
@@ -60,7 +69,7 @@ const appendEntry = (bytes: Uint8Array, directory = wal): Promise<void> =>
 /** The log and the `.snap` file of a member that has received a snapshot of entry 32. */
 function recordSnapshot(): Promise<void> {
   const { meta: first } = readSnapshotFile(
-    join(snap, firstSegment.replace(/0-(.*)0\.wal/, '1-$11.snap')),
+    join(snap, FIRST_SEGMENT.replace(/0-(.*)0\.wal/, '1-$11.snap')),
   );
   const meta = { ...first, index: 32 as typeof first.index };
   return withLog(async (log) => {
@@ -82,9 +91,9 @@ const killAt = (isLast: (step: Step) => boolean): Promise<unknown> =>
   );
 
 it('refuses a damaged log', async () => {
-  const bytes = fs.readFileSync(join(wal, firstSegment));
+  const bytes = fs.readFileSync(join(wal, FIRST_SEGMENT));
   bytes[bytes.indexOf('localhost')] = 0;
-  fs.writeFileSync(join(wal, firstSegment), bytes);
+  fs.writeFileSync(join(wal, FIRST_SEGMENT), bytes);
   await expectRefusal(/WalError/);
 });
 
@@ -142,13 +151,13 @@ it('requires a flag where the lock cannot be taken', async () => {
   expect((await kvutl('defrag', '--data-dir', data)).stderr).toContain('--assume-etcd-stopped');
   await mustRun('defrag', '--data-dir', data, '--assume-etcd-stopped');
   await takeOver(configOf(data), { assumeStopped: true });
-  expect(await stateOf(data)).toEqual(backupState);
+  expect(await stateOf(data)).toEqual(BACKUP_STATE);
 });
 
 it('refuses if etcd has written during the takeover', async () => {
   const answer = await withStepHook(
     ({ call }) => {
-      if (call === 'verify') fs.appendFileSync(join(wal, firstSegment), new Uint8Array(8));
+      if (call === 'verify') fs.appendFileSync(join(wal, FIRST_SEGMENT), new Uint8Array(8));
     },
     () => adopt(data),
   );

@@ -3,23 +3,30 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { exists, followLinks, isInside, STAGING_NAME } from '@kv/mvcc/offline';
 import { isKeptOriginal } from '@kv/snapshot';
+import { failure, Hint } from './utility.js';
 
 /**
- * Whether a member can be put into `folder`. A fresh ext4 volume has `lost+found`, and what a takeover has kept of etcd must never block
+ * Throws `message`, with a hint that gives the reason, unless a member can be put into `folder`.
+ * A fresh ext4 volume has `lost+found`, and what a takeover has kept of etcd must never block
  * a recovery. `other` is a second target of the same command, which may lie inside this one and is checked on its own.
  */
-export function isUsableTarget(folder: string, other?: string): boolean {
+export function checkTarget(folder: string, message: string, other?: string): void {
   const real = followLinks(folder);
-  if (!exists(real)) return true;
+  if (!exists(real)) return;
   const isHarmless = (name: string): boolean =>
     name === 'lost+found' ||
     name === STAGING_NAME ||
     isKeptOriginal(name) ||
     (name === 'member' && !exists(followLinks(join(real, name)))) ||
     (name !== 'member' && other !== undefined && isInside(join(real, name), followLinks(other)));
+  let name: string | undefined;
   try {
-    return readdirSync(real).every(isHarmless);
-  } catch {
-    return false;
+    name = readdirSync(real).find((each) => !isHarmless(each));
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw failure(message, new Hint(`${folder} cannot be read as a directory: ${reason}`));
   }
+  if (name === undefined) return;
+  const hint = `${folder} contains "${name}", and nothing is ever overwritten. Choose another directory, or stop the member that uses this one and move its contents away.`;
+  throw failure(message, new Hint(hint));
 }

@@ -11,8 +11,8 @@ import { withScratch } from './scratch.js';
 import { failure } from './utility.js';
 import { readZipDirectory, type ZipEntry } from './zip-directory.js';
 
-const marks = { gzip: '1f8b08', zip: '504b0304' } as const;
-type Packing = keyof typeof marks;
+const MARKS = { gzip: '1f8b08', zip: '504b0304' } as const;
+type Packing = keyof typeof MARKS;
 
 function withSource<T>(path: string, work: (source: FileSource) => T): T {
   const source = new FileSource(path);
@@ -28,7 +28,7 @@ function packingOf(path: string): Packing | undefined {
   const start = withSource(path, (source) =>
     Buffer.from(source.read(0, Math.min(4, source.bytes))).toString('hex'),
   );
-  return (['gzip', 'zip'] as const).find((packing) => start.startsWith(marks[packing]));
+  return (['gzip', 'zip'] as const).find((packing) => start.startsWith(MARKS[packing]));
 }
 
 /** The size after unpacking, or a lower bound for it. Undefined for a file that is not compressed. */

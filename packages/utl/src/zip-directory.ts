@@ -13,14 +13,14 @@ export interface ZipEntry {
   readonly isDeflated: boolean;
 }
 
-const endMark = Buffer.from('PK\x05\x06', 'latin1');
-const zip64LocatorMark = 0x07064b50;
-const entryMark = 0x02014b50;
+const END_MARK = Buffer.from('PK\x05\x06', 'latin1');
+const ZIP64_LOCATOR_MARK = 0x07064b50;
+const ENTRY_MARK = 0x02014b50;
 /** The end record, the longest comment behind it, and the ZIP64 locator before it. */
-const tailBytesMax = 22 + 0xffff + 20;
+const TAIL_BYTES_MAX = 22 + 0xffff + 20;
 /** A 32-bit field with this value is given in 64 bits elsewhere. */
-const seeZip64 = 0xffffffff;
-const methods = { stored: 0, deflated: 8 } as const;
+const SEE_ZIP64 = 0xffffffff;
+const METHODS = { stored: 0, deflated: 8 } as const;
 
 export function readZipDirectory(source: ByteSource): readonly ZipEntry[] {
   try {
@@ -38,11 +38,11 @@ function read(source: ByteSource, at: number, length: number): Buffer {
 }
 
 function readDirectory(source: ByteSource): Buffer {
-  const tailBytes = Math.min(tailBytesMax, source.bytes);
+  const tailBytes = Math.min(TAIL_BYTES_MAX, source.bytes);
   const tail = read(source, source.bytes - tailBytes, tailBytes);
-  const end = tail.lastIndexOf(endMark);
+  const end = tail.lastIndexOf(END_MARK);
   if (end < 0) throw new RangeError('no end record');
-  if (end < 20 || tail.readUInt32LE(end - 20) !== zip64LocatorMark) {
+  if (end < 20 || tail.readUInt32LE(end - 20) !== ZIP64_LOCATOR_MARK) {
     return read(source, tail.readUInt32LE(end + 16), tail.readUInt32LE(end + 12));
   }
   const end64 = read(source, Number(tail.readBigUInt64LE(end - 12)), 56);
@@ -52,24 +52,24 @@ function readDirectory(source: ByteSource): Buffer {
 function readEntries(source: ByteSource): readonly ZipEntry[] {
   const entries: ZipEntry[] = [];
   for (let entry = readDirectory(source); entry.length > 0;) {
-    if (entry.readUInt32LE(0) !== entryMark) throw new RangeError('no entry');
+    if (entry.readUInt32LE(0) !== ENTRY_MARK) throw new RangeError('no entry');
     const nameEnd = 46 + entry.readUInt16LE(28);
     const extraEnd = nameEnd + entry.readUInt16LE(30);
     const name = entry.toString('utf8', 46, nameEnd);
     const method = entry.readUInt16LE(10);
     const isEncrypted = (entry.readUInt16LE(8) & 1) === 1;
-    if (isEncrypted || (method !== methods.stored && method !== methods.deflated)) {
+    if (isEncrypted || (method !== METHODS.stored && method !== METHODS.deflated)) {
       const how = isEncrypted ? 'encrypted' : `compressed with method ${method}`;
       throw failure(`${name} in ${source.name} is ${how}: extract it with unzip first`);
     }
     const wide = zip64Numbers(entry.subarray(nameEnd, extraEnd));
     const [bytes = 0, packedBytes = 0, headerAt = 0] = [24, 20, 42]
       .map((at) => entry.readUInt32LE(at))
-      .map((value) => (value === seeZip64 ? wide.shift() : value));
+      .map((value) => (value === SEE_ZIP64 ? wide.shift() : value));
     const header = read(source, headerAt, 30);
     const at = headerAt + 30 + header.readUInt16LE(26) + header.readUInt16LE(28);
     const checksum = entry.readUInt32LE(16);
-    entries.push({ name, at, packedBytes, bytes, checksum, isDeflated: method !== methods.stored });
+    entries.push({ name, at, packedBytes, bytes, checksum, isDeflated: method !== METHODS.stored });
     entry = entry.subarray(extraEnd + entry.readUInt16LE(32));
   }
   // Entries that share their data would make a small archive take quadratic time to unpack.

@@ -56,7 +56,7 @@ export function writeFully(file: FileHandle, bytes: Uint8Array, position: number
     const offset = position + done;
     const count = attempt('write', file.path, () => file.write(rest, offset));
     if (count <= 0) {
-      throw new WalError('io', `write ${file.path} took no byte at offset ${offset}`, {
+      throw new WalError('io', `write ${file.path} wrote no bytes at offset ${offset}`, {
         file: file.path,
         offset,
       });

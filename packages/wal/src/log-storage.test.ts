@@ -133,13 +133,14 @@ describe('StableLog', () => {
   it('reads by index and appends in constant time (nothing quadratic)', () => {
     const log = StableLog.empty();
     const data = new Uint8Array(1);
-    const started = performance.now();
+    const before = process.threadCpuUsage();
     for (let i = 1; i <= 300_000; i++) {
       log.append([entry(i, 1, data)]);
       log.term(toIndex(i));
       if (i > 5000) log.compact(toIndex(i - 5000));
     }
-    expect(performance.now() - started).toBeLessThan(5000);
+    const cpuMs = process.threadCpuUsage(before).user / 1000;
+    expect(cpuMs).toBeLessThan(5000);
     expect([log.firstIndex(), log.lastIndex()]).toEqual([295_001, 300_000]);
   });
 });

@@ -66,5 +66,7 @@ export interface Recovered {
   readonly entries: readonly Entry[];
   /** Where `entries` begin: the record of the snapshot chosen; index 0 for the beginning of the log. */
   readonly snapshot: SnapshotMeta;
+  /** Set if the log records a committed snapshot after `snapshot`, which was not among the available ones. */
+  readonly laterSnapshotIndex?: LogIndex;
   readonly repair: TailRepair | undefined;
 }

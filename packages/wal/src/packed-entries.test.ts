@@ -16,7 +16,7 @@ const command = fc.record({
 
 describe('packed entries', () => {
   it('equal a naive array under pushes, truncations and releases', () => {
-    const seed = Number(process.env['SEED'] ?? Date.now() % 1e9);
+    const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
     console.log(`packed entries: SEED=${seed}`);
     fc.assert(
       fc.property(fc.array(command, { maxLength: 30 }), (commands) => {

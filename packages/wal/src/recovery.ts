@@ -63,7 +63,7 @@ export function readContents(
   const known = snapshots.map((snapshot) => snapshot.index).join(', ');
   throw new WalError(
     'snapshot-missing',
-    `the log in ${directory} begins at index ${segments[0]?.firstIndex ?? 0}, and none of the snapshots at hand ` +
+    `the log in ${directory} begins at index ${segments[0]?.firstIndex ?? 0}, and none of the available snapshots ` +
       `(${known === '' ? 'none' : known}) is recorded in it at or below the commit index; ${adviceOf('snapshot-missing')}`,
     { file: directory },
   );
@@ -90,9 +90,19 @@ function replayFrom(
   if (problem !== undefined) throw replayError(problem, tail.path, tail.offset);
   const { snapshot, metadata } = replay;
   if (snapshot === undefined || metadata === undefined) return undefined;
-  const { hardState, entries } = replay;
+  const { hardState, entries, laterSnapshotIndex } = replay;
   const repair = repairOf(tail, undefined);
-  return { recovered: { metadata, hardState, entries, snapshot, repair }, tail };
+  return {
+    recovered: {
+      metadata,
+      hardState,
+      entries,
+      snapshot,
+      repair,
+      ...(laterSnapshotIndex !== undefined && { laterSnapshotIndex }),
+    },
+    tail,
+  };
 }
 
 function replaySegment(

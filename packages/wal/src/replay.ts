@@ -47,6 +47,8 @@ export class Replay {
   #termAtStart: Term | undefined;
   /** A snapshot of the leader, `start` or above it, of which it is not yet known whether it counts (R2, R3). */
   #replacement: SnapshotMeta | undefined;
+  /** The lowest index of a snapshot record above `start`. */
+  #laterIndex: LogIndex | undefined;
 
   constructor(start: SnapshotId) {
     this.#start = start;
@@ -68,6 +70,12 @@ export class Replay {
   get snapshot(): SnapshotMeta | undefined {
     const commit = this.#hardState?.commit ?? 0;
     return this.#found !== undefined && this.#found.index <= commit ? this.#found : undefined;
+  }
+
+  /** The index of a committed snapshot record above `start`, if there is one. */
+  get laterSnapshotIndex(): LogIndex | undefined {
+    const commit = this.#hardState?.commit ?? 0;
+    return (this.#laterIndex ?? Infinity) <= commit ? this.#laterIndex : undefined;
   }
 
   /** The last entry's index, or that of `start`. */
@@ -193,6 +201,8 @@ export class Replay {
       return new ReplayProblem('corrupt', 'a snapshot record holds something else');
     const { index, term } = this.#start;
     if (meta.index < index) return undefined;
+    if (meta.index > index && meta.index < (this.#laterIndex ?? Infinity))
+      this.#laterIndex = meta.index;
     if (meta.index === index && meta.term !== term) {
       return new ReplayProblem(
         'snapshot-mismatch',

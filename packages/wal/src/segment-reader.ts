@@ -127,7 +127,7 @@ export class SegmentReader {
     return this.#damaged(
       'partial',
       this.size,
-      `${left} bytes at the end of the file are no frame header`,
+      `${left} bytes at the end of the file are not a frame header`,
     );
   }
 

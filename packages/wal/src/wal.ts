@@ -298,7 +298,7 @@ export class Wal implements AsyncDisposable {
     if (this.#failure !== undefined) {
       throw new WalError(
         'dead',
-        `the log in ${this.#settings.directory} is dead: ${this.#failure.message}`,
+        `the log in ${this.#settings.directory} has failed: ${this.#failure.message}`,
         {
           cause: this.#failure,
         },

@@ -12,7 +12,7 @@ export const reference: string | undefined = existsSync(join(FOLDER, 'etcd')) ? 
 
 const RUN_MS_MAX = 60_000;
 /** What the member says of itself; nobody listens there. */
-const advertised = 'http://127.0.0.1:1';
+const ADVERTISED = 'http://127.0.0.1:1';
 
 /** One member of the real etcd on 127.0.0.1. */
 export class ReferenceEtcd {
@@ -28,9 +28,9 @@ export class ReferenceEtcd {
   static async start(dataDirectory: string, flags: readonly string[] = []): Promise<ReferenceEtcd> {
     const anyPort = 'http://127.0.0.1:0';
     const child = spawn(join(reference ?? '', 'etcd'), [
-      ...['--name', 'w', '--data-dir', dataDirectory, '--initial-cluster', `w=${advertised}`],
-      ...['--listen-client-urls', anyPort, '--advertise-client-urls', advertised],
-      ...['--listen-peer-urls', anyPort, '--initial-advertise-peer-urls', advertised, ...flags],
+      ...['--name', 'w', '--data-dir', dataDirectory, '--initial-cluster', `w=${ADVERTISED}`],
+      ...['--listen-client-urls', anyPort, '--advertise-client-urls', ADVERTISED],
+      ...['--listen-peer-urls', anyPort, '--initial-advertise-peer-urls', ADVERTISED, ...flags],
     ]);
     let log = '';
     const address = await new Promise<string>((resolve, reject) => {

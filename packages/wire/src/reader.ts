@@ -11,11 +11,11 @@ import { utf8Decoder } from './utf8.js';
 import { WireType } from './varint.js';
 import { WireError } from './wire-error.js';
 
-const twoTo32 = 0x1_0000_0000;
+const TWO_TO32 = 0x1_0000_0000;
 /** Groups inside groups of an unknown field, as in Go. */
-const groupsNestedMax = 10_001;
+const GROUPS_NESTED_MAX = 10_001;
 /** Up to here a loop over the bytes of a text is faster than a TextDecoder. */
-const asciiLoopBytesMax = 48;
+const ASCII_LOOP_BYTES_MAX = 48;
 
 /**
  * Messages inside messages. A nested transaction costs two, and etcd's default budget allows 128 of them. Go reads 10,000, for
@@ -141,7 +141,7 @@ export class WireReader<Bytes extends Uint8Array = Uint8Array> {
     if (this.high > 0x1f_ffff) {
       throw new WireError('outOfRange', `a counter before byte ${this.pos} exceeds 2^53 - 1`);
     }
-    return this.high * twoTo32 + this.low;
+    return this.high * TWO_TO32 + this.low;
   }
 
   /** True for any bit, as in Go. */
@@ -160,7 +160,7 @@ export class WireReader<Bytes extends Uint8Array = Uint8Array> {
   string(): string {
     this.#span(this.readLength());
     const { input, from, to } = this;
-    if (to - from > asciiLoopBytesMax) return this.#longString();
+    if (to - from > ASCII_LOOP_BYTES_MAX) return this.#longString();
     let text = '';
     for (let i = from; i < to; i++) {
       const byte = input[i] ?? 0;
@@ -240,7 +240,7 @@ export class WireReader<Bytes extends Uint8Array = Uint8Array> {
       if (wireType === WireType.endGroup) {
         if (open.pop() !== inner) throw this.#malformed('the end of another group');
       } else if (wireType === WireType.startGroup) {
-        if (open.push(inner) > groupsNestedMax) throw this.#malformed('nesting without end');
+        if (open.push(inner) > GROUPS_NESTED_MAX) throw this.#malformed('nesting without end');
       } else {
         this.#value(wireType, inner);
       }

@@ -5,7 +5,7 @@
  * a bigint of them.
  */
 
-const twoTo32 = 0x1_0000_0000;
+const TWO_TO32 = 0x1_0000_0000;
 const scratch = new DataView(new ArrayBuffer(8));
 
 /** Kinds of values: the lower three bits of a tag. */
@@ -31,7 +31,7 @@ export function varintSize(value: number): number {
 
 /** Writes `value`, a non-negative safe integer; returns the offset after it. */
 export function writeVarint(into: Uint8Array, at: number, value: number): number {
-  if (value >= twoTo32) return writeHalves(into, at, value >>> 0, Math.floor(value / twoTo32));
+  if (value >= TWO_TO32) return writeHalves(into, at, value >>> 0, Math.floor(value / TWO_TO32));
   let rest = value;
   while (rest >= 0x80) {
     into[at++] = (rest & 0x7f) | 0x80;

@@ -7,13 +7,13 @@
 import { utf8Encoder } from './utf8.js';
 import { varintSize, writeHalves, writeVarint, writeVarint64 } from './varint.js';
 
-const firstBytes = 512;
+const FIRST_BYTES = 512;
 /** A buffer up to this size is kept for the next message. */
-const keptBytesMax = 65_536;
+const KEPT_BYTES_MAX = 65_536;
 /** Ten bytes of seven bits hold 64. */
-const varintBytesMax = 10;
+const VARINT_BYTES_MAX = 10;
 /** Up to here a loop over char codes is faster than a TextEncoder. */
-const asciiLoopCharsMax = 48;
+const ASCII_LOOP_CHARS_MAX = 48;
 
 /** Taken by the writer that is at work; absent meanwhile, so that a second one makes its own. */
 let spare: Uint8Array | undefined;
@@ -25,14 +25,14 @@ export class WireWriter {
   readonly #forks: number[] = [];
 
   constructor() {
-    this.#buffer = spare ?? new Uint8Array(firstBytes);
+    this.#buffer = spare ?? new Uint8Array(FIRST_BYTES);
     spare = undefined;
   }
 
   /** The bytes written, in a new array. The writer is of no use afterwards. */
   finish(): Uint8Array {
     const result = this.#buffer.slice(0, this.#pos);
-    if (this.#buffer.length <= keptBytesMax) spare = this.#buffer;
+    if (this.#buffer.length <= KEPT_BYTES_MAX) spare = this.#buffer;
     return result;
   }
 
@@ -60,7 +60,7 @@ export class WireWriter {
   /** Throws for what is no unsigned integer of 32 bits. Tags are written with this. */
   uint32(value: number): this {
     if (value >>> 0 !== value) throw new RangeError(`${value} is no uint32`);
-    this.#reserve(varintBytesMax);
+    this.#reserve(VARINT_BYTES_MAX);
     this.#pos = writeVarint(this.#buffer, this.#pos, value);
     return this;
   }
@@ -68,7 +68,7 @@ export class WireWriter {
   /** A negative number takes ten bytes, as a 64-bit number would. Enums are written with this. */
   int32(value: number): this {
     if ((value | 0) !== value) throw new RangeError(`${value} is no int32`);
-    this.#reserve(varintBytesMax);
+    this.#reserve(VARINT_BYTES_MAX);
     this.#pos = writeHalves(this.#buffer, this.#pos, value >>> 0, value < 0 ? 0xffff_ffff : 0);
     return this;
   }
@@ -80,7 +80,7 @@ export class WireWriter {
 
   /** The caller has checked the range. */
   int64(value: bigint): this {
-    this.#reserve(varintBytesMax);
+    this.#reserve(VARINT_BYTES_MAX);
     this.#pos = writeVarint64(this.#buffer, this.#pos, value);
     return this;
   }
@@ -102,7 +102,7 @@ export class WireWriter {
 
   /** Half a surrogate pair becomes U+FFFD, for it has no UTF-8. */
   string(value: string): this {
-    if (value.length <= asciiLoopCharsMax && this.#ascii(value)) return this;
+    if (value.length <= ASCII_LOOP_CHARS_MAX && this.#ascii(value)) return this;
     return this.bytes(utf8Encoder.encode(value));
   }
 

@@ -1,4 +1,6 @@
-/** Those who call, and the users and permissions that they have. What they ask for is mostly about the key `k5`. */
+/**
+ * The callers of the access test, with their users and permissions. Most requests of that test refer to the key `k5`.
+ */
 import { services } from '@kv/proto';
 import type { Permission } from '@kv/proto';
 import { bytes } from '../script.js';
@@ -7,17 +9,17 @@ import { step, type Step } from './step.js';
 const { auth, kv, lease } = services;
 
 export interface Caller {
-  /** As it stands in the golden file. */
+  /** The name of the caller's column in the golden file. */
   readonly name: string;
-  /** Whose name and password get a token. */
+  /** The user as whom the caller logs in to get a token. */
   readonly user?: string;
-  /** In place of a user's. */
+  /** A bad token that the caller sends instead of logging in. */
   readonly token?: 'invalid' | 'expired';
-  /** Whose certificate is shown. */
+  /** The user whose client certificate the caller presents. */
   readonly certificate?: string;
 }
 
-export const callers: readonly Caller[] = [
+export const CALLERS: readonly Caller[] = [
   { name: 'no token' },
   { name: 'invalid token', token: 'invalid' },
   { name: 'expired token', token: 'expired' },
@@ -37,8 +39,8 @@ const READ = 0;
 const WRITE = 1;
 const READWRITE = 2;
 
-/** Each user has a role of the same name with this permission. */
-const permissions: Readonly<Record<string, readonly [type: number, key: string, end: string]>> = {
+/** The permission of each test user, which it gets through a role with the same name as the user. */
+const PERMISSIONS: Readonly<Record<string, readonly [type: number, key: string, end: string]>> = {
   other: [READWRITE, 'other', ''],
   exact: [READWRITE, 'k5', ''],
   reader: [READ, 'k5', ''],
@@ -46,12 +48,12 @@ const permissions: Readonly<Record<string, readonly [type: number, key: string, 
   range: [READWRITE, 'k1', 'k9'],
   edge: [READWRITE, 'k1', 'k5'],
   prefix: [READWRITE, 'k', 'l'],
-  // On whom requests for users and roles try themselves.
+  // The user and role that the requests for managing users and roles modify.
   spare: [READWRITE, 'spare', ''],
 };
 
 export const permissionOf = (name: string): Permission => {
-  const [permType, key, end] = permissions[name] ?? [READ, name, ''];
+  const [permType, key, end] = PERMISSIONS[name] ?? [READ, name, ''];
   return { permType, key: bytes(key), rangeEnd: bytes(end) };
 };
 
@@ -67,16 +69,22 @@ export const addRole = (name: string): readonly Step[] => [
   step(auth.roleGrantPermission, { name, perm: permissionOf(name) }),
 ];
 
-/** Lease 5 has the key `k5`; lease 8 has `k5/8`, which also holds the lock and the election `k5`; lease 7 has none. */
+/**
+ * Creates the test's leases and keys. Lease 5 has the key `k5`. Lease 8 has the key `k5/8`, which also holds the lock
+ * and leads the election named `k5`. Lease 7 has no keys.
+ */
 export const addKeys: readonly Step[] = [
   ...[5n, 7n, 8n].map((ID) => step(lease.leaseGrant, { ID, TTL: 3600n })),
   step(kv.put, { key: bytes('k5'), lease: 5n }),
   step(kv.put, { key: bytes('k5/8'), lease: 8n }),
 ];
 
-/** What is made on a fresh cluster before access control is turned on. The parts do not depend on each other. */
+/**
+ * The requests that set up a fresh cluster before authentication is enabled. The groups of requests are independent, so
+ * they can run concurrently.
+ */
 export const foundation: readonly (readonly Step[])[] = [
   addKeys,
-  ...Object.keys(permissions).map((name) => [...addRole(name), ...addUser(name, name)]),
+  ...Object.keys(PERMISSIONS).map((name) => [...addRole(name), ...addUser(name, name)]),
   addUser('root', 'root'),
 ];

@@ -1,14 +1,17 @@
-/** Calls of any kind to one member, with or without a token and a certificate: what matters is the first that comes back. */
+/**
+ * A gRPC client for one member that can call any method, with or without a token or client certificate. The access test
+ * looks only at the first response of a call.
+ */
 import { Client, Metadata, status } from '@grpc/grpc-js';
 import type { ChannelCredentials, ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import type { MethodDescriptor, RequestOf, ResponseOf } from '@kv/proto';
 import { complete } from '../script.js';
 import { CALL_MS_MAX } from '../wire.js';
 
-/** The first message, or how the call ended without one. */
+/** The first response message of a call, or the status with which the call ended without one. */
 export interface Reply<T> {
   readonly message: T | undefined;
-  /** `ok`, or code and text. */
+  /** `ok`, or the gRPC status code and error message. */
   readonly text: string;
 }
 
@@ -16,7 +19,7 @@ export class Endpoint {
   readonly #client: Client;
 
   constructor(address: string, credentials: ChannelCredentials) {
-    // Node refuses an address as the name that a certificate is asked for.
+    // Use a host name for the certificate check, because Node refuses an IP address as the TLS server name.
     this.#client = new Client(address, credentials, {
       'grpc.ssl_target_name_override': 'localhost',
     });
@@ -42,7 +45,10 @@ export class Endpoint {
     });
   }
 
-  /** Sends the request. On the wire one message is the same whatever the kind of the method. */
+  /**
+   * Starts a call and sends its request. Every method is called as a bidirectional stream, because a message looks the
+   * same on the wire for all kinds of methods.
+   */
   open<M extends MethodDescriptor>(
     method: M,
     request: Partial<RequestOf<M>>,

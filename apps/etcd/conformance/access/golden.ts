@@ -1,10 +1,16 @@
-/** The answers as text for reviewers: a line for each request, a column for each caller, a sign for each answer. */
-import { callers } from './callers.js';
+/**
+ * Formats the results of the access test as the golden file: one line per request, one column per caller, and one
+ * symbol per response.
+ */
+import { CALLERS } from './callers.js';
 import type { Answers } from './matrix.js';
 import type { Row } from './requests.js';
 
-/** Other answers get a letter of their own in their line, and stand below it. */
-const signs: ReadonlyMap<string, string> = new Map([
+/**
+ * The symbols of the common responses. Any other response gets a letter, which is explained below the line where it
+ * occurs.
+ */
+const SIGNS: ReadonlyMap<string, string> = new Map([
   ['ok', '.'],
   ['ok, took effect', '+'],
   ['INVALID_ARGUMENT etcdserver: user name is empty', 'n'],
@@ -14,20 +20,20 @@ const signs: ReadonlyMap<string, string> = new Map([
 
 const bars = (count: number): string => '| '.repeat(count);
 
-/** What the signs and the columns mean. */
+/** The legend at the top of the golden file, which explains the symbols and the columns. */
 export const head: string = [
-  ...[...signs].map(([answer, sign]) => `${sign}  ${answer}`),
+  ...[...SIGNS].map(([answer, sign]) => `${sign}  ${answer}`),
   '',
-  ...callers.map(({ name }, at) => `${bars(at)}${name}`),
-  bars(callers.length).trimEnd(),
+  ...CALLERS.map(({ name }, at) => `${bars(at)}${name}`),
+  bars(CALLERS.length).trimEnd(),
   '',
 ].join('\n');
 
 export function lineOf({ method, about }: Row, found: Answers): string {
-  const answers = callers.map((caller) => found.get(caller) ?? '');
-  const others = [...new Set(answers)].filter((answer) => !signs.has(answer));
+  const answers = CALLERS.map((caller) => found.get(caller) ?? '');
+  const others = [...new Set(answers)].filter((answer) => !SIGNS.has(answer));
   const letter = (answer: string): string => String.fromCharCode(65 + others.indexOf(answer));
-  const columns = answers.map((answer) => signs.get(answer) ?? letter(answer));
+  const columns = answers.map((answer) => SIGNS.get(answer) ?? letter(answer));
   const title = `${method.path.slice(1)}${about === '' ? '' : `, ${about}`}`;
   const below = others.map((answer) => `    ${letter(answer)}  ${answer}\n`);
   return `${columns.join(' ')}  ${title}\n${below.join('')}`;

@@ -1,24 +1,32 @@
-/** Makes a request as every caller and finds out whose calls took effect. */
+/** Sends a request as every caller of the access test, and finds out whose requests changed the cluster's state. */
 import { services } from '@kv/proto';
 import type { MethodDescriptor } from '@kv/proto';
 import { vi } from 'vitest';
 import { bytes } from '../script.js';
-import { callers, foundation, passwordOf, type Caller } from './callers.js';
+import { CALLERS, foundation, passwordOf, type Caller } from './callers.js';
 import type { Endpoint, Reply } from './endpoint.js';
 import { Members, type Site } from './members.js';
 import type { Row } from './requests.js';
 import { change, findSituation, look } from './root.js';
 import { step } from './step.js';
 
-/** The letters of a simple token and the index of an entry that was applied. */
+/**
+ * A token that was never issued but has the form of a simple token: letters, and the index of an entry that has been
+ * applied.
+ */
 const INVALID_TOKEN = 'notAnyTokenOfThem.1';
 const INVALID = 'etcdserver: invalid auth token';
-/** A token lives for a second after each use, and etcd looks every second for those that ended. */
+/**
+ * The time after which an unused token has certainly expired. It lives for one second after each use, and etcd checks
+ * for expired tokens once per second.
+ */
 const EXPIRY_MS = 2_500;
-/** On a busy machine a token may end before it is used. */
+/**
+ * The most times that a caller logs in again for one request. On a busy machine, a token can expire before it is used.
+ */
 const LOGINS_MAX = 10;
 
-const certified = ['root', ...callers.flatMap(({ certificate }) => certificate ?? [])];
+const certified = ['root', ...CALLERS.flatMap(({ certificate }) => certificate ?? [])];
 
 export type Answers = ReadonlyMap<Caller, string>;
 
@@ -31,7 +39,7 @@ export class Matrix {
     this.members = members;
   }
 
-  /** `program`: ours where undefined. */
+  /** Starts and sets up a cluster of `count` members. `program` is the server to run; the default is our daemon. */
   static async open(count: number, program?: string): Promise<Matrix> {
     const members = await Members.open(count, program, [...new Set(certified)]);
     try {
@@ -51,10 +59,11 @@ export class Matrix {
   }
 
   /**
-   * All call at once. If nothing took effect, their answers stand. Otherwise it is undone, and they call again: those who were denied
-   * together, as that should change nothing, and each of the others alone.
+   * Returns each caller's response to a request. First all callers send it concurrently. If the state has not changed,
+   * those responses are final. Otherwise the change is undone and the request is repeated to find out who caused it:
+   * the denied callers together, because they should change nothing, and each other caller alone.
    */
-  async answersTo(row: Row, group: readonly Caller[] = callers): Promise<Answers> {
+  async answersTo(row: Row, group: readonly Caller[] = CALLERS): Promise<Answers> {
     const site = this.members.site(0);
     const before = await look(site, row.method);
     const answers = await this.#ask(row, group);
@@ -78,7 +87,7 @@ export class Matrix {
     const request = row.request(await findSituation(members.site(0)));
     const leader = row.atLeader ? await members.leader() : undefined;
     const answers = group.map(async (caller): Promise<[Caller, string]> => {
-      const site = leader ?? members.site(callers.indexOf(caller));
+      const site = leader ?? members.site(CALLERS.indexOf(caller));
       return [caller, await this.#askAs(caller, site, row.method, request)];
     });
     return new Map(await Promise.all(answers));
@@ -99,12 +108,16 @@ export class Matrix {
       const known = this.#tokens.get(user);
       const answer = known === undefined ? INVALID : await ask(known);
       if (!answer.includes(INVALID) || logins === LOGINS_MAX) return answer;
-      // None yet, or it ended: by a change of users, or as nothing was asked with it for a second.
+      // Log in: the user has no token yet, or it became invalid because users were changed or it was not used for a
+      // second.
       this.#tokens.set(user, await logIn(user, endpoint));
     }
   }
 
-  /** Gets a token that has ended. Each look renews it, so that the looks are further apart than it lives. */
+  /**
+   * Obtains a token and waits until it has expired on all members. Each check renews the token, so the checks are
+   * further apart than its lifetime.
+   */
   async #expire(): Promise<void> {
     const { sites } = this.members;
     const token = await logIn('exact', this.members.site(0).plain);
@@ -131,7 +144,7 @@ async function logIn(user: string, endpoint: Endpoint): Promise<string> {
   return message.token;
 }
 
-/** A watch is refused by a message. */
+/** Describes a reply as text. A refused watch does not fail the call, but gets a response with a cancel reason. */
 function textOf({ message, text }: Reply<unknown>): string {
   const isRefused = typeof message === 'object' && message !== null && 'cancelReason' in message;
   return isRefused && message.cancelReason !== ''

@@ -1,4 +1,7 @@
-/** Members of one program that serve clients both without TLS and with certificates that name their users. */
+/**
+ * Runs a cluster of etcd or of our daemon for the access test. Each member has a port without TLS, and a port on which
+ * client certificates identify users.
+ */
 import { readFileSync } from 'node:fs';
 import { credentials } from '@grpc/grpc-js';
 import { services } from '@kv/proto';
@@ -12,7 +15,7 @@ import {
 import { DaemonProcess, temporaryDirectory } from '../../e2e/daemon-process.js';
 import { Endpoint } from './endpoint.js';
 
-/** One member, as it is reached without a certificate, and with one. */
+/** The connections to one member: one without TLS, and one for each user's client certificate. */
 export class Site {
   readonly plain: Endpoint;
   readonly #certified: ReadonlyMap<string, Endpoint>;
@@ -22,7 +25,7 @@ export class Site {
     this.#certified = certified;
   }
 
-  /** With the certificate of this user. */
+  /** Returns the connection that presents this user's client certificate. */
   as(user: string): Endpoint {
     const endpoint = this.#certified.get(user);
     if (endpoint === undefined) throw new Error(`${user} has no certificate`);
@@ -45,7 +48,7 @@ export class Site {
 
 interface Place {
   readonly name: string;
-  /** The ports for clients without and with certificates. */
+  /** The member's two client ports: one without TLS, and one that requires a client certificate. */
   readonly plain: number;
   readonly secure: number;
   readonly peerUrl: string;
@@ -63,9 +66,10 @@ const argsOf = ({ name, plain, secure, peerUrl }: Place, files: CertificateFiles
   '--client-cert-auth',
   '--auth-token-ttl=1',
   '--bcrypt-cost=4',
-  // The answer to a change of membership would depend on how long members have been connected.
+  // With the strict reconfiguration check, the response to a membership change would depend on how long the members
+  // have been connected.
   '--strict-reconfig-check=false',
-  // A busy machine is no reason to elect another leader, which answers would show.
+  // Use a long timeout, so that a busy machine does not cause an election, which would change the responses.
   '--election-timeout=5000',
   '--unsafe-no-fsync',
 ];
@@ -85,7 +89,10 @@ export class Members {
     this.#remove = remove;
   }
 
-  /** `program`: ours where undefined. `users`: whose names certificates are issued for. */
+  /**
+   * Starts `count` members. `program` is the server to run; the default is our daemon. A client certificate is issued
+   * for each of `users`.
+   */
   static async open(
     count: number,
     program: string | undefined,
@@ -132,7 +139,7 @@ export class Members {
     return members;
   }
 
-  /** For a caller with this number. */
+  /** Returns the member that the caller with this index talks to. Callers are spread over the members. */
   site(at: number): Site {
     const site = this.sites[at % this.sites.length];
     if (site === undefined) throw new Error('there are no members');

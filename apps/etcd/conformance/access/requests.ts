@@ -1,6 +1,7 @@
 /**
- * One request or more for every method of the API. Where an answer depends on permissions, the request is about `k5` or a range around it,
- * for which the callers have different ones. A request that takes effect comes with the steps that undo it.
+ * The requests of the access test: at least one for every API method. Where the response depends on permissions, the
+ * request refers to the key `k5` or a range around it, for which the callers have different permissions. A request that
+ * changes the cluster's state comes with the requests that undo the change.
  */
 import { services, WatchCreateRequest } from '@kv/proto';
 import type { Member, MethodDescriptor, RequestOf } from '@kv/proto';
@@ -11,21 +12,21 @@ import { step, type Step } from './step.js';
 
 const { kv, watch, lease, cluster, maintenance, auth, lock, election, health } = services;
 
-/** What requests have to know about the cluster as it is when they are made. */
+/** The current state of the cluster, as far as it is needed to build the requests. */
 export interface Situation {
   readonly revision: bigint;
-  /** The revision at which the key of the election's leader was created. */
+  /** The creation revision of the election leader's key. */
   readonly electedAt: bigint;
   readonly members: readonly Member[];
 }
 
 export interface Row {
   readonly method: MethodDescriptor;
-  /** What is asked for, where the method has several rows. */
+  /** A short description that tells this request apart from others for the same method. */
   readonly about: string;
   readonly request: (situation: Situation) => object;
   readonly undo: readonly Step[];
-  /** Only the leader answers it for certain. */
+  /** Whether the request must be sent to the leader, because a follower might respond differently. */
   readonly atLeader: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** What root sees of the cluster, and changes in it, between the calls of the others. */
+/** Inspects and changes the cluster as the root user, between the requests of the other callers. */
 import { services } from '@kv/proto';
 import type { MethodDescriptor } from '@kv/proto';
 import { bytes } from '../script.js';
@@ -6,7 +6,7 @@ import type { Members, Site } from './members.js';
 import type { Situation } from './requests.js';
 import type { Step } from './step.js';
 
-/** What besides keys and users a request can change, by the service. */
+/** For each gRPC service, a function that reads the state which its requests can change, apart from keys and users. */
 const looks: Readonly<Record<string, (site: Site) => Promise<unknown>>> = {
   'etcdserverpb.Lease': async (site) => {
     const { leases } = await site.askAsRoot(services.lease.leaseLeases, {});
@@ -22,9 +22,9 @@ const looks: Readonly<Record<string, (site: Site) => Promise<unknown>>> = {
     String((await site.askAsRoot(services.maintenance.hashKV, {})).compactRevision),
 };
 
-/** A text that differs from before if a call of this method took effect. */
+/** Returns a summary of the cluster's state. It changes whenever a call of this method takes effect. */
 export async function look(site: Site, { service }: MethodDescriptor): Promise<string> {
-  // What goes through the log is answered by a member that has applied everything before it.
+  // AuthStatus goes through the Raft log, so the member responds only after it has applied all earlier entries.
   const { header, enabled, authRevision } = await site.askAsRoot(services.auth.authStatus, {});
   const more = await looks[service]?.(site);
   return JSON.stringify([String(header?.revision), enabled, String(authRevision), more]);
@@ -42,7 +42,10 @@ export async function findSituation(site: Site): Promise<Situation> {
   };
 }
 
-/** Some of it may be there already. Afterwards every member has it. */
+/**
+ * Sends the requests in `steps` as root, and waits until every member has applied them. Errors are ignored, because
+ * some of the changes may already be in place.
+ */
 export async function change({ sites }: Members, steps: readonly Step[]): Promise<void> {
   const root = sites[0]?.as('root');
   for (const { method, request } of steps) await root?.ask(method, request);

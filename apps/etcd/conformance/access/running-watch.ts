@@ -1,4 +1,4 @@
-/** What becomes of a watch that was allowed when it began. */
+/** Finds out what happens to a running watch when its user loses the permission to read the watched key. */
 import { services } from '@kv/proto';
 import type { WatchResponse } from '@kv/proto';
 import { bytes } from '../script.js';
@@ -8,7 +8,10 @@ import { watchOf } from './requests.js';
 import { change } from './root.js';
 import { step } from './step.js';
 
-/** A user watches `k5` and loses the permission to read it; then `k5` is put. Returns what the watcher gets. */
+/**
+ * A user watches `k5` and then loses the permission to read it, after which root writes `k5`. Returns what the watcher
+ * receives.
+ */
 export async function answerToRunningWatch(members: Members): Promise<string> {
   const user = 'range';
   const call = members.site(1).as(user).open(services.watch.watch, watchOf('k5'));

@@ -1,4 +1,4 @@
-/** A call that is made later, with its method's type of request checked where it is written. */
+/** A gRPC request that is sent later. The function `step` checks at compile time that the request fits its method. */
 import type { MethodDescriptor, RequestOf } from '@kv/proto';
 
 export interface Step {

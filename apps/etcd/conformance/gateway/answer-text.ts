@@ -1,4 +1,7 @@
-/** An answer as text that two servers can be compared by: JSON as values, and without what differs between two runs. */
+/**
+ * Converts an HTTP response to a normalized text by which two servers can be compared. JSON keys are sorted, and values
+ * that differ between runs are replaced.
+ */
 
 export interface HttpAnswer {
   readonly status: number;
@@ -6,26 +9,26 @@ export interface HttpAnswer {
   readonly body: string;
 }
 
-const volatile = new Set([
+const VOLATILE = new Set([
   ...['raft_term', 'raftTerm', 'raftIndex', 'raftAppliedIndex', 'dbSize', 'dbSizeInUse'],
   ...['hash', 'token', 'remaining_bytes'],
 ]);
 
-/** Identifiers that a server chose; no number of the requests is as long. */
+/** Recognizes an ID that the server generated. No number in the test's requests has that many digits. */
 const isChosen = (text: string): boolean => /^-?\d{17,}$/.test(text);
 
 function plain(key: string, value: unknown): unknown {
-  if (volatile.has(key)) return 'some';
-  // Remaining seconds.
+  if (VOLATILE.has(key)) return 'some';
+  // Round up the remaining time of a lease, which depends on timing.
   if (key === 'TTL' && Number(value) > 0) return String(Math.ceil(Number(value) / 1000) * 1000);
   if (typeof value === 'string') {
     if (isChosen(value)) return 'chosen';
-    // Go puts either kind of space there, one for each build.
+    // After `proto:`, Go's protobuf library writes either a normal or a non-breaking space, depending on the build.
     return value.length > 1000 ? 'long' : value.replace('proto:\u00a0', 'proto: ');
   }
   if (Array.isArray(value)) {
     const items = value.map((item) => plain('', item));
-    // They come in the order of their identifiers.
+    // Sort the members, because the server orders them by their generated IDs.
     return key === 'members' ? items.map((item) => JSON.stringify(item)).sort() : items;
   }
   if (typeof value !== 'object' || value === null) return value;
@@ -41,20 +44,20 @@ function lineText(line: string): string {
   }
 }
 
-const anyOrigin: Readonly<Record<string, string>> = {
+const ANY_ORIGIN: Readonly<Record<string, string>> = {
   'access-control-allow-headers': 'accept, content-type, authorization',
   'access-control-allow-methods': 'POST, GET, OPTIONS, PUT, DELETE',
   'access-control-allow-origin': '*',
 };
 
-/** Short words for what most answers have. */
+/** Summarizes the relevant response headers, with abbreviations for those that most responses have. */
 function headerWords({ headers }: HttpAnswer): readonly string[] {
   const words: string[] = [];
   if (headers['content-type'] === 'application/json') words.push('json');
   else if (headers['content-type'] !== undefined)
     words.push(`type=${String(headers['content-type'])}`);
   if (headers['grpc-metadata-content-type'] === 'application/grpc') words.push('grpc');
-  if (Object.entries(anyOrigin).some(([name, value]) => headers[name] !== value))
+  if (Object.entries(ANY_ORIGIN).some(([name, value]) => headers[name] !== value))
     words.push('no-cors');
   for (const name of ['allow', 'location', 'www-authenticate']) {
     if (headers[name] !== undefined) words.push(`${name}=${String(headers[name])}`);

@@ -1,4 +1,6 @@
-/** Makes the requests of a script to one member: plain, with a client certificate, or on a WebSocket. */
+/**
+ * Sends the requests of the gateway script to one member: without TLS, with a client certificate, or over a WebSocket.
+ */
 import { readFileSync } from 'node:fs';
 import { Agent, request as httpRequest } from 'node:http';
 import type { IncomingMessage } from 'node:http';
@@ -16,7 +18,7 @@ export interface Addresses {
   readonly clients: ReadonlyMap<string, KeyPairFiles>;
 }
 
-/** What a request may take; a busy machine is slow. */
+/** The timeout for one request. It is generous, because a busy machine is slow. */
 const ANSWER_MS_MAX = 60_000;
 
 export const passwordOf = (user: string): string => `password of ${user}`;
@@ -47,8 +49,12 @@ export class Caller {
     const known = this.#tokens.get(user);
     if (known !== undefined) return known;
     const { body } = await this.#send({
-      ...{ method: 'POST', path: '/v3/auth/authenticate', headers: {}, lines: Infinity },
-      ...{ user: undefined, certificate: undefined },
+      method: 'POST',
+      path: '/v3/auth/authenticate',
+      headers: {},
+      lines: Infinity,
+      user: undefined,
+      certificate: undefined,
       body: JSON.stringify({ name: user, password: passwordOf(user) }),
     });
     const { token = `no token: ${body}` } = JSON.parse(body) as { readonly token?: string };
@@ -103,7 +109,10 @@ export class Caller {
     return agent;
   }
 
-  /** Sends each line as a message, the next one when an answer has come; leaves after as many answers as the request says. */
+  /**
+   * Sends each line of the body as a WebSocket message, and waits for a response before it sends the next. Disconnects
+   * after the number of responses that the request specifies.
+   */
   async #socket({ path, headers, body, lines }: GatewayRequest): Promise<string> {
     const { authorization } = headers;
     const protocols = authorization === undefined ? [] : ['Bearer', authorization];

@@ -1,5 +1,5 @@
 /**
- * The file that drives the comparison over HTTP, and records it: requests with the answers that etcd gave.
+ * Reads and writes the golden file of the gateway test. Each block holds an HTTP request and the response of etcd:
  *
  * ```
  * POST /v3/kv/range as=root
@@ -11,24 +11,24 @@
  */
 
 export interface GatewayRequest {
-  /** `SOCKET` for a WebSocket, whose messages are the lines of the body. */
+  /** The HTTP method, or `SOCKET` for a WebSocket whose messages are the lines of the body. */
   readonly method: string;
   readonly path: string;
-  /** Whose token is shown. */
+  /** The user whose token is sent with the request, if any. */
   readonly user: string | undefined;
-  /** Whose certificate is shown; undefined without TLS. */
+  /** The user whose client certificate is presented. If undefined, the request is sent without TLS. */
   readonly certificate: string | undefined;
-  /** Lines after which the client leaves; without it the answer ends by itself. */
+  /** The number of response lines after which the client disconnects. `Infinity` reads the response to its end. */
   readonly lines: number;
-  /** Header fields, as `Name:value` after the path. */
+  /** The request headers, which the file writes as `Name:value` after the path. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;
 }
 
 export interface Block {
-  /** All before the request: comments. */
+  /** The comment lines that precede the request in the file. */
   readonly head: string;
-  /** The request as it is written. */
+  /** The request exactly as it is written in the file. */
   readonly text: string;
   readonly request: GatewayRequest;
   readonly answer: string;
@@ -61,7 +61,9 @@ function requestOf(text: string): GatewayRequest {
     return name === undefined || value === undefined ? [] : [[name, value] as const];
   });
   return {
-    ...{ method, path, body: body.join('\n') },
+    method,
+    path,
+    body: body.join('\n'),
     user: option('as'),
     certificate: option('tls'),
     lines: Number(option('lines') ?? Infinity),

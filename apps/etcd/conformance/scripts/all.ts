@@ -1,4 +1,7 @@
-/** The list of scripts that every server of ours is compared by. `CONFORMANCE_SEEDS=100` adds more random histories. */
+/**
+ * The list of conformance scripts that run against both our daemon and the test cluster. `CONFORMANCE_SEEDS=100` adds
+ * more random request sequences.
+ */
 import type { Script } from '../script.js';
 import { kvScripts } from './kv.js';
 import { leaseScripts } from './lease.js';
@@ -9,7 +12,7 @@ import { txnScripts } from './txn.js';
 import { watchScripts } from './watch.js';
 
 const seeds = Number(process.env['CONFORMANCE_SEEDS'] ?? '5');
-const firstSeed = 20_261_121;
+const FIRST_SEED = 20_261_121;
 
 export const scripts: readonly Script[] = [
   ...kvScripts,
@@ -18,5 +21,5 @@ export const scripts: readonly Script[] = [
   ...watchScripts,
   ...lockScripts,
   ...otherScripts,
-  ...Array.from({ length: seeds }, (_, n) => randomScript(firstSeed + n, 300)),
+  ...Array.from({ length: seeds }, (_, n) => randomScript(FIRST_SEED + n, 300)),
 ];

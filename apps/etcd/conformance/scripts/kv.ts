@@ -1,4 +1,4 @@
-/** Put, Range, RangeStream, DeleteRange and Compact: every option, and every way to be refused. */
+/** Conformance scripts for Put, Range, RangeStream, DeleteRange and Compact, with every option and every error. */
 import { bytes } from '../script.js';
 import type { Script, Session } from '../script.js';
 

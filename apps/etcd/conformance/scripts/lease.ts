@@ -1,4 +1,7 @@
-/** Leases: granting, attaching, renewing, revoking. Expiry takes time and is left to the end-to-end tests. */
+/**
+ * Conformance scripts for granting, attaching, renewing and revoking leases. Expiry takes real time, so the end-to-end
+ * tests cover it.
+ */
 import { LeaseKeepAliveRequest, services } from '@kv/proto';
 import { bytes } from '../script.js';
 import type { Script, Session } from '../script.js';
@@ -7,10 +10,16 @@ const { lease } = services;
 
 const grant = (s: Session, id: bigint, ttl: bigint): Promise<void> =>
   s.call('grant', lease.leaseGrant, { ID: id, TTL: ttl });
-/** More than a machine can be too busy for, seconds. */
+/**
+ * A remaining TTL that is less than this many seconds below the granted TTL is recorded as `nearly all`. Even a busy
+ * machine does not delay a script for that long.
+ */
 const LATE_MAX = 300n;
 
-/** etcd lists attached keys in the order of a Go map, so they are sorted here. What is left of a long lease depends on the machine. */
+/**
+ * Calls LeaseTimeToLive and records a normalized response. The keys are sorted, because etcd lists them in the order of
+ * a Go map. The remaining TTL is not recorded exactly, because it depends on the machine's speed.
+ */
 const timeToLive = async (s: Session, id: bigint): Promise<void> => {
   const request = { ID: id, keys: true };
   await s.call('timeToLive', lease.leaseTimeToLive, request, (answer) => ({
@@ -32,7 +41,8 @@ export const leaseScripts: readonly Script[] = [
       await grant(s, 11n, 9_000_000_000n);
       await grant(s, 12n, 9_000_000_001n);
       await grant(s, -3n, 60n);
-      // Sorted by expiry, which says nothing where two expire together. Those of two seconds may have ended on a busy machine.
+      // Sort by ID: the server sorts by expiry, which leaves the order of equal expiries open. Omit the two-second
+      // leases, which may have expired on a busy machine.
       await s.call('leases', lease.leaseLeases, {}, ({ leases }) => ({
         ids: leases
           .map(({ ID }) => ID)

@@ -1,19 +1,19 @@
-/** Locks and elections: who gets them, who waits, and what is said to those who do not get them. */
+/** Conformance scripts for locks and elections: which client wins, which one waits, and which errors the others get. */
 import { services, WatchCreateRequest, WatchRequest, type LeaderKey } from '@kv/proto';
 import { bytes, complete } from '../script.js';
 import type { Script, Session } from '../script.js';
 
 const { election, lease, lock, watch } = services;
 
-/** A negative one shows how keys are named. */
-const leases = [16n, -3n, 17n] as const;
+/** The lease IDs that the scripts use. One is negative, to show how such an ID is written in the key of a lock. */
+const LEASES = [16n, -3n, 17n] as const;
 const name = bytes('x');
 
 async function grantAll(s: Session): Promise<void> {
-  for (const ID of leases) await s.call('grant', lease.leaseGrant, { ID, TTL: 600n });
+  for (const ID of LEASES) await s.call('grant', lease.leaseGrant, { ID, TTL: 600n });
 }
 
-/** Waits until a key has been put. What is seen meanwhile is not written down. */
+/** Waits until the key has been written. The watch that this uses is not recorded in the transcript. */
 async function untilPut(s: Session, key: string): Promise<void> {
   const stream = s.duplex(watch.watch);
   const value = WatchCreateRequest.create({ key: bytes(key), startRevision: 1n });

@@ -1,6 +1,6 @@
 /**
- * Changes of membership on one member: every answer and every refusal that needs no second process. Nobody listens at the ports of the
- * others.
+ * Conformance scripts for membership changes on a single member: every response and error that needs no second process.
+ * The added members are never started.
  */
 import { services } from '@kv/proto';
 import type { Member } from '@kv/proto';
@@ -9,7 +9,10 @@ import { PEER_URL } from '../transcript-of.js';
 
 const { cluster } = services;
 
-/** The id of a member that is added is made of the time: it is shown as what it belongs to. */
+/**
+ * Makes membership calls. The ID of an added member is derived from the current time, so the transcript shows a name in
+ * its place.
+ */
 class Changes {
   readonly #session: Session;
   readonly #names = new Map<bigint, string>();
@@ -57,7 +60,10 @@ class Changes {
     }));
   }
 
-  /** By address: ids of the time stand in no order. */
+  /**
+   * Replaces generated member IDs with names, and sorts the members by peer URL, because time-based IDs give no stable
+   * order.
+   */
   #shown(members: readonly Member[]): readonly unknown[] {
     return members
       .map((member) => ({ ...member, ID: this.#names.get(member.ID) ?? member.ID }))

@@ -1,4 +1,4 @@
-/** Short ways to write the parts of a transaction. */
+/** Helper functions that build the operations and comparisons of a transaction. */
 import type { RequestOp } from '@kv/proto';
 import { Compare, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from '@kv/proto';
 import { bytes } from '../script.js';
@@ -24,7 +24,7 @@ export const opTxn = (request: Fields<TxnRequest>): RequestOp => ({
   request: { $case: 'requestTxn', value: TxnRequest.create(request) },
 });
 
-/** EQUAL, GREATER, LESS, NOT_EQUAL and the targets by their numbers on the wire. */
+/** The protobuf enum values of the comparison operators and the comparison targets. */
 export const Result = { equal: 0, greater: 1, less: 2, notEqual: 3 } as const;
 export const Target = { version: 0, create: 1, mod: 2, value: 3, lease: 4 } as const;
 

@@ -1,4 +1,6 @@
-/** Maintenance, Cluster and health, as far as one member has them. */
+/**
+ * Conformance scripts for the Maintenance, Cluster and Health services, as far as a single member can exercise them.
+ */
 import { services } from '@kv/proto';
 import { bytes } from '../script.js';
 import type { Script } from '../script.js';

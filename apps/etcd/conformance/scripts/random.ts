@@ -1,11 +1,14 @@
-/** Long random histories from a seed: what nobody thought of. Few keys, so that operations meet each other. */
+/**
+ * Conformance scripts with long random request sequences from a seed, to find cases that the fixed scripts miss. They
+ * use few keys, so that operations interact.
+ */
 import { services } from '@kv/proto';
 import type { RequestOp } from '@kv/proto';
 import { bytes } from '../script.js';
 import type { Script, Session } from '../script.js';
 import { compare, opDelete, opPut, opRange, opTxn } from './operations.js';
 
-/** A linear congruential generator: the same numbers on every machine. */
+/** A linear congruential generator, which produces the same numbers on every machine. */
 class Random {
   #state: number;
 
@@ -116,7 +119,7 @@ async function step(s: Session, random: Random): Promise<void> {
   }
 }
 
-/** One history of `steps` calls. */
+/** Returns a script that makes `steps` random calls, determined by the seed. */
 export function randomScript(seed: number, steps: number): Script {
   return {
     name: `random history, seed ${String(seed)}`,

@@ -1,4 +1,6 @@
-/** Transactions: guards, order of effects, checks before effects, nesting. */
+/**
+ * Conformance scripts for transactions: comparisons, the order of operations, validation before any write, and nesting.
+ */
 import { bytes } from '../script.js';
 import type { Script } from '../script.js';
 import { Result, Target, compare, opDelete, opPut, opRange, opTxn } from './operations.js';

@@ -1,4 +1,7 @@
-/** Watches: creation, history, filters, progress, cancellation, compaction. */
+/**
+ * Conformance scripts for watches: creation, past revisions, filters, progress notifications, cancellation and
+ * compaction.
+ */
 import { WatchCreateRequest, WatchRequest, services } from '@kv/proto';
 import { bytes } from '../script.js';
 import type { Script, Session } from '../script.js';
@@ -20,7 +23,10 @@ const progress = (stream: WatchStream): void => {
   stream.send(WatchRequest.create({ requestUnion: { $case: 'progressRequest', value: {} } }));
 };
 
-/** Reads answers until this many events have come. How they are cut into answers is a matter of timing, so they are merged. */
+/**
+ * Reads watch responses until `count` events have arrived, and records the events as one list. How they are split into
+ * responses depends on timing.
+ */
 async function events(s: Session, stream: WatchStream, count: number): Promise<void> {
   const seen: unknown[] = [];
   while (seen.length < count) {

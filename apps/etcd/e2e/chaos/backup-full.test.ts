@@ -1,6 +1,7 @@
 /**
- * A backup copies the store onto the member's own disk. Goal: where that would take what the member needs, the backup is refused, and the
- * member serves on. A real file system of little size, which is skipped where it can not be mounted.
+ * A snapshot request first copies the store onto the member's own disk. Goal: if the copy would use up space that the
+ * member needs, the request is refused and the member keeps serving. Method: a small tmpfs; the test is skipped if none
+ * can be mounted.
  */
 import { join } from 'node:path';
 import { Client } from '@kv/client';
@@ -12,7 +13,7 @@ const MIB = 1024 * 1024;
 const DISK_MIB = 768;
 const VALUE_BYTES = MIB;
 const STORE_VALUES = 64;
-/** Enough for the copy, and for these writes without it; not for both. */
+/** The free space suffices for either the copy or the later writes, but not for both. */
 const LEFT_BYTES = 72 * MIB;
 const LATER_VALUES = 12;
 
@@ -36,7 +37,7 @@ test(
     for (let n = 0; n < STORE_VALUES; n += 1) await client.kv.put(`k/${n}`, value);
 
     disk.leave(LEFT_BYTES);
-    // One that is refused sends nothing; one that is made lies on the disk until it was read.
+    // A refused snapshot sends nothing. An accepted one would stay on the disk until the client has read it.
     const backup = client.maintenance.snapshot();
     await expect(backup.next()).rejects.toThrow(
       /no space left on device for a copy of the store: it takes 6\d\.\d MiB/,

@@ -1,4 +1,4 @@
-/** Members as processes, whose peers hear each other through a network that can be cut. */
+/** A cluster of real processes whose peer traffic passes through a network that the test can partition. */
 import { join } from 'node:path';
 import { RawClient, wireTransport } from '@kv/client/raw';
 import {
@@ -12,16 +12,16 @@ import { freePorts } from '@kv/rpc/testing';
 import { DaemonProcess, temporaryDirectory } from '../daemon-process.js';
 import { PeerNetwork } from './peer-network.js';
 
-/** How long the members may take to agree once nothing disturbs them. */
+/** How long the test waits for the members to agree after the faults have stopped. */
 const AGREE_MS_MAX = 60_000;
 const ASK_AGAIN_MS = 200;
 
 export interface ClusterOptions {
   readonly size: number;
   readonly args?: readonly string[];
-  /** Where a member keeps its data, instead of a directory of the cluster's. */
+  /** Data directories by member index, for members that should not use the cluster's temporary directory. */
   readonly dataDirs?: Readonly<Record<number, string>>;
-  /** Storage engines, for one member after the other. Default: SQLite for all. */
+  /** The storage engine of each member, in order. By default all use SQLite. */
   readonly engines?: readonly string[];
 }
 
@@ -52,7 +52,7 @@ export class ChaosMember {
     if (!this.isRunning) this.#process = new DaemonProcess({ args: this.#args, warmsUp: true });
   }
 
-  /** kill -9, also of a paused one. */
+  /** Kills the process with SIGKILL, even if it is paused. */
   async kill(): Promise<void> {
     this.isPaused = false;
     this.#process?.kill('SIGKILL');
@@ -121,7 +121,7 @@ export class ChaosCluster implements AsyncDisposable {
     this.#directory = directory;
   }
 
-  /** Ends what still disturbs, and waits until all members hold the same. Returns their common revision. */
+  /** Ends all faults, waits until all members hold the same data, and returns their common revision. */
   async settle(): Promise<number> {
     this.network.heal();
     for (const member of this.members) {
@@ -165,7 +165,10 @@ export class ChaosCluster implements AsyncDisposable {
     this.network.introduce(ids);
   }
 
-  /** Undefined while the member can not tell: a linearizable read first, so that it has heard of everything. */
+  /**
+   * Returns the member's key-value hash and revision, or undefined if it cannot respond yet. A linearizable read comes
+   * first, so that the member has caught up.
+   */
   async #hash(
     member: ChaosMember,
   ): Promise<{ readonly hash: number; readonly revision: number } | undefined> {

@@ -1,6 +1,6 @@
 /**
- * Processes under load while they are killed, paused and parted, with all promises checked afterwards. Longer and with another seed:
- * `KV_CHAOS_SECONDS=600 KV_CHAOS_SEED=7 pnpm --filter @kv/etcd test e2e/chaos`.
+ * Kills, pauses and partitions real processes under load, and then checks the recorded history against the guarantees.
+ * For a longer run with another seed: `KV_CHAOS_SECONDS=600 KV_CHAOS_SEED=7 npm test -- etcd e2e/chaos`.
  * Promises: linearizable, consistent
  */
 import { expect, test } from 'vitest';
@@ -29,7 +29,7 @@ test.each([
     const endpoints = cluster.members.map(({ endpoint }) => endpoint);
     await using first = await startWatcher('first', endpoints, history);
     await using second = await startWatcher('second', endpoints.toReversed(), history);
-    // A run in which nothing got through proves nothing.
+    // A run in which hardly any request succeeded would prove nothing.
     const isEnough = (): boolean => {
       const { written, read } = countsOf(history);
       return written > seconds && read > seconds;

@@ -1,17 +1,31 @@
-/** The judge itself: a history that keeps all promises passes, and each broken promise is named. */
+/**
+ * Tests the checker of recorded client histories itself: a correct history passes, and each violated guarantee is
+ * reported by name.
+ */
 import { describe, expect, test } from 'vitest';
 import { violationsOf } from './check.js';
 import { History, type Operation, type Request, type Result, type SeenEvent } from './history.js';
 import { Truth } from './truth.js';
 
 const state = (value: string, modRevision: number, createRevision = 2, version = 1) => ({
-  ...{ value, modRevision, createRevision, version },
+  value,
+  modRevision,
+  createRevision,
+  version,
 });
 const put = (key: string, is: ReturnType<typeof state>): SeenEvent => ({
-  ...{ type: 'put', key, revision: is.modRevision, state: is, atMs: is.modRevision * 10 },
+  type: 'put',
+  key,
+  revision: is.modRevision,
+  state: is,
+  atMs: is.modRevision * 10,
 });
 const deleted = (key: string, revision: number, atMs = revision * 10): SeenEvent => ({
-  ...{ type: 'delete', key, revision, state: undefined, atMs },
+  type: 'delete',
+  key,
+  revision,
+  state: undefined,
+  atMs,
 });
 
 /** Revisions 2 to 4: `a` is put, put again, deleted. */
@@ -21,7 +35,7 @@ const events: readonly SeenEvent[] = [
   deleted('a', 4),
 ];
 
-/** Asked at ten times `at`, answered five milliseconds later. */
+/** Returns an operation that is invoked at `10 * at` milliseconds and returns five milliseconds later. */
 function operation(at: number, request: Request, result: Result): Operation {
   const times = { invokedMs: at * 10, returnedMs: at * 10 + 5 };
   return { client: 'c', endpoint: 'e', request, result, ...times };
@@ -63,7 +77,10 @@ describe('what is promised', () => {
   });
 
   const swap = (modRevision: number): Request => ({
-    ...{ kind: 'compareAndSwap', key: 'a', value: 'v2', modRevision },
+    kind: 'compareAndSwap',
+    key: 'a',
+    value: 'v2',
+    modRevision,
   });
   const rest = kept.filter(({ request }) => !('value' in request && request.value === 'v2'));
 

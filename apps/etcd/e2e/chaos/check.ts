@@ -1,11 +1,16 @@
 /**
- * Judges a history: every answer must be that of one store that went through what `Truth` shows, in an order that agrees with time. As each
- * write has a revision of its own, there is nothing to search for. A violation is a sentence that begins with the promise that was broken.
+ * Checks a history (the recorded requests and responses of all clients) for linearizability. Every response must match
+ * the store's sequence of states in `Truth`, in an order that is consistent with real time. Each write has its own
+ * revision, so no search over possible orders is needed. A violation is reported as a sentence that starts with the
+ * name of the guarantee.
  */
 import type { History, KeyState, LeaseRecord, Operation, SeenEvent } from './history.js';
 import type { Truth } from './truth.js';
 
-/** After a lease could have expired: time for a new leader, who grants every lease its full time again, and for the revocation. */
+/**
+ * How long after its TTL a lease may still exist. This allows for a new leader, which restarts every lease's TTL, and
+ * for the revocation.
+ */
 const EXPIRY_LATE_MS_MAX = 30_000;
 
 export function violationsOf(history: History, truth: Truth): readonly string[] {
@@ -102,7 +107,10 @@ class Checker {
     }
   }
 
-  /** What was refused did not happen; what is unknown may have, but not before it was asked for. */
+  /**
+   * A rejected write must not have taken effect. A write with an unknown outcome may have, but not before it was
+   * invoked.
+   */
   #checkUnacknowledged(operation: Operation): void {
     const { request, result } = operation;
     const event = 'value' in request ? this.#truth.putOf(request.value) : undefined;
@@ -112,7 +120,10 @@ class Checker {
     else this.#checkOrder(operation, event.revision - 1);
   }
 
-  /** Nothing takes effect before what had been seen when it was asked for. */
+  /**
+   * An operation must not take effect before any revision that a client had already seen when the operation was
+   * invoked.
+   */
   #checkOrder(operation: Operation, revision: number): void {
     const floor = this.#floorBefore(operation.invokedMs);
     if (revision < floor) {
@@ -146,7 +157,7 @@ class Checker {
     }
   }
 
-  /** Everything, in order, once. */
+  /** A watcher must receive every event exactly once, in order. */
   #checkWatcher(name: string, events: readonly SeenEvent[]): void {
     for (const [n, event] of events.entries()) {
       const expected = this.#truth.at(n + 2);
@@ -167,7 +178,7 @@ class Checker {
     }
   }
 
-  /** Never early, by the time at which a watcher heard of it; and in the end for certain. */
+  /** A lease must expire eventually, and no watcher may see it expire before its TTL has passed. */
   #checkLease({ key, renewedMs, ttlMs }: LeaseRecord): void {
     const last = this.#truth.stateOf(key, this.#truth.lastRevision);
     if (last !== undefined) this.#broken(`expiring: the lease of ${key} never expired`);
@@ -187,12 +198,15 @@ class Checker {
   }
 }
 
-/** How long leases may still take when nobody renews them any more. */
+/** Returns how long to wait for all leases to expire after the renewals have stopped. */
 export function expiryMsMax(leases: readonly LeaseRecord[]): number {
   return Math.max(0, ...leases.map(({ ttlMs }) => ttlMs)) + EXPIRY_LATE_MS_MAX;
 }
 
-/** The highest revision that anybody had been told, over time. Serializable reads count: what was seen once is there. */
+/**
+ * Returns the highest revision that any client had seen, as a function of time. Serializable reads count too, because
+ * they only show committed revisions.
+ */
 function floorsOf({
   operations,
 }: History): readonly { readonly atMs: number; readonly revision: number }[] {

@@ -1,4 +1,7 @@
-/** Clients in closed loops: ask one member, note what it said, ask again. Nothing that may have been done is repeated. */
+/**
+ * Closed-loop clients: each sends a request to one member, records the response, and sends the next. A write that may
+ * have been applied is never resent.
+ */
 import { KvError, RawClient, wireTransport } from '@kv/client/raw';
 import {
   Compare,
@@ -18,9 +21,9 @@ import type { Random } from './random.js';
 
 const KEYS = Array.from({ length: 8 }, (_, n) => `c/${n}`);
 const TIMEOUT_MS = 1_500;
-/** Between an answer and the next question; leaves the processor to the members. */
+/** The pause between a response and the next request, which leaves CPU time to the members. */
 const THINK_MS = 4;
-/** After a question that was not answered. */
+/** The pause after a request that got no response. */
 const RETRY_MS = 50;
 const LEASE_TTL_SECONDS = 3;
 const RENEWALS_MAX = 4;
@@ -30,7 +33,7 @@ export const pause = (ms: number): Promise<void> =>
   new Promise((resolve) => setTimeout(resolve, ms));
 
 let values = 0;
-/** Written once. */
+/** Returns a value that no other write uses. */
 function freshValue(): string {
   values += 1;
   return `v${values}`;
@@ -44,7 +47,7 @@ export interface ClientParts {
   readonly signal: AbortSignal;
 }
 
-/** Until the signal; then it finishes what it has asked. */
+/** Sends requests until the signal aborts, and then waits for the request in flight. */
 export async function runClient(parts: ClientParts): Promise<void> {
   const { name, endpoints, history, random, signal } = parts;
   await using raw = await RawClient.open({ endpoints, transport: wireTransport });
@@ -139,7 +142,7 @@ function stateOf({ kvs: [kv] }: RangeResponse): KeyState | undefined {
   };
 }
 
-/** Grants a lease, hangs a key on it, renews it a few times and leaves it; then the next one. */
+/** Repeatedly grants a lease, attaches a key to it, renews it a few times, and then abandons it. */
 export async function runLeaseKeeper(parts: ClientParts): Promise<void> {
   const { endpoints, history, random, signal } = parts;
   await using raw = await RawClient.open({ endpoints, transport: wireTransport });
@@ -152,7 +155,7 @@ export async function runLeaseKeeper(parts: ClientParts): Promise<void> {
         await record.renew();
       }
     } catch (error) {
-      // Not granted, or not renewed in time: it is left to expire.
+      // The grant failed or a renewal came too late. The lease is left to expire.
       const isTimeout = error instanceof DOMException && error.name === 'TimeoutError';
       if (!(error instanceof KvError) && !isTimeout) throw error;
     }

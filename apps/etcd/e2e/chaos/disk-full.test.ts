@@ -1,6 +1,7 @@
 /**
- * The disk of one member of three fills up. It must end rather than answer for what it could not keep; the others go on; and with space
- * again it comes back with everything. A real file system of little size: needs root to be mounted, and skips itself without.
+ * The disk of one of three members fills up. Goal: that member exits instead of acknowledging writes that it cannot
+ * store, the others keep serving, and it recovers completely once there is space. Method: a small tmpfs; the test is
+ * skipped if none can be mounted.
  */
 import { join } from 'node:path';
 import { Client } from '@kv/client';
@@ -9,11 +10,11 @@ import { ChaosCluster } from './chaos-cluster.js';
 import { mountSmallDisk } from './small-disk.js';
 
 const MIB = 1024 * 1024;
-/** What a member needs at start, and room for some hundred values. */
+/** The initial disk size covers a member's start-up and a few hundred values. */
 const SPACE_AT_FIRST_MIB = 256;
 const SPACE_LATER_MIB = 512;
 const VALUE_BYTES = 512 * 1024;
-/** Left for the member before the values come. */
+/** The free space that is left to the member before the writes begin. */
 const LEFT_BYTES = 12 * MIB;
 const PUTS_MAX = 400;
 
@@ -36,7 +37,7 @@ test(
     const value = Buffer.alloc(VALUE_BYTES, 'x');
     let acknowledged = 0;
     while (victim.isRunning && acknowledged < PUTS_MAX) {
-      // One that is under way when leadership moves may be of unknown outcome.
+      // A put that is in flight when the leader changes may fail with an unknown outcome.
       await client.kv.put(`k/${acknowledged % 50}`, value).then(
         () => (acknowledged += 1),
         () => undefined,
@@ -47,7 +48,7 @@ test(
     expect(code).not.toBe(0);
     expect(victim.process.stderr).toMatch(/ENOSPC|no space left|full/i);
 
-    // The others have lost nothing, and go on.
+    // The other two members keep serving.
     await client.kv.put('after', 'the end of one');
     disk.resize(SPACE_LATER_MIB);
     disk.empty();

@@ -1,13 +1,13 @@
-/** What is done to the members while clients work, each for a while, one after the other. */
+/** The faults that are injected while the clients run. They occur one at a time, each for a limited period. */
 import type { ChaosCluster, ChaosMember } from './chaos-cluster.js';
 import { pause } from './clients.js';
 import type { Random } from './random.js';
 
 interface Fault {
   readonly name: string;
-  /** Members that it needs at least. */
+  /** The smallest cluster size for which this fault makes sense. */
   readonly sizeMin?: number;
-  /** Begins it; what it returns ends it. */
+  /** Starts the fault, and returns a function that ends it. */
   readonly begin: (cluster: ChaosCluster, random: Random) => Promise<() => void> | (() => void);
 }
 
@@ -123,7 +123,10 @@ function parted(
   };
 }
 
-/** Faults until `isOver`, with time to recover in between. Returns how often each was. */
+/**
+ * Injects faults, with recovery periods between them, until `isOver` returns true. Returns how often each fault
+ * occurred.
+ */
 export async function disturb(
   cluster: ChaosCluster,
   random: Random,

@@ -1,19 +1,22 @@
-/** What clients asked and were told, and what watchers saw, with times of one monotonic clock in milliseconds. */
+/**
+ * The recorded history of a run: the clients' requests and responses, and the watchers' events. All times are
+ * milliseconds on one monotonic clock.
+ */
 
-/** Every value is written once, so that who finds it knows who wrote it. */
+/** A client's request. Each value is written only once, so a value identifies the request that wrote it. */
 export type Request =
   | { readonly kind: 'put'; readonly key: string; readonly value: string }
   | {
       readonly kind: 'compareAndSwap';
       readonly key: string;
       readonly value: string;
-      /** 0: only if there is no such key. */
+      /** The modification revision that the key must have. 0 means that the key must not exist. */
       readonly modRevision: number;
     }
   | { readonly kind: 'delete'; readonly key: string }
   | { readonly kind: 'read'; readonly key: string; readonly serializable: boolean };
 
-/** A key as it is at some revision. */
+/** The state of a key at one revision. */
 export interface KeyState {
   readonly value: string;
   readonly createRevision: number;
@@ -21,15 +24,15 @@ export interface KeyState {
   readonly version: number;
 }
 
-/** `revision` is that of the answer's header. */
+/** The outcome of a request. `revision` comes from the response header. */
 export type Result =
   | { readonly type: 'written'; readonly revision: number }
   | { readonly type: 'notSwapped'; readonly revision: number }
   | { readonly type: 'deleted'; readonly revision: number; readonly count: number }
   | { readonly type: 'read'; readonly revision: number; readonly state: KeyState | undefined }
-  /** It did not happen. */
+  /** The request was definitely not applied. */
   | { readonly type: 'refused'; readonly why: string }
-  /** It may have happened, or may still. */
+  /** The request may have been applied, or may still be applied later. */
   | { readonly type: 'unknown'; readonly why: string };
 
 export interface Operation {
@@ -53,7 +56,7 @@ export interface SeenEvent {
 export interface LeaseRecord {
   readonly key: string;
   readonly ttlMs: number;
-  /** When the last renewal that was acknowledged was sent, or the grant. */
+  /** The time at which the last acknowledged renewal, or else the grant, was sent. */
   renewedMs: number;
 }
 
@@ -63,7 +66,7 @@ export class History {
   readonly leases: LeaseRecord[] = [];
 }
 
-/** How many operations ended in which way. */
+/** Counts the operations by the type of their result. */
 export function countsOf({ operations }: History): Readonly<Record<Result['type'], number>> {
   const counts = { written: 0, notSwapped: 0, deleted: 0, read: 0, refused: 0, unknown: 0 };
   for (const { result } of operations) counts[result.type] += 1;

@@ -1,4 +1,7 @@
-/** What a run under load is made of: clients that ask all the time, one that keeps leases, and what happens to the members meanwhile. */
+/**
+ * Runs the workload of the chaos tests: clients that send requests continuously, one client that holds leases, and the
+ * faults.
+ */
 import { Client, prefix } from '@kv/client';
 import type { ChaosCluster } from './chaos-cluster.js';
 import { expiryMsMax } from './check.js';
@@ -10,12 +13,15 @@ import { Random } from './random.js';
 const CLIENTS = 6;
 const ASK_AGAIN_MS = 500;
 
-/** What the faults may go on for until enough has got through: a busy machine takes longer for everything. */
+/**
+ * How much longer the faults may continue until enough requests have succeeded. A busy machine needs more time for the
+ * same progress.
+ */
 const PROGRESS_MS_MAX = 90_000;
 
 /**
- * Faults come for `durationMs`, and on until `isEnough`. Everything that is asked and answered is in `history` when this resolves: how often
- * each fault came.
+ * Runs the workload under faults for `durationMs`, and then until `isEnough` returns true. Resolves with how often each
+ * fault occurred. By then `history` holds every request and response.
  */
 export function runUnderFaults(
   cluster: ChaosCluster,
@@ -33,7 +39,10 @@ export function runUnderFaults(
   return runUnderLoad(endpoints, history, random, () => disturb(cluster, random, isOver));
 }
 
-/** Clients ask for as long as `work` takes; then they finish what they have asked. A client that fails ends nothing early. */
+/**
+ * Runs the clients for as long as `work` takes, and then waits for their requests in flight. A failing client does not
+ * stop the run early.
+ */
 export async function runUnderLoad<T>(
   endpoints: readonly string[],
   history: History,
@@ -42,7 +51,10 @@ export async function runUnderLoad<T>(
 ): Promise<T> {
   const stop = new AbortController();
   const parts = (name: string): ClientParts => ({
-    ...{ name, endpoints, history, signal: stop.signal },
+    name,
+    endpoints,
+    history,
+    signal: stop.signal,
     random: new Random(random.between(0, 2 ** 31)),
   });
   const clients = [
@@ -58,7 +70,7 @@ export async function runUnderLoad<T>(
   return result;
 }
 
-/** Waits until no lease of the lease keeper is left; one that stays is found by the check. */
+/** Waits until all of the workload's leases have expired. If one remains, the history check reports it. */
 export async function leasesExpire(endpoints: readonly string[], history: History): Promise<void> {
   await using client = await Client.open({ endpoints });
   const untilMs = performance.now() + expiryMsMax(history.leases);

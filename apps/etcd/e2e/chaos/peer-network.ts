@@ -1,18 +1,19 @@
 /**
- * The network between members, in our hands: each member's peer address leads here, and every connection is known by who dialled whom
- * (`X-Server-From`). A direction that is cut swallows bytes, as a router does that drops packets: nobody is told.
+ * A TCP proxy between the members, which the test can partition. Every advertised peer address points to it, and it
+ * identifies the dialling member by the `X-Server-From` header. A cut direction discards bytes silently, like a router
+ * that drops packets.
  */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
-/** Enough for the head of a request between members. */
+/** The most bytes that the proxy reads to find the headers of a peer request. */
 const HEAD_BYTES_MAX = 16_384;
 
-/** Directed, as indices of members. */
+/** A direction of traffic, as `sender>receiver` with member indexes. */
 type Direction = `${number}>${number}`;
 
 interface Connection {
   readonly dialled: number;
-  /** Undefined where the request does not say. */
+  /** The index of the dialling member, or undefined if the request does not identify it. */
   readonly from: number | undefined;
   readonly inside: Socket;
   readonly outside: Socket;
@@ -23,38 +24,38 @@ export class PeerNetwork {
   readonly #servers: Server[] = [];
   readonly #connections = new Set<Connection>();
   readonly #cut = new Set<Direction>();
-  /** Index of each member by its identifier in hex; known once the cluster runs. */
+  /** Maps each member's ID, in hex, to its index. It is filled once the cluster is running. */
   #indices: ReadonlyMap<string, number> = new Map();
 
   private constructor(targets: readonly number[]) {
     this.#targets = targets;
   }
 
-  /** A listener before each of these ports of 127.0.0.1. */
+  /** Opens one proxy listener for each of these ports of 127.0.0.1. */
   static async open(targets: readonly number[]): Promise<PeerNetwork> {
     const network = new PeerNetwork(targets);
     for (const index of targets.keys()) await network.#listen(index);
     return network;
   }
 
-  /** Where peers reach this member. */
+  /** Returns the proxy port at which the peers reach this member. */
   port(index: number): number {
     return (this.#servers[index]?.address() as AddressInfo).port;
   }
 
-  /** Nothing can be cut before. */
+  /** Tells the proxy the members' IDs. Call this before cutting any link. */
   introduce(indices: ReadonlyMap<string, number>): void {
     this.#indices = indices;
-    // What was dialled before is dialled again, and then known.
+    // Close the existing connections, so that the members dial again and can be identified.
     for (const connection of this.#connections) this.#end(connection);
   }
 
-  /** Nothing that this member sends reaches that one. */
+  /** Discards everything that `from` sends to `to`. */
   cut(from: number, to: number): void {
     this.#cut.add(`${from}>${to}`);
   }
 
-  /** Connections from which bytes are missing end. */
+  /** Restores all links, and closes the connections that may have lost bytes. */
   heal(): void {
     for (const connection of this.#connections) {
       if (this.#loses(connection, 'in') || this.#loses(connection, 'out')) this.#end(connection);
@@ -77,7 +78,7 @@ export class PeerNetwork {
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   }
 
-  /** The first bytes say who dials. */
+  /** Accepts a connection, and reads the request headers to learn which member is dialling. */
   #accept(dialled: number, outside: Socket): void {
     let head = Buffer.alloc(0);
     const onData = (chunk: Buffer): void => {
@@ -115,7 +116,10 @@ export class PeerNetwork {
     }
   }
 
-  /** `in`: from who dialled to who was. Of a stranger it is known only that somebody there should not be heard. */
+  /**
+   * Whether bytes are discarded in this direction; `in` is from the dialling to the dialled member. If the dialling
+   * member is unknown, any cut of the dialled member in that direction applies.
+   */
   #loses({ from, dialled }: Connection, direction: 'in' | 'out'): boolean {
     if (from === undefined) {
       const ending = direction === 'in' ? `>${dialled}` : `${dialled}>`;

@@ -1,4 +1,7 @@
-/** What chaos draws from its seed: which faults, when, on whom. What the processes then do is theirs; a seed repeats the plan, not the run. */
+/**
+ * The seeded generator that chooses which faults occur, when, and on which member. A seed repeats this schedule, but
+ * real processes may react differently.
+ */
 
 export class Random {
   #state: number;
@@ -7,7 +10,7 @@ export class Random {
     this.#state = seed >>> 0;
   }
 
-  /** In [0, 1): mulberry32. */
+  /** Returns a number in [0, 1), using the mulberry32 algorithm. */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0;
     let mixed = this.#state;
@@ -16,7 +19,7 @@ export class Random {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 0x1_0000_0000;
   }
 
-  /** A whole number, both ends inclusive. */
+  /** Returns an integer between `low` and `high`, inclusive. */
   between(low: number, high: number): number {
     return low + Math.floor(this.next() * (high - low + 1));
   }

@@ -1,9 +1,15 @@
-/** What the members take over time: resident memory, open files, and how long clients wait for them. From /proc, so on Linux only. */
+/**
+ * Samples the members' resident memory, open files and request latency over time. It reads /proc, so it works only on
+ * Linux.
+ */
 import { readFileSync, readdirSync } from 'node:fs';
 import type { ChaosCluster } from './chaos-cluster.js';
 import type { History } from './history.js';
 
-/** Of the members that run at that moment: the largest. Times in milliseconds, of the answers since the sample before. */
+/**
+ * One measurement. Memory and descriptors are the maximum over the running members. Latencies are in milliseconds, and
+ * cover the responses since the previous sample.
+ */
 export interface Sample {
   readonly atMs: number;
   readonly residentMib: number;
@@ -42,7 +48,10 @@ export class Sampler {
     });
   }
 
-  /** Median of one quantity in the second and the last third: the first one warms up. */
+  /**
+   * Returns the median of a sampled quantity, such as memory, in the middle third and in the last third of the test
+   * run. The first third counts as warm-up.
+   */
   trend(quantity: Exclude<keyof Sample, 'atMs'>): {
     readonly middle: number;
     readonly end: number;
@@ -59,7 +68,7 @@ export class Sampler {
   }
 }
 
-/** 0 for a process that ends just now. */
+/** Returns the resident memory of a process, or 0 if it has just exited. */
 function residentMib(pid: number): number {
   try {
     const kib = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];

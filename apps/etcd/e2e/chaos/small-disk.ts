@@ -1,4 +1,4 @@
-/** A file system of little size that a test can fill. Needs root to be mounted. */
+/** A small tmpfs that a test can fill. Mounting it requires root. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,13 +9,13 @@ const MIB = 1024 * 1024;
 export interface SmallDisk extends Disposable {
   readonly path: string;
   resize(mebibytes: number): void;
-  /** Takes all but about so much of the space. */
+  /** Fills the disk until about this many bytes are free. */
   leave(bytes: number): void;
-  /** Gives back what `leave` has taken. */
+  /** Frees the space that `leave` filled. */
   empty(): void;
 }
 
-/** Undefined where none can be mounted. */
+/** Mounts a small disk, or returns undefined if this machine does not allow that. */
 export function mountSmallDisk(mebibytes: number): SmallDisk | undefined {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) return undefined;
   const path = mkdtempSync(join(tmpdir(), 'kv-small-disk-'));

@@ -1,6 +1,6 @@
 /**
- * A long run under faults, with old revisions compacted all the time: memory, open files and latency do not grow, and every promise
- * is kept. A command of its own: `KV_SOAK_MINUTES=20 pnpm --filter @kv/etcd test e2e/chaos/soak`.
+ * A long run under faults and continuous compaction. Goal: memory, open files and latency do not grow, and every
+ * guarantee holds. It runs only on request: `KV_SOAK_MINUTES=20 npm test -- etcd e2e/chaos/soak`.
  */
 import { expect, test } from 'vitest';
 import { ChaosCluster } from './chaos-cluster.js';
@@ -15,11 +15,17 @@ import { startWatcher } from './watchers.js';
 const minutes = Number(process.env['KV_SOAK_MINUTES'] ?? '0');
 const seed = Number(process.env['KV_CHAOS_SEED'] ?? '1');
 const SAMPLE_MS = 5_000;
-/** A third may be this much above the one before it: noise of a machine that is shared, not growth. */
+/**
+ * A measurement in the last third of the run may exceed that in the middle third by this factor, which allows for the
+ * noise of a shared machine.
+ */
 const GROWTH_MAX = 1.25;
 const DESCRIPTORS_NOISE = 8;
 const LATENCY_NOISE_MS = 5;
-/** The watcher that tells the truth must never be as far behind as this. */
+/**
+ * The compaction retention must exceed the lag of the watcher that records the reference list of events. Otherwise
+ * events would be compacted before that watcher has received them.
+ */
 const compaction = ['--auto-compaction-mode=periodic', '--auto-compaction-retention=1m'];
 
 test.skipIf(minutes === 0)(
@@ -48,7 +54,7 @@ test.skipIf(minutes === 0)(
       JSON.stringify({ seed, minutes, faults: Object.fromEntries(faults), ...figures, answers }),
     );
     const truth = new Truth(history.watchers.get('first') ?? []);
-    // Leases may still run here: that they end is the other test's.
+    // Leases may still be running at this point. The chaos test checks that they expire.
     expect(violationsOf(history, truth).filter((text) => !text.includes('never expired'))).toEqual(
       [],
     );

@@ -1,4 +1,7 @@
-/** What the store went through, revision by revision: from a watch of all of it once the cluster is calm, checked against the rules of revisions. */
+/**
+ * The reference history of the store, revision by revision. It comes from a watch of all keys, and is checked against
+ * etcd's rules for revisions.
+ */
 import type { KeyState, SeenEvent } from './history.js';
 
 export class Truth {
@@ -6,7 +9,10 @@ export class Truth {
   readonly #byKey = new Map<string, SeenEvent[]>();
   readonly #byValue = new Map<string, SeenEvent>();
 
-  /** `events` of revisions 2 to the last, in order. Throws where they are no history of a store whose every request changes one key. */
+  /**
+   * `events` are those of revision 2 and onwards, in order. Throws unless they form a valid history in which each
+   * revision changes one key.
+   */
   constructor(events: readonly SeenEvent[]) {
     this.#events = events;
     for (const [n, event] of events.entries()) {
@@ -31,7 +37,7 @@ export class Truth {
     return this.#events[revision - 2];
   }
 
-  /** The put of this value, which nobody wrote twice. */
+  /** Returns the event that wrote this value. No value is written twice. */
   putOf(value: string): SeenEvent | undefined {
     return this.#byValue.get(value);
   }

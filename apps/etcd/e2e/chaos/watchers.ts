@@ -1,9 +1,12 @@
-/** Watchers of everything, each through all members, resumed by the client library wherever they break; they note what they see. */
+/**
+ * Watchers of all keys that record every event. They use the client library, which resumes a broken watch on any
+ * member.
+ */
 import { Client, allKeys, type WatchEvent } from '@kv/client';
 import type { History, SeenEvent } from './history.js';
 
 export interface Watcher extends AsyncDisposable {
-  /** Resolves when everything up to this revision has been seen. */
+  /** Resolves when the watcher has received all events up to this revision. */
   sees(revision: number): Promise<void>;
 }
 

@@ -20,7 +20,7 @@ export async function buildGoClient(directory: string): Promise<string> {
 
 export class GoLoad implements Disposable {
   readonly #child: ChildProcess;
-  /** Everything but the reports of progress and the client's own log. */
+  /** The client's output, without its progress reports and its own log. */
   #output = '';
   #reports = 0;
   #hasExited = false;
@@ -39,14 +39,14 @@ export class GoLoad implements Disposable {
     this.#child = child;
   }
 
-  /** Resolves when at least this many more writes have been acknowledged, and at least one. */
+  /** Resolves when at least `count` more writes have been acknowledged. Even with 0, it waits for one. */
   async writes(count = 0): Promise<void> {
     const wanted = this.#reports + 1 + Math.ceil(count / WRITES_PER_REPORT);
     await vi.waitUntil(() => this.#hasExited || this.#reports >= wanted, WAIT);
     expect(this.#hasExited, this.#output).toBe(false);
   }
 
-  /** Stops writing, and returns the client's verdict. */
+  /** Stops writing, and returns the Go client's output, which says whether its checks passed. */
   async finish(): Promise<string> {
     this.#child.stdin?.end();
     await vi.waitUntil(() => this.#hasExited, WAIT);

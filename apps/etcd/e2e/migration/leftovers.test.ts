@@ -1,6 +1,7 @@
 /**
- * What etcd 3.5 leaves in a data directory. Goal: v2 keys are never lost silently, and etcd 3.7.1 never meets a v2 entry in an export.
- * Method: the real programs write and read the directories. The logs are too short for a snapshot, unless a test asks for one.
+ * Tests the v2 data that etcd 3.5 leaves in a data directory. Goal: v2 keys are never lost silently, and etcd 3.7.1
+ * never finds a v2 entry in an export. Method: the real programs write and read the directories. The logs are too short
+ * for a snapshot, unless a test asks for one.
  */
 import { execFile } from 'node:child_process';
 import { readdirSync } from 'node:fs';

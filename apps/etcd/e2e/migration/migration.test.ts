@@ -3,7 +3,7 @@
  * reconnections. Method: the cluster was grown by learners, has lost a member and has users. Members of both kinds are restarted, fall
  * behind, and are killed during snapshots, while etcd's own Go client writes and watches.
  *
- * `KV_MIGRATE_FROM=3.5.17,3.6.18,3.7.1` lists the releases to begin with. Each but 3.7.1 is in a folder such as `v3.5.17` below `REF`.
+ * `KV_MIGRATE_FROM=3.5.17,3.6.18,3.7.1` lists the releases to begin with. Each but 3.7.1 is in a folder such as `v3.5.17` below `$REF`.
  * Promise: migratable
  */
 import { spawnSync } from 'node:child_process';
@@ -15,7 +15,7 @@ import type { MixedMember, Program } from './mixed-cluster.js';
 import { hasRelease, programOf, REFERENCE_RELEASE } from './releases.js';
 
 const TEST_MS = 900_000;
-/** More than the log keeps with the flags below, so a member that misses them needs a snapshot. */
+/** More writes than the Raft log retains with the flags below, so a member that misses them needs a snapshot. */
 const MANY_WRITES = 400;
 
 const asked = process.env['KV_MIGRATE_FROM']?.split(',');
@@ -24,7 +24,10 @@ afterAll(() => {
   directory.remove();
 });
 
-/** kubeadm's flags and a short log, under the names that the release has for them. */
+/**
+ * Returns this etcd release with kubeadm's flags and with flags that keep the Raft log short, under the names that the
+ * release has for them.
+ */
 function etcdOf(release: string): Program {
   const path = programOf(release, 'etcd');
   const common = ['--snapshot-count=100', '--strict-reconfig-check=false', '--bcrypt-cost=4'];
@@ -80,20 +83,23 @@ async function migrate(cluster: MixedCluster, release: string): Promise<void> {
   await load.writes();
   await expectVersion(cluster, theirVersion);
 
-  // c is killed while it installs a snapshot, is taken over in that state, and gets another snapshot from an etcd leader.
+  // c is killed while it installs a snapshot. Our daemon takes its data directory over in that state, and gets another
+  // snapshot from an etcd leader.
   await cluster.lead(a, b, c);
   await c.stop('SIGKILL');
   await load.writes(MANY_WRITES);
   c.launch();
   await c.killAt('received and saved database snapshot');
-  // After it has sent a snapshot, a leader keeps its whole log for 30 s.
+  // Change the leader: after it has sent a snapshot, a leader keeps its whole log for 30 s, so c would not need a
+  // second one.
   await cluster.lead(b, a);
   await load.writes(MANY_WRITES);
   await c.start(ours);
   await c.process.line('applied snapshot');
   await cluster.expectAgreement();
 
-  // An etcd 3.5 member publishes itself through the v2 API at each start, and ours replays that entry after the kill.
+  // An etcd 3.5 member publishes its attributes through the v2 API at each start. Our member must replay that log entry
+  // after it is killed.
   await restart(a, 'SIGTERM', load);
   await restart(c, 'SIGKILL', load);
   await restart(a, 'SIGTERM', load, ours);
@@ -112,21 +118,22 @@ async function migrate(cluster: MixedCluster, release: string): Promise<void> {
   await cluster.expectAgreement();
   await expectVersion(cluster, theirVersion);
 
-  // The way out of a migration that is half done: a new member of the old release joins through our leader.
+  // Roll back a half-finished migration: a new member of the old release joins through our leader.
   await cluster.lead(a, b, c);
   const returning = await cluster.grow('returning', a);
   await cluster.expectAgreement();
   await cluster.remove(returning, a);
   await cluster.lead(b, a, c);
 
-  // The last etcd member is killed while it takes a snapshot of its own, and is taken over.
+  // The last etcd member is killed while it takes a snapshot of its own, and our daemon takes its data directory over.
   await b.killAt('triggering snapshot');
   await b.start(ours);
   await load.writes();
   await expectVersion(cluster, '3.7.0');
   await cluster.expectAgreement();
 
-  // An export can be taken over again, although this member's log has a gap where it received a snapshot.
+  // Our daemon can take over a directory that was exported to etcd's format, although this member's log has a gap where
+  // it received a snapshot.
   await c.stop('SIGTERM');
   await c.exportInPlace();
   await c.start(ours);
@@ -147,7 +154,7 @@ async function migrate(cluster: MixedCluster, release: string): Promise<void> {
   await expect(c.ctl('--user=app:a', 'get', 'leased')).rejects.toThrow('permission denied');
 }
 
-/** A cluster with a past: promoted learners, a removed member, a compaction, a lease and users. */
+/** Builds a cluster with history: promoted learners, a removed member, a compaction, a lease and users. */
 async function growCluster(
   cluster: MixedCluster,
 ): Promise<Record<'a' | 'b' | 'c', MixedMember> & { readonly lease: string }> {

@@ -11,9 +11,9 @@ import { kvutl } from './releases.js';
 export const ROOT_PASSWORD = 'r';
 const WAIT = { timeout: 90_000, interval: 100 };
 
-/** What a member runs. */
+/** The program that a member runs, with its flags. */
 export interface Program {
-  /** Ours if undefined. */
+  /** The path of the binary. Undefined means our daemon. */
   readonly path: string | undefined;
   readonly flags: readonly string[];
 }
@@ -28,7 +28,7 @@ export class MixedMember {
   readonly dataDir: string;
   readonly clientUrl: string;
   readonly peerUrl: string;
-  /** How it finds its cluster at the first start. */
+  /** The flags with which the member finds its cluster at the first start. */
   clusterFlags: readonly string[] = [];
   program: Program;
   readonly #etcdctl: string;
@@ -67,7 +67,7 @@ export class MixedMember {
     return this.#process;
   }
 
-  /** Resolves when it serves clients. */
+  /** Starts the member, and resolves when it serves clients. */
   async start(program?: Program): Promise<void> {
     await this.launch(program).line('ready to serve client requests');
   }
@@ -77,7 +77,7 @@ export class MixedMember {
     await this.#process?.exit;
   }
 
-  /** Kills it as soon as it logs this message again. */
+  /** Kills the member as soon as it next logs this message. */
   async killAt(message: string): Promise<void> {
     this.process.lines.length = 0;
     await this.process.line(message);
@@ -96,7 +96,7 @@ export class MixedMember {
   /** Runs `etcdctl` against this member, as root unless the arguments name a user. */
   async ctl(...args: readonly string[]): Promise<string> {
     const user = args.some((it) => it.startsWith('--user')) ? [] : [`--user=root:${ROOT_PASSWORD}`];
-    // The dial timeout also limits the login, which needs an entry of the log.
+    // The dial timeout also limits authentication, which has to commit a log entry.
     const timeouts = ['--dial-timeout=20s', '--command-timeout=20s'];
     const flags = [`--endpoints=${this.clientUrl}`, ...timeouts, ...user];
     const { stdout } = await promisify(execFile)(this.#etcdctl, [...flags, ...args], { env: {} });
@@ -118,12 +118,12 @@ export class MixedMember {
 export class MixedCluster implements AsyncDisposable {
   readonly first: Program;
   readonly etcdctl: string;
-  /** Those that are members now. */
+  /** The current members. */
   members: readonly MixedMember[] = [];
   readonly #all: MixedMember[] = [];
   readonly #directory = temporaryDirectory();
 
-  /** `first`: what every member runs at its first start. */
+  /** `first` is the program that every member runs at its first start. */
   constructor(first: Program, etcdctl: string) {
     this.first = first;
     this.etcdctl = etcdctl;
@@ -176,7 +176,7 @@ export class MixedCluster implements AsyncDisposable {
     this.members = this.members.filter((other) => other !== member);
   }
 
-  /** Makes `target` the leader. `others`: the members that are running beside it. */
+  /** Makes `target` the leader. `others` are the other running members. */
   async lead(target: MixedMember, ...others: readonly MixedMember[]): Promise<void> {
     await eventually(async () => {
       const { id, leads } = await target.status();
@@ -188,7 +188,10 @@ export class MixedCluster implements AsyncDisposable {
     });
   }
 
-  /** All members have the same hash at a recent revision, and each lists all of them as voters with their names and URLs. */
+  /**
+   * Checks that all members have the same key-value hash at a recent revision, and that each lists all of them as
+   * voters with their names and URLs.
+   */
   async expectAgreement(): Promise<void> {
     const rows = this.members.map(
       (it) => `started, ${it.name}, ${it.peerUrl}, ${it.clientUrl}, false`,
@@ -231,7 +234,7 @@ export class MixedCluster implements AsyncDisposable {
   }
 }
 
-/** A number in the output of `--write-out=fields`. */
+/** Returns the number in the field `name` of etcdctl's `--write-out=fields` output. */
 export function fieldOf(output: string, name: string): string {
   const value = new RegExp(`^"${name}" : (\\d+)$`, 'm').exec(output)?.[1];
   if (value === undefined) throw new Error(`there is no ${name} in ${output}`);

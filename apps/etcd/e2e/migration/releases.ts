@@ -1,10 +1,13 @@
-/** Where the tests of migrations find the real programs. */
+/** Locates the binaries of etcd's releases for the migration tests. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { reference } from '../cluster-process.js';
 
-/** The release in `REF` itself. Every other one is in a folder such as `v3.5.17` below it. */
+/**
+ * The etcd release whose binaries are directly in the folder `$REF`. Every other one is in a subfolder such as
+ * `v3.5.17`.
+ */
 export const REFERENCE_RELEASE = '3.7.1';
 
 export const kvutl: string = fileURLToPath(

@@ -1,4 +1,7 @@
-/** The ways in which a client misbehaves. Each draws its details from the seed, starts, and goes on until its sockets are closed. */
+/**
+ * The ways in which a test client misbehaves. Each behaviour draws its parameters from the seed, and runs until its
+ * sockets are closed.
+ */
 import { connect, type Socket } from 'node:net';
 import type { Random } from '../chaos/random.js';
 import {
@@ -10,14 +13,14 @@ import {
 } from './raw-connection.js';
 import { httpRequests, jsonWatch, requests, streamMessages } from './requests.js';
 
-/** One misbehaving client of the member at a port of this machine. */
+/** One misbehaving client. It connects to a member at a TCP port of this machine. */
 export class RudeClient {
   readonly random: Random;
   readonly token: string | undefined;
   readonly #port: number;
   readonly #sockets = new Set<Socket>();
   readonly #timers: NodeJS.Timeout[] = [];
-  /** What was drawn, for the report. */
+  /** The randomly chosen parameters of this client's behaviour, for the test's report. */
   readonly choices: string[] = [];
 
   constructor(random: Random, port: number, token: string | undefined) {
@@ -50,7 +53,7 @@ export class RudeClient {
     return reading;
   }
 
-  /** Keeps so many connections open: those that the member closes are replaced. */
+  /** Keeps `count` connections open, and replaces any that the member closes. */
   connections(count: number, use: (socket: Socket) => void): void {
     let open = 0;
     this.every(50, () => {
@@ -73,7 +76,7 @@ export class RudeClient {
     this.#timers.push(setInterval(run, periodMs));
   }
 
-  /** Calls `run` every 20 ms for each socket that is open, with what `start` made of it. */
+  /** Calls `run` every 20 ms for each open socket, passing the value that `start` returned for it. */
   repeat<T>(count: number, start: (socket: Socket) => T, run: (made: T) => void): void {
     const all = new Set<T>();
     this.connections(count, (socket) => {
@@ -99,7 +102,7 @@ function httpHead(client: RudeClient, path: string, bodyBytes?: number, more = '
   return `${method} ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\n${token}${length}${more}\r\n`;
 }
 
-/** Writes these bytes again and again, as fast as the member takes them. */
+/** Writes the same bytes repeatedly, as fast as the member reads them. */
 function pour(
   client: RudeClient,
   count: number,
@@ -205,7 +208,7 @@ export const behaviours: Readonly<Record<string, (client: RudeClient) => void>> 
       const connection = new RawConnection(socket, 'fully');
       const ids = Array.from({ length: 40 }, () => connection.open(head, body, false));
       connection.onStreamEnd = () => connection.open(head, body, false);
-      // One more byte now and then looks like progress.
+      // Send another byte occasionally, so that the request seems to make progress.
       return () => {
         if (sentBytes === 10) connection.sendData(client.random.pick(ids), Buffer.of(0));
       };

@@ -1,4 +1,6 @@
-/** Three members with small heaps, a polite client of each, and rounds of misbehaving clients. */
+/**
+ * Runs three members with small heaps, one well-behaved ("polite") client for each, and rounds of misbehaving clients.
+ */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -75,7 +77,7 @@ export class Campaign {
     this.#operator = new Channel(addressOf(leader));
   }
 
-  /** The third member handles its connections in an I/O thread. */
+  /** Starts the cluster and its clients. The third member handles its connections in an I/O thread. */
   static async open({ keys, largeValues, args }: CampaignOptions): Promise<Campaign> {
     const flags = ['--quota-backend-bytes=8000000000', '--auth-token-ttl=100000', ...args];
     const cluster = await Cluster.unstarted(flags);
@@ -83,7 +85,9 @@ export class Campaign {
     try {
       const env = { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` };
       for (const [n, member] of cluster.members.entries()) {
-        member.env = env;
+        // An I/O thread has a heap of its own. The member then stays under the test's memory limit only with the malloc
+        // setting that docs/reference/limits.md recommends.
+        member.env = n === 2 ? { ...env, MALLOC_MMAP_THRESHOLD_: '65536' } : env;
         member.start(`--io-threads=${n === 2 ? 1 : 0}`);
       }
       await Promise.all([
@@ -122,7 +126,7 @@ export class Campaign {
     );
   }
 
-  /** From now on, misbehaving clients have a user of their own or none. */
+  /** Enables authentication. From now on, a misbehaving client has either its own user or no token. */
   async enableAuth(): Promise<void> {
     const call = (method: string, request: Uint8Array): Promise<Buffer> =>
       this.#operator.call(`Auth/${method}`, request);
@@ -168,7 +172,7 @@ export class Campaign {
     return [...missed, ...this.#politeProblems()];
   }
 
-  /** One to three misbehaving clients, mostly of the leader. */
+  /** Runs one round with one to three misbehaving clients, which usually connect to the leader. */
   async round(random: Random, durationMs: number): Promise<Round> {
     const { members } = this.cluster;
     const target = random.between(1, 3) === 1 ? random.pick(members) : this.#leader;
@@ -199,7 +203,10 @@ export class Campaign {
     return { clients, problems, politeP99Ms, residentMiB };
   }
 
-  /** The largest of the members' values. Throws if a member has exited. */
+  /**
+   * Returns the highest value among the members of a memory field of `/proc/<pid>/status`, in MiB. Throws if a member
+   * has exited.
+   */
   memoryMiB(field: 'VmRSS' | 'VmHWM'): number {
     const sizes = this.cluster.members.map(({ name, process: { child, pid, stderr } }) => {
       if (child.exitCode !== null || child.signalCode !== null) {
@@ -211,7 +218,7 @@ export class Campaign {
     return Math.round(Math.max(...sizes));
   }
 
-  /** Compacts the history of the round before, and checks that there was no election. */
+  /** Compacts the key-value history up to the revision of the previous round, and checks that there was no election. */
   async #operate(): Promise<void> {
     const { raftTerm, header } = await this.#status();
     const revision = this.#compactAt;

@@ -22,7 +22,7 @@ const DEADLINE_MS = 30_000;
 const asBuffer = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** One gRPC connection, by an independent library. Paths are given without `/etcdserverpb.`. */
+/** One gRPC connection that uses grpc-js. Method paths are given without the prefix `/etcdserverpb.`. */
 export class Channel {
   readonly #client: Client;
   readonly #metadata = new Metadata();
@@ -69,7 +69,7 @@ export class Channel {
 }
 
 export class PoliteClient {
-  /** Everything that went wrong. */
+  /** A description of each failure that this client has seen. */
   readonly problems: string[] = [];
   /** The durations of writes and reads since the test last took them. */
   readonly latenciesMs: number[] = [];
@@ -110,7 +110,7 @@ export class PoliteClient {
     ];
   }
 
-  /** Ends the requests. The watcher goes on until `close`. */
+  /** Stops sending requests, and waits for those in flight. The watch continues until `close`. */
   async stop(): Promise<void> {
     this.#state = 'stopping';
     await Promise.all(this.#loops);
@@ -172,7 +172,7 @@ export class PoliteClient {
     if (!value.equals(kvs[0]?.value ?? Buffer.alloc(0))) throw new Error('the value is wrong');
   }
 
-  /** A client that arrives now must get in too, by gRPC and by HTTP. */
+  /** Checks that a newly arriving client can connect, over gRPC and over HTTP. */
   async #connectAnew(): Promise<void> {
     const channel = new Channel(this.#address, this.#token);
     try {

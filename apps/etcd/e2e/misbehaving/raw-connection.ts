@@ -1,4 +1,7 @@
-/** An HTTP/2 client made of frames, which can do what no library would. It obeys flow control, so the member has no simple reason to drop it. */
+/**
+ * An HTTP/2 client that writes raw frames, so it can misbehave in ways that no library allows. It obeys flow control,
+ * so the member has no simple reason to disconnect it.
+ */
 import type { Socket } from 'node:net';
 
 /**
@@ -37,7 +40,10 @@ export function grpcMessage(message: Uint8Array): Buffer {
   return Buffer.concat([Buffer.of(0), uint32(message.length), message]);
 }
 
-/** The header block of a gRPC request, or of a plain GET, as literals of less than 127 bytes. */
+/**
+ * Encodes the headers of a gRPC request, or of a plain GET, as HPACK literals. Each name and value must be shorter than
+ * 127 bytes.
+ */
 export function headerBlock(path: string, token: string | undefined, method = 'POST'): Buffer {
   const texts = [':method', method, ':scheme', 'http', ':path', path, ':authority', '127.0.0.1'];
   if (method === 'POST') texts.push('content-type', 'application/grpc', 'te', 'trailers');
@@ -50,7 +56,7 @@ export function headerBlock(path: string, token: string | undefined, method = 'P
   );
 }
 
-/** Makes a socket read as its client is meant to. */
+/** Reads from a socket in the way that `reading` specifies. */
 export function readSocket(
   socket: Socket,
   reading: Reading,
@@ -68,7 +74,7 @@ export function readSocket(
 export interface RawStream {
   readonly id: number;
   window: number;
-  /** What is left to send. `more` refills it, until it returns undefined. */
+  /** The bytes that remain to be sent. `more` refills this buffer until it returns undefined. */
   unsent: Buffer | undefined;
   readonly more: (() => Buffer | undefined) | undefined;
   readonly halfCloses: boolean;
@@ -96,7 +102,8 @@ export class RawConnection {
     const setting = Buffer.concat([Buffer.of(0, INITIAL_WINDOW_SIZE), uint32(window)]);
     this.#write(frame(Type.settings, 0, 0, setting));
     this.#write(frame(Type.windowUpdate, 0, 0, uint32(HUGE_WINDOW)));
-    // A client that never reads does not see the member's windows, and assumes those that the member is known to grant.
+    // A client that never reads does not see the member's flow-control windows, so it assumes the sizes that the member
+    // is known to grant.
     if (reading === 'never') [this.#window, this.#streamWindow] = [16 * 2 ** 20, 256 * 1024];
     readSocket(socket, reading, (chunk) => {
       this.#receive(chunk);
@@ -110,7 +117,7 @@ export class RawConnection {
     return !this.#socket.destroyed;
   }
 
-  /** Whether the member takes what is written. */
+  /** Whether the socket is open and has no backpressure. */
   get takes(): boolean {
     return this.isOpen && !this.#socket.writableNeedDrain;
   }
@@ -131,13 +138,13 @@ export class RawConnection {
     this.#write(frame(Type.reset, 0, id, uint32(8)));
   }
 
-  /** Sends bytes at once, on a stream whose window is known to have room. */
+  /** Sends bytes at once, on a stream whose flow-control window is known to have room. */
   sendData(id: number, bytes: Buffer): void {
     this.#window -= bytes.length;
     this.#write(frame(Type.data, 0, id, bytes));
   }
 
-  /** Returns whether all is sent. */
+  /** Sends as much of a stream's data as flow control allows, and returns whether nothing remains. */
   #send(stream: RawStream): boolean {
     while (stream.unsent !== undefined) {
       const length = Math.min(stream.unsent.length, stream.window, this.#window, FRAME_BYTES_MAX);

@@ -38,7 +38,7 @@ const put = (name: string, bytes: number): object => ({
 const many = prefixRange(MANY_PREFIX);
 const large = prefixRange(LARGE_PREFIX);
 const kv = (method: string): string => `/etcdserverpb.KV/${method}`;
-const nothing = new Uint8Array(0);
+const NOTHING = new Uint8Array(0);
 
 export interface Request {
   readonly path: string;
@@ -83,7 +83,7 @@ export const requests: Readonly<Record<string, () => Request>> = {
       success: [op('requestPut', put('txn', 10)), ...times(127, () => op('requestRange', many))],
     }),
   }),
-  // On 100,000 keys, 20 compares are the most that are allowed.
+  // A write may compare at most 2,000,000 keys, so 20 compares over 100,000 keys are the most that are allowed.
   'writes with 20 ranged compares': () => rangedCompares(20),
   'writes with 127 ranged compares': () => rangedCompares(127),
   'transactions of 128 puts': () => ({
@@ -108,11 +108,11 @@ export const requests: Readonly<Record<string, () => Request>> = {
     path: '/v3lockpb.Lock/Lock',
     message: encode(LockRequest, { name: Buffer.from(`${RUDE_PREFIX}lock`), lease: RUDE_LEASE }),
   }),
-  'status requests': () => ({ path: '/etcdserverpb.Maintenance/Status', message: nothing }),
-  hashes: () => ({ path: '/etcdserverpb.Maintenance/HashKV', message: nothing }),
-  snapshots: () => ({ path: '/etcdserverpb.Maintenance/Snapshot', message: nothing }),
-  'health checks': () => ({ path: '/grpc.health.v1.Health/Check', message: nothing }),
-  'member lists': () => ({ path: '/etcdserverpb.Cluster/MemberList', message: nothing }),
+  'status requests': () => ({ path: '/etcdserverpb.Maintenance/Status', message: NOTHING }),
+  hashes: () => ({ path: '/etcdserverpb.Maintenance/HashKV', message: NOTHING }),
+  snapshots: () => ({ path: '/etcdserverpb.Maintenance/Snapshot', message: NOTHING }),
+  'health checks': () => ({ path: '/grpc.health.v1.Health/Check', message: NOTHING }),
+  'member lists': () => ({ path: '/etcdserverpb.Cluster/MemberList', message: NOTHING }),
 };
 
 const watch = ($case: string, value: object): Request => ({
@@ -120,7 +120,7 @@ const watch = ($case: string, value: object): Request => ({
   message: encode(WatchRequest, { requestUnion: { $case, value } }),
 });
 
-/** What a client can send again and again on one stream. */
+/** The messages that a client can send repeatedly on one gRPC stream. */
 export const streamMessages: Readonly<Record<string, () => Request>> = {
   renewals: () => ({
     path: '/etcdserverpb.Lease/LeaseKeepAlive',

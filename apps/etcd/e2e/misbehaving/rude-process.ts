@@ -1,12 +1,13 @@
 /**
- * The misbehaving clients, in a process of their own so that they do not delay the polite ones. The test sends what to start, and the process
- * responds with what it drew. Node runs this file as it is, without a compiler.
+ * The misbehaving clients, in a process of their own so that they do not delay the well-behaved ones. The test sends
+ * the list of clients to start, and the process responds with the behaviours that it chose at random. Node runs this
+ * file as it is, without a compiler.
  */
 import { registerHooks } from 'node:module';
 import type { RudeClient } from './behaviours.js';
 
 export interface Order {
-  /** Each client draws everything from its seed. An order ends the clients of the one before. */
+  /** The clients to start, each with the seed for its behaviour. They replace the clients of the previous `Order`. */
   readonly clients: readonly { seed: number; port: number; token?: string }[];
 }
 
@@ -19,7 +20,8 @@ registerHooks({
 const module = await import('./behaviours.js');
 const { Random } = await import('../chaos/random.js');
 
-// Floods of gRPC requests have by far the most variants.
+// Make the first behaviour, floods of gRPC requests, five times as likely as the others, because it has by far the most
+// variants.
 const names = Object.keys(module.behaviours).flatMap((name, at) =>
   at === 0 ? [name, name, name, name, name] : [name],
 );

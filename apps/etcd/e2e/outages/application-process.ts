@@ -1,4 +1,7 @@
-/** An application in a process of its own (`packages/testing/test/cli/application.ts`), which can be stopped, and asked how it is. */
+/**
+ * Runs the example application (`packages/testing/test/cli/application.ts`) as a process that the test can pause and
+ * query for its health.
+ */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';

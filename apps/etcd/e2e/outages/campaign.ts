@@ -1,14 +1,17 @@
-/** Applications as processes whose store, network, certificates and own time fail, one after the other, as a seed says; and what of them does not work in the end. */
+/**
+ * Runs application processes through a seeded series of faults in the cluster, the network, the certificates and the
+ * processes themselves. Afterwards it reports the problems from which the applications have not recovered.
+ */
 import { pause } from '../chaos/clients.js';
 import type { Random } from '../chaos/random.js';
 import { ApplicationProcess } from './application-process.js';
 import type { LineProxy } from './line-proxy.js';
 import { SecureCluster } from './secure-cluster.js';
 
-/** From the last fault on. */
-const recoveryMsMax = 60_000;
-const askAgainMs = 500;
-const applicationNames = ['app-0', 'app-1'] as const;
+/** How long the applications may take to recover after the last fault. */
+const RECOVERY_MS_MAX = 60_000;
+const ASK_AGAIN_MS = 500;
+const APPLICATION_NAMES = ['app-0', 'app-1'] as const;
 
 interface Scene {
   readonly cluster: SecureCluster;
@@ -16,10 +19,10 @@ interface Scene {
   readonly random: Random;
 }
 
-/** Begins a fault. What it returns ends it. */
+/** Starts a fault, and returns a function that ends it. */
 type Fault = (scene: Scene) => Promise<() => unknown> | (() => unknown);
 
-/** One of them, or all. */
+/** Chooses at random either one or all of the TCP proxies between the applications and the members. */
 function proxiesOf({ cluster, random }: Scene): readonly LineProxy[] {
   return random.next() < 0.5 ? cluster.proxies : [random.pick(cluster.proxies)];
 }
@@ -84,7 +87,7 @@ const faults: Readonly<Record<string, Fault>> = {
   },
 };
 
-/** All kinds in a new order each time. */
+/** Yields the names of all faults endlessly, in a new random order in each cycle. */
 function* shuffled(random: Random): Generator<string, never, undefined> {
   for (;;) {
     const left = Object.keys(faults);
@@ -93,25 +96,25 @@ function* shuffled(random: Random): Generator<string, never, undefined> {
 }
 
 export interface Campaign {
-  /** Faults begin until one of these is reached. */
+  /** No new fault starts once `seconds` have passed or `faultCount` faults have occurred. */
   readonly seconds: number;
   readonly faultCount: number;
-  /** Of leases; faults last a fifth of it, or up to twice as long. */
+  /** The TTL of the applications' leases. A fault lasts between a fifth of the TTL and twice the TTL. */
   readonly ttlSeconds: number;
   readonly random: Random;
   readonly tell: (line: string) => void;
 }
 
-/** Resolves with what is wrong in the end. */
+/** Runs the campaign, and resolves with the problems that remain at its end. */
 export async function outlive(campaign: Campaign): Promise<readonly string[]> {
   const { seconds, faultCount, ttlSeconds, random, tell } = campaign;
   await using cluster = await SecureCluster.open();
   await using processes = new AsyncDisposableStack();
   const ports = cluster.proxies.map(({ port }) => port);
-  const applications = applicationNames.map((name) =>
+  const applications = APPLICATION_NAMES.map((name) =>
     processes.use(new ApplicationProcess(name, ttlSeconds, cluster.authorityFile, ports)),
   );
-  // Otherwise a fault could meet applications that never worked, which may give up.
+  // Wait until the applications work. One that meets a fault before it has ever connected is allowed to give up.
   const atFirst = await complaintsOf(applications);
   if (atFirst.length > 0) return ['before any fault:', ...atFirst];
   const startMs = performance.now();
@@ -134,16 +137,16 @@ export async function outlive(campaign: Campaign): Promise<readonly string[]> {
   return [...complaints, ...((await applications[0]?.lockViolations()) ?? [])];
 }
 
-/** Nothing as soon as each has found that all works; else what does not when the time is up. */
+/** Resolves with an empty list as soon as every application is healthy, or with their problems when the time is up. */
 async function complaintsOf(
   applications: readonly ApplicationProcess[],
 ): Promise<readonly string[]> {
-  const untilMs = performance.now() + recoveryMsMax;
+  const untilMs = performance.now() + RECOVERY_MS_MAX;
   const asked = applications.map(async (application) => {
     for (;;) {
       const complaints = await application.complaints(applications.length);
       if (complaints.length === 0 || performance.now() > untilMs) return complaints;
-      await pause(askAgainMs);
+      await pause(ASK_AGAIN_MS);
     }
   });
   return (await Promise.all(asked)).flat();

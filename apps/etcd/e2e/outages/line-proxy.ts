@@ -1,4 +1,7 @@
-/** A proxy before one port that does what proxies do to applications: it stands still, hangs up, and is started again at the same place. */
+/**
+ * A TCP proxy in front of one port. Like a real proxy, it can stall, drop its connections, and restart at the same
+ * address.
+ */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
 interface Line {
@@ -31,7 +34,7 @@ export class LineProxy {
     });
   }
 
-  /** Connections end, and new ones are refused. */
+  /** Closes all connections, and refuses new ones. */
   async stop(): Promise<void> {
     const closed = new Promise((resolve) => this.#server.close(resolve));
     this.hangUp();
@@ -42,7 +45,7 @@ export class LineProxy {
     for (const line of this.#lines) this.#end(line);
   }
 
-  /** No byte passes, and none is lost: they wait, as those of new connections do. */
+  /** Stalls all connections, including new ones. Their bytes wait, and none are lost. */
   stand(): void {
     this.#isStill = true;
     for (const { outside, inside } of this.#lines) {

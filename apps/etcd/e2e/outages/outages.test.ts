@@ -1,12 +1,13 @@
 /**
- * Goal: what runs on the client outlives outages, stopped processes and renewed certificates without a restart. Method: real processes behind proxies.
- * `KV_OUTAGES_SEED=7 pnpm --filter @kv/etcd outages` goes on for ten minutes.
+ * Goal: applications built on the client library survive outages, paused processes and certificate renewals without a
+ * restart. Method: real processes behind proxies. `KV_OUTAGES_SEED=7 pnpm --filter @kv/etcd outages` runs for ten
+ * minutes.
  */
 import { expect, test } from 'vitest';
 import { Random } from '../chaos/random.js';
 import { outlive } from './campaign.js';
 
-/** Without these, three faults: an outage, a process that stood still for too long, and certificates. */
+/** By default the test runs three faults: an outage, a long pause of a process, and a certificate renewal. */
 const { KV_OUTAGES_SECONDS, KV_OUTAGES_SEED = '2' } = process.env;
 const isShort = KV_OUTAGES_SECONDS === undefined;
 const seconds = Number(KV_OUTAGES_SECONDS ?? '60');

@@ -1,4 +1,7 @@
-/** Three members over TLS whose certificates are renewed under their names, each behind a proxy for the applications. */
+/**
+ * Three members that use TLS, each behind a proxy for the applications. Their certificate files can be renewed in
+ * place.
+ */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts, selfSigned, signedBy } from '@kv/rpc/testing';
@@ -6,7 +9,7 @@ import { ChaosMember } from '../chaos/chaos-cluster.js';
 import { temporaryDirectory } from '../daemon-process.js';
 import { LineProxy } from './line-proxy.js';
 
-const names = ['a', 'b', 'c'] as const;
+const NAMES = ['a', 'b', 'c'] as const;
 
 export class SecureCluster implements AsyncDisposable {
   readonly members: readonly ChaosMember[];
@@ -16,7 +19,7 @@ export class SecureCluster implements AsyncDisposable {
   #authorityCount = 0;
 
   static async open(): Promise<SecureCluster> {
-    const cluster = new SecureCluster(await freePorts(3 * names.length));
+    const cluster = new SecureCluster(await freePorts(3 * NAMES.length));
     try {
       await Promise.all(cluster.proxies.map((proxy) => proxy.start()));
       for (const member of cluster.members) member.start();
@@ -36,9 +39,9 @@ export class SecureCluster implements AsyncDisposable {
     this.trust('new');
     const portOf = (member: number, n: number): number => ports[3 * member + n] ?? 0;
     const url = (member: number, n: number): string => `https://127.0.0.1:${portOf(member, n)}`;
-    const initial = names.map((name, n) => `${name}=${url(n, 1)}`).join(',');
-    this.proxies = names.map((_, n) => new LineProxy(portOf(n, 2), portOf(n, 0)));
-    this.members = names.map((name, n) => {
+    const initial = NAMES.map((name, n) => `${name}=${url(n, 1)}`).join(',');
+    this.proxies = NAMES.map((_, n) => new LineProxy(portOf(n, 2), portOf(n, 0)));
+    this.members = NAMES.map((name, n) => {
       const args = [
         ...[`--name=${name}`, `--data-dir=${this.#path(name)}`, `--initial-cluster=${initial}`],
         ...[`--listen-client-urls=${url(n, 0)}`, `--advertise-client-urls=${url(n, 0)}`],
@@ -53,17 +56,20 @@ export class SecureCluster implements AsyncDisposable {
     });
   }
 
-  /** What the applications trust. */
+  /** The path of the CA bundle that the applications trust. */
   get authorityFile(): string {
     return this.#path('authorities.pem');
   }
 
-  /** New certificates for all members: for clients from a new authority, among themselves from the one that they have. */
+  /**
+   * Renews the certificates of all members. Those that clients see come from a new CA, while peer certificates keep
+   * their CA.
+   */
   renewMembers(): void {
     this.#authorityCount += 1;
     const authority = selfSigned(`authority ${this.#authorityCount}`);
     this.#write('new-authority.pem', authority.cert);
-    for (const name of names) {
+    for (const name of NAMES) {
       for (const [file, issuer] of [
         [name, authority],
         [`${name}-peer`, this.#peerAuthority],
@@ -75,7 +81,9 @@ export class SecureCluster implements AsyncDisposable {
     }
   }
 
-  /** Renews the bundle of the applications: with the authority of the members' certificates alone, or beside what is there. */
+  /**
+   * Updates the applications' CA bundle to hold only the members' new CA, or the new CA together with the earlier ones.
+   */
   trust(which: 'new' | 'both'): void {
     const added = readFileSync(this.#path('new-authority.pem'), 'utf8');
     const before = which === 'new' ? '' : readFileSync(this.authorityFile, 'utf8');
@@ -92,7 +100,7 @@ export class SecureCluster implements AsyncDisposable {
     return join(this.#directory.path, name);
   }
 
-  /** In one step, as tools that renew certificates do. */
+  /** Replaces a file atomically, as certificate renewal tools do. */
   #write(name: string, text: string): void {
     writeFileSync(this.#path(`${name}.next`), text, { mode: 0o600 });
     renameSync(this.#path(`${name}.next`), this.#path(name));

@@ -1,6 +1,6 @@
 /** Snapshots, leadership, versions and checks. */
 import type { Invocation } from '../runner.js';
-import { call, formats, printing } from './words.js';
+import { call, FORMATS, PRINTING } from './words.js';
 
 const snapshots: readonly Invocation[] = [
   call('snapshot'),
@@ -26,7 +26,7 @@ const leadership: readonly Invocation[] = [
 ];
 
 /** The member follows the target in its own time. */
-const versions = [/3\.[67]/g];
+const VERSIONS = [/3\.[67]/g];
 const downgrades: readonly Invocation[] = [
   ...['downgrade', 'downgrade bogus'].map((words) => call(words)),
   ...['validate', 'enable'].flatMap((verb) => [
@@ -37,10 +37,10 @@ const downgrades: readonly Invocation[] = [
     call(`downgrade ${verb} x`),
   ]),
   call('downgrade cancel'),
-  ...formats.map((format) => call(`downgrade validate 3.6 -w ${format}`)),
-  ...printing.flatMap((format) => [
-    call(`downgrade enable 3.6 -w ${format}`, { masks: versions, clusterVersion: '3.7.0' }),
-    call(`downgrade cancel -w ${format}`, { masks: versions }),
+  ...FORMATS.map((format) => call(`downgrade validate 3.6 -w ${format}`)),
+  ...PRINTING.flatMap((format) => [
+    call(`downgrade enable 3.6 -w ${format}`, { masks: VERSIONS, clusterVersion: '3.7.0' }),
+    call(`downgrade cancel -w ${format}`, { masks: VERSIONS }),
   ]),
 ];
 

@@ -1,24 +1,24 @@
 /** Members that do not answer, and global options that contradict each other. */
 import type { Invocation } from '../runner.js';
-import { call, took } from './words.js';
+import { call, TOOK } from './words.js';
 
-const dead = ['--endpoints={dead}', '--command-timeout=300ms'] as const;
+const DEAD = ['--endpoints={dead}', '--command-timeout=300ms'] as const;
 
 export const connections: readonly Invocation[] = [
   call('put foo bar'),
-  call(`get foo ${dead.join(' ')}`, { bare: true }),
-  call(`put foo bar ${dead.join(' ')}`, { bare: true }),
-  call(`del foo ${dead.join(' ')} -w json`, { bare: true }),
-  call(`member list ${dead.join(' ')}`, { bare: true }),
-  call(`endpoint health ${dead.join(' ')}`, { bare: true }),
-  call(`endpoint health ${dead.join(' ')} -w json`, { bare: true, masks: [took] }),
-  call(`endpoint status ${dead.join(' ')}`, { bare: true }),
-  call(`endpoint status ${dead.join(' ')} -w json`, { bare: true }),
-  call(`endpoint status ${dead.join(' ')} -w table`, { bare: true }),
-  call(`endpoint hashkv ${dead.join(' ')}`, { bare: true }),
-  call(`endpoint health --cluster ${dead.join(' ')}`, { bare: true }),
-  call(`defrag ${dead.join(' ')}`, { bare: true, masks: [took] }),
-  call(`lease grant 10 ${dead.join(' ')}`, { bare: true }),
+  call(`get foo ${DEAD.join(' ')}`, { bare: true }),
+  call(`put foo bar ${DEAD.join(' ')}`, { bare: true }),
+  call(`del foo ${DEAD.join(' ')} -w json`, { bare: true }),
+  call(`member list ${DEAD.join(' ')}`, { bare: true }),
+  call(`endpoint health ${DEAD.join(' ')}`, { bare: true }),
+  call(`endpoint health ${DEAD.join(' ')} -w json`, { bare: true, masks: [TOOK] }),
+  call(`endpoint status ${DEAD.join(' ')}`, { bare: true }),
+  call(`endpoint status ${DEAD.join(' ')} -w json`, { bare: true }),
+  call(`endpoint status ${DEAD.join(' ')} -w table`, { bare: true }),
+  call(`endpoint hashkv ${DEAD.join(' ')}`, { bare: true }),
+  call(`endpoint health --cluster ${DEAD.join(' ')}`, { bare: true }),
+  call(`defrag ${DEAD.join(' ')}`, { bare: true, masks: [TOOK] }),
+  call(`lease grant 10 ${DEAD.join(' ')}`, { bare: true }),
   call('get foo --endpoints=', { bare: true }),
   call('endpoint health --endpoints=', { bare: true }),
   call('get foo', { env: { ETCDCTL_ENDPOINTS: '{dead}' } }),

@@ -1,10 +1,10 @@
 /** `put`, `get` and `del`, in every format, and the mistakes that people and scripts make. */
 import type { Invocation } from '../runner.js';
-import { args, call, formats } from './words.js';
+import { args, call, FORMATS } from './words.js';
 
 const putAndGet: readonly Invocation[] = [
-  ...formats.map((format) => call(`put foo bar -w ${format}`)),
-  ...formats.map((format) => call(`put foo bar2 --prev-kv -w ${format}`)),
+  ...FORMATS.map((format) => call(`put foo bar -w ${format}`)),
+  ...FORMATS.map((format) => call(`put foo bar2 --prev-kv -w ${format}`)),
   call('put foo bar3 --prev-kv --hex'),
   call('put foo bar4 --prev-kv --hex -w fields'),
   call('put empty', { stdin: '' }),
@@ -25,8 +25,8 @@ const putAndGet: readonly Invocation[] = [
   args(['put', '--', '-k', '-v']),
   args(['put', 'k', '-v']),
   args(['put', 'uni\u00a0\u20ac\u{1f600}', 'a\tb\n"q"\\ \u2028\x7f']),
-  ...formats.map((format) => call(`get foo -w ${format}`)),
-  ...formats.map((format) => call(`get binary -w ${format}`)),
+  ...FORMATS.map((format) => call(`get foo -w ${format}`)),
+  ...FORMATS.map((format) => call(`get binary -w ${format}`)),
   call('get binary --hex'),
   call('get uni --prefix -w fields'),
   call('get uni --prefix -w json'),
@@ -84,7 +84,7 @@ const del: readonly Invocation[] = [
   call('put d2 2'),
   call('put d3 3'),
   call('put e1 1'),
-  ...formats.map((format) => call(`del d1 -w ${format} --prev-kv`)),
+  ...FORMATS.map((format) => call(`del d1 -w ${format} --prev-kv`)),
   call('put d1 1'),
   call('del d1 --prev-kv'),
   call('del nothing -w json'),

@@ -1,6 +1,6 @@
 /** `lease`, and keys that hang on one. */
 import type { Invocation } from '../runner.js';
-import { args, call, formats } from './words.js';
+import { args, call, FORMATS } from './words.js';
 
 export const leases: readonly Invocation[] = [
   call('lease grant 1000', { capture: /lease (?<lease>[0-9a-f]{16})/ }),
@@ -8,9 +8,9 @@ export const leases: readonly Invocation[] = [
   call('get leased -w json'),
   call('get leased -w fields'),
   call('get leased -w fields --hex'),
-  ...formats.map((format) => call(`lease list -w ${format}`)),
+  ...FORMATS.map((format) => call(`lease list -w ${format}`)),
   call('lease list -w fields --hex'),
-  ...formats.map((format) =>
+  ...FORMATS.map((format) =>
     call(`lease timetolive {lease} --keys -w ${format}`, {
       masks: [/(?<![0-9a-f])9[0-9]{2}(?![0-9a-f])/g],
     }),
@@ -18,7 +18,7 @@ export const leases: readonly Invocation[] = [
   call('lease timetolive {lease} --hex -w fields', {
     masks: [/(?<![0-9a-f])9[0-9]{2}(?![0-9a-f])/g],
   }),
-  ...formats.map((format) => call(`lease keep-alive {lease} --once -w ${format}`)),
+  ...FORMATS.map((format) => call(`lease keep-alive {lease} --once -w ${format}`)),
   call('lease timetolive 7'),
   call('lease timetolive 7 -w json'),
   call('lease keep-alive --once 7'),
@@ -37,7 +37,7 @@ export const leases: readonly Invocation[] = [
   call('lease grant 9000000001'),
   call('lease grant 0', { masks: [/[0-9a-f]{16}/g] }),
   args(['lease', 'grant', '--', '-5'], { masks: [/[0-9a-f]{16}/g] }),
-  ...formats.map((format) =>
+  ...FORMATS.map((format) =>
     call(`lease grant 50 -w ${format}`, {
       masks: [/lease [0-9a-f]{16}/g, /"ID" ?: ?[0-9]+/g],
     }),

@@ -1,6 +1,6 @@
 /** `endpoint`, `defrag`, `compaction` and the members of a cluster of one. */
 import type { Invocation } from '../runner.js';
-import { call, formats, took } from './words.js';
+import { call, FORMATS, TOOK } from './words.js';
 
 export const maintenance: readonly Invocation[] = [
   call('put foo 0'),
@@ -10,16 +10,16 @@ export const maintenance: readonly Invocation[] = [
   call('put foo 4'),
   call('put foo 5'),
   call('put foo 6'),
-  ...formats.map((format) => call(`member list -w ${format}`)),
+  ...FORMATS.map((format) => call(`member list -w ${format}`)),
   call('member list --hex -w json'),
   call('member list --hex -w fields'),
   call('member list --consistency s'),
   call('member list --consistency x'),
   call('mem li'),
-  ...formats.map((format) =>
-    call(`endpoint health -w ${format}`, { masks: [took, /(?:\xe2\x94\x80)+/g, / +/g] }),
+  ...FORMATS.map((format) =>
+    call(`endpoint health -w ${format}`, { masks: [TOOK, /(?:\xe2\x94\x80)+/g, / +/g] }),
   ),
-  ...formats.map((format) =>
+  ...FORMATS.map((format) =>
     call(`endpoint status -w ${format}`, {
       masks: [
         /[0-9.]+ [kM]?B/g,
@@ -32,7 +32,7 @@ export const maintenance: readonly Invocation[] = [
       ],
     }),
   ),
-  ...formats.map((format) => call(`endpoint hashkv -w ${format}`)),
+  ...FORMATS.map((format) => call(`endpoint hashkv -w ${format}`)),
   call('endpoint hashkv --rev 3'),
   call('endpoint hashkv --rev -1'),
   call('endpoint hashkv --rev 99999'),
@@ -42,10 +42,10 @@ export const maintenance: readonly Invocation[] = [
   call('endpoint --cluster hashkv'),
   call('endpoint bogus'),
   call('endpoint'),
-  ...formats.map((format) => call(`alarm list -w ${format}`)),
+  ...FORMATS.map((format) => call(`alarm list -w ${format}`)),
   call('alarm list extra'),
-  call('defrag', { masks: [took] }),
-  call('defrag --cluster', { masks: [took] }),
+  call('defrag', { masks: [TOOK] }),
+  call('defrag --cluster', { masks: [TOOK] }),
   call('compaction 5'),
   call('compaction 5'),
   call('compaction 99999'),

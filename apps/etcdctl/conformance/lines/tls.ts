@@ -9,7 +9,7 @@ function withFiles(options: Readonly<Record<string, string>>, endpoint: string):
   });
 }
 
-const nobody = 'https://{dead}';
+const NOBODY = 'https://{dead}';
 
 export const tls: readonly Invocation[] = [
   ...[
@@ -28,7 +28,7 @@ export const tls: readonly Invocation[] = [
     { cacert: 'bad.crt' },
     { cacert: 'text.pem' },
     { cacert: 'none.crt', cert: 'good.crt', key: 'bad.key' },
-  ].map((options) => withFiles(options, nobody)),
+  ].map((options) => withFiles(options, NOBODY)),
   // Files are looked at although this address needs none.
   withFiles({ cert: 'text.pem', key: 'text.pem' }, 'http://{dead}'),
 ];

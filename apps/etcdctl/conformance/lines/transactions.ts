@@ -1,13 +1,13 @@
 /** `txn`: what it reads from standard input, good and bad. */
 import type { Invocation } from '../runner.js';
-import { args, call, formats } from './words.js';
+import { args, call, FORMATS } from './words.js';
 
 function txn(lines: readonly string[], more: readonly string[] = []): Invocation {
   const stdin = lines.map((line) => `${line}\n`).join('');
   return args(['txn', ...more], { stdin });
 }
 
-const wholeTxn = [
+const WHOLE_TXN = [
   'mod("foo") > "0"',
   'value("foo") != "nothing"',
   '',
@@ -20,14 +20,14 @@ const wholeTxn = [
   'get foo',
   '',
 ];
-const goodTxn = wholeTxn.filter((line) => !line.includes('-w'));
+const goodTxn = WHOLE_TXN.filter((line) => !line.includes('-w'));
 
 export const transactions: readonly Invocation[] = [
   call('put foo bar'),
-  ...formats.map((format) => txn(goodTxn, ['-w', format])),
+  ...FORMATS.map((format) => txn(goodTxn, ['-w', format])),
   txn(goodTxn, ['-i']),
   txn(goodTxn, ['--hex']),
-  txn(wholeTxn),
+  txn(WHOLE_TXN),
   txn(['ver("foo") = "1000"', '', 'get foo', '', 'get foo', '']),
   txn(['c("nothing") = "0"', 'create("nothing") < "1"', '', '', '', '']),
   txn(['version("nothing") = "0"', '', '', '']),

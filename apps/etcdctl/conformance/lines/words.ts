@@ -1,12 +1,12 @@
 /** Short ways to write invocations. */
 import type { Invocation } from '../runner.js';
 
-export const formats = ['simple', 'json', 'fields', 'protobuf', 'table', 'xml'] as const;
+export const FORMATS = ['simple', 'json', 'fields', 'protobuf', 'table', 'xml'] as const;
 /** Formats that print what can be compared; the others are mistakes here. */
-export const printing = ['simple', 'json', 'fields', 'protobuf'] as const;
+export const PRINTING = ['simple', 'json', 'fields', 'protobuf'] as const;
 
 /** A duration as Go prints it. */
-export const took: RegExp = /[0-9.]+(?:ns|\xc2\xb5s|ms|s)/g;
+export const TOOK: RegExp = /[0-9.]+(?:ns|\xc2\xb5s|ms|s)/g;
 
 /** Words between blanks; `''` is an empty one. */
 export function call(words: string, more: Partial<Invocation> = {}): Invocation {

@@ -1,5 +1,5 @@
 /** How a lifecycle simulation ends when the product breaks a promise. */
-import type { ViolationKind } from '@kv/member/sim';
+import type { ViolationKind } from '@kv/simulator';
 
 /**
  * - `state`: a member serves another state than the model's.

@@ -1,4 +1,7 @@
-/** Goal: a large file goes to the disk as it is written, not all at once at its end, where others would wait for it. */
+/**
+ * Goal: a large file is synced in steps while it is written. One large sync at the end would delay other writers on the
+ * same disk.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import type * as promises from 'node:fs/promises';
 import { tmpdir } from 'node:os';

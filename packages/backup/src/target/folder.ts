@@ -1,13 +1,16 @@
-/** A folder of this machine, or one that several machines mount. */
+/** A backup target in a folder, either on a local disk or on a volume that several machines mount. */
 import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import type { BackupTarget, StoredFile } from './target.js';
 
-/** What is not whole yet. */
+/** The suffix of a file that is still being written. The file gets its final name by a rename. */
 const UNFINISHED = '.tmp';
-/** Bytes that wait for the disk at most: written all at once, they would hold up the syncs of a member on the same one. */
+/**
+ * A file is synced each time this many bytes have been written. One large sync at the end would delay the WAL syncs of
+ * a member on the same disk.
+ */
 const UNSYNCED_BYTES_MAX: number = 4 * 1024 * 1024;
 const LIST_ATTEMPTS = 3;
 
@@ -28,7 +31,8 @@ export class FolderTarget implements BackupTarget {
         const file = await stat(this.#pathOf(name)).catch(unlessMissing);
         if (file !== undefined) found.push({ name, bytes: file.size });
       }
-      // A file that has gone meanwhile may have been replaced by one that these names lack.
+      // If a listed file has disappeared, it may have been replaced by a file that this listing missed, so the folder
+      // is listed again.
       if (found.length < names.length && attempt < LIST_ATTEMPTS) continue;
       return found.sort((a, b) => (a.name < b.name ? -1 : 1));
     }
@@ -70,7 +74,7 @@ export class FolderTarget implements BackupTarget {
   async remove(name: string): Promise<void> {
     const path = this.#pathOf(name);
     await rm(path, { force: true });
-    // Of a folder that still holds something nothing is lost.
+    // Also remove the parent folder if it is empty now. `rmdir` fails harmlessly if it still holds files.
     await rmdir(dirname(path)).catch(() => undefined);
   }
 
@@ -85,12 +89,13 @@ export class FolderTarget implements BackupTarget {
   }
 
   close(): void {
-    // Nothing is open between calls.
+    // A folder target keeps no files open between calls.
   }
 
   async #names(): Promise<readonly string[]> {
     const options = { recursive: true, withFileTypes: true } as const;
-    // A folder that goes while it is listed is no sign of an empty target: that list fails.
+    // Only a missing root folder counts as an empty target. If a subfolder disappears during `readdir`, the listing
+    // fails instead of appearing empty.
     if ((await stat(this.address).catch(unlessMissing)) === undefined) return [];
     const entries = await readdir(this.address, options);
     return entries
@@ -104,13 +109,16 @@ export class FolderTarget implements BackupTarget {
   }
 }
 
-/** Another member may have removed it meanwhile. */
+/** Ignores `ENOENT` and rethrows any other error. Another member may remove a file at any time. */
 function unlessMissing(error: unknown): undefined {
   if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
   throw error;
 }
 
-/** Creates the folder and its parents durably: a synced file is lost with a folder whose own name was never synced. */
+/**
+ * Creates the folder and its parents durably. A power loss can lose a synced file if the directory entry of its folder
+ * was never synced.
+ */
 async function makeFolder(path: string): Promise<void> {
   const outermost = await mkdir(path, { recursive: true });
   if (outermost === undefined) return;
@@ -120,7 +128,7 @@ async function makeFolder(path: string): Promise<void> {
   }
 }
 
-/** A new name survives a power loss once the folder is flushed. Windows flushes files alone. */
+/** Syncs a folder, so that new names in it survive a power loss. Windows cannot sync folders. */
 async function syncFolder(path: string): Promise<void> {
   if (process.platform === 'win32') return;
   const folder = await open(path, 'r');

@@ -1,4 +1,4 @@
-/** From `--backup-dir` to the target that it names. */
+/** Opens the backup target that a `--backup-dir` value names: a folder or an S3 bucket. */
 import { join } from 'node:path';
 import { redactUrls } from '@kv/wire';
 import { BackupError } from '../errors.js';
@@ -8,8 +8,8 @@ import { parseBucket, S3Target } from './s3.js';
 import type { BackupTarget } from './target.js';
 
 /**
- * A folder, or `s3://bucket/prefix?endpoint=...`. `below`: a folder in it. BackupError `badAddress`, or `notInstalled` where the client of S3
- * is missing.
+ * `address` is the path of a folder, or `s3://bucket/prefix?endpoint=...`. `below` selects a subfolder of it. Throws
+ * BackupError `badAddress`, or `notInstalled` if the S3 client is missing.
  */
 export async function openTarget(
   address: string,
@@ -20,7 +20,8 @@ export async function openTarget(
     const bucket = parseBucket(address, below);
     return new S3Target(await loadS3(load), bucket);
   }
-  // A mistyped bucket must not become a folder on the member's own disk.
+  // Reject anything that looks like a URL. A mistyped bucket address must not silently become a folder on the member's
+  // own disk.
   if (/^(\w+:\/\/|s3:)/i.test(address)) {
     throw new BackupError(
       'badAddress',

@@ -1,11 +1,12 @@
 /**
- * The parts of the S3 client that we use. It is large, so it is loaded only when a backup is kept in a bucket. The package `kv`, the archive
- * and the image include it; a program that embeds this library installs it itself.
+ * Loads the AWS S3 client, and declares the parts of it that this package uses. The client is large, so it is loaded
+ * only when a backup is kept in a bucket. The package `kv`, the archive and the container image include it; a program
+ * that embeds this library must install it itself.
  */
 import { BackupError } from '../errors.js';
 
-/** What of all answers is read here. */
-export interface S3Answer {
+/** The fields that this package reads from S3 responses, merged over all commands. */
+export interface S3Response {
   readonly Contents?: readonly { readonly Key?: string; readonly Size?: number }[];
   readonly NextContinuationToken?: string;
   readonly IsTruncated?: boolean;
@@ -25,7 +26,7 @@ export interface S3Answer {
 
 export interface S3Client {
   readonly config: { region(): Promise<string> };
-  send(command: object, options?: { readonly abortSignal?: AbortSignal }): Promise<S3Answer>;
+  send(command: object, options?: { readonly abortSignal?: AbortSignal }): Promise<S3Response>;
   destroy(): void;
 }
 
@@ -36,7 +37,7 @@ export interface S3Package {
   readonly paginateListObjectsV2: (
     config: { readonly client: S3Client },
     input: Record<string, unknown>,
-  ) => AsyncIterable<S3Answer>;
+  ) => AsyncIterable<S3Response>;
   readonly GetObjectCommand: Command;
   readonly PutObjectCommand: Command;
   readonly DeleteObjectCommand: Command;
@@ -53,7 +54,7 @@ export type LoadPackage = (name: string) => Promise<unknown>;
 
 const NAME = '@aws-sdk/client-s3';
 
-/** BackupError `notInstalled` says what to install. */
+/** Imports the S3 client. If that fails, throws BackupError `notInstalled`, whose message says what to install. */
 export async function loadS3(load: LoadPackage = (name) => import(name)): Promise<S3Package> {
   try {
     return (await load(NAME)) as S3Package;

@@ -1,19 +1,25 @@
-/** The client for one bucket, in the region where that bucket turns out to be. */
+/**
+ * Sends the requests for one S3 bucket, and remembers the bucket's region once the server has redirected a request
+ * there.
+ */
 import type { S3Client, S3Package } from './s3-client.js';
 
 const CONNECT_MS = 10_000;
 /** How long a connection may stay silent before its request fails. */
 const IDLE_MS = 60_000;
-/** Amazon redirects from this region to a bucket's own, and most other servers accept it. */
+/**
+ * The region used when none is configured. Amazon redirects from it to the bucket's own region, and most other servers
+ * accept it.
+ */
 const DEFAULT_REGION = 'us-east-1';
 /** Statuses with which servers refuse a request that was sent to, or signed for, the wrong region. */
 const WRONG_REGION_STATUSES: ReadonlySet<number> = new Set([301, 307, 400]);
 
-/** What the SDK's errors say about the response. */
+/** The details of the HTTP response that the SDK attaches to its errors. */
 interface ResponseError {
   readonly $metadata?: { readonly httpStatusCode?: number };
   readonly $response?: { readonly headers?: Readonly<Record<string, string | undefined>> };
-  /** From the body of `AuthorizationHeaderMalformed`. */
+  /** The correct region, as named in the body of an `AuthorizationHeaderMalformed` error. */
   readonly Region?: string;
 }
 
@@ -24,7 +30,9 @@ interface ResponseError {
 export class S3Connection {
   readonly #sdk: S3Package;
   readonly #endpoint: string | undefined;
-  /** A client stays open after a redirect, because requests may still be using it. */
+  /**
+   * One client for each region. A client stays open after a redirect, because running requests may still be using it.
+   */
   readonly #clients = new Map<string, S3Client>();
   #region: string | undefined;
 
@@ -50,13 +58,16 @@ export class S3Connection {
     for (const client of this.#clients.values()) client.destroy();
   }
 
-  /** The region from the variables and files that all AWS programs read, else the default. */
+  /**
+   * Returns the region from the standard AWS environment variables and configuration files, or else the default region.
+   */
   async #configuredRegion(): Promise<string> {
     const client = new this.#sdk.S3Client({});
     try {
       return await client.config.region();
     } catch (error) {
-      // The SDK's error has no code. Any other error means that a region is set but invalid.
+      // The SDK's error for a missing region has no code, so its message is matched. Any other error means that a
+      // region is set but invalid.
       if (error instanceof Error && error.message === 'Region is missing') return DEFAULT_REGION;
       throw error;
     } finally {
@@ -71,7 +82,8 @@ export class S3Connection {
       new this.#sdk.S3Client({
         region,
         requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: IDLE_MS },
-        // Not every server knows the SDK's newer checksums. Uploads carry Content-MD5, and files have a digest of their own.
+        // Not every server supports the SDK's newer checksums. Uploads carry Content-MD5 instead, and every backup file
+        // ends with its own SHA-256.
         requestChecksumCalculation: 'WHEN_REQUIRED',
         responseChecksumValidation: 'WHEN_REQUIRED',
         ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true }),
@@ -86,6 +98,6 @@ function regionNamedBy(error: unknown): string | undefined {
   const { $metadata, $response, Region } = error as ResponseError;
   if (!WRONG_REGION_STATUSES.has($metadata?.httpStatusCode ?? 0)) return undefined;
   const region = $response?.headers?.['x-amz-bucket-region'] ?? Region;
-  // The region becomes part of a host name.
+  // Validate the name that the server sent, because the SDK makes the region part of a host name.
   return region !== undefined && /^[a-z0-9-]{1,63}$/i.test(region) ? region : undefined;
 }

@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { awsVariables } from '../../test/moto.js';
+import { AWS_VARIABLES } from '../../test/moto.js';
 import { openTarget } from './open-target.js';
 import type { BackupTarget } from './target.js';
 
@@ -49,7 +49,7 @@ afterAll(() => {
   server.close();
 });
 beforeEach(async () => {
-  for (const [name, value] of Object.entries(awsVariables)) vi.stubEnv(name, value);
+  for (const [name, value] of Object.entries(AWS_VARIABLES)) vi.stubEnv(name, value);
   requests = [];
   const { port } = server.address() as AddressInfo;
   target = await openTarget(`s3://bucket/p?endpoint=http://127.0.0.1:${port}`);
@@ -79,7 +79,7 @@ function listing(response: ServerResponse, name: string, more = ''): void {
 const continuation = (isTruncated: boolean, token: string): string =>
   `<IsTruncated>${String(isTruncated)}</IsTruncated><NextContinuationToken>${token}</NextContinuationToken>`;
 
-/** Takes uploads as a bucket with Object Lock does: only with the right checksum. */
+/** A handler that, like a bucket with Object Lock, accepts an upload only if it has the correct checksum. */
 const lockedBucket: Handler = ({ method, query, headers, body }, response) => {
   if (method === 'POST' && query.has('uploads')) {
     xml(response, 'InitiateMultipartUploadResult', '<UploadId>upload</UploadId>');

@@ -1,4 +1,7 @@
-/** A bucket as a target. Method: the contract suite, against moto where it is installed; addresses and a missing client without it. */
+/**
+ * Tests the S3 target. The contract suite runs against moto, an S3 mock server, if that is installed. The tests of
+ * addresses and of a missing SDK need no server.
+ */
 import { Readable } from 'node:stream';
 import {
   CreateBucketCommand,
@@ -58,10 +61,12 @@ describe.skipIf(!isMotoInstalled)('a bucket', () => {
 it('reads the address of a bucket', () => {
   expect(parseBucket('s3://b', '')).toEqual({ bucket: 'b', prefix: '', endpoint: undefined });
   expect(parseBucket('s3://b/a/c/?endpoint=http://127.0.0.1:1', 'd')).toEqual({
-    ...{ bucket: 'b', prefix: 'a/c/d/', endpoint: 'http://127.0.0.1:1' },
+    bucket: 'b',
+    prefix: 'a/c/d/',
+    endpoint: 'http://127.0.0.1:1',
   });
   for (const address of ['s3://', 's3:///a', 's3://b?region=x', 's3://b?endpoint=here']) {
-    expect(() => parseBucket(address, '')).toThrow('is no address of a bucket');
+    expect(() => parseBucket(address, '')).toThrow('is not a bucket address');
   }
 });
 

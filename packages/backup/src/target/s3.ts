@@ -1,8 +1,11 @@
-/** A bucket of S3, or of what speaks its protocol. An object appears when all of it is there, also one that is sent in parts. */
+/**
+ * A backup target in a bucket of Amazon S3 or a compatible server. S3 makes an object visible only when it is complete,
+ * even if it is uploaded in parts.
+ */
 import { errorOf } from '@kv/member';
 import { redactUrls } from '@kv/wire';
 import { BackupError } from '../errors.js';
-import type { S3Answer, S3Client, S3CommandName, S3Package } from './s3-client.js';
+import type { S3Response, S3Client, S3CommandName, S3Package } from './s3-client.js';
 import { S3Connection } from './s3-connection.js';
 import { partsOf, type Part } from './s3-parts.js';
 import type { BackupTarget, StoredFile } from './target.js';
@@ -12,13 +15,16 @@ const FRUITLESS_DOWNLOADS_MAX = 5;
 
 export interface BucketAddress {
   readonly bucket: string;
-  /** Of all keys; empty, or with a slash at its end. */
+  /** The prefix of all object keys. It is either empty or ends with a slash. */
   readonly prefix: string;
-  /** Where it is not Amazon's. */
+  /** The URL of an S3-compatible server; undefined for Amazon S3. */
   readonly endpoint: string | undefined;
 }
 
-/** `s3://bucket/prefix?endpoint=http://host:port`. BackupError `badAddress`. */
+/**
+ * Parses an address of the form `s3://bucket/prefix?endpoint=http://host:port`, and appends the folder `below` to its
+ * prefix. Throws BackupError `badAddress`.
+ */
 export function parseBucket(address: string, below: string): BucketAddress {
   // Credentials never come from the address. They are dropped here, so that no message, and no error of the SDK, can show them.
   const withoutUser = address.replace(/^s3:\/\/(?:[^/?:]*:[^?]*|[^/?]*)@/, 's3://');
@@ -29,10 +35,7 @@ export function parseBucket(address: string, below: string): BucketAddress {
   parameters.delete('endpoint');
   if (bucket === '' || parameters.size > 0 || (endpoint !== undefined && !URL.canParse(endpoint))) {
     const form = 's3://bucket/prefix or s3://bucket/prefix?endpoint=http://host:port';
-    throw new BackupError(
-      'badAddress',
-      `${redactUrls(address)} is no address of a bucket: ${form}`,
-    );
+    throw new BackupError('badAddress', `${redactUrls(address)} is not a bucket address: ${form}`);
   }
   const folders = [...path.split('/'), ...below.split('/')].filter((name) => name !== '');
   return { bucket, prefix: folders.map((name) => `${name}/`).join(''), endpoint };
@@ -45,7 +48,7 @@ export class S3Target implements BackupTarget {
   readonly #prefix: string;
   readonly #bucket: { readonly Bucket: string };
 
-  /** Credentials and region come from the variables and files that all programs of AWS read. */
+  /** The credentials and the region come from the standard AWS environment variables and configuration files. */
   constructor(sdk: S3Package, { bucket, prefix, endpoint }: BucketAddress) {
     this.address = `s3://${bucket}/${prefix}`;
     this.#sdk = sdk;
@@ -79,7 +82,10 @@ export class S3Target implements BackupTarget {
     });
   }
 
-  /** A download that breaks off is resumed where it stopped, provided that the object is still the same. */
+  /**
+   * Downloads an object. If the connection breaks, the download resumes where it stopped, provided that the object is
+   * unchanged.
+   */
   async *read(name: string): AsyncGenerator<Uint8Array> {
     let response = await this.#send('GetObjectCommand', this.#key(name));
     const { ETag, ContentLength } = response;
@@ -107,7 +113,8 @@ export class S3Target implements BackupTarget {
       }
       const rest = { ...this.#key(name), Range: `bytes=${received}-`, IfMatch: ETag };
       response = await this.#send('GetObjectCommand', rest);
-      // A server that ignores either header would make us join bytes that do not belong together.
+      // Check that the server honoured `Range` and `If-Match`. Otherwise the resumed download would join bytes that do
+      // not belong together.
       const isRest = received === 0 || response.ContentRange?.startsWith(`bytes ${received}-`);
       if (isRest !== true || response.ETag !== ETag) {
         response.Body?.destroy();
@@ -138,7 +145,8 @@ export class S3Target implements BackupTarget {
       sent.push({ PartNumber, ETag });
     };
     try {
-      // The first part waits until it is known whether there is a second: a file of one part takes a single request.
+      // The first part is held back until it is known whether a second follows. A file with only one part is sent in a
+      // single PutObject request.
       let first: Part | undefined;
       for await (const part of partsOf(chunks, expectedBytes)) {
         if (first === undefined && sent.length === 0) {
@@ -157,7 +165,7 @@ export class S3Target implements BackupTarget {
         await this.#send('PutObjectCommand', whole, signal);
       }
     } catch (error) {
-      // If this fails too, `sweep` removes the parts later.
+      // Abort the multipart upload. If that fails too, `sweep` removes its parts later.
       if (upload !== undefined) {
         await this.#send('AbortMultipartUploadCommand', upload).catch(() => undefined);
       }
@@ -169,7 +177,10 @@ export class S3Target implements BackupTarget {
     await this.#send('DeleteObjectCommand', this.#key(name));
   }
 
-  /** The SDK has no paginator for this listing. */
+  /**
+   * Aborts the multipart uploads that began before `beforeMs`. The pages are requested by hand, because the SDK has no
+   * paginator for this listing.
+   */
   async sweep(beforeMs: number): Promise<void> {
     const markers = new Set<string>();
     for (let from = {}; ;) {
@@ -181,7 +192,8 @@ export class S3Target implements BackupTarget {
       }
       const { IsTruncated, NextKeyMarker: KeyMarker, NextUploadIdMarker: UploadIdMarker } = page;
       const marker = JSON.stringify([KeyMarker, UploadIdMarker]);
-      // Where a server does not say how to continue, the next sweep finds the rest.
+      // Also stop if the server repeats a pagination marker, which would loop forever. The next call of `sweep` finds
+      // the remaining uploads.
       if (IsTruncated !== true || markers.has(marker)) return;
       markers.add(marker);
       from = { KeyMarker, UploadIdMarker };
@@ -200,7 +212,7 @@ export class S3Target implements BackupTarget {
     command: S3CommandName,
     input: Readonly<Record<string, unknown>>,
     signal?: AbortSignal,
-  ): Promise<S3Answer> {
+  ): Promise<S3Response> {
     return this.#run((client) => {
       signal?.throwIfAborted();
       const request = new this.#sdk[command]({ ...this.#bucket, ...input });
@@ -208,7 +220,9 @@ export class S3Target implements BackupTarget {
     });
   }
 
-  /** Errors name the bucket: those of the client do not. */
+  /**
+   * Runs a request, and adds the bucket's address to the message of any error, because the SDK's errors do not name it.
+   */
   async #run<T>(request: (client: S3Client) => Promise<T>): Promise<T> {
     try {
       return await this.#connection.run(request);
@@ -219,7 +233,10 @@ export class S3Target implements BackupTarget {
   }
 }
 
-/** A listing that cannot be continued must fail: a part of it would hide the newest files from a restore. */
+/**
+ * Throws if a truncated listing has no new continuation token. A partial listing would hide the newest files from a
+ * restore.
+ */
 function checkContinuation(token: string, used: Set<string>): void {
   if (token === '' || used.has(token)) {
     throw new Error('the server cut the listing short without a new continuation token');

@@ -1,4 +1,4 @@
-/** All targets are alike. Method: the contract suite on each. */
+/** Goal: the backup targets behave alike. Method: the same contract suite runs against each of them. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

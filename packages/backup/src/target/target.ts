@@ -1,22 +1,31 @@
-/** Where a backup is kept, as a port: files that appear only whole, and never change. `targetContract` in `../testing` is its executable form. */
+/**
+ * The interface to the storage that holds a backup, such as a folder or a bucket. Files become visible only when they
+ * are complete, and are never modified in place. `targetContract` in `../testing` tests an implementation.
+ */
 
 export interface StoredFile {
-  /** Its path below the target, with `/` between folders. */
+  /** The path of the file relative to the target, with `/` between folders. */
   readonly name: string;
   readonly bytes: number;
 }
 
 export interface BackupTarget {
-  /** For messages. */
+  /** The path or URL of the target, for use in messages. */
   readonly address: string;
-  /** Files whose names follow `after`, in the order of their bytes. A target where nothing was written is empty. */
+  /**
+   * Lists the files whose names sort after `after`, in byte order. A target to which nothing was written yet has no
+   * files.
+   */
   list(after?: string): Promise<readonly StoredFile[]>;
-  /** The content; rejects when there is no such file. */
+  /** Streams the contents of a file. The stream fails if there is no such file. */
   read(name: string): AsyncIterable<Uint8Array>;
   /**
-   * Resolves when the file is durable; until then nobody sees it, whatever happens. Takes the place of one of the same name. Rejects with
-   * what the chunks throw, too. The chunks are read one by one, at the pace of the target. `expectedBytes` is an estimate of the size, by
-   * which a bucket sizes the parts of its upload; a wrong one does not change what is written.
+   * Writes a file, replacing any file of the same name, and resolves when it is durable. An incomplete file is never
+   * visible, even after a crash. If `chunks` throws, the write rejects with that error. Chunks are read one at a time,
+   * as fast as the target accepts them.
+   *
+   * `expectedBytes` is an estimate of the size, from which a bucket chooses the part size of its upload. A wrong
+   * estimate does not change what is written.
    */
   write(
     name: string,
@@ -24,9 +33,9 @@ export interface BackupTarget {
     signal: AbortSignal,
     expectedBytes?: number,
   ): Promise<void>;
-  /** No error where there is none. */
+  /** Deletes a file. It is not an error if the file does not exist. */
   remove(name: string): Promise<void>;
-  /** Removes what is left of files that never became whole, and were begun before this time in milliseconds since 1970. */
+  /** Deletes the remains of incomplete writes that began before this time, in milliseconds since 1970. */
   sweep(beforeMs: number): Promise<void>;
   close(): void;
 }

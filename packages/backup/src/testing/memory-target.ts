@@ -1,10 +1,10 @@
-/** A target in memory, which a test can let fail, wait or lose bits. */
+/** A backup target in memory, which a test can make fail, hang or corrupt a file. */
 import type { BackupTarget, StoredFile } from '../target/target.js';
 
 export class MemoryTarget implements BackupTarget {
   readonly address: string = 'memory';
   readonly files: Map<string, Buffer> = new Map();
-  /** Awaited before each write and each list; rejects to let it fail. */
+  /** A hook that is awaited before each write and each listing. If it rejects, that call fails. */
   obstacle: () => Promise<void> = () => Promise.resolve();
 
   async list(after: string = ''): Promise<readonly StoredFile[]> {
@@ -39,7 +39,7 @@ export class MemoryTarget implements BackupTarget {
   }
 
   close(): void {
-    // Its files stay: another member may open it.
+    // The files are kept, because another member of the test may use the same target.
   }
 
   flipBit(name: string, bit: number): void {

@@ -1,4 +1,7 @@
-/** What every target does. Run by the tests of each; vitest's functions are passed, as no shipped code imports it. */
+/**
+ * The test suite that every `BackupTarget` must pass. The caller passes in vitest's functions, because shipped code
+ * must not import vitest.
+ */
 import type { BackupTarget } from '../target/target.js';
 
 interface Expectation {
@@ -17,7 +20,7 @@ async function* chunksOf(...texts: readonly string[]): AsyncGenerator<Uint8Array
   for (const text of texts) yield await Promise.resolve(Buffer.from(text));
 }
 
-/** `open`: a new and empty one for each call. */
+/** Declares the tests. `open` must return a new, empty target on each call. */
 export function targetContract(
   open: () => Promise<BackupTarget>,
   { it, expect }: TestFunctions,

@@ -18,9 +18,9 @@ import { Contents, type KeyChange } from './contents.js';
 import type { ChangeFeed, CacheSource } from './source.js';
 
 /** Pause between two requests for progress while somebody waits for a revision, milliseconds. */
-const progressPauseMs = 100;
+const PROGRESS_PAUSE_MS = 100;
 /** Longest wait for a revision unless told otherwise, milliseconds. */
-const timeoutMsDefault = 5_000;
+const TIMEOUT_MS_DEFAULT = 5_000;
 
 export interface CacheOptions {
   /** Bounds of what is held; beyond them the cache fails with `limit`. Default 1 000 000 keys, 256 MiB. */
@@ -150,7 +150,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     try {
       await this.#reach(
         revision,
-        { ...limits, timeoutMs: limits.timeoutMs ?? timeoutMsDefault },
+        { ...limits, timeoutMs: limits.timeoutMs ?? TIMEOUT_MS_DEFAULT },
         false,
       );
     } finally {
@@ -176,7 +176,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     if (this.#state === 'ready' && !this.#isOutdated && this.revision >= revision) return;
     const { clock } = this.#source.ambient;
     const what = (): string => `the cache, at revision ${this.revision}, did not reach ${revision}`;
-    using scope = new WaitScope(clock, timeoutMs, what, signal);
+    const scope = new WaitScope(clock, timeoutMs, what, signal);
     let waiter: Waiter | undefined;
     const reached = new Promise<void>((resolve, reject) => {
       waiter = { revision, endsAtRestore, resolve, reject };
@@ -186,25 +186,30 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
       await unlessAborted(reached, scope.signal);
     } finally {
       if (waiter !== undefined) this.#waiters.delete(waiter);
+      scope[Symbol.dispose]();
     }
   }
 
   /** Resolves when the cache holds all that was acknowledged before the call; with the revision that it then has at least. */
   async sync(limits: WaitLimits = {}): Promise<number> {
     this.#throwIfEnded();
-    const { timeoutMs = timeoutMsDefault } = checked(limits, 'wait');
+    const { timeoutMs = TIMEOUT_MS_DEFAULT } = checked(limits, 'wait');
     const { clock } = this.#source.ambient;
     const what = (): string => 'the cache did not catch up';
-    using scope = new WaitScope(clock, timeoutMs, what, limits.signal, this.#lifetime.signal);
-    const before = this.revision;
-    const revision = await this.#source.latestRevision(scope.signal);
-    // A linearizable read is never behind what was seen before it began, unless the store was restored. The watch may not have noticed that yet.
-    if (revision < before && revision < this.revision && !this.#isOutdated) {
-      this.#isOutdated = true;
-      this.#following?.abort(restoredError(before, revision));
+    const scope = new WaitScope(clock, timeoutMs, what, limits.signal, this.#lifetime.signal);
+    try {
+      const before = this.revision;
+      const revision = await this.#source.latestRevision(scope.signal);
+      // A linearizable read is never behind what was seen before it began, unless the store was restored. The watch may not have noticed that yet.
+      if (revision < before && revision < this.revision && !this.#isOutdated) {
+        this.#isOutdated = true;
+        this.#following?.abort(restoredError(before, revision));
+      }
+      await this.waitFor(revision, { signal: scope.signal, timeoutMs: Infinity });
+      return revision;
+    } finally {
+      scope[Symbol.dispose]();
     }
-    await this.waitFor(revision, { signal: scope.signal, timeoutMs: Infinity });
-    return revision;
   }
 
   /** Ends the watch; reads and waits then fail with `closed`. Idempotent. */
@@ -310,7 +315,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
   #askProgress(): void {
     this.#feed?.requestProgress();
     const { clock } = this.#source.ambient;
-    this.#progressTimer ??= clock.after(progressPauseMs, () => {
+    this.#progressTimer ??= clock.after(PROGRESS_PAUSE_MS, () => {
       this.#progressTimer = undefined;
       if (this.#waitersForProgress > 0) this.#askProgress();
     });
@@ -322,7 +327,11 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     this.#error =
       state === 'failed'
         ? cause
-        : new KvError('closed', 'the cache is closed', { outcome: 'definite', cause });
+        : new KvError('closed', 'the cache is closed', {
+            outcome: 'definite',
+            cause,
+            remedy: 'Open a new cache.',
+          });
     for (const waiter of this.#waiters) waiter.reject(this.#error);
     this.#waiters.clear();
     this.#progressTimer?.cancel();

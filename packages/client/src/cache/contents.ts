@@ -3,12 +3,13 @@
  *
  * Invariants: `#keys` is sorted and has exactly the keys of `#kvs`; `revision` falls only with the listing of a restored store. After a throw the contents are of no use.
  */
+import { isSameBytes, latin1 } from '../calls/bytes.js';
 import { KvError } from '../calls/errors.js';
 import type { KeyValue } from '../data/key-value.js';
 import type { WatchEvent } from '../watch/watch.js';
 
 /** Bytes counted for a pair beside its key and value: the objects that hold them. */
-const overheadBytes = 200;
+const OVERHEAD_BYTES = 200;
 
 export interface ContentLimits {
   readonly keysMax: number;
@@ -59,7 +60,7 @@ export class Contents<Value> {
   }
 
   find(key: Uint8Array): KeyValue<Value> | undefined {
-    return this.#kvs.get(textOf(key));
+    return this.#kvs.get(latin1(key));
   }
 
   /** All pairs in byte order. The array is never changed afterwards: it stays as it was at this revision. */
@@ -79,7 +80,7 @@ export class Contents<Value> {
     const changes: KeyChange<Value>[] = [];
     let bytes = 0;
     for (const kv of listed) {
-      const key = textOf(kv.key);
+      const key = latin1(kv.key);
       const before = this.#kvs.get(key);
       // What did not change stays the same object.
       const after = before !== undefined && isSamePair(before, kv) ? before : kv;
@@ -105,7 +106,7 @@ export class Contents<Value> {
     const changes: KeyChange<Value>[] = [];
     for (const { type, kv } of events) {
       if (kv.modRevision <= this.#revision) continue;
-      const key = textOf(kv.key);
+      const key = latin1(kv.key);
       const before = kvs.get(key);
       const after = type === 'put' ? kv : undefined;
       this.#bytes += (after === undefined ? 0 : sizeOf(after)) - (before ? sizeOf(before) : 0);
@@ -143,17 +144,12 @@ export function isSamePair(a: KeyValue<unknown>, b: KeyValue<unknown>): boolean 
     a.createRevision === b.createRevision &&
     a.version === b.version &&
     a.lease === b.lease &&
-    Buffer.compare(a.bytes, b.bytes) === 0
+    isSameBytes(a.bytes, b.bytes)
   );
 }
 
-/** One character per byte: `<` is byte order. */
-function textOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
-}
-
 function sizeOf({ key, bytes }: KeyValue<unknown>): number {
-  return overheadBytes + 2 * key.length + bytes.length;
+  return OVERHEAD_BYTES + 2 * key.length + bytes.length;
 }
 
 /** Index of the first of `keys`, which are sorted, that is not below `key`. */

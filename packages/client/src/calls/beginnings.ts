@@ -4,7 +4,7 @@
  */
 
 /** Longest time that a watch holds up writes, milliseconds of the machine: a member that hangs must not stop all others. */
-const holdMsMax = 500;
+const HOLD_MS_MAX = 500;
 
 export class Beginnings {
   readonly #all = new Set<Promise<void>>();
@@ -15,7 +15,7 @@ export class Beginnings {
 
   add(beginning: Promise<unknown>): void {
     const begun = new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, holdMsMax);
+      const timer = setTimeout(resolve, HOLD_MS_MAX);
       const done = (): void => {
         clearTimeout(timer);
         resolve();

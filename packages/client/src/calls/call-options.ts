@@ -8,6 +8,7 @@
 import { checkChoice, checkName, checkRecord, isMisspelling, wrongArgument } from './arguments.js';
 import { refuseForeignNames } from './foreign-names.js';
 import { checkTimeout } from './options.js';
+import { platform } from './platform.js';
 import type { CallSettings } from './settings.js';
 
 type Check = (name: string, value: unknown) => unknown;
@@ -104,6 +105,8 @@ export type OptionsKind =
   | 'wait'
   | 'stream'
   | 'get'
+  | 'getMany'
+  | 'counter.add'
   | 'range'
   | 'put'
   | 'update'
@@ -132,6 +135,8 @@ const shapes: Readonly<Record<OptionsKind, Readonly<Record<string, Check>>>> = {
   wait,
   stream: stoppable,
   get,
+  getMany: { ...call, revision: whole, serializable: flag, keysOnly: flag },
+  'counter.add': { ...wait, ttlSeconds: seconds },
   range: { ...get, pageCountMax: number, pageBytes: number, stream: flag },
   put,
   update: { ...put, attemptsMax: number },
@@ -159,7 +164,13 @@ const shapes: Readonly<Record<OptionsKind, Readonly<Record<string, Check>>>> = {
   acquire,
   lock: { ...acquire, value: bytes },
   'barrier.hold': { ...call, lease: unchecked },
-  'queue.add': { ...call, priority: unchecked, id: checkName },
+  'queue.add': {
+    ...call,
+    priority: unchecked,
+    id: checkName,
+    delaySeconds: number,
+    runAt: unchecked,
+  },
   'queue.take': { ...acquire, attemptsMax: bound, retryDelaySeconds: whole },
   register: { ...stoppable, ...expiry, address: text, id: checkName, metadata: unchecked },
   subscribe: {
@@ -184,7 +195,7 @@ const restrictions: Readonly<Partial<Record<OptionsKind, readonly string[]>>> = 
 };
 
 /** Names by which other clients turn a key into a range. */
-const selectorNames: ReadonlySet<string> = new Set([
+const SELECTOR_NAMES: ReadonlySet<string> = new Set([
   'prefix',
   'isPrefix',
   'withPrefix',
@@ -202,7 +213,7 @@ const selectorNames: ReadonlySet<string> = new Set([
 const commonNames: ReadonlySet<string> = new Set([...Object.keys(call), 'endpoints']);
 
 const warned = new Set<string>();
-const warningsMax = 100;
+const WARNINGS_MAX = 100;
 
 /**
  * Returns `options` if they fit this kind of call. Throws `TypeError`, or `KvError` of code `config` for the option name of another client. `keys` is
@@ -224,7 +235,8 @@ export function checked<Options>(options: Options, kind: OptionsKind, keys?: unk
 function checkUnknown(name: string, value: unknown, kind: OptionsKind, keys: unknown): void {
   const isWatch = kind === 'watch' || kind === 'listThenWatch';
   refuseForeignNames({ [name]: value }, isWatch ? 'watch' : 'call');
-  if (keys !== undefined && selectorNames.has(name)) {
+  if (kind === 'queue.add' || kind === 'counter.add') refuseForeignNames({ [name]: value }, kind);
+  if (keys !== undefined && SELECTOR_NAMES.has(name)) {
     const isInSelector = typeof keys === 'object' && keys !== null && name in keys;
     if (isInSelector || value === false) return;
     throw new TypeError(
@@ -240,10 +252,23 @@ function checkUnknown(name: string, value: unknown, kind: OptionsKind, keys: unk
   if (meant !== undefined) {
     throw new TypeError(`there is no option \`${name}\`: did you mean \`${meant}\`?`);
   }
-  const warning = `the option \`${name}\` is ignored; this call takes ${Object.keys(shapes[kind]).join(', ')}`;
-  if (warned.has(warning) || warned.size >= warningsMax) return;
+  warnOnce(
+    `the option \`${name}\` is ignored; this call takes ${Object.keys(shapes[kind]).join(', ')}`,
+  );
+}
+
+/** For a method that creates a recipe and takes no options. Other surplus arguments, such as the index that `map` passes, are no slip. */
+export function warnOfOptions(method: string, surplus: unknown): void {
+  if (typeof surplus !== 'object' || surplus === null) return;
+  warnOnce(
+    `the options of \`${method}\` are ignored; pass options to the methods of its result, and a codec to \`withCodec\``,
+  );
+}
+
+function warnOnce(warning: string): void {
+  if (warned.has(warning) || warned.size >= WARNINGS_MAX) return;
   warned.add(warning);
-  process.emitWarning(warning, 'KvClientWarning');
+  platform.warn(warning);
 }
 
 /** The options that concern the request itself, for the other requests that a method sends on the caller's behalf. */

@@ -1,36 +1,40 @@
 /** One unary call: pick a connection, token, deadline, retry policy (invariants C1 and C2). */
-import {
-  RpcCode,
-  StatusError,
-  type CallOptions,
-  type Channel,
-  type Endpoint,
-  type LargeResponseListener,
-} from '@kv/rpc/client';
+import type { CallOptions, Channel, Endpoint, LargeResponseListener } from '@kv/rpc/client';
+import { RpcCode, StatusError } from '@kv/rpc/port';
 import { pause } from './clock.js';
 import { CallScope, DeadlineReached } from './deadline.js';
 import { withOutcome } from './errors.js';
 import { hedgedRead } from './hedge.js';
 import type { Hooks } from './hooks.js';
+import { IdempotencySupport, notSent } from './idempotency-support.js';
+import { IdempotencyKeys, KeyedWrite, takesKey } from './keyed-write.js';
 import type { CheckedOptions } from './options.js';
 import type { Lent, Pool } from './pool.js';
-import { attemptsMax, isRead, mayHedge, mayRepeat, outcomeOf, pauseBeforeMs } from './retry.js';
+import {
+  ATTEMPTS_MAX,
+  isRead,
+  mayHedge,
+  mayRepeat,
+  outcomeOf,
+  pauseBeforeMs,
+  pauseBeforeRetryMs,
+} from './retry.js';
 import { isRenewable, type TokenSource } from './token.js';
 import { unlessAborted } from './wait.js';
 
 /** Version of the API that we speak, as every call tells the server. */
-const clientApiVersion = '3.7';
+const CLIENT_API_VERSION = '3.7';
 /** New tokens in one call: a server that refuses each one must not keep us busy for ever. */
-const renewalsMax = 3;
+const RENEWALS_MAX = 3;
 /** A read that waits for one endpoint this part of its time asks another. */
-const readAttemptPart = 1 / 3;
-const readAttemptMsMin = 1_000;
-const readAttemptMsMax = 10_000;
+const READ_ATTEMPT_PART = 1 / 3;
+const READ_ATTEMPT_MS_MIN = 1_000;
+const READ_ATTEMPT_MS_MAX = 10_000;
 /** No read is repeated on a new connection sooner than this. */
-const hedgeMsMin = 250;
+const HEDGE_MS_MIN = 250;
 
 /** So much earlier than here a call's time limit may be over at the server, whose clock runs at another speed and whose timers are others. */
-const limitSlackMs = 50;
+const LIMIT_SLACK_MS = 50;
 
 type Metadata = CallOptions['metadata'];
 
@@ -50,6 +54,8 @@ export interface Call {
   isInParts: boolean;
   /** Whether the request may have left. */
   handedOver: boolean;
+  /** Set if the call is a write that gets an idempotency key where the cluster takes one. */
+  write: KeyedWrite | undefined;
   attempts: number;
   endpoint: Endpoint | undefined;
 }
@@ -59,6 +65,8 @@ export class Caller {
   readonly #pool: Pool;
   readonly #token: TokenSource;
   readonly #hooks: Hooks;
+  readonly #support: IdempotencySupport;
+  readonly #keys = new IdempotencyKeys();
   /** Of calls to which no hook adds a header: one list for all, so that a transport knows it again. */
   #common: { readonly token: string | undefined; readonly metadata: Metadata } | undefined;
 
@@ -67,23 +75,35 @@ export class Caller {
     this.#pool = pool;
     this.#token = token;
     this.#hooks = hooks;
+    this.#support = new IdempotencySupport(options.clock);
+  }
+
+  connectionChanged(endpoint: Endpoint): void {
+    this.#support.forget(endpoint);
   }
 
   /** Rejects with `StatusError`, `KvError` (no connection) or the reason of the scope's signal. */
   async send(call: Call): Promise<Uint8Array> {
     const { clock, onFailedAttempt } = this.#options;
     let renewals = 0;
+    if (this.#options.exactlyOnce && takesKey(call.path, call.headers)) {
+      call.write = new KeyedWrite(this.#keys);
+    }
     for (let attempt = 0; ; attempt++) {
       call.attempts = attempt;
-      const pauseMs = pauseBeforeMs(attempt, this.#endpointCount(call), this.#options.random());
+      const pauseOf = call.write?.isRetry === true ? pauseBeforeRetryMs : pauseBeforeMs;
+      const pauseMs = pauseOf(attempt, this.#endpointCount(call), this.#options.random());
       if (pauseMs > 0) await pause(pauseMs, call.scope.signal, clock);
       const token = await this.#tokenFor(call);
       try {
         call.attempts = attempt + 1;
         return await this.#attempt(call, token);
       } catch (error) {
+        const next = error instanceof StatusError ? call.write?.failed(error) : undefined;
         if (error instanceof StatusError && outcomeOf(error) === 'definite')
           call.handedOver = false;
+        // However this attempt has ended, an earlier one may have been applied.
+        if (call.write?.isRetry === true) call.handedOver = true;
         const failure = {
           methodPath: call.path,
           attempt,
@@ -91,17 +111,19 @@ export class Caller {
           error: this.#reason(error),
         };
         onFailedAttempt(failure);
-        if (!(error instanceof StatusError) || attempt + 1 >= attemptsMax || call.isInParts)
-          throw error;
+        // A write with a key is retried until its deadline, however many attempts that takes.
+        const isLast = attempt + 1 >= ATTEMPTS_MAX && next !== 'retry';
+        if (!(error instanceof StatusError) || isLast || call.isInParts) throw error;
+        if (next === 'renew' && call.endpoint !== undefined) this.#support.forget(call.endpoint);
         if (
           call.withToken &&
           this.#token.canRenew &&
-          renewals < renewalsMax &&
+          renewals < RENEWALS_MAX &&
           isRenewable(error.message)
         ) {
           renewals += 1;
           await authenticated(call, this.#token.renew(token));
-        } else if (!mayRepeat(call.path, error, this.#endpointCount(call))) {
+        } else if (next === undefined && !mayRepeat(call.path, error, this.#endpointCount(call))) {
           throw error;
         }
         this.#hooks.retry({ ...failure, endpoint: call.endpoint?.text }, call.hookState);
@@ -127,9 +149,13 @@ export class Caller {
       this.#pool.take(call.named) ??
       (await this.#pool.acquire(signal, call.named, call.scope.remainingMs));
     call.endpoint = lent.channel.endpoint;
+    const found = call.write && this.#keyMetadata(call, call.write, lent);
+    const keyed = found instanceof Promise ? await found : found;
     call.handedOver = true;
-    const limited = this.#limited(call);
-    const options = callOptions(call.scope, this.#metadata(call, token), limited?.signal);
+    const limited = keyed !== undefined || isRead(call.path) ? this.#limited(call) : undefined;
+    const common = this.#metadata(call, token);
+    const metadata = keyed === undefined ? common : [...common, ...keyed];
+    const options = callOptions(call.scope, metadata, limited?.signal);
     if (limited !== undefined || call.onLargeResponse !== undefined) {
       options.onLargeResponse = (byteLength, resume) => {
         // The endpoint is responding. A large response can take longer than an attempt may, and would do so on every other endpoint, too.
@@ -151,6 +177,26 @@ export class Caller {
     }
   }
 
+  /** Returns the idempotency metadata for an attempt on this connection, or undefined if it gets none. If it fails, it releases `lent`. */
+  #keyMetadata(
+    call: Call,
+    write: KeyedWrite,
+    lent: Lent,
+  ): Metadata | undefined | Promise<Metadata | undefined> {
+    const support = this.#support.of(lent.channel, write.isRetry, call.timeoutMs);
+    if (!(support instanceof Promise) && !write.isRetry) return write.begin(support);
+    const limited = this.#limited(call);
+    return unlessAborted(Promise.resolve(support), (limited ?? call.scope).signal)
+      .then((known) => write.begin(known))
+      .catch((error: unknown) => {
+        const isLimit = error instanceof DeadlineReached;
+        lent.release(isLimit || error instanceof StatusError ? 'lost' : 'abandoned');
+        if (!isLimit || call.scope.signal.aborted) throw error;
+        throw notSent(`no answer from ${lent.channel.endpoint.text} in time`, error);
+      })
+      .finally(() => limited?.[Symbol.dispose]());
+  }
+
   /**
    * A read that has no other endpoint to ask, or that has already asked one in vain, is repeated on a new connection when no response comes: all
    * connections of a client may have died silently at once.
@@ -162,7 +208,7 @@ export class Caller {
     if (!mayHedge(path) || (!isAlone && call.attempts === 1))
       return channel.unary(path, request, options);
     // With several endpoints the attempt itself ends after `partMs`.
-    const partMs = Math.min(readAttemptMsMax, timeoutMs * readAttemptPart);
+    const partMs = Math.min(READ_ATTEMPT_MS_MAX, timeoutMs * READ_ATTEMPT_PART);
     const read = (on: Channel, signal: AbortSignal): Promise<Uint8Array> => {
       const own = callOptions(scope, options.metadata, signal);
       const listener =
@@ -172,7 +218,7 @@ export class Caller {
     };
     return hedgedRead(channel, read, {
       clock: this.#options.clock,
-      delayMs: Math.max(hedgeMsMin, isAlone ? partMs : partMs / 2),
+      delayMs: Math.max(HEDGE_MS_MIN, isAlone ? partMs : partMs / 2),
       signal: options.signal,
       spare: () => (call.isInParts ? undefined : lent.spare()),
     });
@@ -185,7 +231,7 @@ export class Caller {
     return this.#common.metadata;
   }
 
-  /** Tells the pool how the endpoint did, and makes a lost attempt of a read a status that is repeated. */
+  /** Tells the pool how the endpoint did, and makes an attempt that ran into its own time limit a status that is repeated. */
   #judge(call: Call, lent: Lent, error: unknown): unknown {
     if (error instanceof StatusError) {
       lent.release(
@@ -194,7 +240,7 @@ export class Caller {
       // The server counts down the same time, and its word or its reset may arrive before the timer here fires.
       const isLimit =
         (error.grpcCode === RpcCode.cancelled || error.grpcCode === RpcCode.deadlineExceeded) &&
-        call.scope.remainingMs <= limitSlackMs;
+        call.scope.remainingMs <= LIMIT_SLACK_MS;
       return isLimit ? new DeadlineReached('deadline reached', { cause: error }) : error;
     }
     const isLimit = error instanceof DeadlineReached;
@@ -204,11 +250,11 @@ export class Caller {
     return new StatusError(RpcCode.unavailable, message, { cause: error });
   }
 
-  /** A time limit of this attempt, of a read that can ask another endpoint. A write is never given up before its deadline: it could not be repeated. */
-  #limited({ path, named, timeoutMs, scope }: Call): CallScope | undefined {
-    if (named !== undefined || this.#pool.endpointCount < 2 || !isRead(path)) return undefined;
-    const partMs = Math.max(readAttemptMsMin, timeoutMs * readAttemptPart);
-    const attemptMs = Math.min(readAttemptMsMax, partMs);
+  /** The time limit of an attempt that can be repeated at another endpoint. A write without a key gets none, because it cannot be repeated. */
+  #limited({ named, timeoutMs, scope }: Call): CallScope | undefined {
+    if (named !== undefined || this.#pool.endpointCount < 2) return undefined;
+    const partMs = Math.max(READ_ATTEMPT_MS_MIN, timeoutMs * READ_ATTEMPT_PART);
+    const attemptMs = Math.min(READ_ATTEMPT_MS_MAX, partMs);
     if (scope.remainingMs <= attemptMs) return undefined;
     return new CallScope(this.#options.clock, attemptMs, scope.signal);
   }
@@ -241,7 +287,7 @@ export function metadataOf(
   requireLeader: boolean,
 ): Metadata {
   const metadata: (readonly [string, string])[] = [
-    ['client-api-version', clientApiVersion],
+    ['client-api-version', CLIENT_API_VERSION],
     ...headers,
   ];
   if (requireLeader) metadata.push(['hasleader', 'true']);

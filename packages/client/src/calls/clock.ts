@@ -1,4 +1,5 @@
 /** Time for the client: a port, so that tests (and `@kv/testing`) can move it by hand. */
+import { platform } from './platform.js';
 
 export interface Timer {
   /** The callback will not be called. Again, or after it was called: nothing happens. */
@@ -15,13 +16,13 @@ export interface Clock {
 }
 
 /** Largest delay of `setTimeout`; a longer one would fire at once. */
-export const delayMsMax: number = 2 ** 31 - 1;
+export const DELAY_MS_MAX: number = 2 ** 31 - 1;
 
-/** The clock of the machine. Not `performance`, whose first use loads a dozen modules of Node's (3 ms). */
+/** The clock of the machine. */
 export const systemClock: Clock = {
-  monotonicMs: () => Number(process.hrtime.bigint()) / 1e6,
+  monotonicMs: () => platform.monotonicMs(),
   after: (delayMs, callback) => {
-    const timer = setTimeout(callback, Math.min(delayMsMax, Math.max(0, Math.ceil(delayMs))));
+    const timer = setTimeout(callback, Math.min(DELAY_MS_MAX, Math.max(0, Math.ceil(delayMs))));
     return {
       cancel: () => {
         clearTimeout(timer);

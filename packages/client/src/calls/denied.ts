@@ -7,11 +7,12 @@ import {
   kvService,
   type RequestOp,
 } from '@kv/proto/kv';
+import { toHex } from './bytes.js';
 import type { Denied, NeededPermission } from './errors.js';
 
 /** Texts longer than this are cut, and of longer lists the rest is counted. */
-const keyCharactersMax = 100;
-const shownMax = 4;
+const KEY_CHARACTERS_MAX = 100;
+const SHOWN_MAX = 4;
 
 /** The permissions that etcd asks for (server/etcdserver/apply/apply_auth.go); none for calls that are not about keys. */
 export function permissionsFor(
@@ -85,10 +86,10 @@ function distinct(needs: readonly NeededPermission[]): readonly NeededPermission
 export function remedyOfDenied({ user, needs }: Denied): string {
   const name = user === undefined ? 'The user of this client' : `User ${JSON.stringify(user)}`;
   if (needs.length === 0) {
-    return `${name} lacks a permission that this call needs: mostly the role \`root\`; for a lease, those for all its keys.`;
+    return `${name} lacks a permission that this call needs. Most such calls need the role \`root\`. A call on a lease needs permission for all its keys.`;
   }
-  const shown = needs.slice(0, shownMax).map((need) => phrase(need, keyCharactersMax));
-  if (needs.length > shownMax) shown.push(`${needs.length - shownMax} more`);
+  const shown = needs.slice(0, SHOWN_MAX).map((need) => phrase(need, KEY_CHARACTERS_MAX));
+  if (needs.length > SHOWN_MAX) shown.push(`${needs.length - SHOWN_MAX} more`);
   const what = shown.join(' and ');
   const grant = needs.length === 1 ? 'it' : 'what is missing';
   return `${name} needs permission to ${what}: grant ${grant} to one of the user's roles, with \`auth.roles.grantPermission\`.`;
@@ -110,6 +111,6 @@ function keyText(key: Uint8Array, charactersMax: number): string {
   try {
     return JSON.stringify(cut(new TextDecoder('utf-8', { fatal: true }).decode(key)));
   } catch {
-    return `0x${cut(Buffer.from(key).toString('hex'))}`;
+    return `0x${cut(toHex(key))}`;
   }
 }

@@ -2,7 +2,7 @@
 import type { Endpoint } from '@kv/rpc/client';
 import { KvError } from './errors.js';
 
-const portMax = 65_535;
+const PORT_MAX = 65_535;
 
 /** `secureByDefault`: whether a text without a scheme means TLS. Throws `KvError` of code `config` that names the text. */
 export function parseEndpoint(text: string, secureByDefault: boolean): Endpoint {
@@ -20,7 +20,7 @@ export function parseEndpoint(text: string, secureByDefault: boolean): Endpoint 
   const parts = /^(?:\[([0-9a-fA-F:.%a-z]+)\]|([^:/?#[\]\s]+)):([0-9]{1,5})$/.exec(rest);
   const host = parts?.[1] ?? parts?.[2];
   const port = Number(parts?.[3]);
-  if (host === undefined || port > portMax || port === 0) {
+  if (host === undefined || port > PORT_MAX || port === 0) {
     throw configError(text, 'expected host:port, as in 127.0.0.1:2379 or https://[::1]:2379');
   }
   return { text, secure, address: { kind: 'tcp', host, port }, authority: rest };

@@ -1,7 +1,9 @@
 /** What goes wrong in the client: one class, with codes from the table that server and client share. */
 import { brandError, CodedError } from '@kv/wire';
 import { findWireErrorKey, type WireErrorKey } from '@kv/proto/errors';
-import { RpcCode, type ConnectionErrorCode, type StatusError } from '@kv/rpc/client';
+import type { ConnectionErrorCode, StatusError } from '@kv/rpc/client';
+import { RpcCode } from '@kv/rpc/port';
+import { appliedRevisionIn, idempotencyErrors, succeededIn } from '@kv/proto/idempotency';
 import { remedyFor } from './remedy.js';
 import { isRead, outcomeOf } from './retry.js';
 
@@ -80,6 +82,8 @@ export interface KvErrorOptions extends ErrorOptions {
   readonly denied?: Denied;
   readonly reason?: ErrorReason;
   readonly compactRevision?: number;
+  readonly appliedRevision?: number;
+  readonly succeeded?: boolean;
 }
 
 /** Recognised across duplicate installs of this package. Match by `code`. */
@@ -99,6 +103,10 @@ export class KvError extends CodedError<KvErrorCode> {
   readonly reason?: ErrorReason | undefined;
   /** For a watch that a compaction has ended: the oldest revision that the store still has. */
   declare readonly compactRevision?: number;
+  /** Set if a retry found that the write was applied, at this revision, but that its response was too large for the cluster to keep. */
+  declare readonly appliedRevision?: number;
+  /** Set if a retry found that a transaction ran, but that its response was too large to keep: true if it took `then`, false for `else`. */
+  declare readonly succeeded?: boolean;
 
   constructor(code: KvErrorCode, message: string, options: KvErrorOptions) {
     super(code, message, options);
@@ -110,6 +118,8 @@ export class KvError extends CodedError<KvErrorCode> {
     this.denied = options.denied;
     this.reason = options.reason;
     if (options.compactRevision !== undefined) this.compactRevision = options.compactRevision;
+    if (options.appliedRevision !== undefined) this.appliedRevision = options.appliedRevision;
+    if (options.succeeded !== undefined) this.succeeded = options.succeeded;
   }
 }
 
@@ -141,13 +151,26 @@ export function changed(
 /** The error for a status of the wire. */
 export function fromStatus(error: StatusError, methodPath: string): KvError {
   const known = findWireErrorKey(error.message);
-  const code =
-    known ?? (error.grpcCode === RpcCode.unavailable ? 'connectionLost' : 'unrecognized');
+  const appliedRevision = appliedRevisionIn(error.message);
+  const succeeded = succeededIn(error.message);
+  // The errors of a retry mean that the response to an earlier attempt was lost.
+  const isLost =
+    error.grpcCode === RpcCode.unavailable ||
+    appliedRevision !== undefined ||
+    succeeded !== undefined ||
+    error.message === idempotencyErrors.unproven.message;
+  const code = known ?? (isLost ? 'connectionLost' : 'unrecognized');
   return new KvError(code, error.message, {
     outcome: isRead(methodPath) ? 'definite' : outcomeOf(error),
     grpcCode: error.grpcCode,
     details: error.message,
     methodPath,
     cause: error,
+    ...(succeeded !== undefined && { succeeded }),
+    ...(appliedRevision !== undefined && {
+      appliedRevision,
+      remedy:
+        'Do not repeat the write. Read what you need at `appliedRevision`, or just before it.',
+    }),
   });
 }

@@ -3,7 +3,7 @@ import type { UnaryMethod } from '@kv/proto';
 import type { Clock, Timer } from './clock.js';
 
 /** Longest time that closing waits for the answers, milliseconds. */
-const farewellMsMax = 1_000;
+const FAREWELL_MS_MAX = 1_000;
 
 /** A call that works while the client closes. */
 export type LastCall = <Request, Response>(
@@ -32,8 +32,8 @@ export class Farewells {
   async say(call: LastCall, clock: Clock): Promise<void> {
     const timers: Timer[] = [];
     const limit = new Promise<void>((resolve) => {
-      timers.push(clock.after(farewellMsMax, resolve));
-      const timer = setTimeout(resolve, farewellMsMax);
+      timers.push(clock.after(FAREWELL_MS_MAX, resolve));
+      const timer = setTimeout(resolve, FAREWELL_MS_MAX);
       timers.push({
         cancel: () => {
           clearTimeout(timer);

@@ -1,8 +1,9 @@
 /** A word for who waits without a limit on a client that never reached anybody: a wrong port looks like a store that has not started yet. */
 import type { ConnectionInfo } from './hooks.js';
+import { platform } from './platform.js';
 
 /** How long the store may take to start before something is said, milliseconds. */
-const patienceMs = 10_000;
+const PATIENCE_MS = 10_000;
 
 export class FirstContact {
   /** Told once. Left to its default by programs that print their own errors. */
@@ -18,7 +19,7 @@ export class FirstContact {
     this.#isOver = state === 'connected';
     if (state !== 'failed') return;
     this.#failingSinceMs ??= nowMs;
-    if (!isAwaited || nowMs - this.#failingSinceMs < patienceMs) return;
+    if (!isAwaited || nowMs - this.#failingSinceMs < PATIENCE_MS) return;
     this.report(`${endpoint}: ${error?.message ?? 'no connection'}`);
   }
 
@@ -31,9 +32,9 @@ export class FirstContact {
 }
 
 /** The wait before the warning of `EarlyWarning` is the time limit of a call, at most this. */
-const earlyMsMax = 5_000;
+const EARLY_MS_MAX = 5_000;
 /** A call with a time limit reports the problem itself, and should end before the warning is due. */
-const earlyGraceMs = 500;
+const EARLY_GRACE_MS = 500;
 
 /**
  * Warns as soon as a watch, a cache or a recipe has waited longer than a call would. It runs on a timer, because an address that drops packets causes no
@@ -46,15 +47,17 @@ export class EarlyWarning {
 
   /** `warn` is called when the time is up, and checks whether the client is still waiting. */
   constructor(timeoutMs: number, warn: () => void) {
-    this.#delayMs = Math.min(earlyMsMax, timeoutMs) + earlyGraceMs;
+    this.#delayMs = Math.min(EARLY_MS_MAX, timeoutMs) + EARLY_GRACE_MS;
     this.#warn = warn;
   }
 
   waiting(): void {
-    this.#timer ??= setTimeout(() => {
+    if (this.#timer !== undefined) return;
+    this.#timer = setTimeout(() => {
       this.#timer = undefined;
       this.#warn();
-    }, this.#delayMs).unref();
+    }, this.#delayMs);
+    platform.unref(this.#timer);
   }
 
   stop(): void {

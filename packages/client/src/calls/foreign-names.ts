@@ -2,7 +2,7 @@
 import { KvError } from './errors.js';
 
 /** npm `etcd3`, Go's `clientv3.Config`, ioredis; each with what it is here. */
-const ofClients: Readonly<Record<string, string>> = {
+const OF_CLIENTS: Readonly<Record<string, string>> = {
   hosts: 'endpoints',
   host: 'endpoints',
   port: 'endpoints',
@@ -20,13 +20,13 @@ const ofClients: Readonly<Record<string, string>> = {
   grpcOptions: 'transport',
 };
 
-const ofAuth: Readonly<Record<string, string>> = {
+const OF_AUTH: Readonly<Record<string, string>> = {
   username: 'user',
   name: 'user',
   pass: 'password',
 };
 
-const ofTls: Readonly<Record<string, string>> = {
+const OF_TLS: Readonly<Record<string, string>> = {
   rootCertificate: 'ca',
   certChain: 'cert',
   privateKey: 'key',
@@ -34,7 +34,7 @@ const ofTls: Readonly<Record<string, string>> = {
   rejectUnauthorized: 'insecureSkipVerify',
 };
 
-const ofCalls: Readonly<Record<string, string>> = {
+const OF_CALLS: Readonly<Record<string, string>> = {
   leaseId: 'lease',
   leaseID: 'lease',
   prevKV: 'prevKv',
@@ -50,7 +50,7 @@ const ofCalls: Readonly<Record<string, string>> = {
 };
 
 /** History from there on would be missed in silence. */
-const ofWatches: Readonly<Record<string, string>> = {
+const OF_WATCHES: Readonly<Record<string, string>> = {
   rev: 'startRevision',
   revision: 'startRevision',
   fromRevision: 'startRevision',
@@ -58,14 +58,25 @@ const ofWatches: Readonly<Record<string, string>> = {
   prevKV: 'prevKv',
 };
 
-type Purpose = 'client' | 'auth' | 'tls' | 'call' | 'watch';
+/** A job that was meant to wait would run at once. */
+const OF_JOBS: Readonly<Record<string, string>> = {
+  delay: 'delaySeconds',
+  delayMs: 'delaySeconds',
+  startAfter: 'runAt',
+  notBefore: 'runAt',
+  at: 'runAt',
+};
+
+type Purpose = 'client' | 'auth' | 'tls' | 'call' | 'watch' | 'queue.add' | 'counter.add';
 
 const tables: Readonly<Record<Purpose, Readonly<Record<string, string>>>> = {
-  client: ofClients,
-  auth: ofAuth,
-  tls: ofTls,
-  call: ofCalls,
-  watch: ofWatches,
+  client: OF_CLIENTS,
+  auth: OF_AUTH,
+  tls: OF_TLS,
+  call: OF_CALLS,
+  watch: OF_WATCHES,
+  'queue.add': OF_JOBS,
+  'counter.add': { ttl: 'ttlSeconds' },
 };
 
 /** Throws `config` for a name that is called otherwise here. Names that nobody knows are passed over. `of`: what the options are for. */

@@ -1,4 +1,5 @@
 /** What a JSON Web Token says of itself. Read for convenience only: nothing here is verified, the server does that. */
+import { fromBase64 } from './bytes.js';
 
 export interface TokenClaims {
   /** Seconds since 1970 (RFC 7519, `exp`). */
@@ -12,7 +13,7 @@ export function claimsOf(token: string): TokenClaims | undefined {
   const [, payload, signature] = token.split('.');
   if (payload === undefined || signature === undefined) return undefined;
   try {
-    const claims: unknown = JSON.parse(Buffer.from(payload, 'base64url').toString('utf8'));
+    const claims: unknown = JSON.parse(new TextDecoder().decode(fromBase64(payload)));
     if (typeof claims !== 'object' || claims === null) return undefined;
     const { exp, username } = claims as { readonly exp?: unknown; readonly username?: unknown };
     return {

@@ -60,7 +60,7 @@ export function decoded<Request, Response>(
   try {
     return method.response.decode(bytes);
   } catch (cause) {
-    const message = `an answer to ${method.path} can not be decoded`;
+    const message = `a response to ${method.path} cannot be decoded`;
     throw new KvError('protocol', message, { outcome: 'unknown', methodPath: method.path, cause });
   }
 }

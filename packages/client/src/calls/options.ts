@@ -1,5 +1,5 @@
 /** Options of a client: checked once, defaults filled in, frozen. */
-import { wireTransport, type Endpoint, type TlsOptions, type Transport } from '@kv/rpc/client';
+import type { Endpoint, TlsOptions, Transport } from '@kv/rpc/client';
 import {
   checkFunction,
   checkRecord,
@@ -12,6 +12,7 @@ import { parseEndpoint } from './endpoint.js';
 import { KvError } from './errors.js';
 import { refuseForeignNames } from './foreign-names.js';
 import type { ClientHooks } from './hooks.js';
+import { platform } from './platform.js';
 import { withTlsFiles, type ClientTlsOptions } from './tls-files.js';
 
 export interface AuthOptions {
@@ -21,7 +22,7 @@ export interface AuthOptions {
 }
 
 /** See `ClientOptions.keepAliveMs`. */
-const keepAliveMsMin = 10_000;
+const KEEP_ALIVE_MS_MIN = 10_000;
 
 const ignore = (): void => undefined;
 
@@ -62,6 +63,11 @@ export interface ClientOptions {
    * plaintext): false, the default, rejects at once with that reason; true waits until its time limit, and rejects with `deadline`.
    */
   readonly waitForReady?: boolean;
+  /**
+   * Whether writes get an idempotency key and are retried until their deadline, where the cluster has `--idempotency-keys`. Default true.
+   * With false, the client does not ask the members whether they take keys, and never sends a write twice.
+   */
+  readonly exactlyOnce?: boolean;
   /** For metrics and traces. */
   readonly hooks?: ClientHooks;
   /** How often to ask the cluster for its members and use their addresses as endpoints. Default: never; see `Client.sync`. */
@@ -88,6 +94,7 @@ export interface CheckedOptions {
   readonly transport: Transport;
   readonly hasTls: boolean;
   readonly waitForReady: boolean;
+  readonly exactlyOnce: boolean;
   readonly hooks: ClientHooks;
   readonly syncIntervalMs: number;
   readonly clock: Clock;
@@ -125,15 +132,16 @@ export function checkOptions(options: ClientOptions): CheckedOptions {
     timeoutMs: checkTimeout('timeoutMs', options.timeoutMs ?? 5_000),
     dialTimeoutMs: checkTimeout('dialTimeoutMs', options.dialTimeoutMs ?? 2_000),
     keepAliveMs: Math.max(
-      keepAliveMsMin,
-      checkTimeout('keepAliveMs', options.keepAliveMs ?? keepAliveMsMin),
+      KEEP_ALIVE_MS_MIN,
+      checkTimeout('keepAliveMs', options.keepAliveMs ?? KEEP_ALIVE_MS_MIN),
     ),
     keepAliveTimeoutMs: checkTimeout('keepAliveTimeoutMs', options.keepAliveTimeoutMs ?? 5_000),
     requestBytesMax: checkBytes('requestBytesMax', options.requestBytesMax ?? 2 * 1024 * 1024),
     responseBytesMax: checkBytes('responseBytesMax', options.responseBytesMax ?? 2_147_483_647),
-    transport: options.transport ?? wireTransport,
+    transport: options.transport ?? platform.transport,
     hasTls,
     waitForReady: options.waitForReady ?? false,
+    exactlyOnce: options.exactlyOnce ?? true,
     hooks: options.hooks ?? {},
     syncIntervalMs: checkTimeout('syncIntervalMs', options.syncIntervalMs ?? Infinity),
     clock: options.clock ?? systemClock,
@@ -142,7 +150,7 @@ export function checkOptions(options: ClientOptions): CheckedOptions {
   });
 }
 
-const optionNames = [
+const OPTION_NAMES = [
   'endpoints',
   'tls',
   'auth',
@@ -155,13 +163,14 @@ const optionNames = [
   'responseBytesMax',
   'transport',
   'waitForReady',
+  'exactlyOnce',
   'hooks',
   'syncIntervalMs',
   'clock',
   'random',
   'onFailedAttempt',
 ];
-const tlsNames = [
+const TLS_NAMES = [
   'ca',
   'cert',
   'key',
@@ -175,7 +184,7 @@ const tlsNames = [
 /** Checks the types of the options that are not numbers. */
 function checkShape(options: ClientOptions): void {
   const { auth, tls, token, hooks, random, onFailedAttempt } = options;
-  refuseMisspellings(options, optionNames);
+  refuseMisspellings(options, OPTION_NAMES);
   if (auth !== undefined) {
     checkRecord('auth', auth);
     checkString('auth.user', auth.user);
@@ -183,10 +192,11 @@ function checkShape(options: ClientOptions): void {
   }
   if (tls !== undefined) {
     checkRecord('tls', tls);
-    refuseMisspellings(tls, tlsNames);
+    refuseMisspellings(tls, TLS_NAMES);
     checkFlag('tls.insecureSkipVerify', tls.insecureSkipVerify);
   }
   checkFlag('waitForReady', options.waitForReady);
+  checkFlag('exactlyOnce', options.exactlyOnce);
   if (token !== undefined) checkString('token', token);
   checkRecord('hooks', hooks ?? {});
   checkFunction('random', random ?? Math.random);

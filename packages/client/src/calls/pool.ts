@@ -4,27 +4,20 @@
  * Well is an endpoint whose last call was answered. One that lost a call or let it run into its limit is passed over for a while, as long as
  * there is another: a member that hangs, or that has no majority, then costs one call and not every third.
  */
-import {
-  ConnectionError,
-  isLasting,
-  type Channel,
-  type ChannelOptions,
-  type ChannelState,
-  type Endpoint,
-  type Transport,
-} from '@kv/rpc/client';
-import { delayMsMax, type Clock, type Timer } from './clock.js';
+import type { Channel, ChannelOptions, ChannelState, Endpoint, Transport } from '@kv/rpc/client';
+import { ConnectionError, isLasting } from '@kv/rpc/port';
+import { DELAY_MS_MAX, type Clock, type Timer } from './clock.js';
 import { KvError } from './errors.js';
 import type { Spare } from './hedge.js';
 
 /** How long an endpoint is passed over: doubling with each failure in a row, give or take a fifth; milliseconds. */
-const avoidFirstMs = 1_000;
-const avoidLastMs = 30_000;
+const AVOID_FIRST_MS = 1_000;
+const AVOID_LAST_MS = 30_000;
 /** Connections to endpoints that single calls have named; beyond them the one that was named first goes. */
-const extraSlotsMax = 32;
+const EXTRA_SLOTS_MAX = 32;
 /** While a call with a deadline waits, the pause between attempts to connect is half of its remaining time, within these bounds; milliseconds. */
-const reconnectMsMin = 50;
-const reconnectMsMax = 500;
+const RECONNECT_MS_MIN = 50;
+const RECONNECT_MS_MAX = 500;
 
 export interface PoolOptions {
   readonly transport: Transport;
@@ -171,8 +164,8 @@ export class Pool {
     let timer: Timer | undefined;
     const hurry = (): void => {
       const canHurry = this.#hurry(named);
-      const pauseMs = Math.min(reconnectMsMax, (endsAtMs - clock.monotonicMs()) / 2);
-      if (!canHurry || remainingMs === Infinity || pauseMs < reconnectMsMin) return;
+      const pauseMs = Math.min(RECONNECT_MS_MAX, (endsAtMs - clock.monotonicMs()) / 2);
+      if (!canHurry || remainingMs === Infinity || pauseMs < RECONNECT_MS_MIN) return;
       timer = clock.after(pauseMs * (0.8 + 0.2 * this.#options.random()), hurry);
     };
     const lent = this.#whenReady(signal, named);
@@ -193,7 +186,7 @@ export class Pool {
     const slots = named === undefined ? this.#slots : [this.#slotOf(named)];
     for (const slot of slots) {
       const { channel } = slot;
-      if (channel.isReady || isHopeless(channel) || now - slot.hurriedAtMs < reconnectMsMin)
+      if (channel.isReady || isHopeless(channel) || now - slot.hurriedAtMs < RECONNECT_MS_MIN)
         continue;
       slot.hurriedAtMs = now;
       channel.skipBackoff?.();
@@ -250,7 +243,7 @@ export class Pool {
       this.#slots.find(({ channel }) => keyOf(channel.endpoint) === key) ?? this.#extra.get(key);
     if (known !== undefined) return known;
     const [oldest] = this.#extra;
-    if (oldest !== undefined && this.#extra.size >= extraSlotsMax) {
+    if (oldest !== undefined && this.#extra.size >= EXTRA_SLOTS_MAX) {
       this.#extra.delete(oldest[0]);
       this.#retire(oldest[1]);
     }
@@ -281,7 +274,7 @@ export class Pool {
       if (slot.avoidUntilMs <= now) {
         this.#next = at + 1;
         // One call tries whether it is well again; the others wait for how that ends.
-        if (slot.failureCount > 0) slot.avoidUntilMs = now + avoidFirstMs;
+        if (slot.failureCount > 0) slot.avoidUntilMs = now + AVOID_FIRST_MS;
         return slot;
       }
       unwell ??= { slot, at };
@@ -320,7 +313,7 @@ export class Pool {
       slot.avoidUntilMs = 0;
       return;
     }
-    const forMs = Math.min(avoidLastMs, avoidFirstMs * 2 ** slot.failureCount);
+    const forMs = Math.min(AVOID_LAST_MS, AVOID_FIRST_MS * 2 ** slot.failureCount);
     slot.failureCount += 1;
     slot.avoidUntilMs =
       this.#options.clock.monotonicMs() + forMs * (0.8 + 0.4 * this.#options.random());
@@ -344,7 +337,7 @@ export class Pool {
       };
       this.#waiting.add(wake);
       // Connecting keeps no process alive: those who wait for it do.
-      this.#hold ??= setInterval(() => undefined, delayMsMax);
+      this.#hold ??= setInterval(() => undefined, DELAY_MS_MAX);
       signal.addEventListener('abort', wake, { once: true });
     });
   }

@@ -5,13 +5,21 @@
  */
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from '@kv/proto';
 import type { AuthenticateRequest, AuthenticateResponse } from '@kv/proto/auth';
-import { RpcCode, StatusError, type ChannelState, type Endpoint } from '@kv/rpc/client';
+import type { ChannelState, Endpoint } from '@kv/rpc/client';
+import { RpcCode, StatusError } from '@kv/rpc/port';
 import { Beginnings } from './beginnings.js';
 import { Caller, callOptions, metadataOf, type Call } from './caller.js';
 import { pause, type Clock } from './clock.js';
 import { CallScope, ClientClosing, DeadlineReached } from './deadline.js';
 import { parseEndpoint } from './endpoint.js';
-import { KvError, changed, fromStatus, type ErrorReason, type NeededPermission } from './errors.js';
+import {
+  KvError,
+  changed,
+  fromStatus,
+  withOutcome,
+  type ErrorReason,
+  type NeededPermission,
+} from './errors.js';
 import { Farewells, type Farewell } from './farewells.js';
 import { EarlyWarning, FirstContact } from './first-contact.js';
 import { Hooks } from './hooks.js';
@@ -77,6 +85,7 @@ export class RawClient implements AsyncDisposable {
     const onConnection = (endpoint: Endpoint, state: ChannelState): void => {
       const error = state.kind === 'connected' ? undefined : state.error;
       const info = { endpoint: endpoint.text, state: state.kind, error };
+      this.#caller.connectionChanged(endpoint);
       this.#hooks.connection(info);
       this.firstContact.note(info, clock.monotonicMs(), this.#pool.isAwaited);
     };
@@ -172,11 +181,13 @@ export class RawClient implements AsyncDisposable {
   /** Waits. Rejects with the signal's reason, or with `closed`. */
   async pause(delayMs: number, signal?: AbortSignal): Promise<void> {
     if (delayMs <= 0) return;
-    using scope = new CallScope(this.clock, Infinity, this.#closing.signal, signal);
+    const scope = new CallScope(this.clock, Infinity, this.#closing.signal, signal);
     try {
       await pause(delayMs, scope.signal, this.clock);
     } catch (error) {
       throw this.#explain(error, '', Infinity, false);
+    } finally {
+      scope[Symbol.dispose]();
     }
   }
 
@@ -186,7 +197,7 @@ export class RawClient implements AsyncDisposable {
   }
 
   async #authenticate(auth: AuthOptions, signal: AbortSignal): Promise<string | undefined> {
-    const { authService } = await import('@kv/proto/auth');
+    const { authenticateMethod } = await import('@kv/proto/authenticate');
     const password =
       typeof auth.password === 'string'
         ? auth.password
@@ -195,7 +206,7 @@ export class RawClient implements AsyncDisposable {
     const settings = { signal, timeoutMs: this.#options.dialTimeoutMs };
     try {
       const answer: AuthenticateResponse = await this.#unary(
-        authService.authenticate,
+        authenticateMethod,
         request,
         settings,
         false,
@@ -247,6 +258,7 @@ export class RawClient implements AsyncDisposable {
       onLargeResponse: settings.onLargeResponse,
       isInParts: false,
       handedOver: false,
+      write: undefined,
       attempts: 0,
       endpoint: undefined,
     };
@@ -258,7 +270,9 @@ export class RawClient implements AsyncDisposable {
       this.#ended(call, answer.length, undefined);
       return response;
     } catch (error) {
-      const known = this.#explain(error, method.path, timeoutMs, call.handedOver, named);
+      const last = this.#explain(error, method.path, timeoutMs, call.handedOver, named);
+      // A refusal of a retry says nothing about the attempts before it.
+      const known = call.write?.isRetry === true ? withOutcome(last, 'unknown') : last;
       const explained = isDenied(known) ? await this.#denied(known, bytes) : known;
       this.#ended(call, 0, explained);
       throw explained;
@@ -281,7 +295,9 @@ export class RawClient implements AsyncDisposable {
     if (bytes <= requestBytesMax) return;
     const message = `trying to send message larger than max (${bytes} vs. ${requestBytesMax})`;
     throw new KvError('requestTooLarge', message, {
-      ...{ outcome: 'definite', grpcCode: 8, methodPath },
+      outcome: 'definite',
+      grpcCode: 8,
+      methodPath,
       remedy:
         'Split the request, or raise `requestBytesMax` of the client and `max-request-bytes` of the members.',
     });

@@ -1,41 +1,44 @@
-/** What to do about an error, for those codes where it can be said without knowing the program. */
+/** The `remedy` of an error, for the codes whose remedy does not depend on the application. */
 import type { ErrorReason } from './errors.js';
 
-const remedies: Readonly<Partial<Record<ErrorReason, string>>> = {
-  busy: 'Give it a longer `timeoutMs`, or look who has it.',
-  closed: 'Open a new client; one that is closed stays closed.',
+const REMEDIES: Readonly<Partial<Record<ErrorReason, string>>> = {
+  busy: 'Wait longer with `timeoutMs`. If you wait for a lock, a permit or a leadership, find out which client holds it.',
+  closed: 'Open a new client. A closed client cannot be opened again.',
   deadline: 'Check that the endpoints are reachable, or give the call a longer `timeoutMs`.',
   connectionLost:
     'Read the key to learn whether the write took effect, then decide whether to repeat it.',
   compacted:
-    'Read or watch from a newer revision; a watch can do so by itself with `onCompacted: "relist"`.',
+    'Read or watch from a newer revision. With `onCompacted: "relist"`, a watch does that automatically.',
   conflict: 'Spread the writes over more keys, or raise `attemptsMax`.',
   codec: 'Check which program wrote the value, and with which codec.',
-  leaseLost: 'Stop what depends on the lease, then take a new one.',
-  lost: 'Stop what depends on it; take it again to go on.',
-  limit: 'Raise the bound, or hold less.',
+  leaseLost: 'Stop the work that depends on the lease, and then get a new lease.',
+  lost: 'Stop the work that depends on the lock, leadership or job. Acquire it again before you continue.',
+  limit: 'Raise the limit that the message names, or keep less data.',
   notReady: 'Await `ready` first.',
   snapshotCorrupt: 'Take the snapshot again.',
-  noSpace: 'Compact, defragment, and disarm the alarm; or raise the quota of the members.',
-  requestTooLarge: 'Split the request, or raise `max-request-bytes` of the members.',
-  tooManyOps: 'Split the transaction, or raise `max-txn-ops` of the members.',
+  noSpace:
+    'Compact the history, defragment the members and disarm the alarm, or raise `--quota-backend-bytes` on the members.',
+  requestTooLarge: 'Split the request, or raise `--max-request-bytes` on the members.',
+  tooManyOps: 'Split the transaction, or raise `--max-txn-ops` on the members.',
   invalidAuthToken: 'Open the client with `auth`, so that it can renew its token.',
-  authFailed: 'Check user and password.',
-  permissionDenied: 'Grant the role of this user the keys that it needs.',
-  userEmpty: 'Open the client with `auth`: authentication is on.',
-  noLeader: 'Wait for the election, or use more endpoints: this member has no majority.',
-  connectionRefused: 'Check that the member runs and listens at this address.',
+  authFailed: 'Check the user name and the password.',
+  permissionDenied: "Grant the missing permission to one of the user's roles.",
+  userEmpty: 'Authentication is enabled, so open the client with `auth`.',
+  noLeader:
+    'This member has no leader, because it cannot reach a majority. Wait for an election, or give the client more endpoints.',
+  connectionRefused: 'Check that the member is running and listens on this address.',
   hostNotFound: 'Check the host name of the endpoint.',
-  tlsRequired: 'Use an `https://` endpoint, or give `tls`.',
+  tlsRequired: 'Use an `https://` endpoint, or set the option `tls`.',
   tlsNotSupported: 'Use an `http://` endpoint without `tls`, or give the member a certificate.',
-  certificateUntrusted: 'Give the authority that signed the certificate of the member as `tls.ca`.',
-  certificateExpired: 'Renew the certificate of the member; check the clocks of both machines.',
+  certificateUntrusted:
+    "Set `tls.ca` to the certificate of the CA that signed the member's certificate.",
+  certificateExpired: "Renew the member's certificate, and check the clocks of both machines.",
   certificateNameMismatch:
-    'Use a host name that the certificate carries, or say which it carries by `tls.serverName`.',
+    'Use a host name that the certificate is valid for, or set `tls.serverName` to such a name.',
   clientCertificateRefused:
-    'Give `tls.cert` and `tls.key` that an authority of the member has signed.',
+    'Set `tls.cert` and `tls.key` to a client certificate that is signed by a CA that the member trusts.',
 };
 
 export function remedyFor(code: ErrorReason | undefined): string | undefined {
-  return code === undefined ? undefined : remedies[code];
+  return code === undefined ? undefined : REMEDIES[code];
 }

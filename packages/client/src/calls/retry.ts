@@ -1,16 +1,19 @@
 /** Which calls may be sent again, and when (etcd client/v3/retry.go for the reads). */
-import { RpcCode, type StatusError } from '@kv/rpc/client';
+import { wroteNothing } from '@kv/proto/idempotency';
+import type { StatusError } from '@kv/rpc/client';
+import { RpcCode } from '@kv/rpc/port';
 
 /** Attempts of one call, the first included. */
-export const attemptsMax = 100;
+export const ATTEMPTS_MAX = 100;
 /** Pause after each round over a majority of the endpoints, give or take a tenth. */
-const pauseMs = 25;
+const PAUSE_MS = 25;
+const PAUSE_FACTOR_MAX = 20;
 
 /**
  * Methods that change nothing: sending them twice is harmless. Everything else is a write. Unlike etcd's client we do not repeat
  * LeaseGrant, LeaseRevoke and MoveLeader: done twice, they leave a second lease, or report an error for what succeeded.
  */
-const reads: ReadonlySet<string> = new Set([
+const READS: ReadonlySet<string> = new Set([
   '/etcdserverpb.KV/Range',
   '/etcdserverpb.Lease/LeaseTimeToLive',
   '/etcdserverpb.Lease/LeaseLeases',
@@ -28,11 +31,11 @@ const reads: ReadonlySet<string> = new Set([
 ]);
 
 export function isRead(methodPath: string): boolean {
-  return reads.has(methodPath);
+  return READS.has(methodPath);
 }
 
 /** Reads that hash the store or a password: the server should not do that work twice at the same time. */
-const expensiveReads: ReadonlySet<string> = new Set([
+const EXPENSIVE_READS: ReadonlySet<string> = new Set([
   '/etcdserverpb.Maintenance/Hash',
   '/etcdserverpb.Maintenance/HashKV',
   '/etcdserverpb.Auth/Authenticate',
@@ -40,7 +43,7 @@ const expensiveReads: ReadonlySet<string> = new Set([
 
 /** Whether the call may be sent a second time while the first attempt is still open. */
 export function mayHedge(methodPath: string): boolean {
-  return reads.has(methodPath) && !expensiveReads.has(methodPath);
+  return READS.has(methodPath) && !EXPENSIVE_READS.has(methodPath);
 }
 
 /** Whether the call may be sent again after this failure. */
@@ -55,11 +58,19 @@ export function mayRepeat(methodPath: string, error: StatusError, endpointCount:
 export function pauseBeforeMs(attempt: number, endpointCount: number, random: number): number {
   const quorum = Math.floor(endpointCount / 2) + 1;
   if (attempt === 0 || attempt % quorum !== 0) return 0;
-  return pauseMs * (0.9 + 0.2 * random);
+  return PAUSE_MS * (0.9 + 0.2 * random);
+}
+
+/** Like `pauseBeforeMs`, for a write with a key. It is retried until its deadline, so its pauses grow. */
+export function pauseBeforeRetryMs(attempt: number, endpointCount: number, random: number): number {
+  return (
+    pauseBeforeMs(attempt, endpointCount, random) *
+    Math.min(PAUSE_FACTOR_MAX, Math.ceil(attempt / 4))
+  );
 }
 
 /** Codes with which the server says that nothing happened. */
-const definite: ReadonlySet<number> = new Set([
+const DEFINITE: ReadonlySet<number> = new Set([
   RpcCode.invalidArgument,
   RpcCode.notFound,
   RpcCode.alreadyExists,
@@ -73,6 +84,6 @@ const definite: ReadonlySet<number> = new Set([
 
 /** What is known of a request that failed with this status. */
 export function outcomeOf(error: StatusError): 'definite' | 'unknown' {
-  if (error.unprocessed) return 'definite';
-  return definite.has(error.grpcCode) && !error.isLocal ? 'definite' : 'unknown';
+  if (error.unprocessed || wroteNothing(error.message)) return 'definite';
+  return DEFINITE.has(error.grpcCode) && !error.isLocal ? 'definite' : 'unknown';
 }

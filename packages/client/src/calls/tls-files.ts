@@ -1,7 +1,7 @@
 /** Certificates and keys in files: read again for each connection, so that they may be renewed under their names while the program runs. */
-import { readFileSync } from 'node:fs';
 import type { TlsOptions } from '@kv/rpc/client';
 import { KvError } from './errors.js';
+import { platform } from './platform.js';
 
 /** `tls` of a client: PEM as text or bytes, or the files that have it. */
 export interface ClientTlsOptions extends TlsOptions {
@@ -11,16 +11,16 @@ export interface ClientTlsOptions extends TlsOptions {
   readonly keyFile?: string;
 }
 
-const names = ['ca', 'cert', 'key'] as const;
+const NAMES = ['ca', 'cert', 'key'] as const;
 
 /** The same with texts, which change with the files. Throws `KvError` of code `config` when a file can not be read. */
 export function withTlsFiles(options: ClientTlsOptions): TlsOptions {
   const { caFile, certFile, keyFile, ...texts } = options;
   const paths = { ca: caFile, cert: certFile, key: keyFile };
   // The caller's own object without files: its properties may change, too.
-  if (names.every((name) => paths[name] === undefined)) return options;
+  if (NAMES.every((name) => paths[name] === undefined)) return options;
   const tls: TlsOptions = texts;
-  for (const name of names) {
+  for (const name of NAMES) {
     const path = paths[name];
     if (path === undefined) continue;
     if (options[name] !== undefined)
@@ -34,13 +34,13 @@ export function withTlsFiles(options: ClientTlsOptions): TlsOptions {
 function lastContents(name: string, path: string): () => Uint8Array {
   let contents: Uint8Array;
   try {
-    contents = readFileSync(path);
+    contents = platform.readFile(path);
   } catch (error) {
-    throw configError(`\`tls.${name}File\` can not be read: ${(error as Error).message}`, error);
+    throw configError(`\`tls.${name}File\` cannot be read: ${(error as Error).message}`, error);
   }
   return () => {
     try {
-      contents = readFileSync(path);
+      contents = platform.readFile(path);
     } catch {
       // As above.
     }

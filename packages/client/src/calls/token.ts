@@ -7,7 +7,7 @@ import type { AuthOptions } from './options.js';
 export type Authenticate = (auth: AuthOptions, signal: AbortSignal) => Promise<string | undefined>;
 
 /** With these the server refuses a token that a new one can replace. The last is what a member says of itself, before it is put into etcd's words. */
-const renewable: ReadonlySet<string> = new Set([
+const RENEWABLE: ReadonlySet<string> = new Set([
   'etcdserver: invalid auth token',
   'etcdserver: revision of auth store is old',
   'etcdserver: user name is empty',
@@ -15,12 +15,12 @@ const renewable: ReadonlySet<string> = new Set([
 ]);
 
 export function isRenewable(details: string): boolean {
-  return renewable.has(details);
+  return RENEWABLE.has(details);
 }
 
 /** A token is renewed when this part of its life is left, and at most so many milliseconds before its end. */
-const renewalPart = 0.1;
-const renewalMsMax = 30_000;
+const RENEWAL_PART = 0.1;
+const RENEWAL_MS_MAX = 30_000;
 
 export class TokenSource {
   readonly #auth: AuthOptions | undefined;
@@ -111,6 +111,6 @@ export class TokenSource {
     const lifeMs = endsAtSeconds * 1_000 - (this.#clock.wallMs?.() ?? Date.now());
     if (lifeMs <= 0) return;
     this.#endsAtMs = this.#clock.monotonicMs() + lifeMs;
-    this.#renewAtMs = this.#endsAtMs - Math.min(renewalMsMax, lifeMs * renewalPart);
+    this.#renewAtMs = this.#endsAtMs - Math.min(RENEWAL_MS_MAX, lifeMs * RENEWAL_PART);
   }
 }

@@ -1,10 +1,10 @@
 /** Which troubles pass by themselves: the one place that decides whether somebody who may ask again should. */
 import type { WireErrorKey } from '@kv/proto/errors';
-import { RpcCode, isLasting } from '@kv/rpc/client';
+import { RpcCode, isLasting } from '@kv/rpc/port';
 import { KvError, type ClientErrorCode } from './errors.js';
 
 /** The cluster, the way to it, or a limit of time; an answer that has to be asked for anew. */
-const passingCodes: ReadonlySet<string> = new Set<WireErrorKey | ClientErrorCode>([
+const PASSING_CODES: ReadonlySet<string> = new Set<WireErrorKey | ClientErrorCode>([
   'deadline',
   'deadlineExceeded',
   'contextDeadlineExceeded',
@@ -38,7 +38,7 @@ const passingCodes: ReadonlySet<string> = new Set<WireErrorKey | ClientErrorCode
 ]);
 
 /** Of statuses that are in no table, from proxies mostly. */
-const passingStatuses: ReadonlySet<number | undefined> = new Set([
+const PASSING_STATUSES: ReadonlySet<number | undefined> = new Set([
   RpcCode.cancelled,
   RpcCode.deadlineExceeded,
   RpcCode.resourceExhausted,
@@ -50,10 +50,10 @@ const passingStatuses: ReadonlySet<number | undefined> = new Set([
 /** Whether asking again may do better: after a lost connection, a call that ran into its limit, a change of leader; not with a wrong certificate. */
 export function isPassing(error: unknown): boolean {
   if (!(error instanceof KvError)) return false;
-  if (passingCodes.has(error.code)) return true;
+  if (PASSING_CODES.has(error.code)) return true;
   if (error.code !== 'unrecognized') return false;
   // A message beyond a bound is as long the next time.
-  return passingStatuses.has(error.grpcCode) && !error.details.includes('larger than max');
+  return PASSING_STATUSES.has(error.grpcCode) && !error.details.includes('larger than max');
 }
 
 /**

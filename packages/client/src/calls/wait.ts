@@ -26,8 +26,8 @@ export interface WaitLimits {
 }
 
 /** Pauses after failures: doubling from the first to the last, give or take a fifth; milliseconds. */
-const firstMs = 50;
-const lastMs = 5_000;
+const FIRST_MS = 50;
+const LAST_MS = 5_000;
 
 /** Waits before attempt number `failures` (from 0: at once). Rejects with the signal's reason. */
 export async function backoff(
@@ -37,7 +37,7 @@ export async function backoff(
 ): Promise<void> {
   signal.throwIfAborted();
   if (failures === 0) return;
-  const pauseMs = Math.min(lastMs, firstMs * 2 ** Math.min(failures - 1, 10));
+  const pauseMs = Math.min(LAST_MS, FIRST_MS * 2 ** Math.min(failures - 1, 10));
   await pause(pauseMs * (0.8 + 0.4 * ambient.random()), signal, ambient.clock);
 }
 
@@ -62,7 +62,7 @@ export async function patiently<T>(
 }
 
 /** How long somebody whose attempt has failed is kept waiting while what it leaves behind is cleared away, milliseconds. */
-export const giveUpMsMax = 1_000;
+export const GIVE_UP_MS_MAX = 1_000;
 
 /** Waits for the promise, but no longer than that; it goes on by itself, and its failure is looked after. */
 export async function atMost(

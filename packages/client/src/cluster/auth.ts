@@ -38,7 +38,7 @@ export interface AuthState {
   readonly revision: number;
 }
 
-const accessToWire = {
+const ACCESS_TO_WIRE = {
   read: Permission_Type.READ,
   write: Permission_Type.WRITE,
   readwrite: Permission_Type.READWRITE,
@@ -176,7 +176,7 @@ export class RoleClient {
     settings: CallSettings = {},
   ): Promise<void> {
     refuseUndefinedEnd(keys);
-    const permType = accessToWire[checkChoice('access', access, ['read', 'write', 'readwrite'])];
+    const permType = ACCESS_TO_WIRE[checkChoice('access', access, ['read', 'write', 'readwrite'])];
     const perm = { ...rangeOf(keys), permType };
     const request = AuthRoleGrantPermissionRequest.create({
       name: checkString('name', name),

@@ -29,9 +29,9 @@ export interface SavedSnapshot {
   readonly sha256: string;
 }
 
-const checksumBytes = 32;
+const CHECKSUM_BYTES = 32;
 /** Bytes that wait for the disk at most: written all at once, they would hold up the syncs of a member on the same one. */
-const unsyncedBytesMax = 4 * 1024 * 1024;
+const UNSYNCED_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
  * The parts of a snapshot file: those of the image, then its SHA-256, as `etcdctl snapshot save` writes them. Rejects with `snapshotCorrupt` before
@@ -77,7 +77,8 @@ export async function* snapshotParts(
 
 function check({ blob }: SnapshotResponse, hash: Hash): void {
   const own = hash.digest();
-  if (blob.length !== checksumBytes) throw corrupt(`its checksum has ${blob.length} bytes, not 32`);
+  if (blob.length !== CHECKSUM_BYTES)
+    throw corrupt(`its checksum has ${blob.length} bytes, not 32`);
   if (!own.equals(blob)) {
     const theirs = Buffer.from(blob).toString('hex');
     throw corrupt(`its SHA-256 is ${own.toString('hex')}, not ${theirs}`);
@@ -102,7 +103,7 @@ export async function saveSnapshot(
   const partial = `${path}.part`;
   let version = '';
   let bytes = 0;
-  let syncAt = unsyncedBytesMax;
+  let syncAt = UNSYNCED_BYTES_MAX;
   let last: Uint8Array = new Uint8Array(0);
   const file = await open(partial, 'w', 0o600);
   try {
@@ -116,7 +117,7 @@ export async function saveSnapshot(
         last = part;
         if (bytes < syncAt) continue;
         await file.sync();
-        syncAt = bytes + unsyncedBytesMax;
+        syncAt = bytes + UNSYNCED_BYTES_MAX;
       }
       await file.sync();
     } finally {
@@ -125,10 +126,16 @@ export async function saveSnapshot(
     await rename(partial, path);
   } catch (error) {
     await unlink(partial).catch(() => undefined); // The first failure is the one to tell.
-    throw error;
+    throw withPath(error, partial);
   }
   await syncFolder(dirname(path));
   return { bytes, version, sha256: Buffer.from(last).toString('hex') };
+}
+
+/** Node names no path in the errors of an open file, such as `ENOSPC`. This adds it as Node does elsewhere. */
+function withPath(error: unknown, path: string): unknown {
+  if (!(error instanceof Error) || !('syscall' in error) || 'path' in error) return error;
+  return Object.assign(error, { path, message: `${error.message} '${path}'` });
 }
 
 /** A write may take a part only. */

@@ -5,7 +5,7 @@ import { KvError } from '../calls/errors.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
 
 /** An address that does not answer within this time counts as unreachable. */
-const probeMsMax = 2_000;
+const PROBE_MS_MAX = 2_000;
 
 /**
  * Uses the client URLs of all started voters as endpoints. Members often advertise addresses that the client cannot reach (behind NAT, a tunnel or a
@@ -53,7 +53,7 @@ async function probe(
   endpoint: string,
   settings: CallSettings,
 ): Promise<MemberListResponse['header']> {
-  const timeoutMs = Math.min(probeMsMax, raw.timeoutMs);
+  const timeoutMs = Math.min(PROBE_MS_MAX, raw.timeoutMs);
   try {
     const request = MemberListRequest.create({ linearizable: false });
     return (

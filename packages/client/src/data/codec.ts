@@ -1,4 +1,5 @@
 /** How values look to the application, and their bytes in the store. */
+import { checkFunction } from '../calls/arguments.js';
 import { KvError } from '../calls/errors.js';
 import type { Bytes } from './data.js';
 import { strictJson } from './strict-json.js';
@@ -10,6 +11,13 @@ export interface Codec<Value, Input = Value> {
   encode(value: Input): Bytes;
   /** `bytes` is the caller's own copy. */
   decode(bytes: Uint8Array): Value;
+}
+
+export function checkCodec<Value, Input>(codec: Codec<Value, Input>): Codec<Value, Input> {
+  const given = codec as { readonly encode?: unknown; readonly decode?: unknown } | undefined;
+  checkFunction('codec.encode', given?.encode);
+  checkFunction('codec.decode', given?.decode);
+  return codec;
 }
 
 /** Any value that JSON can say. */
@@ -69,16 +77,21 @@ export function codecError(
   action: 'encode' | 'decode',
   where: string,
   cause: unknown,
+  isEmpty = false,
 ): KvError {
   const why = cause instanceof Error ? cause.message : String(cause);
   // JSON.parse quotes what it could not read; values are not for logs.
-  const detail = cause instanceof SyntaxError ? 'it is malformed' : why;
+  const detail = isEmpty ? 'it is empty' : cause instanceof SyntaxError ? 'it is malformed' : why;
   return new KvError(
     'codec',
     `codec "${codec}" cannot ${action} the value of ${where}: ${detail}`,
     {
       outcome: 'definite',
       cause,
+      ...(action === 'encode' && { remedy: 'Pass a value that this codec can encode.' }),
+      ...(isEmpty && {
+        remedy: 'A read with `keysOnly` and a delete event have no value. Otherwise, check which program wrote it.',
+      }),
     },
   );
 }

@@ -71,13 +71,13 @@ export function rangeOf(selector: KeySelector): WireRange {
   return { key: from.length === 0 ? zero : from, rangeEnd };
 }
 
-const selectorNames = ['all', 'prefix', 'from', 'end'] as const;
-const selectorForms: ReadonlySet<string> = new Set(['all', 'prefix', 'from', 'from, end']);
+const SELECTOR_NAMES = ['all', 'prefix', 'from', 'end'] as const;
+const SELECTOR_FORMS: ReadonlySet<string> = new Set(['all', 'prefix', 'from', 'from, end']);
 
 function checkForm(selector: object): void {
-  const known: readonly string[] = selectorNames.filter((name) => name in selector);
+  const known: readonly string[] = SELECTOR_NAMES.filter((name) => name in selector);
   const names = [...known, ...Object.keys(selector).filter((name) => !known.includes(name))];
-  if (!selectorForms.has(names.join(', '))) {
+  if (!SELECTOR_FORMS.has(names.join(', '))) {
     const given = Array.isArray(selector) ? 'an array' : `${describe(selector)} { ${names.join(', ')} }`;
     throw new TypeError(
       `keys must be a key, { prefix }, { from }, { from, end } or { all: true }, are ${given}`,

@@ -1,6 +1,6 @@
 /** A pair of the store as the application sees it. */
-import { isUtf8 } from 'node:buffer';
 import type { KeyValue as WireKeyValue } from '@kv/proto/kv';
+import { isUtf8, toBase64 } from '../calls/bytes.js';
 import { codecError, type Codec } from './codec.js';
 import { copyOf, counterFromWire } from './data.js';
 
@@ -71,7 +71,7 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
       return this.#codec.decode(this.bytes);
     } catch (cause) {
       const where = `key "${this.keyText()}" at revision ${this.modRevision}`;
-      throw codecError(this.#codec.name, 'decode', where, cause);
+      throw codecError(this.#codec.name, 'decode', where, cause, this.bytes.length === 0);
     }
   }
 
@@ -109,9 +109,9 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
     const isBytes = value instanceof Uint8Array;
     return {
       key: this.keyText(),
-      ...(isUtf8(this.key) ? {} : { keyBase64: base64(this.key) }),
+      ...(isUtf8(this.key) ? {} : { keyBase64: toBase64(this.key) }),
       value: isBytes ? this.text() : value,
-      ...(isBytes && !isUtf8(this.bytes) ? { valueBase64: base64(this.bytes) } : {}),
+      ...(isBytes && !isUtf8(this.bytes) ? { valueBase64: toBase64(this.bytes) } : {}),
       createRevision,
       modRevision,
       version,
@@ -129,10 +129,6 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
 
 function readable(value: unknown): unknown {
   return value instanceof Uint8Array && isUtf8(value) ? utf8.decode(value) : value;
-}
-
-function base64(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString('base64');
 }
 
 /** `prefixBytes` are cut from the key. */

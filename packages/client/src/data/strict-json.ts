@@ -4,7 +4,7 @@ import { describe } from '../calls/arguments.js';
 /** Properties that are `undefined` or functions are left out, and `toJSON` is used, as by `JSON.stringify`. Throws `TypeError`. */
 export function strictJson(value: unknown): string {
   const encoded = JSON.stringify(value, refuseLoss) as string | undefined;
-  if (encoded === undefined) throw new TypeError(`a ${typeof value} has no JSON`);
+  if (encoded === undefined) throw new TypeError(`JSON cannot represent ${typeof value}`);
   return encoded;
 }
 
@@ -29,12 +29,12 @@ function lossOf(
   return Array.isArray(holder) ? `${typeof value} as an element of an array` : undefined;
 }
 
-const plainTags: ReadonlySet<string> = new Set(['Object', 'Array', 'Number', 'String', 'Boolean']);
+const PLAIN_TAGS: ReadonlySet<string> = new Set(['Object', 'Array', 'Number', 'String', 'Boolean']);
 
 /** Built-in classes such as `Map`, `Set` and `RegExp` keep their contents outside of enumerable properties. */
 function hasHiddenContents(value: object): boolean {
   const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
-  if (plainTags.has(tag)) return false;
+  if (PLAIN_TAGS.has(tag)) return false;
   if (tag === 'Error' || tag === 'Promise' || ArrayBuffer.isView(value)) return true;
   return Symbol.iterator in value || Object.keys(value).length === 0;
 }

@@ -35,10 +35,10 @@ export interface UpdateOptions extends PutOptions {
 }
 
 /** Attempts of updates and of software transactions that name no bound. */
-export const attemptsMaxDefault = 100;
+export const ATTEMPTS_MAX_DEFAULT = 100;
 /** Random pause after a collision: up to the first, doubling up to the last; milliseconds. */
-const pauseFirstMs = 4;
-const pauseLastMs = 500;
+const PAUSE_FIRST_MS = 4;
+const PAUSE_LAST_MS = 500;
 
 export function compareAndPut<Value, Input>(
   kv: KvClient<Value, Input>,
@@ -96,7 +96,7 @@ export async function updateValue<Value, Input>(
   ) => Input | undefined | Promise<Input | undefined>,
   options: UpdateOptions,
 ): Promise<PutResult<Value> | undefined> {
-  const attemptsMax = options.attemptsMax ?? attemptsMaxDefault;
+  const attemptsMax = options.attemptsMax ?? ATTEMPTS_MAX_DEFAULT;
   const { prevKv: _ignored, attemptsMax: _attemptsMax, ...settings } = options;
   let current = await kv.find(key, callSettings(options));
   for (let attempt = 1; ; attempt++) {
@@ -122,6 +122,6 @@ export function pauseAfterConflict(
   attempt: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const ceilingMs = Math.min(pauseLastMs, pauseFirstMs * 2 ** Math.min(attempt, 20));
+  const ceilingMs = Math.min(PAUSE_LAST_MS, PAUSE_FIRST_MS * 2 ** Math.min(attempt, 20));
   return raw.pause(ceilingMs * raw.random(), signal);
 }

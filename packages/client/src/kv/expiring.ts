@@ -6,10 +6,11 @@
  */
 import type { DeleteRangeRequest, PutRequest, TxnRequest, TxnResponse } from '@kv/proto/kv';
 import { LeaseGrantRequest, leaseService } from '@kv/proto/lease';
+import { latin1 } from '../calls/bytes.js';
 import { callSettings } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
-import { atMost, giveUpMsMax } from '../calls/wait.js';
+import { atMost, GIVE_UP_MS_MAX } from '../calls/wait.js';
 import type { WriteOptions } from '../operations/operation.js';
 
 export interface ExpiryOptions {
@@ -20,7 +21,7 @@ export interface ExpiryOptions {
 }
 
 /** The number of keys whose leases a client remembers. The leases of older keys are left to expire. */
-const keysMax = 10_000;
+const KEYS_MAX = 10_000;
 
 /** A write that took effect. */
 export type AppliedWrite = PutRequest | DeleteRangeRequest;
@@ -113,7 +114,7 @@ export class KeyLeases {
     }
     const replaced = this.#detach(name, revision);
     if (expiresAtMs !== undefined) this.#attached.set(name, { lease, revision, expiresAtMs });
-    if (this.#attached.size > keysMax) {
+    if (this.#attached.size > KEYS_MAX) {
       const [oldest = ''] = this.#attached.keys();
       this.#attached.delete(oldest);
     }
@@ -152,7 +153,7 @@ export class KeyLeases {
         await this.#raw.call(leaseService.leaseRevoke, { ID: id }, settings);
       }
     };
-    await atMost(giveUpMsMax, revokeAll(), this.#raw);
+    await atMost(GIVE_UP_MS_MAX, revokeAll(), this.#raw);
   }
 }
 
@@ -167,8 +168,4 @@ export function writesOf(request: TxnRequest, response: TxnResponse): readonly A
     const isWrite = operation?.$case === 'requestPut' || operation?.$case === 'requestDeleteRange';
     return isWrite ? [operation.value] : [];
   });
-}
-
-function latin1(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
 }

@@ -3,7 +3,7 @@ import { CompactionRequest, kvService } from '@kv/proto/kv';
 import { checkFunction } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
-import type { Codec } from '../data/codec.js';
+import { checkCodec, type Codec } from '../data/codec.js';
 import {
   bytesOf,
   counterFromWire,
@@ -98,7 +98,7 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     return kv.#leases.withExpiry(options, write);
   }
 
-  /** The keys that begin with `prefix`, as if there were no others: it is added to every key that goes in, and cut from those that come out. */
+  /** The keys that begin with `prefix`. The prefix is added to every key that goes in, and removed from every key that comes out. */
   namespace(prefix: Bytes): KvClient<Value, Input> {
     return new KvClient(this.#raw, this.#scope.below(bytesOf('prefix', prefix)));
   }
@@ -107,10 +107,7 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
   withCodec<NewValue, NewInput = NewValue>(
     codec: Codec<NewValue, NewInput>,
   ): KvClient<NewValue, NewInput> {
-    const given = codec as { readonly encode?: unknown; readonly decode?: unknown } | undefined;
-    checkFunction('codec.encode', given?.encode);
-    checkFunction('codec.decode', given?.decode);
-    return new KvClient(this.#raw, this.#scope.with(codec));
+    return new KvClient(this.#raw, this.#scope.with(checkCodec(codec)));
   }
 
   /** Reads keys in byte order, all at once; `range` reads many in parts. */
@@ -192,8 +189,9 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
   }
 
   /**
-   * Changes a value by a function of the present one (undefined when there is none), which is called again when somebody else was quicker. When it
-   * gives undefined nothing is written. The key keeps its lease unless the options name one (`0n` for none). Rejects with `conflict` after `attemptsMax` collisions.
+   * Changes a value with a function of the current value, which is undefined if the key does not exist. The function is called again after a
+   * conflict. If it returns undefined, nothing is written. The key keeps its lease unless the options name one (`0n` for none). Rejects with
+   * `conflict` after `attemptsMax` conflicts.
    */
   async update(
     key: Bytes,
@@ -264,7 +262,7 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     return Watch.listThenEvents(this.#raw, this.#scope, keys, options);
   }
 
-  /** Forgets history below `revision`, of the whole store. With `physical`, answers when it is gone from disk too. */
+  /** Discards the history below `revision`, in the whole store. With `physical`, it resolves only when the history is gone from the disk too. */
   async compact(
     revision: number,
     options: CallSettings & { readonly physical?: boolean } = {},

@@ -2,6 +2,7 @@
  * Software transactional memory over compare-and-act: reads are remembered with their revisions, writes are kept back, and one transaction
  * checks the former and does the latter (the isolation levels of etcd client/v3/concurrency/stm.go).
  */
+import { latin1 } from '../calls/bytes.js';
 import { callSettings, checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
@@ -9,7 +10,7 @@ import { bytesOf, copyOf, type Bytes } from '../data/data.js';
 import type { KeyValue } from '../data/key-value.js';
 import type { Scope } from '../data/scope.js';
 import {
-  attemptsMaxDefault,
+  ATTEMPTS_MAX_DEFAULT,
   conflict,
   keepingLease,
   pauseAfterConflict,
@@ -179,7 +180,7 @@ export async function runStm<Value, Input, Result>(
   body: (stm: Stm<Value, Input>) => Promise<Result>,
   options: StmOptions,
 ): Promise<StmResult<Result>> {
-  const attemptsMax = options.attemptsMax ?? attemptsMaxDefault;
+  const attemptsMax = options.attemptsMax ?? ATTEMPTS_MAX_DEFAULT;
   let { reads, revision } = await fetchTogether(kv, options.prefetch ?? [], options);
   for (let attempts = 1; ; attempts++) {
     const attempt = new Attempt(kv, scope, options, reads, revision);
@@ -254,5 +255,5 @@ function isSnapshot({ isolation }: StmOptions): boolean {
 }
 
 function nameOf(key: Bytes): string {
-  return Buffer.from(bytesOf('key', key)).toString('latin1');
+  return latin1(bytesOf('key', key));
 }

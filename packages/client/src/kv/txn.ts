@@ -74,7 +74,7 @@ export class Txn<
     return { type: 'txn', if: this.#conditions, then: this.#then, else: this.#else };
   }
 
-  /** Sends it, at most once: compares and acts at one revision. */
+  /** Sends the transaction, which compares and acts at one revision. It is applied at most once. */
   commit(settings: CallSettings = {}): Promise<TransactionResult<Then, Else, Value>> {
     const transaction = { if: this.#conditions, then: this.#then, else: this.#else };
     return this.#send<Then, Else>(transaction, settings);

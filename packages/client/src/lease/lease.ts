@@ -103,13 +103,15 @@ export class LeaseClient {
     const wireId = identifierToWire('id', id);
     const { signal, timeoutMs = this.#raw.timeoutMs } = checked(settings, 'wait');
     const what = (): string => 'the lease was not renewed';
-    using scope = new WaitScope(this.#raw.clock, timeoutMs, what, signal);
+    const scope = new WaitScope(this.#raw.clock, timeoutMs, what, signal);
     try {
       const answer = await renewOnce(this.#raw, wireId, { signal: scope.signal });
       return withJson({ id: answer.ID, ttlSeconds: counterFromWire('ttl', answer.TTL) });
     } catch (error) {
       // It may have been renewed all the same.
       throw error === scope.signal.reason ? withOutcome(error, 'unknown') : error;
+    } finally {
+      scope[Symbol.dispose]();
     }
   }
 

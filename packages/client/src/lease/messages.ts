@@ -4,12 +4,12 @@ import { KvError } from '../calls/errors.js';
 import type { MessageStream, StreamClient } from '../calls/raw.js';
 import { isMistakenSetting, isPassing } from '../calls/troubles.js';
 
-const reopenFirstMs = 25;
-const reopenLastMs = 500;
+const REOPEN_FIRST_MS = 25;
+const REOPEN_LAST_MS = 500;
 
 /** Pause before a broken stream of renewals is opened again. Short at first: a lease of two seconds has only one left by then. */
 function reopenMs(failuresBefore: number): number {
-  return Math.min(reopenLastMs, reopenFirstMs * 2 ** failuresBefore);
+  return Math.min(REOPEN_LAST_MS, REOPEN_FIRST_MS * 2 ** failuresBefore);
 }
 
 /** One renewal, by as many attempts as it takes until the signal aborts. Rejects with `KvError` of code `leaseNotFound` when the lease is gone. */

@@ -29,9 +29,9 @@ export interface GrantedLease {
 }
 
 /** A renewal that is not answered within this part of the time to live is tried again, on another connection where there is one. */
-const attemptPart = 1 / 6;
-const attemptMsMin = 250;
-const retryMs = 200;
+const ATTEMPT_PART = 1 / 6;
+const ATTEMPT_MS_MIN = 250;
+const RETRY_MS = 200;
 
 export class LeaseSession implements AsyncDisposable {
   readonly id: bigint;
@@ -125,6 +125,7 @@ export class LeaseSession implements AsyncDisposable {
     this.#end(
       new KvError('closed', `the session of lease ${hex(this.id)} is closed`, {
         outcome: 'definite',
+        remedy: 'Open a new session with `lease.session`.',
       }),
     );
     if (!revoke || !wasAlive) this.#stay();
@@ -177,7 +178,7 @@ export class LeaseSession implements AsyncDisposable {
         if (this.#raw.isClosed) this.#end(error);
         else if (error instanceof KvError && error.code === 'leaseNotFound') this.#lose(error);
         else this.#lastFailure = error;
-        delayMs = isRefused(error) ? periodMs : Math.min(retryMs, periodMs / 4);
+        delayMs = isRefused(error) ? periodMs : Math.min(RETRY_MS, periodMs / 4);
       }
     }
   }
@@ -189,7 +190,7 @@ export class LeaseSession implements AsyncDisposable {
       attempt.abort(this.#stop.signal.reason);
     };
     this.#stop.signal.addEventListener('abort', onStop, { once: true });
-    const limitMs = Math.max(attemptMsMin, this.ttlSeconds * 1_000 * attemptPart);
+    const limitMs = Math.max(ATTEMPT_MS_MIN, this.ttlSeconds * 1_000 * ATTEMPT_PART);
     const timer = this.#raw.clock.after(limitMs, () => {
       attempt.abort(new Error(`no answer to a renewal within ${limitMs} ms`));
     });
@@ -223,7 +224,7 @@ export class LeaseSession implements AsyncDisposable {
 }
 
 /** With these, asking again soon mends nothing, and a wrong password costs the server a slow hash each time. */
-const refusals: ReadonlySet<string> = new Set([
+const REFUSALS: ReadonlySet<string> = new Set([
   'authFailed',
   'userEmpty',
   'invalidAuthToken',
@@ -231,7 +232,7 @@ const refusals: ReadonlySet<string> = new Set([
 ]);
 
 function isRefused(error: unknown): boolean {
-  return error instanceof KvError && refusals.has(error.code);
+  return error instanceof KvError && REFUSALS.has(error.code);
 }
 
 /** A negative margin would tell the loss after the server's end (C6), and too long a one at once. Throws `TypeError`. */

@@ -43,14 +43,14 @@ import type {
   WriteOptions,
 } from './operation.js';
 
-const compareResult = {
+const COMPARE_RESULT = {
   '=': Compare_CompareResult.EQUAL,
   '!=': Compare_CompareResult.NOT_EQUAL,
   '<': Compare_CompareResult.LESS,
   '>': Compare_CompareResult.GREATER,
 } as const;
 
-const sortTarget = {
+const SORT_TARGET = {
   key: RangeRequest_SortTarget.KEY,
   version: RangeRequest_SortTarget.VERSION,
   createRevision: RangeRequest_SortTarget.CREATE,
@@ -69,7 +69,7 @@ export function rangeRequest(
     limit: revisionToWire('limit', options.limit ?? 0),
     serializable: options.serializable ?? false,
     keysOnly: options.keysOnly ?? false,
-    sortTarget: sortTarget[options.sortBy ?? 'key'],
+    sortTarget: SORT_TARGET[options.sortBy ?? 'key'],
     sortOrder: sortOrder(options),
     minModRevision: revisionToWire('minModRevision', options.minModRevision ?? 0),
     maxModRevision: revisionToWire('maxModRevision', options.maxModRevision ?? 0),
@@ -92,6 +92,8 @@ export function putRequest<Input>(
 ): PutRequest {
   // A key that was to go would stay for ever.
   const { ttlSeconds, ttl } = options as { readonly ttlSeconds?: unknown; readonly ttl?: unknown };
+  if (ttlSeconds === null || ttl === null)
+    throw new TypeError('ttlSeconds must be a whole number above 0, is null');
   if (ttlSeconds !== undefined || ttl !== undefined)
     throw new TypeError(
       'an operation has no `ttlSeconds`: grant a lease before, and give it as `lease`',
@@ -136,10 +138,10 @@ export function txnRequest<Input>(
   });
 }
 
-const transactionNames = ['if', 'then', 'else', 'type'] as const;
-const relations = ['=', '!=', '<', '>'] as const;
-const targets = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
-const operationTypes = ['put', 'get', 'find', 'delete', 'txn'] as const;
+const TRANSACTION_NAMES = ['if', 'then', 'else', 'type'] as const;
+const RELATIONS = ['=', '!=', '<', '>'] as const;
+const TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
+const OPERATION_TYPES = ['put', 'get', 'find', 'delete', 'txn'] as const;
 
 /** Conditions under another name, such as `compare` or `when`, would be dropped, and the writes would happen unconditionally. */
 export function checkTransaction(transaction: Transaction<unknown>): void {
@@ -148,7 +150,7 @@ export function checkTransaction(transaction: Transaction<unknown>): void {
     throw new TypeError('transact takes { if, then, else }; send a builder with its commit()');
   }
   for (const name of Object.keys(transaction)) {
-    checkChoice('a part of a transaction', name, transactionNames);
+    checkChoice('a part of a transaction', name, TRANSACTION_NAMES);
   }
   const { type = 'txn' } = transaction as { readonly type?: unknown };
   checkChoice('the type of a transaction', type, ['txn']);
@@ -156,10 +158,10 @@ export function checkTransaction(transaction: Transaction<unknown>): void {
 
 function compareToWire<Input>(scope: Scope<unknown, Input>, condition: Condition<Input>): Compare {
   checkRecord('condition', condition);
-  checkChoice('the target of a condition', condition.target, targets);
-  checkChoice('the relation of a condition', condition.op, relations);
+  checkChoice('the target of a condition', condition.target, TARGETS);
+  checkChoice('the relation of a condition', condition.op, RELATIONS);
   const { key, rangeEnd } = scope.rangeToWire(condition.key);
-  const base = { key, rangeEnd, result: compareResult[condition.op] };
+  const base = { key, rangeEnd, result: COMPARE_RESULT[condition.op] };
   const { operand, target } = condition;
   switch (target) {
     case 'version':
@@ -194,7 +196,7 @@ function operationToWire<Input>(
   operation: Operation<Input>,
 ): RequestOp {
   checkRecord('operation', operation);
-  checkChoice('the type of an operation', operation.type, operationTypes);
+  checkChoice('the type of an operation', operation.type, OPERATION_TYPES);
   switch (operation.type) {
     case 'put': {
       const options = checked(operation.options ?? {}, 'put');

@@ -26,13 +26,13 @@ export interface RangePage<Value = Uint8Array> {
 }
 
 /** Pairs of the first page: with the largest values that etcd takes (1.5 MiB) they are 24 MiB. */
-const firstPageCount = 16;
+const FIRST_PAGE_COUNT = 16;
 /** A page is at most so many times as long as the one before. */
-const growthMax = 8;
+const GROWTH_MAX = 8;
 /** Streams that broke before we do without, in one range. */
-const brokenStreamsMax = 3;
+const BROKEN_STREAMS_MAX = 3;
 /** What a pair takes beside key and value, about. */
-const pairBytes = 40;
+const PAIR_BYTES = 40;
 
 /** Clients whose server has said that it has no RangeStream (etcd before 3.7). */
 const withoutStream = new WeakSet<RawClient>();
@@ -81,14 +81,14 @@ export class Range<Value = Uint8Array> implements AsyncIterable<KeyValue<Value>>
   async *pages(): AsyncGenerator<RangePage<Value>, void, undefined> {
     const cursor = this.#start();
     const isSplit = (this.#options.sortBy ?? 'key') === 'key';
-    let count = Math.min(firstPageCount, this.#pageCountMax);
+    let count = Math.min(FIRST_PAGE_COUNT, this.#pageCountMax);
     let brokenStreams = 0;
     for (;;) {
       const page = await this.#page(cursor, isSplit ? count : Infinity);
       count = this.#nextCount(page);
       yield page;
       if (!isSplit || cursor.isDone) return;
-      if (!this.#isStreamable() || brokenStreams >= brokenStreamsMax) continue;
+      if (!this.#isStreamable() || brokenStreams >= BROKEN_STREAMS_MAX) continue;
       if (yield* this.#streamed(cursor)) return;
       brokenStreams += 1;
     }
@@ -133,11 +133,11 @@ export class Range<Value = Uint8Array> implements AsyncIterable<KeyValue<Value>>
   }
 
   #nextCount({ kvs }: RangePage<Value>): number {
-    const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.bytes.length + pairBytes, 0);
+    const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.bytes.length + PAIR_BYTES, 0);
     const fitting = Math.floor(
       (kvs.length * (this.#options.pageBytes ?? 2 ** 20)) / Math.max(1, bytes),
     );
-    return Math.max(1, Math.min(fitting, kvs.length * growthMax, this.#pageCountMax));
+    return Math.max(1, Math.min(fitting, kvs.length * GROWTH_MAX, this.#pageCountMax));
   }
 
   #isStreamable(): boolean {

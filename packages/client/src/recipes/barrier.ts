@@ -1,4 +1,4 @@
-/** Barriers: a gate that one closes and opens for all; and a meeting that begins and ends together. */
+/** Barriers, which hold callers back until they are released, and double barriers, whose participants begin and end a phase together. */
 import { checkName } from '../calls/arguments.js';
 import { checked, checkHeldLease } from '../calls/call-options.js';
 import { bytesOf, type Bytes } from '../data/data.js';
@@ -17,9 +17,7 @@ import {
   untilChanged,
 } from './queue-position.js';
 
-/**
- * A gate: closed while its key exists. The layout is that of etcd's Go client (client/v3/experimental/recipes/barrier.go).
- */
+/** A barrier is held while its key exists. The layout is that of etcd's Go client (client/v3/experimental/recipes/barrier.go). */
 export class Barrier {
   readonly #client: RecipeClient;
   readonly key: Bytes;
@@ -31,7 +29,7 @@ export class Barrier {
     this.key = key;
   }
 
-  /** Closes the gate; false when it was closed already. With a lease it opens by itself when the lease ends. */
+  /** Holds the barrier. False if it was held already. With a `lease`, the barrier is released when that lease ends. */
   async hold(settings: CallSettings & { readonly lease?: HeldLease } = {}): Promise<boolean> {
     const { lease, ...call } = checked(settings, 'barrier.hold');
     const operation = put(this.key, '', lease === undefined ? {} : { lease });
@@ -42,12 +40,12 @@ export class Barrier {
     return succeeded;
   }
 
-  /** Opens the gate for all who wait. */
+  /** Releases the barrier for all waiting callers. */
   async release(settings: CallSettings = {}): Promise<void> {
     await this.#client.kv.delete(this.key, checked(settings, 'call'));
   }
 
-  /** Waits until the gate is open; no limit by default. */
+  /** Waits until the barrier is not held. There is no time limit by default. */
   async wait(limits: WaitLimits = {}): Promise<void> {
     const { timeoutMs = Infinity } = checked(limits, 'wait');
     const { clock } = this.#client.raw;
@@ -66,8 +64,9 @@ export class Barrier {
 }
 
 /**
- * A meeting of a fixed number: `enter` waits until all are there, `leave` until all have left. Who dies leaves when its lease ends. The layout is
- * that of etcd's Go client (client/v3/experimental/recipes/double_barrier.go): its processes and ours can meet.
+ * A barrier for a fixed number of participants: `enter` waits until all have entered, and `leave` until all have left. A participant that
+ * dies leaves when its lease expires. The layout is that of etcd's Go client (client/v3/experimental/recipes/double_barrier.go), so Go
+ * programs can take part.
  */
 export class DoubleBarrier {
   readonly #client: RecipeClient;
@@ -88,7 +87,7 @@ export class DoubleBarrier {
     this.#lease = lease;
   }
 
-  /** Waits until `count` have entered; no limit by default. Rejects with `limit` when the meeting is full. */
+  /** Waits until `count` participants have entered, by default without a time limit. Rejects with `limit` if that many were there already. */
   async enter(limits: WaitLimits = {}): Promise<void> {
     using scope = this.#scope(limits, 'has not begun');
     const { signal } = scope;

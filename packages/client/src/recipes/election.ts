@@ -1,4 +1,4 @@
-/** Elections: candidates stand in line, the first is the leader, and everybody can follow who it is. */
+/** Elections: candidates join a wait queue, the first is the leader, and any client can observe who that is. */
 import { checkName } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
 import { bytesOf, type Bytes } from '../data/data.js';
@@ -12,21 +12,21 @@ import type { QueuePosition } from './owner-key.js';
 import { readWaiters, untilChanged, waitInLine } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
 
-/** `timeoutMs` is the longest wait for the lead, by default Infinity. */
+/** `timeoutMs` is the longest wait to be elected, by default Infinity. */
 export interface CampaignOptions extends LeaseOptions, WaitLimits {}
 
-/** Who leads, since when, and what it proclaims. */
+/** The current leader of an election. */
 export interface Leader {
   readonly key: string;
   /** The leader's fencing token. */
   readonly token: number;
-  /** What it proclaims. */
+  /** The value that the leader has proclaimed. */
   readonly value: Uint8Array;
-  /** Of the proclamation. */
+  /** The revision at which it proclaimed that value. */
   readonly revision: number;
 }
 
-/** The lead of an election, while it is held. `resign` (or `release`, or `await using`) gives it up. */
+/** The leadership of an election. `resign`, `release` or `await using` gives it up. */
 export class Leadership extends Held {
   readonly #lease: QueuePosition['lease'];
 
@@ -36,7 +36,7 @@ export class Leadership extends Held {
     this.#lease = position.lease;
   }
 
-  /** Tells all who observe something new. Rejects with `lost` when somebody else may lead by now. */
+  /** Publishes a new value to all observers. Rejects with `lost` if another candidate may be the leader by now. */
   async proclaim(value: Bytes, settings: CallSettings = {}): Promise<void> {
     await this.put(this.key, value, { ...checked(settings, 'call'), lease: this.#lease });
   }
@@ -67,8 +67,8 @@ export class Election {
   }
 
   /**
-   * Terms of office, one after the other: campaigns, yields the lead, and campaigns again when the body of the loop is done with it. Leaving the loop
-   * resigns; closing the client ends it. Work until `signal` of the term aborts, then go on to the next.
+   * Campaigns, yields the leadership, and campaigns again when the body of the loop has finished. The body should work until the `signal` of
+   * its term aborts. Leaving the loop resigns, and closing the client ends the loop.
    */
   terms(value: Bytes, options: CampaignOptions = {}): AsyncGenerator<Leadership, void, undefined> {
     bytesOf('value', value);
@@ -86,12 +86,15 @@ export class Election {
     }
   }
 
-  /** Who leads now; undefined when nobody does. */
+  /** The current leader, or undefined if there is none. */
   async leader(settings: CallSettings = {}): Promise<Leader | undefined> {
     return (await this.#look(checked(settings, 'call'))).leader;
   }
 
-  /** The leader, and then each change: another leader, or another proclamation; undefined while there is none. Ends with the signal or the loop. */
+  /**
+   * Yields the leader, and yields again whenever the leader or its value changes; undefined while there is no leader. It runs until the signal
+   * aborts or the loop is left.
+   */
   observe(
     options: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<Leader | undefined, void, undefined> {
@@ -119,7 +122,7 @@ export class Election {
     return { leader: first === undefined ? undefined : leaderOf(first), revision };
   }
 
-  /** Until the leader's key changes, or somebody stands where nobody did. */
+  /** Waits until the leader's key changes or, without a leader, until a candidate joins. */
   async #untilChange(
     leader: Leader | undefined,
     afterRevision: number,

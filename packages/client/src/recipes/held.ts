@@ -1,5 +1,6 @@
-/** Something that one owner holds at a time, with what makes that safe: a fencing token, guarded writes, and a signal of its loss. */
+/** A lock, permit, leadership or job while it is held, with what makes that safe: a fencing token, guarded writes, and a signal of its loss. */
 import { callSettings, checked } from '../calls/call-options.js';
+import type { KvError } from '../calls/errors.js';
 import { bytesOf, type Bytes } from '../data/data.js';
 import { KvClient, type PutOptions } from '../kv/kv.js';
 import { checkTransaction } from '../operations/kv-wire.js';
@@ -13,7 +14,7 @@ import {
   type TransactionResult,
 } from '../operations/operation.js';
 import type { CallSettings } from '../calls/raw.js';
-import { atMost, giveUpMsMax, patiently } from '../calls/wait.js';
+import { atMost, GIVE_UP_MS_MAX, patiently } from '../calls/wait.js';
 import type { QueuePosition } from './owner-key.js';
 import { abandonQueue, leaveQueue, lost, stillThere, untilChanged } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
@@ -44,23 +45,23 @@ export class Held implements AsyncDisposable {
     void this.#watchKey();
   }
 
-  /** The key that stands for it in the store. */
+  /** The key that represents this owner in the store, relative to the namespace. */
   get key(): string {
     return this.#position.key;
   }
 
   /**
-   * The fencing token: rises from owner to owner. Give it to every system that must not listen to an owner of old, and let that refuse a token
-   * smaller than the largest it has seen.
+   * The fencing token, which rises from owner to owner. Pass it to every system that must ignore a former owner, and let that system refuse a
+   * token below the largest that it has seen.
    */
   get token(): number {
     return this.#position.createRevision;
   }
 
   /**
-   * Aborts when the thing is lost: its lease could not be renewed (by this machine's monotonic clock, before the server gives it to somebody
-   * else), or its key was deleted. A process that was paused learns of it when it asks, `isHeld` and this property; between
-   * asking and acting it may be paused again: only guarded writes and tokens are safe then.
+   * Aborts when ownership is lost, because the key was deleted or the lease could not be renewed. The lease counts as lost by this machine's
+   * monotonic clock, before the server expires it. A process that was paused learns of the loss when it reads `isHeld` or this property. It
+   * may be paused again between that check and its next action, so only guarded writes and tokens are safe.
    */
   get signal(): AbortSignal {
     // The lease looks at the clock when it is asked, and tells its loss in this very turn.
@@ -77,20 +78,22 @@ export class Held implements AsyncDisposable {
     return this.#released === undefined && !this.signal.aborted;
   }
 
-  /** For transactions of one's own: true exactly while it is held. */
+  /** A condition for your own transactions in the same namespace. It is true exactly as long as this is held. */
   get guard(): Condition<never> {
     return stillThere(this.#position);
   }
 
   /**
-   * A put that takes effect only while it is held. Rejects with `lost` (nothing happened) otherwise. Throws `TypeError` for a key that would stand
-   * in the line of owners itself.
+   * A put that is applied only while this is held. Otherwise it rejects with `lost`, and nothing is written. Rejects with `TypeError` for a
+   * key inside the recipe's own wait queue.
    */
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<PutResult> {
     const text = new TextDecoder().decode(bytesOf('key', key));
     const line = this.#position.key.slice(0, this.#position.key.lastIndexOf('/') + 1);
     if (text.startsWith(line) && text !== this.#position.key) {
-      throw new TypeError(`key "${text}" would be an owner: ${line} belongs to the line of owners`);
+      throw new TypeError(
+        `cannot put "${text}": keys below "${line}" are reserved for the recipe of that name. Use another key, or another name for the recipe, such as "locks/${line.slice(0, -1)}"`,
+      );
     }
     return KvClient.withExpiry(this.#client.kv, checked(options, 'put'), async (own) => {
       const { results } = await this.#guarded([put(key, value, own)], callSettings(own));
@@ -98,7 +101,10 @@ export class Held implements AsyncDisposable {
     });
   }
 
-  /** A transaction that happens only while it is held; which branch was taken is in the result. Rejects with `lost` (nothing happened) otherwise. */
+  /**
+   * A transaction that is applied only while this is held. Otherwise it rejects with `lost`, and nothing is written. The result says which
+   * branch was taken.
+   */
   async transact<const Then extends Operations, const Else extends Operations>(
     transaction: Transaction<Bytes, Then, Else>,
     settings: CallSettings = {},
@@ -114,15 +120,15 @@ export class Held implements AsyncDisposable {
   ): Promise<TransactionResult<Then, readonly []> & { readonly succeeded: true }> {
     const answer = await this.#client.kv.transact({ if: [this.guard], then }, settings);
     if (answer.succeeded) return answer;
-    const error = lost(this.#position.key);
+    const error = this.notHeldError();
     this.#lose(error);
     throw error;
   }
 
   /**
-   * Gives it up; the next in line has it then. When the store cannot be reached, a lease of its own is no longer renewed, and it is free when that
-   * expires; under a lease that others share it waits until the store can be reached, or the lease is lost. Idempotent; after a failure it may
-   * be asked for again.
+   * Passes ownership to the next waiting caller. If the store cannot be reached, an own lease is no longer renewed, and ownership ends when it
+   * expires. With a shared lease, this waits until the store can be reached or the lease is lost. It is idempotent, and can be called again
+   * after a failure.
    */
   release(): Promise<void> {
     this.#released ??= this.#giveUp().catch((error: unknown) => {
@@ -136,6 +142,16 @@ export class Held implements AsyncDisposable {
     return this.release();
   }
 
+  /** @internal The error for a guarded write that was refused. */
+  protected notHeldError(): KvError {
+    return this.#released === undefined ? lost(this.key) : this.releasedError();
+  }
+
+  /** @internal */
+  protected releasedError(): KvError {
+    return lost(`${this.key}, which was released,`);
+  }
+
   /** What follows deletes the key on purpose. */
   protected stopWatching(): void {
     this.#watching.abort();
@@ -147,9 +163,9 @@ export class Held implements AsyncDisposable {
   async #giveUp(): Promise<void> {
     const wasHeld = !this.#loss.signal.aborted;
     this.#watching.abort();
-    this.#loss.abort(lost(`${this.#position.key}, which was released,`));
+    this.#loss.abort(this.releasedError());
     if (wasHeld && this.beforeRelease !== undefined) {
-      await atMost(giveUpMsMax, this.beforeRelease(), this.#client.raw);
+      await atMost(GIVE_UP_MS_MAX, this.beforeRelease(), this.#client.raw);
     }
     const { lease } = this.#position;
     if (this.#ownsLease) await lease.close();

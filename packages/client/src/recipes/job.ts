@@ -1,15 +1,16 @@
 /** An item of a work queue while a consumer works on it, and what happens to it when the consumer does not finish. */
+import { KvError } from '../calls/errors.js';
 import type { CallSettings } from '../calls/raw.js';
 import { del, put, type Operations } from '../operations/operation.js';
-import { copyOf } from '../data/data.js';
+import { bytes, type Codec } from '../data/codec.js';
 import type { KeyValue } from '../data/key-value.js';
 import { Held } from './held.js';
 import type { QueuePosition } from './owner-key.js';
+import { withPayload } from './payload.js';
 import { parseJobName, QueueKeys } from './queue-keys.js';
-import { lost } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
 
-const retryDelaySecondsMax = 300;
+const RETRY_DELAY_SECONDS_MAX = 300;
 
 /** Which attempt at an item a job is, and what follows if it fails. */
 interface JobAttempt {
@@ -26,14 +27,14 @@ function firstAttempt(item: KeyValue): JobAttempt {
 }
 
 /** An item that is being worked on. Unless it is `done`, `release` (or `await using`) counts as a failed attempt and returns it to the queue. */
-export class Job extends Held {
+export class Job<Value = Uint8Array> extends Held {
   readonly #client: RecipeClient;
   readonly #attempt: JobAttempt;
   readonly #name: string;
-  /** A copy, because the consumer may change `value`. */
   readonly #stored: Uint8Array;
   #isDone = false;
-  readonly value: Uint8Array;
+  /** The item, decoded by the codec of the queue. If the codec refuses it, reading this throws `KvError` of code `codec`. */
+  declare readonly value: Value;
   /** The revision at which the item was added. */
   readonly revision: number;
   /** The `id` with which the item was added, or the one that it was given. */
@@ -48,21 +49,22 @@ export class Job extends Held {
     claim: QueuePosition,
     ownsLease: boolean,
     attempt: JobAttempt = firstAttempt(item),
+    codec: Codec<Value, never> = bytes as Codec<Value, never>,
   ) {
     super(client, claim, ownsLease);
     this.#client = client;
     this.#attempt = attempt;
-    this.#stored = copyOf(item.bytes);
+    this.#stored = item.bytes;
     this.#name = attempt.keys.jobOf('items', item);
-    this.value = item.value;
     this.revision = item.createRevision;
     this.id = parseJobName(this.#name).id;
     this.attempt = attempt.count;
+    withPayload(this, codec, this.#stored, `job "${this.id}"`);
   }
 
   /** The item as text. */
   text(): string {
-    return new TextDecoder().decode(this.value);
+    return new TextDecoder().decode(this.#stored);
   }
 
   /** Removes the item from the queue. Rejects with `lost` when another consumer may have it by now. */
@@ -75,9 +77,21 @@ export class Job extends Held {
     ];
     this.stopWatching();
     const { succeeded } = await this.#client.kv.transact({ if: [this.guard], then }, settings);
-    if (!succeeded) throw lost(this.key);
+    if (!succeeded) throw this.notHeldError();
     this.#isDone = true;
     await this.release();
+  }
+
+  /** @internal */
+  protected override releasedError(): KvError {
+    const [state, remedy] = this.#isDone
+      ? ['is already done', 'Call `done` once, after the last write of the job.']
+      : [
+          'was released before it was done',
+          'Await the work inside the loop: `consume` releases a job when the next iteration begins. To run jobs concurrently, run several loops.',
+        ];
+    const message = `job "${this.id}" ${state}, and is no longer held`;
+    return new KvError('lost', message, { outcome: 'definite', remedy });
   }
 
   /** Sets the item aside or delays its retry. If that fails, the item is retried at once, or set aside by the next consumer. */
@@ -92,7 +106,7 @@ export class Job extends Held {
     }
     // The first retry is immediate: a consumer that shuts down hands its item to the next one.
     if (count === 1 || retryDelaySeconds === 0) return;
-    const longest = Math.max(retryDelaySeconds, retryDelaySecondsMax);
+    const longest = Math.max(retryDelaySeconds, RETRY_DELAY_SECONDS_MAX);
     const lease = await this.#client.lease.grant(
       Math.min(longest, retryDelaySeconds * 2 ** (count - 2)),
     );

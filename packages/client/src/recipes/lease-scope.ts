@@ -4,7 +4,7 @@ import { mayPass } from '../calls/troubles.js';
 import {
   atMost,
   backoff,
-  giveUpMsMax,
+  GIVE_UP_MS_MAX,
   patiently,
   WaitScope,
   type Unfulfilled,
@@ -15,8 +15,8 @@ import type { HeldLease, RecipeClient } from './recipe-client.js';
 
 export interface LeaseOptions {
   /**
-   * How long after this process died (or lost the store) others get what it held: seconds, default 10. A short time costs renewals, three in
-   * each.
+   * The number of seconds after which other callers take over if this process dies or loses its connection. Default 10. The lease is renewed
+   * three times in each such period.
    */
   readonly ttlSeconds?: number;
   /** Another name for `ttlSeconds`. */
@@ -25,7 +25,7 @@ export interface LeaseOptions {
   readonly lease?: HeldLease;
 }
 
-const ttlSecondsDefault = 10;
+const TTL_SECONDS_DEFAULT = 10;
 
 /**
  * `act` under the lease. It waits as long as its caller lets it: a lease of its own that is lost meanwhile, with its place, is replaced by another.
@@ -55,7 +55,7 @@ export async function underLease<T>(
     try {
       return await act({ lease, ownsLease, signal, client: listening.client });
     } catch (error) {
-      if (ownsLease) await atMost(giveUpMsMax, lease.close(), client.raw);
+      if (ownsLease) await atMost(GIVE_UP_MS_MAX, lease.close(), client.raw);
       limits.signal.throwIfAborted();
       if (once || !ownsLease || !(mayPass(error, client.raw) || isLoss(error))) throw error;
     }
@@ -103,6 +103,6 @@ export function openLease(
   options: LeaseOptions,
   signal: AbortSignal,
 ): Promise<HeldLease> {
-  const ttlSeconds = options.ttlSeconds ?? options.ttl ?? ttlSecondsDefault;
+  const ttlSeconds = options.ttlSeconds ?? options.ttl ?? TTL_SECONDS_DEFAULT;
   return client.lease.session(ttlSeconds, { signal });
 }

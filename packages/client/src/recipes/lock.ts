@@ -11,7 +11,7 @@ import type { RecipeClient } from './recipe-client.js';
 
 /** `timeoutMs` is the longest wait for the lock, by default Infinity. */
 export interface LockOptions extends LeaseOptions, WaitLimits {
-  /** Stored with the lock, for people: who holds it. */
+  /** A value that is stored with the lock, so that an operator can see who holds it. */
   readonly value?: Bytes;
 }
 
@@ -26,7 +26,7 @@ export async function acquireLock(
 ): Promise<Lock> {
   const lockName = checkName('the name of a lock', name);
   checkLockOptions(options);
-  const what = `lock "${lockName}" was not had`;
+  const what = `lock "${lockName}" was not acquired`;
   return underLease(client, options, what, async (attempt) => {
     const position = await waitInLine(attempt, lockName, options.value ?? '');
     return new Lock(client, position, attempt.ownsLease);
@@ -41,7 +41,7 @@ export async function tryAcquireLock(
 ): Promise<Lock | undefined> {
   const lockName = checkName('the name of a lock', name);
   checkLockOptions(options);
-  const what = `lock "${lockName}" was not tried`;
+  const what = `the attempt to acquire lock "${lockName}" did not finish`;
   const act = async (attempt: Attempt): Promise<Lock | undefined> => {
     const { lease, ownsLease } = attempt;
     const position = await joinEmptyQueue(attempt, lockName, options.value ?? '');
@@ -52,7 +52,7 @@ export async function tryAcquireLock(
   return underLease(client, options, what, act, true);
 }
 
-function checkLockOptions(options: unknown): void {
+export function checkLockOptions(options: unknown): void {
   // Other libraries take the critical section as a callback. Here it would never run, and the lock would never be released.
   if (typeof options === 'function') {
     throw new TypeError(

@@ -5,7 +5,7 @@
  * correct if no other caller with the same lease uses that key, so callers in this process reserve a key before they create it.
  */
 import { KvError } from '../calls/errors.js';
-import { atMost, giveUpMsMax, patiently, unlessAborted } from '../calls/wait.js';
+import { atMost, GIVE_UP_MS_MAX, patiently, unlessAborted } from '../calls/wait.js';
 import type { KeyValue } from '../data/key-value.js';
 import { del, when } from '../operations/operation.js';
 import type { HeldLease, RecipeClient } from './recipe-client.js';
@@ -94,7 +94,7 @@ export async function createOwnerKey(
     if (ownsLease || !sent.mayExist) unreserve();
     else {
       const cleanup = deleteAfter(sent.request, client, lease, key).finally(unreserve);
-      await atMost(giveUpMsMax, cleanup, client.raw);
+      await atMost(GIVE_UP_MS_MAX, cleanup, client.raw);
     }
     throw error;
   }

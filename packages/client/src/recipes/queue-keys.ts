@@ -6,13 +6,15 @@
  * - `<name>/attempts/<job>` counts the claims.
  * - `<name>/delays/<job>` exists while a retry backs off. Its lease is never renewed, so the store measures the delay and clocks need not agree.
  * - `<name>/failed/<job>` holds an item that was set aside.
+ * - `<name>/scheduled/<time>/<job>` holds a delayed item until a consumer moves it to `items`. The time is in milliseconds since 1970, in 16 digits.
+ * - `<name>/due-times/<job>` holds that time, so that a delayed item can be found by its id.
  *
  * Consumers of version 0.2 know only the first two, and share a queue with ours.
  */
 import type { KeyValue } from '../data/key-value.js';
 import { del, put, type Operations } from '../operations/operation.js';
 
-type Part = 'items' | 'claims' | 'attempts' | 'delays' | 'failed';
+type Part = 'items' | 'claims' | 'attempts' | 'delays' | 'failed' | 'scheduled' | 'due-times';
 
 export class QueueKeys {
   readonly #name: string;
@@ -44,12 +46,12 @@ export class QueueKeys {
   }
 }
 
-const priorityDigits = 5;
+const PRIORITY_DIGITS = 5;
 
 export function jobName(priority: number, id: string): string {
-  return `${String(priority).padStart(priorityDigits, '0')}/${id}`;
+  return `${String(priority).padStart(PRIORITY_DIGITS, '0')}/${id}`;
 }
 
 export function parseJobName(job: string): { readonly priority: number; readonly id: string } {
-  return { priority: Number(job.slice(0, priorityDigits)), id: job.slice(priorityDigits + 1) };
+  return { priority: Number(job.slice(0, PRIORITY_DIGITS)), id: job.slice(PRIORITY_DIGITS + 1) };
 }

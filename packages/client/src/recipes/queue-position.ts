@@ -5,12 +5,12 @@
  * `etcdctl elect`, wait in the same queue. Further callers with the same lease append `-1`, `-2` and so on. Other clients look only at the prefix and
  * the create revision, so they wait for these keys too.
  */
-import { bytesOf, type Bytes, type KeySelector } from '../data/data.js';
+import { bytesOf, startsWith, type Bytes, type KeySelector } from '../data/data.js';
 import type { KeyValue } from '../data/key-value.js';
 import { KvError } from '../calls/errors.js';
 import type { CallSettings } from '../calls/raw.js';
 import { del, find, put, when, type Condition, type ReadOptions } from '../operations/operation.js';
-import { atMost, giveUpMsMax, patiently, WaitScope } from '../calls/wait.js';
+import { atMost, GIVE_UP_MS_MAX, patiently, WaitScope } from '../calls/wait.js';
 import type { WatchOptions } from '../watch/watch.js';
 import {
   createOwnerKey,
@@ -26,21 +26,31 @@ export function stillThere({ key, createRevision }: QueuePosition): Condition<ne
   return when.createRevision(key, '=', createRevision);
 }
 
-const slash = 0x2f;
+const SLASH = 0x2f;
 
-/**
- * The first `count` waiters of `name` in order of arrival, or in reverse. A waiter is a key directly below `<name>/` that has a lease: the keys of
- * `cron/eu` begin with `cron/` too, but do not wait for `cron`.
- */
+/** The keys for which a caller waits: those directly below `<name>/<folder>`, for each folder. A plain lock has the one folder `''`. */
+export interface Blockers {
+  readonly name: string;
+  readonly folders: readonly string[];
+}
+
+/** A waiter is a key directly below its prefix that has a lease: the keys of `cron/eu` begin with `cron/` too, but do not wait for `cron`. */
+function waiterTest({ name, folders }: Blockers): (kv: KeyValue) => boolean {
+  const prefixes = folders.map((folder) => bytesOf('name', `${name}/${folder}`));
+  return ({ key, lease }) =>
+    lease !== 0n &&
+    prefixes.some((prefix) => startsWith(key, prefix) && !key.includes(SLASH, prefix.length));
+}
+
+/** The first `count` waiters of `name` in order of arrival, or in reverse. */
 export async function readWaiters(
   client: RecipeClient,
   name: string,
   count: number,
   options: CallSettings & Pick<ReadOptions, 'order' | 'maxCreateRevision'>,
+  isWaiter: (kv: KeyValue) => boolean = waiterTest({ name, folders: [''] }),
 ): Promise<{ readonly waiters: readonly KeyValue[]; readonly revision: number }> {
-  const prefix = bytesOf('name', `${name}/`);
-  const isWaiter = ({ key, lease }: KeyValue): boolean =>
-    lease !== 0n && !key.includes(slash, prefix.length);
+  const prefix = `${name}/`;
   for (let limit = count; ; limit *= 16) {
     // Not `keysOnly`: etcd may answer that from its index, which does not know the lease.
     const read = {
@@ -108,16 +118,17 @@ export async function joinEmptyQueue(
   }
 }
 
-/** Goes to the end of the line and waits until it is the first. Who gives up leaves no place behind under a lease that lives on. */
+/** Joins the wait queue, and waits until no blocker is ahead. A caller that gives up leaves no key behind under a lease that lives on. */
 export async function waitInLine(
   attempt: Attempt,
   name: string,
   value: Bytes,
+  blockers: Blockers = { name, folders: [''] },
 ): Promise<QueuePosition> {
   const { client, ownsLease, signal } = attempt;
   const position = await joinQueue(attempt, name, value);
   try {
-    await waitForTurn(client, name, position, signal);
+    await waitForTurn(client, blockers, position, signal);
     return position;
   } catch (error) {
     // A lease of its own takes the place with it.
@@ -126,10 +137,10 @@ export async function waitInLine(
   }
 }
 
-/** Waits until the place is the first of the line. Rejects with `lost` when it vanishes meanwhile, or with the signal's reason. */
+/** Waits until no blocker is ahead of the position. Rejects with `lost` if the position vanishes meanwhile, or with the signal's reason. */
 async function waitForTurn(
   client: RecipeClient,
-  name: string,
+  blockers: Blockers,
   position: QueuePosition,
   signal: AbortSignal,
 ): Promise<void> {
@@ -138,9 +149,11 @@ async function waitForTurn(
     order: 'descending',
     maxCreateRevision: position.createRevision,
   } as const;
+  const blocks = waiterTest(blockers);
+  const isWaiter = (kv: KeyValue): boolean => blocks(kv) || isPosition(kv, position);
   const isFirst = async (): Promise<boolean> => {
     // One read shows both this position and the one ahead of it, so a restore cannot come between the two.
-    const { waiters, revision } = await readWaiters(client, name, 2, options);
+    const { waiters, revision } = await readWaiters(client, blockers.name, 2, options, isWaiter);
     const [own, ahead] = waiters;
     if (own === undefined || !isPosition(own, position)) throw lost(`the place ${position.key}`);
     if (ahead === undefined) return true;
@@ -199,7 +212,7 @@ export async function leaveQueue(
 }
 
 /** How long a place is looked after whose lease is no longer ours, milliseconds. */
-const orphanMsMax = 5_000;
+const ORPHAN_MS_MAX = 5_000;
 
 /** Leaves the line after a failure, which is what to tell: others wait for the place as long as its lease lives, so it goes on in the background. */
 export async function abandonQueue(client: RecipeClient, position: QueuePosition): Promise<void> {
@@ -207,10 +220,10 @@ export async function abandonQueue(client: RecipeClient, position: QueuePosition
   const leaving = async (): Promise<void> => {
     if (!signal.aborted) return leaveQueue(client, position, signal);
     const what = (): string => `the place ${position.key} was not given up`;
-    using scope = new WaitScope(client.raw.clock, orphanMsMax, what);
+    using scope = new WaitScope(client.raw.clock, ORPHAN_MS_MAX, what);
     await leaveQueue(client, position, scope.signal);
   };
-  await atMost(giveUpMsMax, leaving(), client.raw);
+  await atMost(GIVE_UP_MS_MAX, leaving(), client.raw);
 }
 
 /** `what` is no longer ours. */

@@ -4,12 +4,13 @@
  * Taking an item creates its claim; `done` deletes both, if the claim is still the same. So an item is done once, but may be started more often, and
  * its effects must tolerate that (at least once).
  */
-import { checkName, checkRecord } from '../calls/arguments.js';
+import { checkName, checkRecord, wrongArgument } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
 import type { CallSettings } from '../calls/raw.js';
 import { untilClosed } from '../calls/until-closed.js';
-import { backoff, patiently, type WaitLimits } from '../calls/wait.js';
+import { backoff, patiently, WaitScope, type WaitLimits } from '../calls/wait.js';
+import { bytes, checkCodec, type Codec } from '../data/codec.js';
 import type { Bytes } from '../data/data.js';
 import type { KeyValue } from '../data/key-value.js';
 import { del, find, get, put, when, type Condition } from '../operations/operation.js';
@@ -22,23 +23,31 @@ import {
   type Creation,
   type QueuePosition,
 } from './owner-key.js';
+import { encodePayload, withPayload } from './payload.js';
 import { jobName, parseJobName, QueueKeys } from './queue-keys.js';
 import { untilChanged } from './queue-position.js';
+import { QueueSchedule, type ScheduledJob } from './queue-schedule.js';
 import type { RecipeClient } from './recipe-client.js';
 
 /** Items ahead of others have smaller numbers. */
-const priorityMax = 99_999;
-const priorityDefault = 50_000;
+const PRIORITY_MAX = 99_999;
+const PRIORITY_DEFAULT = 50_000;
 /** Items looked at beyond those that are claimed: others may be quicker with the first ones. */
-const spareItems = 16;
-const attemptsMaxDefault = 10;
-const retryDelaySecondsDefault = 2;
+const SPARE_ITEMS = 16;
+const ATTEMPTS_MAX_DEFAULT = 10;
+const RETRY_DELAY_SECONDS_DEFAULT = 2;
+/** A consumer that waits for a delayed job reads the wall clock at least this often, because that clock can jump. */
+const CLOCK_CHECK_MS = 60_000;
 
 export interface AddOptions extends CallSettings {
   /** 0 (first) to 99 999 (last), default 50 000. */
   readonly priority?: number;
-  /** Of the item among those of its priority. An item that is there already is not added again: give one, and a failed `add` may be repeated. */
+  /** Identifies the item among those of its priority. An item whose id exists is not added again, so with an id a failed `add` can be repeated. */
   readonly id?: string;
+  /** Keeps the item out of the queue for this many seconds. Fractions are allowed. */
+  readonly delaySeconds?: number;
+  /** Keeps the item out of the queue until this time, by the wall clock of the consumers. A time in the past means now. */
+  readonly runAt?: Date;
 }
 
 /** `timeoutMs` is the longest wait for an item, by default Infinity. */
@@ -53,10 +62,22 @@ export interface TakeOptions extends LeaseOptions, WaitLimits {
 }
 
 /** An item that was set aside after too many attempts. */
-export interface FailedJob {
+export interface FailedJob<Value = Uint8Array> {
   readonly id: string;
   readonly priority: number;
-  readonly value: Uint8Array;
+  /** If the codec refuses the item, reading this throws `KvError` of code `codec`. */
+  readonly value: Value;
+  /** The item as text. */
+  text(): string;
+}
+
+/** An item that was added with `delaySeconds` or `runAt`, and has not entered the queue yet. */
+export interface DelayedJob<Value = Uint8Array> {
+  readonly id: string;
+  readonly priority: number;
+  readonly runAt: Date;
+  /** If the codec refuses the item, reading this throws `KvError` of code `codec`. */
+  readonly value: Value;
   /** The item as text. */
   text(): string;
 }
@@ -70,34 +91,94 @@ interface Candidate {
   readonly untouched: readonly Condition<never>[];
 }
 
-export class Queue {
+/** What a consumer has read of the queue, at one revision. */
+interface QueueState {
+  readonly candidates: readonly Candidate[];
+  readonly revision: number;
+  /** When the next delayed item is due; Infinity if none is known. */
+  readonly nextDueMs: number;
+}
+
+/** A work queue with priorities, retries and delayed jobs. `Value` comes out, and `Input` goes in. */
+export class Queue<Value = Uint8Array, Input = Bytes> {
   readonly #client: RecipeClient;
+  readonly #codec: Codec<Value, Input>;
   readonly #keys: QueueKeys;
+  readonly #schedule: QueueSchedule;
   readonly name: string;
 
-  constructor(client: RecipeClient, name: string) {
+  constructor(
+    client: RecipeClient,
+    name: string,
+    codec: Codec<Value, Input> = bytes as Codec<Value, Input>,
+  ) {
     this.#client = client;
+    this.#codec = checkCodec(codec);
     this.name = checkName('the name of a queue', name);
     this.#keys = new QueueKeys(this.name);
+    this.#schedule = new QueueSchedule(client, this.#keys);
   }
 
-  /** Adds an item behind those of its priority. False when one with this `id` is there already. */
-  async add(value: Bytes, options: AddOptions = {}): Promise<boolean> {
+  /** The same queue with items of another type: `client.queue('mails').withCodec(json<Mail>())`. */
+  withCodec<NewValue, NewInput = NewValue>(
+    codec: Codec<NewValue, NewInput>,
+  ): Queue<NewValue, NewInput> {
+    return new Queue(this.#client, this.name, checkCodec(codec));
+  }
+
+  /** Adds an item behind those of its priority, now or after a delay. False if one with this `id` and priority is in the queue or delayed already. */
+  async add(value: Input, options: AddOptions = {}): Promise<boolean> {
     const {
-      priority = priorityDefault,
+      priority = PRIORITY_DEFAULT,
       id = crypto.randomUUID(),
+      delaySeconds,
+      runAt,
       ...settings
     } = checked(options, 'queue.add');
-    const key = this.#keys.key('items', checkedJobName({ priority, id }));
-    const { succeeded } = await this.#client.kv.transact(
-      { if: [when.missing(key)], then: [put(key, value)] },
-      settings,
-    );
-    return succeeded;
+    const job = checkedJobName({ priority, id });
+    const nowMs = this.#wallMs();
+    const dueMs = dueTimeOf(delaySeconds ?? undefined, runAt ?? undefined, nowMs);
+    const encoded = encodePayload(this.#codec, value, `an item of queue "${this.name}"`);
+    if (dueMs > nowMs) return this.#schedule.add(job, encoded, dueMs, settings);
+    const key = this.#keys.key('items', job);
+    const addUnless = async (...existing: readonly string[]): Promise<boolean> => {
+      const transaction = {
+        if: existing.map((each) => when.missing(each)),
+        then: [put(key, encoded)],
+      };
+      return (await this.#client.kv.transact(transaction, settings)).succeeded;
+    };
+    if (options.id === undefined) return addUnless(key);
+    try {
+      return await addUnless(key, this.#keys.key('due-times', job));
+    } catch (error) {
+      // A producer that was set up for version 0.2 may have permission for `<name>/items/` only.
+      if (error instanceof KvError && error.code === 'permissionDenied') return addUnless(key);
+      throw error;
+    }
   }
 
-  /** Waits for an item that nobody works on: the first of the lowest priority number. Rejects with `deadline` or the signal's reason. */
-  async take(options: TakeOptions = {}): Promise<Job> {
+  /** The delayed items that have not entered the queue yet, the earliest first. */
+  async delayed(settings: CallSettings = {}): Promise<readonly DelayedJob<Value>[]> {
+    const all = await this.#schedule.list(checked(settings, 'call'));
+    return all.map(({ job, dueMs, kv }) => this.#listed(job, kv, { runAt: new Date(dueMs) }));
+  }
+
+  /** Deletes a delayed item. `priority` is the one that it was added with. False if there is no such item, or it has entered the queue. */
+  async cancel(
+    delayed: { readonly id: string; readonly priority?: number },
+    settings: CallSettings = {},
+  ): Promise<boolean> {
+    checkRecord('job', delayed);
+    const job = checkedJobName({ id: delayed.id, priority: delayed.priority ?? PRIORITY_DEFAULT });
+    return this.#schedule.cancel(job, checked(settings, 'call'));
+  }
+
+  /**
+   * Waits for an item that no consumer is working on, and takes the oldest of those with the lowest priority number. Rejects with `deadline`
+   * or the signal's reason.
+   */
+  async take(options: TakeOptions = {}): Promise<Job<Value>> {
     const what = `queue "${this.name}" had no item`;
     return underLease(this.#client, checked(options, 'queue.take'), what, (attempt) =>
       this.#take(attempt, options),
@@ -105,36 +186,32 @@ export class Queue {
   }
 
   /**
-   * Items one after the other, until the signal aborts, the loop is left or the client closed. An item that the body of the loop did not declare `done` goes back when the
-   * next one is asked for.
+   * Yields one job after another, until the signal aborts, the loop is left or the client is closed. If the body of the loop does not call
+   * `done`, the job returns to the queue before the next one is taken.
    */
-  consume(options: TakeOptions = {}): AsyncGenerator<Job, void, undefined> {
+  consume(options: TakeOptions = {}): AsyncGenerator<Job<Value>, void, undefined> {
     checked(options, 'queue.take');
     return untilClosed(this.#client.raw, () => this.#consume(options));
   }
 
-  async *#consume(options: TakeOptions): AsyncGenerator<Job, void, undefined> {
+  async *#consume(options: TakeOptions): AsyncGenerator<Job<Value>, void, undefined> {
     for (;;) {
       await using job = await this.take(options);
       yield job;
     }
   }
 
-  /** The number of items that are not done yet, including those that are worked on or wait for a retry, but not those set aside. */
+  /** The number of items that are not done yet, including those that are worked on or wait for a retry, but not those that are delayed or set aside. */
   async size(settings: CallSettings = {}): Promise<number> {
     return this.#client.kv.count(this.#keys.range('items'), checked(settings, 'call'));
   }
 
   /** The items that were set aside, by priority and id. They stay until `retry` or `discard`. */
-  async failed(settings: CallSettings = {}): Promise<readonly FailedJob[]> {
+  async failed(settings: CallSettings = {}): Promise<readonly FailedJob<Value>[]> {
     const kvs = await this.#client.kv
       .range(this.#keys.range('failed'), checked(settings, 'call'))
       .toArray();
-    return kvs.map((kv) => ({
-      ...parseJobName(this.#keys.jobOf('failed', kv)),
-      value: kv.value,
-      text: () => kv.text(),
-    }));
+    return kvs.map((kv) => this.#listed(this.#keys.jobOf('failed', kv), kv, {}));
   }
 
   /** Returns an item of `failed` to the queue, with no attempts counted. False if it is not set aside, or an item with its id is in the queue. */
@@ -165,14 +242,24 @@ export class Queue {
     return (await this.#client.kv.delete(key, checked(settings, 'call'))).deleted > 0;
   }
 
-  async #take(attempt: Attempt, options: TakeOptions): Promise<Job> {
+  #wallMs(): number {
+    return this.#client.raw.clock.wallMs?.() ?? Date.now();
+  }
+
+  #listed<More extends object>(job: string, kv: KeyValue, more: More): FailedJob<Value> & More {
+    const listed = { ...parseJobName(job), ...more, text: () => kv.text() };
+    return withPayload(listed, this.#codec, kv.bytes, `job "${listed.id}"`);
+  }
+
+  async #take(attempt: Attempt, options: TakeOptions): Promise<Job<Value>> {
     const { lease, ownsLease, signal } = attempt;
     const { raw } = attempt.client;
     const keys = this.#keys;
-    const attemptsMax = options.attemptsMax ?? attemptsMaxDefault;
-    const retryDelaySeconds = options.retryDelaySeconds ?? retryDelaySecondsDefault;
+    const attemptsMax = options.attemptsMax ?? ATTEMPTS_MAX_DEFAULT;
+    const retryDelaySeconds = options.retryDelaySeconds ?? RETRY_DELAY_SECONDS_DEFAULT;
     for (let idleRounds = 0; ;) {
-      const { candidates, revision } = await patiently(() => this.#candidates(signal), signal, raw);
+      const state = await patiently(() => this.#readState(signal), signal, raw);
+      const { candidates } = state;
       let reservedCount = 0;
       for (const candidate of candidates) {
         const count = candidate.attemptsBefore + 1;
@@ -184,20 +271,11 @@ export class Queue {
         }
         const claim = await this.#claim(candidate, attempt);
         if (claim === undefined) continue;
-        return new Job(this.#client, candidate.item, claim, ownsLease, {
-          keys,
-          count,
-          attemptsMax,
-          retryDelaySeconds,
-        });
+        const jobAttempt = { keys, count, attemptsMax, retryDelaySeconds };
+        return new Job(this.#client, candidate.item, claim, ownsLease, jobAttempt, this.#codec);
       }
       if (candidates.length === 0) {
-        const watch = { afterRevision: revision, signal };
-        await patiently(
-          () => untilChanged(this.#client, { prefix: `${this.name}/` }, watch),
-          signal,
-          raw,
-        );
+        await patiently(() => this.#untilChangedOrDue(state, signal), signal, raw);
       } else if (reservedCount === candidates.length) {
         // Other callers with this lease are claiming or releasing all of them. If they fail, no event will tell.
         await backoff(idleRounds++, signal, raw);
@@ -205,10 +283,40 @@ export class Queue {
     }
   }
 
-  /** The first items that are neither claimed nor delayed, in order; those of one priority only. */
-  async #candidates(
+  async #untilChangedOrDue(
+    { revision, nextDueMs }: QueueState,
     signal: AbortSignal,
-  ): Promise<{ candidates: readonly Candidate[]; revision: number }> {
+  ): Promise<void> {
+    const { clock } = this.#client.raw;
+    const waitMs =
+      nextDueMs === Infinity ? Infinity : Math.min(CLOCK_CHECK_MS, nextDueMs - this.#wallMs());
+    if (waitMs <= 0) return;
+    using scope = new WaitScope(clock, waitMs, () => 'no item was added', signal);
+    try {
+      const watch = { afterRevision: revision, signal: scope.signal };
+      await untilChanged(this.#client, { prefix: `${this.name}/` }, watch);
+    } catch (error) {
+      if (signal.aborted || !scope.signal.aborted) throw error;
+    }
+  }
+
+  /** Moves delayed items that are due into the queue first, so that they compete with the others by priority. */
+  async #readState(signal: AbortSignal): Promise<QueueState> {
+    const { scheduled, ...before } = await this.#candidates(signal);
+    const nowMs = this.#wallMs();
+    const movedCount = await this.#schedule.moveDue(scheduled, nowMs, signal);
+    const state = movedCount === 0 ? { ...before, scheduled } : await this.#candidates(signal);
+    // After a move, other consumers may have taken the moved items, while more are due.
+    const next = state.scheduled.find(({ dueMs }) => movedCount > 0 || dueMs > nowMs);
+    return { ...state, nextDueMs: next?.dueMs ?? Infinity };
+  }
+
+  /** The first items of one priority that are neither claimed nor waiting for a retry, in order, and the earliest delayed items. */
+  async #candidates(signal: AbortSignal): Promise<{
+    candidates: readonly Candidate[];
+    revision: number;
+    scheduled: readonly ScheduledJob[];
+  }> {
     const { kv } = this.#client;
     const keys = this.#keys;
     const keysOnly = { keysOnly: true };
@@ -218,12 +326,14 @@ export class Queue {
           get(keys.range('claims'), keysOnly),
           get(keys.range('delays'), keysOnly),
           get(keys.range('attempts')),
+          this.#schedule.readFirst(),
         ],
       },
       { signal },
     );
     const { revision } = state;
-    const [claims, delays, attempts] = state.results;
+    const [claims, delays, attempts, first] = state.results;
+    const scheduled = this.#schedule.parse(first?.kvs ?? []);
     const busy = new Set([
       ...(claims?.kvs ?? []).map((claim) => keys.jobOf('claims', claim)),
       ...(delays?.kvs ?? []).map((delay) => keys.jobOf('delays', delay)),
@@ -235,17 +345,17 @@ export class Queue {
     for (let from = start; ;) {
       const first = await kv.get({ from, end }, { signal, revision, limit: 1, keysOnly: true });
       const [lowest] = first.kvs;
-      if (lowest === undefined) return { candidates: [], revision };
+      if (lowest === undefined) return { candidates: [], revision, scheduled };
       const prefix = keys.key('items', keys.jobOf('items', lowest).slice(0, jobName(0, '').length));
       const page = await kv.get(
         { prefix },
-        { signal, revision, limit: busy.size + spareItems, sortBy: 'createRevision' },
+        { signal, revision, limit: busy.size + SPARE_ITEMS, sortBy: 'createRevision' },
       );
       const candidates = page.kvs.flatMap((item) => {
         const job = keys.jobOf('items', item);
         return busy.has(job) ? [] : [this.#candidate(job, item, counters.get(job))];
       });
-      if (candidates.length > 0) return { candidates, revision };
+      if (candidates.length > 0) return { candidates, revision, scheduled };
       // "0" follows "/": behind all items of this priority.
       from = `${prefix.slice(0, -1)}0`;
     }
@@ -299,11 +409,30 @@ export class Queue {
   }
 }
 
+/** The time at which an item is due, in milliseconds since 1970. */
+function dueTimeOf(delaySeconds: number | undefined, runAt: unknown, nowMs: number): number {
+  if (runAt === undefined) {
+    if (delaySeconds === undefined || delaySeconds === 0) return nowMs;
+    const dueMs = new Date(Math.ceil(nowMs + delaySeconds * 1_000)).getTime();
+    if (!Number.isNaN(dueMs)) return dueMs;
+    throw wrongArgument('delaySeconds', 'a delay that ends at a valid date', delaySeconds);
+  }
+  if (delaySeconds !== undefined) throw new TypeError('give `delaySeconds` or `runAt`, not both');
+  // Not `instanceof`: test environments such as jest have a Date of their own.
+  const isDate = Object.prototype.toString.call(runAt) === '[object Date]';
+  if (!isDate) throw wrongArgument('runAt', 'a Date', runAt);
+  const dueMs = (runAt as Date).getTime();
+  if (Number.isNaN(dueMs)) throw new TypeError('runAt is an invalid Date');
+  return dueMs;
+}
+
 function checkedJobName(job: Pick<FailedJob, 'id' | 'priority'>): string {
   checkRecord('job', job);
   const { priority, id } = job;
-  if (!Number.isInteger(priority) || priority < 0 || priority > priorityMax) {
-    throw new TypeError(`priority must be a whole number from 0 to ${priorityMax}, is ${priority}`);
+  if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX) {
+    throw new TypeError(
+      `priority must be a whole number from 0 to ${PRIORITY_MAX}, is ${priority}`,
+    );
   }
   return jobName(priority, checkName('id', id));
 }

@@ -1,4 +1,4 @@
-/** Counting semaphores: so many owners at a time, in order of arrival. */
+/** Counting semaphores: a fixed number of owners at a time, in order of arrival. */
 import { checkName } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
@@ -27,7 +27,7 @@ export class Semaphore {
   readonly name: string;
   readonly permits: number;
 
-  /** All who use the semaphore must give the same number of permits. */
+  /** All callers must give the same number of permits. */
   constructor(client: RecipeClient, name: string, permits: number) {
     if (!Number.isSafeInteger(permits) || permits < 1) {
       throw new TypeError(`permits must be a whole number above 0, is ${permits}`);
@@ -38,11 +38,11 @@ export class Semaphore {
   }
 
   /**
-   * Waits for a permit. Rejects with `deadline`, the signal's reason, `lost` when its lease was lost in the wait, or `config` when somebody
-   * uses the semaphore with another number of permits.
+   * Waits for a permit. Rejects with `deadline`, the signal's reason, `lost` if the lease was lost while waiting, or `config` if another
+   * caller uses the semaphore with a different number of permits.
    */
   async acquire(options: PermitOptions = {}): Promise<Permit> {
-    const what = `a permit of "${this.name}" was not had`;
+    const what = `a permit of "${this.name}" was not acquired`;
     return underLease(this.#client, checked(options, 'acquire'), what, async (attempt) => {
       const { client, ownsLease, signal } = attempt;
       const position = await joinQueue(attempt, this.name, String(this.permits));

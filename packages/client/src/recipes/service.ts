@@ -25,7 +25,7 @@ import type { HeldLease, RecipeClient } from './recipe-client.js';
 
 /** One instance of a service. */
 export interface ServiceEndpoint {
-  /** Among the instances of the service. */
+  /** Unique among the instances of the service. */
   readonly id: string;
   /** Where it listens: `host:port`. */
   readonly address: string;
@@ -37,7 +37,7 @@ export interface RegisterOptions {
   /** Default: the address. Registering an id again replaces what is there. */
   readonly id?: string;
   readonly metadata?: Json;
-  /** How long after this process died the instance disappears: seconds, default 10. */
+  /** The number of seconds after which the instance disappears if this process dies. Default 10. */
   readonly ttlSeconds?: number;
   /** Another name for `ttlSeconds`. */
   readonly ttl?: number;
@@ -76,8 +76,8 @@ export class Service {
   }
 
   /**
-   * The instances, and all of them again after each change; who is slow gets the newest only. Across lost connections the last known ones stay. Ends
-   * with the signal, the loop or the client.
+   * Yields all instances, and all of them again after each change. A slow reader gets only the newest set. While the connection is lost, the
+   * last known set stays valid. It runs until the signal aborts, the loop is left or the client is closed.
    */
   watch(
     options: { readonly signal?: AbortSignal } = {},
@@ -148,7 +148,7 @@ export class Registration implements AsyncDisposable {
       });
   }
 
-  /** Tells those who resolve something new about the instance. */
+  /** Replaces the address and the metadata of the instance. */
   async update(address: string, metadata: Json = null, settings: CallSettings = {}): Promise<void> {
     checked(settings, 'call');
     this.#value = valueOf(this.#service, address, metadata);

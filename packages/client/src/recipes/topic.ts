@@ -11,28 +11,35 @@ import { KvError } from '../calls/errors.js';
 import type { CallSettings } from '../calls/raw.js';
 import { untilClosed } from '../calls/until-closed.js';
 import { patiently } from '../calls/wait.js';
+import { bytes, checkCodec, type Codec } from '../data/codec.js';
 import type { Bytes } from '../data/data.js';
 import type { KeyValue } from '../data/key-value.js';
 import type { GetResult } from '../operations/operation.js';
 import { isRestored } from '../watch/restored.js';
 import type { Watch, WatchBatch } from '../watch/watch.js';
+import { encodePayload, withPayload } from './payload.js';
 import type { RecipeClient } from './recipe-client.js';
 import { TopicCursor } from './topic-cursor.js';
 
 /** A message that was published. */
-export interface TopicMessage {
-  readonly value: Uint8Array;
-  /** Its place in the order: subscribe from `revision + 1` to go on after it. */
+export interface TopicMessage<Value = Uint8Array> {
+  /** The message, decoded by the codec of the topic. If the codec refuses it, reading this throws `KvError` of code `codec`. */
+  readonly value: Value;
+  /** The position of the message. Subscribe from `revision + 1` to continue after it. */
   readonly revision: number;
   text(): string;
 }
 
 export interface SubscribeOptions {
-  /** First revision of interest; default: what is published from now on. Rejects with `compacted` when messages since then are gone. */
+  /**
+   * The first revision to deliver. By default the subscription starts with the next message. It rejects with `compacted` if messages since
+   * then are gone.
+   */
   readonly fromRevision?: number;
   /**
-   * Name of a durable subscription. How far it came is kept in the store, under `<topic>/subscribers/<name>`, and it goes on from there; `fromRevision` is then
-   * where it begins the first time. A message counts as handled when the next one is asked for. One process at a time: hold a lock.
+   * The name of a durable subscription. Its position is stored under `<topic>/subscribers/<name>`, and it continues from there, so
+   * `fromRevision` applies only the first time. A message counts as handled when the next one is requested. Only one process may use a name at
+   * a time, so hold a lock.
    */
   readonly subscriber?: string;
   /** When a compaction or a restore has removed messages: reject with `compacted` (default), or go on with the newest message. */
@@ -46,23 +53,38 @@ interface Opened {
   readonly afterRevision: number;
 }
 
-export class Topic {
+/** Delivers each published message to all subscribers. `Value` comes out, and `Input` goes in. */
+export class Topic<Value = Uint8Array, Input = Bytes> {
   readonly #client: RecipeClient;
+  readonly #codec: Codec<Value, Input>;
   readonly name: string;
 
-  constructor(client: RecipeClient, name: string) {
+  constructor(
+    client: RecipeClient,
+    name: string,
+    codec: Codec<Value, Input> = bytes as Codec<Value, Input>,
+  ) {
     this.#client = client;
+    this.#codec = checkCodec(codec);
     this.name = checkName('the name of a topic', name);
   }
 
+  /** The same topic with messages of another type: `client.topic('prices').withCodec(json<Price>())`. */
+  withCodec<NewValue, NewInput = NewValue>(
+    codec: Codec<NewValue, NewInput>,
+  ): Topic<NewValue, NewInput> {
+    return new Topic(this.#client, this.name, checkCodec(codec));
+  }
+
   /** Resolves with the revision of the message when it is stored. */
-  async publish(value: Bytes, settings: CallSettings = {}): Promise<number> {
-    const { revision } = await this.#client.kv.put(this.name, value, checked(settings, 'call'));
+  async publish(value: Input, settings: CallSettings = {}): Promise<number> {
+    const encoded = encodePayload(this.#codec, value, `a message of topic "${this.name}"`);
+    const { revision } = await this.#client.kv.put(this.name, encoded, checked(settings, 'call'));
     return revision;
   }
 
   /** The messages in order, from this call on, until the signal aborts, the loop is left or the client closed. */
-  subscribe(options: SubscribeOptions = {}): AsyncGenerator<TopicMessage, void, undefined> {
+  subscribe(options: SubscribeOptions = {}): AsyncGenerator<TopicMessage<Value>, void, undefined> {
     const { subscriber, fromRevision = 0, onGap } = checked(options, 'subscribe');
     const stop = new AbortController();
     const signal =
@@ -109,13 +131,13 @@ export class Topic {
     cursor: TopicCursor | undefined,
     skipsGaps: boolean,
     signal: AbortSignal,
-  ): AsyncGenerator<TopicMessage, void, undefined> {
+  ): AsyncGenerator<TopicMessage<Value>, void, undefined> {
     let { watch, afterRevision } = await opening;
     for (;;) {
       try {
         for await (const { events } of watch) {
           for (const { kv } of events) {
-            yield messageOf(kv);
+            yield this.#messageOf(kv);
             afterRevision = kv.modRevision;
             await cursor?.handled(afterRevision);
           }
@@ -125,11 +147,11 @@ export class Topic {
         if (!(error instanceof KvError) || error.code !== 'compacted') throw error;
         let revision = await this.#pastCompaction(error, afterRevision, signal);
         if (revision === undefined) {
-          if (!skipsGaps) throw error;
+          if (!skipsGaps) throw gapError(error);
           const newest = await this.#read(signal);
           const [kv] = newest.kvs;
           if (kv !== undefined && (kv.modRevision > afterRevision || isRestored(error)))
-            yield messageOf(kv);
+            yield this.#messageOf(kv);
           revision = newest.revision;
           await cursor?.moveBehind(revision);
         }
@@ -170,8 +192,26 @@ export class Topic {
     const { kv, raw } = this.#client;
     return patiently(() => kv.get(this.name, { signal }), signal, raw);
   }
+
+  #messageOf(kv: KeyValue): TopicMessage<Value> {
+    const message = { revision: kv.modRevision, text: () => kv.text() };
+    const where = `topic "${this.name}" at revision ${kv.modRevision}`;
+    return withPayload(message, this.#codec, kv.bytes, where);
+  }
 }
 
-function messageOf(kv: KeyValue): TopicMessage {
-  return { value: kv.value, revision: kv.modRevision, text: () => kv.text() };
+/** The error of the watch, with a remedy that applies to a subscription. */
+function gapError(cause: KvError): KvError {
+  const { grpcCode, details, methodPath, reason, compactRevision } = cause;
+  return new KvError('compacted', cause.message, {
+    outcome: 'definite',
+    details,
+    cause,
+    remedy:
+      'Messages may have been lost. Subscribe with `onGap: "skip"` to continue with the newest message.',
+    ...(grpcCode !== undefined && { grpcCode }),
+    ...(methodPath !== undefined && { methodPath }),
+    ...(reason !== undefined && { reason }),
+    ...(compactRevision !== undefined && { compactRevision }),
+  });
 }

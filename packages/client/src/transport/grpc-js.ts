@@ -15,14 +15,14 @@ import {
   type TlsOptions,
   type Transport,
 } from '@kv/rpc/client';
-import { delayMsMax } from '../calls/clock.js';
+import { DELAY_MS_MAX } from '../calls/clock.js';
 
 /** How long one wait for readiness lasts before it is renewed; grpc-js can not be told to stop waiting. */
-const readinessSliceMs = 1_000;
+const READINESS_SLICE_MS = 1_000;
 /** grpc-js stops reading when this many messages wait to be read. */
-const unreadMessagesMax = 16;
+const UNREAD_MESSAGES_MAX = 16;
 /** The signal ends a call in time; grpc-js's own limit, told to the server, must not be quicker. */
-const deadlineGraceMs = 200;
+const DEADLINE_GRACE_MS = 200;
 
 export const grpcJsTransport: Transport = {
   channel: (endpoint, options) => new GrpcJsChannel(endpoint, options),
@@ -59,8 +59,8 @@ class GrpcJsChannel implements Channel {
       // For TCP grpc-js takes it from the address, and with it the name that a certificate must have.
       ...(endpoint.address.kind === 'unix' ? { 'grpc.default_authority': endpoint.authority } : {}),
       ...sniOption(endpoint, options.tls),
-      'grpc.keepalive_time_ms': Math.min(delayMsMax, options.keepAliveMs),
-      'grpc.keepalive_timeout_ms': Math.min(delayMsMax, options.keepAliveTimeoutMs),
+      'grpc.keepalive_time_ms': Math.min(DELAY_MS_MAX, options.keepAliveMs),
+      'grpc.keepalive_timeout_ms': Math.min(DELAY_MS_MAX, options.keepAliveTimeoutMs),
       'grpc.max_receive_message_length': options.receiveBytesMax,
       'grpc.max_send_message_length': -1,
       'grpc.initial_reconnect_backoff_ms': 100,
@@ -130,7 +130,7 @@ class GrpcJsChannel implements Channel {
         resolve();
       };
       signal.addEventListener('abort', done, { once: true });
-      const until = Date.now() + readinessSliceMs;
+      const until = Date.now() + READINESS_SLICE_MS;
       this.#client.getChannel().watchConnectivityState(from, until, done);
     });
   }
@@ -219,12 +219,12 @@ class GrpcJsChannel implements Channel {
       },
       consumed: () => {
         unread -= 1;
-        if (unread < unreadMessagesMax && call.isPaused()) call.resume();
+        if (unread < UNREAD_MESSAGES_MAX && call.isPaused()) call.resume();
       },
     });
     call.on('data', (message: Uint8Array) => {
       unread += 1;
-      if (unread >= unreadMessagesMax) call.pause();
+      if (unread >= UNREAD_MESSAGES_MAX) call.pause();
       pulled.message(message);
     });
     call.on('error', (error: Error) => {
@@ -309,11 +309,11 @@ function metadataOf(options: CallOptions): grpc.Metadata {
 function callOptions(options: CallOptions): grpc.CallOptions {
   return options.timeoutMs === undefined
     ? {}
-    : { deadline: Date.now() + options.timeoutMs + deadlineGraceMs };
+    : { deadline: Date.now() + options.timeoutMs + DEADLINE_GRACE_MS };
 }
 
 /** Texts of grpc-js for codes that it makes up itself: an answer that is too long, a stream that was reset, a proxy's page. */
-const madeHere =
+const MADE_HERE =
   /^(Received message larger than max|Received RST_STREAM|Received HTTP status code|Bandwidth exhausted or memory limit|Protocol not secure enough)/;
 
 function statusError(error: Error): StatusError {
@@ -324,7 +324,7 @@ function statusError(error: Error): StatusError {
   // Broken at our end (a frame that makes no sense, a session that is gone): a lost connection, not the server's word.
   const isLost =
     code === grpc.status.INTERNAL && text.includes('triggered by internal client error');
-  const isLocal = isLost || madeHere.test(text);
+  const isLocal = isLost || MADE_HERE.test(text);
   return new StatusError(isLost ? RpcCode.unavailable : code, text, { cause: error, isLocal });
 }
 

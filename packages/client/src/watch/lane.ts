@@ -9,9 +9,9 @@ import type { LinkSettings, WatchLink } from './link.js';
 import { Fragments, nextRevision } from './position.js';
 
 /** Most that waits for the reader, or one answer; bytes. */
-const unreadBytesMax = 256 * 1024;
+const UNREAD_BYTES_MAX = 256 * 1024;
 /** Of an event, beside key and value. */
-const eventBytes = 100;
+const EVENT_BYTES = 100;
 
 /** The stream that a lane is on. */
 export interface LaneOwner {
@@ -63,7 +63,7 @@ export class Lane implements WatchLink {
 
   /** Too much waits for the reader. */
   get isFull(): boolean {
-    return this.#unread.length > 1 && this.#unreadBytes > unreadBytesMax;
+    return this.#unread.length > 1 && this.#unreadBytes > UNREAD_BYTES_MAX;
   }
 
   push(answer: WatchResponse): void {
@@ -154,7 +154,7 @@ function newsSince(next: bigint, answer: WatchResponse): WatchResponse | undefin
 function sizeOf({ events }: WatchResponse): number {
   let bytes = 0;
   for (const { kv, prevKv } of events) {
-    bytes += eventBytes + (kv?.key.length ?? 0) + (kv?.value.length ?? 0);
+    bytes += EVENT_BYTES + (kv?.key.length ?? 0) + (kv?.value.length ?? 0);
     bytes += prevKv?.value.length ?? 0;
   }
   return bytes;

@@ -17,7 +17,7 @@ export function restoredError(seen: bigint | number, current: bigint | number): 
     outcome: 'definite',
     reason: 'futureRevision',
     remedy:
-      'Discard what was read before and read it again; a watch can do so by itself with `onCompacted: "relist"`.',
+      'Discard the data that you read earlier, and read it again. With `onCompacted: "relist"`, a watch does that automatically.',
   });
 }
 

@@ -8,10 +8,10 @@ import { Fragments, nextRevision } from './position.js';
 import { confirmRevision, isRestored } from './restored.js';
 
 /** Pauses between attempts to open the stream again: doubling from the first to the last, each by a random part shorter; milliseconds. */
-const resumeFirstMs = 25;
-const resumeLastMs = 2_000;
+const RESUME_FIRST_MS = 25;
+const RESUME_LAST_MS = 2_000;
 /** Tokens that a watch asks for in a row. */
-const renewalsMax = 3;
+const RENEWALS_MAX = 3;
 
 export interface MessageWatchSettings {
   readonly signal?: AbortSignal;
@@ -84,7 +84,7 @@ class ResumedWatch {
   async *answers(): AsyncGenerator<WatchResponse, void, undefined> {
     for (;;) {
       await this.#raw.pause(this.#pauseMs * (0.5 + this.#raw.random() / 2), this.#settings.signal);
-      this.#pauseMs = Math.min(resumeLastMs, Math.max(resumeFirstMs, this.#pauseMs * 2));
+      this.#pauseMs = Math.min(RESUME_LAST_MS, Math.max(RESUME_FIRST_MS, this.#pauseMs * 2));
       try {
         const isOver = yield* this.#answersOfOneLink();
         if (isOver) return;
@@ -151,7 +151,7 @@ class ResumedWatch {
     // At the start a mistake is told, as calls do; later somebody may mend it while we wait.
     if (isMistakenSetting(error)) return this.#wasCreated;
     if (isPassing(error)) return true;
-    if (this.#renewals >= renewalsMax) return false;
+    if (this.#renewals >= RENEWALS_MAX) return false;
     this.#renewals += 1;
     return this.#raw.renewAfter(error, this.#settings.signal, this.#link?.call ?? this.#call);
   }

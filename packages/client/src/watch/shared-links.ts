@@ -5,12 +5,12 @@ import { openLink, type LinkSettings, type OpenLink, type WatchLink } from './li
 import { SharedStream } from './shared-stream.js';
 
 /** On one stream. */
-const watchesMax = 1_000;
+const WATCHES_MAX = 1_000;
 /** So many streams are opened before any gets a second watch, if there are as many endpoints. */
-const spreadMax = 3;
+const SPREAD_MAX = 3;
 /** Longest waits for the answer to a creation: doubling from the first to the last while none comes, milliseconds. */
-const patienceFirstMs = 1_000;
-const patienceLastMs = 16_000;
+const PATIENCE_FIRST_MS = 1_000;
+const PATIENCE_LAST_MS = 16_000;
 
 class SharedLinks {
   readonly #raw: RawClient;
@@ -21,7 +21,7 @@ class SharedLinks {
   ]);
   /** Whether the server can tell watches on one stream apart. */
   #isPossible = true;
-  #patienceMs = patienceFirstMs;
+  #patienceMs = PATIENCE_FIRST_MS;
 
   constructor(raw: RawClient) {
     this.#raw = raw;
@@ -36,8 +36,8 @@ class SharedLinks {
     const streams = this.#streams.get(requireLeader) ?? new Set();
     let emptiest: SharedStream | undefined;
     for (const stream of streams)
-      if (stream.watchCount < (emptiest?.watchCount ?? watchesMax)) emptiest = stream;
-    const spread = Math.min(spreadMax, this.#raw.endpoints.length);
+      if (stream.watchCount < (emptiest?.watchCount ?? WATCHES_MAX)) emptiest = stream;
+    const spread = Math.min(SPREAD_MAX, this.#raw.endpoints.length);
     if (emptiest !== undefined && streams.size >= spread) return emptiest;
     const stream = new SharedStream({
       raw: this.#raw,
@@ -48,8 +48,8 @@ class SharedLinks {
       },
       patienceMs: () => this.#patienceMs,
       onPatience: (wasAnswered) => {
-        const longerMs = Math.min(patienceLastMs, 2 * this.#patienceMs);
-        this.#patienceMs = wasAnswered ? patienceFirstMs : longerMs;
+        const longerMs = Math.min(PATIENCE_LAST_MS, 2 * this.#patienceMs);
+        this.#patienceMs = wasAnswered ? PATIENCE_FIRST_MS : longerMs;
       },
       onClosed: (closed) => {
         streams.delete(closed);

@@ -7,8 +7,8 @@ import type { Clock, Timer } from '../calls/clock.js';
 import type { Lane } from './lane.js';
 
 /** Before asking again; doubling from the first to the last, milliseconds. */
-const askAgainFirstMs = 100;
-const askAgainLastMs = 1_000;
+const ASK_AGAIN_FIRST_MS = 100;
+const ASK_AGAIN_LAST_MS = 1_000;
 
 export class SharedProgress {
   readonly #clock: Clock;
@@ -17,7 +17,7 @@ export class SharedProgress {
   /** When each request was sent for which an answer may still come. */
   #askedAtMs: number[] = [];
   #timer: Timer | undefined;
-  #pauseMs = askAgainFirstMs;
+  #pauseMs = ASK_AGAIN_FIRST_MS;
 
   /** `ask` sends a request. */
   constructor(clock: Clock, ask: () => void) {
@@ -27,7 +27,7 @@ export class SharedProgress {
 
   want(lane: Lane): void {
     this.#wanting.add(lane);
-    this.#pauseMs = askAgainFirstMs;
+    this.#pauseMs = ASK_AGAIN_FIRST_MS;
     this.#askNow();
   }
 
@@ -45,12 +45,12 @@ export class SharedProgress {
   #askNow(): void {
     const nowMs = this.#clock.monotonicMs();
     // The server was silent to older ones.
-    this.#askedAtMs = this.#askedAtMs.filter((atMs) => nowMs - atMs < 2 * askAgainLastMs);
+    this.#askedAtMs = this.#askedAtMs.filter((atMs) => nowMs - atMs < 2 * ASK_AGAIN_LAST_MS);
     this.#askedAtMs.push(nowMs);
     this.#ask();
     this.#timer ??= this.#clock.after(this.#pauseMs, () => {
       this.#timer = undefined;
-      this.#pauseMs = Math.min(askAgainLastMs, 2 * this.#pauseMs);
+      this.#pauseMs = Math.min(ASK_AGAIN_LAST_MS, 2 * this.#pauseMs);
       if (this.#wanting.size > 0) this.#askNow();
     });
   }

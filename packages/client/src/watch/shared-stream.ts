@@ -19,9 +19,9 @@ import { refusalOf } from './resumed.js';
 import { SharedProgress } from './shared-progress.js';
 
 /** Above what servers count from by themselves. */
-const firstWatchId = 1_000n;
+const FIRST_WATCH_ID = 1_000n;
 /** For the whole stream. */
-const streamWide = -1n;
+const STREAM_WIDE = -1n;
 
 export interface SharedStreamOptions {
   readonly raw: StreamClient;
@@ -54,7 +54,7 @@ export class SharedStream implements LaneOwner {
   #silence: Timer | undefined;
   /** A watch that is only made for the answer to its creation. */
   #scout: Lane | undefined;
-  #lastId = firstWatchId;
+  #lastId = FIRST_WATCH_ID;
   /** The newest that an answer has named. */
   #revision = 0n;
 
@@ -158,7 +158,7 @@ export class SharedStream implements LaneOwner {
     }
     const lane = this.#byId.get(answer.watchId);
     if (lane === undefined) {
-      if (answer.watchId === streamWide && !answer.canceled) this.#progress.answered(answer);
+      if (answer.watchId === STREAM_WIDE && !answer.canceled) this.#progress.answered(answer);
     } else if (!answer.canceled) {
       lane.push(answer);
       if (lane.isFull) this.#moveOut(lane);

@@ -5,9 +5,9 @@
 import type { Clock } from '../calls/clock.js';
 
 /** Streams that have been opened and not answered yet. */
-const openingMax = 64;
+const OPENING_MAX = 64;
 /** One that is not answered for so long makes room for others: its member may hang. Milliseconds. */
-const answerMsMax = 1_000;
+const ANSWER_MS_MAX = 1_000;
 
 class Turnstile {
   #inside = 0;
@@ -15,7 +15,7 @@ class Turnstile {
 
   /** Resolves with what must be called when the stream is answered, or over; more often does no harm. */
   async enter(clock: Clock): Promise<() => void> {
-    if (this.#inside < openingMax) this.#inside += 1;
+    if (this.#inside < OPENING_MAX) this.#inside += 1;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     let isInside = true;
     const leave = (): void => {
@@ -26,7 +26,7 @@ class Turnstile {
       if (next === undefined) this.#inside -= 1;
       else next();
     };
-    const timer = clock.after(answerMsMax, leave);
+    const timer = clock.after(ANSWER_MS_MAX, leave);
     return leave;
   }
 }

@@ -201,9 +201,13 @@ export class Watch<Batch>
    */
   async created(limits: WaitLimits = {}): Promise<number> {
     const { signal, timeoutMs = Infinity } = checked(limits, 'wait');
-    const what = (): Unfulfilled => ({ what: 'the watch was not made', ...this.#raw.problem });
-    using scope = new WaitScope(this.#raw.clock, timeoutMs, what, signal);
-    return await unlessAborted(this.#source.created, scope.signal);
+    const what = (): Unfulfilled => ({ what: 'the watch was not created', ...this.#raw.problem });
+    const scope = new WaitScope(this.#raw.clock, timeoutMs, what, signal);
+    try {
+      return await unlessAborted(this.#source.created, scope.signal);
+    } finally {
+      scope[Symbol.dispose]();
+    }
   }
 
   /** Asks the server to tell how far the watch is: a batch without events follows, if the watch is up to date. */

@@ -29,7 +29,7 @@ const options: ts.CompilerOptions = {
 };
 
 describe.each(availableServers())('examples, on $name', (binary) => {
-  const examples = readExamples();
+  const examples = readExamples(['docs/opentelemetry.md']);
   const pathOf = (name: string, end: string): string =>
     join(folder, `${name}-${binary.name}.${end}`);
   let server: TestServer;

@@ -18,9 +18,9 @@ const documents = (): readonly string[] => [
     .map((name) => `docs/recipes/${name}`),
 ];
 
-/** All examples, as they stand in the documents. */
-export function readExamples(): readonly Example[] {
-  return documents().flatMap((path) => {
+/** The examples that need no other package, and those of the pages in `more`. */
+export function readExamples(more: readonly string[] = []): readonly Example[] {
+  return [...documents(), ...more].flatMap((path) => {
     const text = readFileSync(`${packageDir}${path}`, 'utf8');
     const blocks = text.matchAll(/^```ts\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?/gms);
     return [...blocks].map(([, code = '', prints], i) => ({

@@ -1,11 +1,73 @@
-/** The API reference can be built: every type that it names is in it, and no link leads nowhere (warnings are errors there). */
+/**
+ * Goal: the API reference can be built, with every type that it names and no broken link (typedoc treats warnings as errors), and
+ * `docs/reference/client.md` lists every export. With `KV_UPDATE_DOCS=1` the test rewrites that page.
+ */
 import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import {
+  checkDescribedTable,
+  checkPart,
+  code,
+  table,
+} from '../../../../scripts/test/reference-page.mjs';
 import { packageDir } from './examples.js';
 
-test('typedoc has nothing to complain of', { timeout: 120_000 }, async () => {
-  const words = ['exec', 'typedoc', '--emit', 'none'];
-  const { stdout, stderr } = await promisify(execFile)('pnpm', words, { cwd: packageDir });
-  expect(`${stdout}${stderr}`).not.toContain('warning');
-});
+/** The part of typedoc's JSON that the page uses. */
+interface Reflection {
+  readonly name: string;
+  readonly kind: number;
+  readonly flags: { readonly isStatic?: boolean; readonly isExternal?: boolean };
+  readonly children?: readonly Reflection[];
+}
+
+/** Values of typedoc's `ReflectionKind`. */
+const KIND = { variable: 32, function: 64, class: 128, constructor: 512, method: 2048 } as const;
+
+const membersOf = ({ name: owner, children = [] }: Reflection): string =>
+  children
+    .filter(
+      ({ name, kind, flags }) =>
+        kind !== KIND.constructor && flags.isExternal !== true && !name.startsWith('['),
+    )
+    .map(({ name, kind, flags }) =>
+      code(
+        `${flags.isStatic === true ? `${owner}.` : ''}${name}${kind === KIND.method ? '()' : ''}`,
+      ),
+    )
+    .join(', ');
+
+function checkPage(exported: readonly Reflection[]): void {
+  const classes = exported.filter(({ kind }) => kind === KIND.class);
+  const values = exported.filter(({ kind }) => kind === KIND.function || kind === KIND.variable);
+  const types = exported.filter((each) => !classes.includes(each) && !values.includes(each));
+  const row = (each: Reflection): string[] => [code(each.name), membersOf(each)];
+  checkPart('client', 'types', `\n${table(['Type', 'Members'], types.map(row))}`);
+  checkDescribedTable(
+    'client',
+    'functions',
+    ['Name', 'Description'],
+    values.map(({ name }) => [code(name)]),
+  );
+  checkDescribedTable('client', 'classes', ['Class', 'Members', 'Description'], classes.map(row));
+}
+
+test(
+  'typedoc reports no problem, and the page lists every export',
+  { timeout: 300_000 },
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'kv-typedoc-'));
+    onTestFinished(() => {
+      rmSync(folder, { recursive: true, force: true });
+    });
+    const json = join(folder, 'api.json');
+    const words = ['exec', 'typedoc', '--json', json, '--out', join(folder, 'html')];
+    const { stdout, stderr } = await promisify(execFile)('pnpm', words, { cwd: packageDir });
+    expect(`${stdout}${stderr}`).not.toContain('warning');
+    const project = JSON.parse(readFileSync(json, 'utf8')) as Reflection;
+    checkPage(project.children?.find(({ name }) => name === 'index')?.children ?? []);
+  },
+);

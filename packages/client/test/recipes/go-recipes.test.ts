@@ -2,7 +2,12 @@
  * Goal: our recipes and those of etcd's Go client take part in one another: locks, elections, service discovery, barriers. Method: the program in
  * `go/`, driven line by line, against each server that is there. Its Go toolchain and modules make it slow to prepare: with KV_CLIENTS=1 only.
  */
-import { execFile, spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import {
+  execFile,
+  spawn,
+  spawnSync,
+  type ChildProcessWithoutNullStreams,
+} from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -53,7 +58,9 @@ class GoRecipes implements AsyncDisposable {
   }
 }
 
-describe.runIf(process.env['KV_CLIENTS'] === '1')('recipes of etcd’s Go client', () => {
+const canRun = process.env['KV_CLIENTS'] === '1' && spawnSync('go', ['version']).status === 0;
+
+describe.runIf(canRun)('recipes of etcd’s Go client', () => {
   let folder = '';
   let program = '';
   beforeAll(async () => {
@@ -93,6 +100,29 @@ describe.runIf(process.env['KV_CLIENTS'] === '1')('recipes of etcd’s Go client
       const lock = await again;
       expect(lock.token).toBeGreaterThan(mine.token);
       await lock.release();
+    });
+
+    test('a read-write lock is shared by readers, and each side waits for a writer of the other', async () => {
+      const lock = client.readWriteLock('index');
+      const busy = { code: 'deadline' };
+      expect(await go.do('read index')).toBe('');
+      await expect(lock.write({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+      const reader = await lock.read();
+      await go.do('rwunlock');
+      const wasStillHeld = go.do('write index').then(() => reader.isHeld);
+      await expect.poll(() => client.kv.count({ prefix: 'index/write/' })).toBe(1);
+      await expect(lock.read({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+      await reader.release();
+      expect(await wasStillHeld).toBe(false);
+      await expect(lock.read({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+      await go.do('rwunlock');
+
+      const writer = await lock.write();
+      const wasStillWritten = go.do('read index').then(() => writer.isHeld);
+      await expect.poll(() => client.kv.count({ prefix: 'index/read/' })).toBe(1);
+      await expect(lock.read({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+      await writer.release();
+      expect(await wasStillWritten).toBe(false);
     });
 
     test('an election is one line: each sees the other lead', async () => {

@@ -98,7 +98,7 @@ describe.each(availableServers())('locks, on $name', (binary) => {
     await using lock = await client.lock('wait');
     await expect(client.lock('wait', { timeoutMs: 100 })).rejects.toMatchObject({
       code: 'deadline',
-      message: 'lock "wait" was not had within 100 ms',
+      message: 'lock "wait" was not acquired within 100 ms',
     });
     const controller = new AbortController();
     const waiting = client.lock('wait', { signal: controller.signal });
@@ -135,7 +135,7 @@ describe.each(availableServers())('locks, on $name', (binary) => {
       else: [{ type: 'find', key: 'guarded' }],
     });
     expect(second.succeeded ? undefined : second.results[0]?.text()).toBe('1');
-    await expect(lock.put('guard/mine', '')).rejects.toThrow('belongs to the line of owners');
+    await expect(lock.put('guard/mine', '')).rejects.toThrow('keys below "guard/" are reserved');
     await lock.release();
     await expect(lock.put('guarded', '2')).rejects.toMatchObject({ code: 'lost' });
     expect((await client.kv.find('guarded'))?.text()).toBe('1');

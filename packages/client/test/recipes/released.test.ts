@@ -11,8 +11,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Client, Held, LockOptions } from '../../src/index.js';
-import { availableServers, type TestServer } from '../reference.js';
+import { Client, prefix, type Held, type LockOptions } from '../../src/index.js';
+import { availableServers, TestServer } from '../reference.js';
 import { withServer } from '../with-server.js';
 
 const etcdctl = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcdctl');
@@ -81,6 +81,30 @@ describe.each(availableServers().slice(0, 1))('on $name', (binary) => {
     },
   );
 
+  test('a producer with the permissions that sufficed for 0.2.0 can still add jobs', async () => {
+    await using guarded = await TestServer.start(binary, ['--bcrypt-cost', '4']);
+    const endpoints = [guarded.endpoint];
+    await using admin = await Client.open({ endpoints });
+    const { auth } = admin;
+    await auth.roles.add('producer');
+    await auth.roles.grantPermission('producer', { keys: prefix('q/items/'), access: 'readwrite' });
+    for (const name of ['root', 'producer']) {
+      await auth.users.add(name, 'secret');
+      await auth.users.grantRole(name, name);
+    }
+    await auth.enable();
+    await using producer = await Client.open({
+      endpoints,
+      auth: { user: 'producer', password: 'secret' },
+    });
+    const queue = producer.queue('q');
+    expect([
+      await queue.add('', { id: 'a' }),
+      await queue.add('', { id: 'a' }),
+      await queue.size(),
+    ]).toEqual([true, false, 1]);
+  });
+
   describe.runIf(Released !== undefined)('with the client of 0.2.0', () => {
     let old: Client;
     beforeAll(async () => {
@@ -113,6 +137,21 @@ describe.each(availableServers().slice(0, 1))('on $name', (binary) => {
       await old.queue('q').add('again', { id: 'a' });
       await using again = await client.queue('q').take();
       expect([again.text(), again.attempt]).toEqual(['again', 1]);
+    });
+
+    test('its consumer never takes a delayed job early, and takes it once ours has moved it into the queue', async () => {
+      await client.queue('later').add('tomorrow', { delaySeconds: 86_400 });
+      for (const id of ['a', 'b']) await client.queue('later').add(id, { id, delaySeconds: 0.1 });
+      await expect(old.queue('later').take({ timeoutMs: 300 })).rejects.toMatchObject(busy);
+      await using mine = await client.queue('later').take();
+      await using theirs = await old.queue('later').take();
+      expect([mine.text(), theirs.text()]).toEqual(['a', 'b']);
+      await expect(old.queue('later').take({ timeoutMs: 200 })).rejects.toMatchObject(busy);
+    });
+
+    test('its lock with the full name is the lock of a namespace', async () => {
+      await using _theirs = await old.lock('app/jobs');
+      expect(await client.namespace('app/').tryLock('jobs')).toBeUndefined();
     });
 
     test('a durable subscription goes on in the other release', async () => {

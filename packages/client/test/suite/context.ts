@@ -1,24 +1,23 @@
-/** What every part of the suite gets: one server, and clients to it whose keys nobody else uses. */
-import { randomUUID } from 'node:crypto';
+/** What every part of the suite gets: one server, and clients to it whose keys nobody else uses. The suites also run in a browser (`../browser`), so all but `maintenance.ts` use nothing of Node. */
 import { Client } from '../../src/client.js';
 import type { KvClient } from '../../src/kv/kv.js';
 import type { ClientOptions } from '../../src/calls/options.js';
-import type { Transport } from '@kv/rpc/client';
 
 export interface SuiteContext {
   /** `host:port` of a server that runs while the suite does. */
   endpoint(): string;
-  readonly transport: Transport;
+  /** Options for every client, such as the transport. */
+  readonly options: Partial<ClientOptions>;
 }
 
 export function open(context: SuiteContext, more: Partial<ClientOptions> = {}): Promise<Client> {
-  const { transport } = context;
-  return Client.open({ endpoints: [context.endpoint()], transport, timeoutMs: 10_000, ...more });
+  const { options } = context;
+  return Client.open({ endpoints: [context.endpoint()], timeoutMs: 10_000, ...options, ...more });
 }
 
 /** A part of the key space of its own. */
 export function own(client: Client): KvClient {
-  return client.namespace(`${randomUUID()}/`);
+  return client.namespace(`${crypto.randomUUID()}/`);
 }
 
 export async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {

@@ -8,7 +8,7 @@ import { unlessEmpty } from '../print/json-value.js';
 import { sentenceReport } from '../print/reports.js';
 import { noArguments, orFail } from './shared/calls.js';
 
-const root = 'root';
+const ROOT = 'root';
 
 /** `auth enable`: from here on calls need a user. What the root user lacks of its role is made up for. */
 export async function enable(context: CommandContext): Promise<ExitCode> {
@@ -19,8 +19,8 @@ export async function enable(context: CommandContext): Promise<ExitCode> {
     await client.call(authService.authEnable, {}, settings);
   };
   const makeRole = async (): Promise<void> => {
-    const grant = AuthUserGrantRoleRequest.create({ user: root, role: root });
-    await client.call(authService.roleAdd, AuthRoleAddRequest.create({ name: root }), settings);
+    const grant = AuthUserGrantRoleRequest.create({ user: ROOT, role: ROOT });
+    await client.call(authService.roleAdd, AuthRoleAddRequest.create({ name: ROOT }), settings);
     await client.call(authService.userGrantRole, grant, settings);
   };
   await orFail(

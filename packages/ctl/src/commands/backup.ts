@@ -1,9 +1,8 @@
 /** `backup status`: what the members know of the continuous backup of their cluster. */
-import type { ByteString } from '../bytes.js';
+import { fromText, type ByteString } from '@kv/cli';
 import { fetchPage, pageUrl } from '../connect/fetch-page.js';
 import type { Configuration } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
-import { fromText } from '../bytes.js';
 import { ExitCode } from '../exit.js';
 import { object } from '../print/json-shapes.js';
 import { always, type Json } from '../print/json-value.js';
@@ -65,7 +64,7 @@ async function ask(endpoint: ByteString, { config }: Configuration): Promise<Sta
     config,
     config.commandTimeoutMs,
   );
-  if (status === 404) throw new Error('it keeps no backup: start it with --backup-dir');
+  if (status === 404) throw new Error('it has no continuous backup: start it with --backup-dir');
   if (status !== 200) throw new Error(`status ${status}`);
   return JSON.parse(Buffer.from(text, 'latin1').toString()) as Status;
 }

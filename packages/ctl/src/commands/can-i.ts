@@ -8,9 +8,9 @@ import {
   type Key,
   type KeyRange,
 } from '@kv/auth';
+import { fromBytes, fromText, toText, type ByteString } from '@kv/cli';
 import { KvError, type CallSettings, type RawClient } from '@kv/client/raw';
 import { AuthRoleGetRequest, AuthUserGetRequest, authService } from '@kv/proto/auth';
-import { fromBytes, fromText, toText, type ByteString } from '../bytes.js';
 import { askPassword } from '../connect/config.js';
 import type { Configuration } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
@@ -21,9 +21,9 @@ import type { Report } from '../print/reports.js';
 import { permissionJson } from './role.js';
 import { orFail } from './shared/calls.js';
 import { grantCommands, permissionWords } from './shared/permission-words.js';
-import { openEnd, range, rangeOfFlags, type Range } from './shared/range.js';
+import { OPEN_END, range, rangeOfFlags, type Range } from './shared/range.js';
 
-const accessOf: ReadonlyMap<ByteString, Access> = new Map([
+const ACCESS_OF: ReadonlyMap<ByteString, Access> = new Map([
   ['get', 'read'],
   ['watch', 'read'],
   ['put', 'write'],
@@ -38,7 +38,7 @@ export async function canI(context: CommandContext): Promise<ExitCode> {
   if (verb === undefined || key === undefined || args.length > 3) {
     throw badArgs('auth can-i command requires get, put, delete or watch, and key [range_end]');
   }
-  const access = accessOf.get(verb);
+  const access = ACCESS_OF.get(verb);
   if (access === undefined) throw badArgs(`unknown action: ${verb} (get, put, delete or watch)`);
   const asked = rangeOfFlags(flags, key, end);
   const configuration = await context.configure({ asksPassword: false });
@@ -123,8 +123,8 @@ function keyRangeOf({ key, rangeEnd }: Range): KeyRange {
   const start = keyOf(fromBytes(key));
   const end = keyOf(fromBytes(rangeEnd));
   if (end === '') return { type: 'single', key: start };
-  if (end !== openEnd) return { type: 'range', start, end };
-  return start <= openEnd ? { type: 'all' } : { type: 'from', start };
+  if (end !== OPEN_END) return { type: 'range', start, end };
+  return start <= OPEN_END ? { type: 'all' } : { type: 'from', start };
 }
 
 function wireRangeOf(keys: KeyRange): Range {
@@ -134,8 +134,8 @@ function wireRangeOf(keys: KeyRange): Range {
     case 'range':
       return range(keys.start, keys.end);
     case 'from':
-      return range(keys.start, openEnd);
+      return range(keys.start, OPEN_END);
     case 'all':
-      return range(openEnd, openEnd);
+      return range(OPEN_END, OPEN_END);
   }
 }

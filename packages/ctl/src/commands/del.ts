@@ -1,15 +1,13 @@
 /** `del`: one key or a range; a range without `--range` gives two seconds to think again. */
+import { quote, type ByteString, type FlagSet } from '@kv/cli';
 import { DeleteRangeRequest, kvService } from '@kv/proto/kv';
-import type { ByteString } from '../bytes.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
-import { quote } from '../go/quote.js';
-import type { FlagSet } from '../grammar/flags.js';
 import type { Io } from '../io.js';
 import { orFail } from './shared/calls.js';
 import { rangeOfFlags } from './shared/range.js';
 
-const secondThoughtsMs = 2_000;
+const SECOND_THOUGHTS_MS = 2_000;
 
 export async function del(context: CommandContext): Promise<ExitCode> {
   const { args, flags, io } = context;
@@ -47,7 +45,7 @@ export async function delRequest(
       `Warning: Keys between ${quote(key)} and ${quote(end)} will be deleted. Please interrupt the command within next 2 seconds to cancel. ` +
         'You can provide `--range` flag to avoid the delay.\n',
     );
-    await new Promise((resolve) => setTimeout(resolve, secondThoughtsMs));
+    await new Promise((resolve) => setTimeout(resolve, SECOND_THOUGHTS_MS));
   }
   return DeleteRangeRequest.create({ ...range, prevKv: flags.bool('prev-kv') });
 }

@@ -1,10 +1,10 @@
 /** `downgrade`: back to an older version of the cluster. */
+import { fromText, toText, type ByteString } from '@kv/cli';
 import {
   DowngradeRequest,
   DowngradeRequest_DowngradeAction,
   maintenanceService,
 } from '@kv/proto/maintenance';
-import { fromText, toText, type ByteString } from '../bytes.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
 import { unlessEmpty } from '../print/json-value.js';

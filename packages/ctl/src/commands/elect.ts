@@ -1,9 +1,9 @@
 /** `elect`: stands for an election until a signal comes, or tells who leads. */
+import type { ByteString } from '@kv/cli';
 import { watchMessages } from '@kv/client/watch-messages';
 import type { RawClient } from '@kv/client/raw';
 import { RangeResponse, type KeyValue, type ResponseHeader } from '@kv/proto/kv';
 import { Event_EventType, WatchCreateRequest, type WatchResponse } from '@kv/proto/watch';
-import type { ByteString } from '../bytes.js';
 import type { Session } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
@@ -21,7 +21,7 @@ import {
 import { prefixEnd, range } from './shared/range.js';
 
 /** As etcd's sessions have it when nobody says otherwise. */
-const ttlSeconds = 60n;
+const TTL_SECONDS = 60n;
 
 export async function elect(context: CommandContext): Promise<ExitCode> {
   const [name, proposal, ...rest] = context.args;
@@ -46,7 +46,7 @@ async function campaign(
   proposal: ByteString,
 ): Promise<ExitCode> {
   const timeoutMs = explicitTimeoutMs(flags, config);
-  const lease = await openLeaseSession(client, ttlSeconds, timeoutMs);
+  const lease = await openLeaseSession(client, TTL_SECONDS, timeoutMs);
   const signal = interruption(io);
   const place = await takePlace(client, name, lease.leaseId, proposal, signal);
   try {

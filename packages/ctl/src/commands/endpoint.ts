@@ -1,4 +1,5 @@
 /** `endpoint`: what each member says of itself, asked one by one. */
+import { fromText, toBytes, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { MemberListRequest, clusterService } from '@kv/proto/cluster';
 import { RangeRequest, kvService } from '@kv/proto/kv';
@@ -9,7 +10,6 @@ import {
   HashKVRequest,
   maintenanceService,
 } from '@kv/proto/maintenance';
-import { fromText, toBytes, type ByteString } from '../bytes.js';
 import { givenEndpoints } from '../connect/config.js';
 import { errorText } from '../connect/error-text.js';
 import type { Configuration } from '../connect/session.js';
@@ -22,66 +22,103 @@ import { Stopwatch, orFail } from './shared/calls.js';
 export async function health(context: CommandContext): Promise<ExitCode> {
   const configuration = await context.configure();
   const endpoints = await endpointsOf(context, configuration);
-  const results: EndpointHealth[] = [];
+  const checks: HealthCheck[] = [];
   // In the order in which they finish.
   await Promise.all(
     endpoints.map(async (endpoint) => {
-      results.push(await healthOf(endpoint, configuration));
+      checks.push(await healthOf(endpoint, configuration));
     }),
   );
-  configuration.printer.endpointHealth(results);
-  if (results.some(({ error }) => error !== '')) {
-    throw new ExitError(ExitCode.error, 'unhealthy cluster');
+  configuration.printer.endpointHealth(
+    checks.map(({ endpoint, took, error }) => ({ endpoint, health: error === '', took, error })),
+  );
+  warnOfSeveralClusters(context, checks);
+  if (checks.some(({ error }) => error !== '')) {
+    const cause = checks.find((check) => check.cause !== undefined)?.cause;
+    throw new ExitError(ExitCode.error, 'unhealthy cluster', { cause });
   }
   return ExitCode.success;
+}
+
+interface Finding {
+  /** Empty if nothing is wrong. */
+  readonly error: ByteString;
+  /** The failure behind `error`, from which the hint is derived. */
+  readonly cause?: unknown;
+  readonly clusterId?: bigint | undefined;
+}
+
+type HealthCheck = Finding & Pick<EndpointHealth, 'endpoint' | 'took'>;
+
+/**
+ * A member that was started on another cluster's data is healthy by itself, but clients that use it write to another store. This is only a
+ * warning, because a script may check several clusters at once, and relies on etcdctl's output and exit code.
+ */
+function warnOfSeveralClusters(
+  { io }: CommandContext,
+  responses: readonly Pick<HealthCheck, 'endpoint' | 'clusterId'>[],
+): void {
+  const clusters = new Map<bigint, ByteString[]>();
+  for (const { endpoint, clusterId } of responses) {
+    if (clusterId === undefined) continue;
+    clusters.set(clusterId, [...(clusters.get(clusterId) ?? []), endpoint]);
+  }
+  if (clusters.size < 2) return;
+  const list = [...clusters].map(
+    ([id, endpoints]) => `${id.toString(16)} (${endpoints.join(', ')})`,
+  );
+  io.stderr(
+    `Warning: the endpoints belong to different clusters: ${list.join(', ')}. If they should form one cluster, check --endpoints and ` +
+      'the --data-dir of each member.\n',
+  );
 }
 
 async function healthOf(
   endpoint: ByteString,
   { config, connect }: Configuration,
-): Promise<EndpointHealth> {
+): Promise<HealthCheck> {
   let client: RawClient;
   try {
     client = await connect([endpoint]);
   } catch (error) {
     if (!(error instanceof ExitError) || error.code === ExitCode.badArgs) throw error;
-    return { endpoint, health: false, took: '', error: error.message };
+    return { endpoint, took: '', error: error.message, cause: error };
   }
   const stopwatch = new Stopwatch();
   const settings = { timeoutMs: config.commandTimeoutMs };
   const failure = await readFailure(client, settings);
   const took = stopwatch.elapsed();
-  const error = failure === '' ? await alarmFailure(client, settings) : failure;
-  return { endpoint, health: error === '', took, error };
+  return { endpoint, took, ...(failure ?? (await checkAlarms(client, settings))) };
 }
 
 async function readFailure(
   client: RawClient,
   settings: { readonly timeoutMs: number },
-): Promise<ByteString> {
+): Promise<Finding | undefined> {
   try {
     await client.call(kvService.range, RangeRequest.create({ key: toBytes('health') }), settings);
-    return '';
+    return undefined;
   } catch (error) {
     // It takes a quorum to find out that this is not permitted.
-    return error instanceof KvError && error.code === 'permissionDenied' ? '' : errorText(error);
+    if (error instanceof KvError && error.code === 'permissionDenied') return undefined;
+    return { error: errorText(error), cause: error };
   }
 }
 
-async function alarmFailure(
+async function checkAlarms(
   client: RawClient,
   settings: { readonly timeoutMs: number },
-): Promise<ByteString> {
+): Promise<Finding> {
   try {
     const request = AlarmRequest.create({
       action: AlarmRequest_AlarmAction.GET,
       alarm: AlarmType.NONE,
     });
-    const { alarms } = await client.call(maintenanceService.alarm, request, settings);
-    if (alarms.length === 0) return '';
-    return `Active Alarm(s): ${alarms.map(({ alarm }) => `${healthAlarm(alarm)} `).join('')}`;
-  } catch {
-    return 'Unable to fetch the alarm list';
+    const { alarms, header } = await client.call(maintenanceService.alarm, request, settings);
+    const names = alarms.map(({ alarm }) => `${healthAlarm(alarm)} `).join('');
+    return { error: names === '' ? '' : `Active Alarm(s): ${names}`, clusterId: header?.clusterId };
+  } catch (cause) {
+    return { error: 'Unable to fetch the alarm list', cause };
   }
 }
 
@@ -111,6 +148,10 @@ export async function status(context: CommandContext): Promise<ExitCode> {
     }
   }
   configuration.printer.endpointStatus(results);
+  warnOfSeveralClusters(
+    context,
+    results.map((each) => ({ endpoint: each.endpoint, clusterId: each.status.header?.clusterId })),
+  );
   return failures === 0 ? ExitCode.success : ExitCode.error;
 }
 

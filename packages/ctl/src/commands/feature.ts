@@ -1,4 +1,5 @@
 /** `feature`: lists, disables and enables the features that etcd or older releases lack. */
+import { fromText, toText, type ByteString } from '@kv/cli';
 import { KvError } from '@kv/client/raw';
 import {
   FeatureStatus_State as State,
@@ -7,7 +8,6 @@ import {
   type FeatureStatus,
   type FeatureSwitchResponse,
 } from '@kv/proto/features';
-import { fromText, toText, type ByteString } from '../bytes.js';
 import { errorText } from '../connect/error-text.js';
 import type { Session } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
@@ -24,7 +24,7 @@ const GRPC_UNIMPLEMENTED = 12;
 /** InvalidArgument and FailedPrecondition, with which the service explains a refusal in a full sentence. */
 const GRPC_REFUSALS: readonly (number | undefined)[] = [3, 9];
 
-const stateNames: ReadonlyMap<number, string> = new Map([
+const STATE_NAMES: ReadonlyMap<number, string> = new Map([
   [State.UNUSED, 'unused'],
   [State.ENABLED, 'enabled'],
   [State.DISABLING, 'disabling'],
@@ -83,7 +83,7 @@ export async function enable(context: CommandContext): Promise<ExitCode> {
   const name = oneArgument(context.args, 'feature enable command needs the name of one feature');
   const session = await context.open();
   const response = await switchFeature(session, 'enable', name);
-  const sentence = `Feature ${name} is allowed; it turns on when the leader runs with its flag`;
+  const sentence = `Feature ${name} is allowed; it turns on when the leader runs with its flag and every member supports it`;
   session.printer.report(sentenceReport(featuresService.enable, response, sentence));
   return ExitCode.success;
 }
@@ -116,7 +116,7 @@ async function waitUntilDisabled(
     if (elapsedMs >= waitMs) {
       throw new ExitError(
         ExitCode.error,
-        `${name} is turned off, but that is not complete: ${reasons.join('; ')}. The members go on by themselves; ` +
+        `${name} is turned off, but that is not complete: ${reasons.join('; ')}. The members continue in the background; ` +
           'run this command again, or `kvctl feature list`, to follow them',
       );
     }
@@ -146,7 +146,7 @@ async function findReasonsToWait(
 }
 
 function stateOf({ state }: FeatureStatus): ByteString {
-  return stateNames.get(state) ?? String(state);
+  return STATE_NAMES.get(state) ?? String(state);
 }
 
 async function explained<T>(request: Promise<T>): Promise<T> {

@@ -1,4 +1,5 @@
 /** `get`: one key, or the keys of a range, with every option of a range request. */
+import type { ByteString, FlagSet } from '@kv/cli';
 import {
   RangeRequest,
   RangeRequest_SortOrder,
@@ -7,10 +8,8 @@ import {
   kvService,
 } from '@kv/proto/kv';
 import type { RawClient } from '@kv/client/raw';
-import type { ByteString } from '../bytes.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
-import type { FlagSet } from '../grammar/flags.js';
 import { orFail, limit } from './shared/calls.js';
 import { isSerializable, rangeOfFlags } from './shared/range.js';
 
@@ -63,12 +62,12 @@ export function getRequest(flags: FlagSet, args: readonly ByteString[]): RangeRe
   });
 }
 
-const orders: ReadonlyMap<string, RangeRequest_SortOrder> = new Map([
+const ORDERS: ReadonlyMap<string, RangeRequest_SortOrder> = new Map([
   ['', RangeRequest_SortOrder.NONE],
   ['ASCEND', RangeRequest_SortOrder.ASCEND],
   ['DESCEND', RangeRequest_SortOrder.DESCEND],
 ]);
-const targets: ReadonlyMap<string, RangeRequest_SortTarget> = new Map([
+const TARGETS: ReadonlyMap<string, RangeRequest_SortTarget> = new Map([
   ['', RangeRequest_SortTarget.KEY],
   ['CREATE', RangeRequest_SortTarget.CREATE],
   ['KEY', RangeRequest_SortTarget.KEY],
@@ -83,9 +82,9 @@ function sorting(flags: FlagSet): {
 } {
   const orderName = flags.string('order');
   const targetName = flags.string('sort-by');
-  const order = orders.get(orderName.toUpperCase());
+  const order = ORDERS.get(orderName.toUpperCase());
   if (order === undefined) throw new ExitError(ExitCode.badFeature, `bad sort order ${orderName}`);
-  const target = targets.get(targetName.toUpperCase());
+  const target = TARGETS.get(targetName.toUpperCase());
   if (target === undefined) {
     throw new ExitError(ExitCode.badFeature, `bad sort target ${targetName}`);
   }

@@ -1,11 +1,12 @@
 /** What kvctl says about itself: `help`, `options`, `version` and `completion`. */
 import { readFileSync } from 'node:fs';
+import { findCommand, UnknownCommandError } from '@kv/cli';
+import { flagUsages, usageText } from '@kv/cli/usage';
 import { completionScript } from '../completion/scripts.js';
-import { globalFlags } from '../connect/options.js';
+import { GLOBAL_FLAGS } from '../connect/options.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode } from '../exit.js';
-import { UnknownCommandError, findCommand } from '../grammar/command.js';
-import { flagUsages, helpText, usageText } from '../grammar/usage.js';
+import { helpText } from '../print/help-page.js';
 import { commandTree } from './table.js';
 
 /** `help [command]`: the page of a command, or the list of all. */
@@ -22,17 +23,17 @@ export function help({ args, io }: CommandContext): Promise<ExitCode> {
 
 /** `options`: the flags that every command takes. */
 export function options({ io }: CommandContext): Promise<ExitCode> {
-  io.stdout(`The following options can be passed to any command:\n\n${flagUsages(globalFlags)}`);
+  io.stdout(`The following options can be passed to any command:\n\n${flagUsages(GLOBAL_FLAGS)}`);
   return Promise.resolve(ExitCode.success);
 }
 
-const compatibleVersion = '3.7.1';
-const apiVersion = '3.7';
+const COMPATIBLE_VERSION = '3.7.1';
+const API_VERSION = '3.7';
 
 /** `version`: of the command and API that we are compatible with, and our own. */
 export function version({ io }: CommandContext): Promise<ExitCode> {
   io.stdout(
-    `etcdctl version: ${compatibleVersion}\nAPI version: ${apiVersion}\nkvctl version: ${packageVersion()}\n`,
+    `etcdctl version: ${COMPATIBLE_VERSION}\nAPI version: ${API_VERSION}\nkvctl version: ${packageVersion()}\n`,
   );
   return Promise.resolve(ExitCode.success);
 }

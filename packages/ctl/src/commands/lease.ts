@@ -1,4 +1,5 @@
 /** `lease`: keys that hang on one go when it ends. */
+import { NumError, parseInt64, type ByteString } from '@kv/cli';
 import { keepAliveMessages, renewOnce } from '@kv/client/lease-messages';
 import {
   LeaseGrantRequest,
@@ -6,10 +7,8 @@ import {
   LeaseTimeToLiveRequest,
   leaseService,
 } from '@kv/proto/lease';
-import type { ByteString } from '../bytes.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
-import { NumError, parseInt64 } from '../go/values.js';
 import { leaseHex } from '../print/rows.js';
 import { orFail } from './shared/calls.js';
 

@@ -1,6 +1,6 @@
 /** `lock`: holds a named lock until a signal comes, or as long as a command runs. */
+import type { ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
-import type { ByteString } from '../bytes.js';
 import type { Session } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
@@ -17,7 +17,7 @@ import {
 } from './shared/queue.js';
 
 /** Taken instead of a TTL that is not positive, in seconds. */
-const ttlOtherwise = 60n;
+const TTL_OTHERWISE = 60n;
 
 export async function lock(context: CommandContext): Promise<ExitCode> {
   const [name, ...command] = context.args;
@@ -60,10 +60,10 @@ async function hold(
 function ttlSeconds({ flags, io }: CommandContext): bigint {
   const ttl = flags.int('ttl');
   if (ttl > 0n) return ttl;
-  const fields = { 'current-session-ttl': Number(ttlOtherwise) };
+  const fields = { 'current-session-ttl': Number(TTL_OTHERWISE) };
   const message = 'WithTTL(): TTL should be > 0, preserving current TTL';
   io.stderr(logLine('warn', message, fields, 'etcd-client'));
-  return ttlOtherwise;
+  return TTL_OTHERWISE;
 }
 
 /** Waits for the lock; gives the place up when that fails. The revision at which it was had. */

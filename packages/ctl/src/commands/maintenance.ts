@@ -1,13 +1,12 @@
 /** `compaction`, `defrag` and `move-leader`. */
+import { NumError, parseInt64, parseUint64, type ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import { CompactionRequest, kvService } from '@kv/proto/kv';
 import { MoveLeaderRequest, maintenanceService } from '@kv/proto/maintenance';
-import type { ByteString } from '../bytes.js';
 import { errorText } from '../connect/error-text.js';
 import type { Configuration } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
-import { NumError, parseInt64, parseUint64 } from '../go/values.js';
 import { sentenceReport } from '../print/reports.js';
 import { hexId } from '../print/rows.js';
 import { endpointsOf } from './endpoint.js';

@@ -1,4 +1,5 @@
 /** `make-mirror`: copies keys to another cluster, and keeps copying what changes (etcd client/v3/mirror/syncer.go). */
+import { fromBytes, fromText, toBytes, type ByteString, type FlagSet } from '@kv/cli';
 import { watchMessages } from '@kv/client/watch-messages';
 import type { RawClient } from '@kv/client/raw';
 import {
@@ -12,20 +13,18 @@ import {
 } from '@kv/proto/kv';
 import { wireErrors } from '@kv/proto/errors';
 import { Event_EventType, WatchCreateRequest, type Event } from '@kv/proto/watch';
-import { fromBytes, fromText, toBytes, type ByteString } from '../bytes.js';
 import type { Configuration } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
 import { askPassword, type AuthConfig, type ClientConfig } from '../connect/config.js';
-import type { FlagSet } from '../grammar/flags.js';
 import type { Io } from '../io.js';
 import { oneArgument, orFail } from './shared/calls.js';
-import { openEnd, prefixEnd, range, type Range } from './shared/range.js';
+import { OPEN_END, prefixEnd, range, type Range } from './shared/range.js';
 
-const pageKeys = 1_000n;
+const PAGE_KEYS = 1_000n;
 /** Puts of the first copy that are under way at once; their order does not matter. */
-const putsMax = 64;
-const totalEveryMs = 30_000;
+const PUTS_MAX = 64;
+const TOTAL_EVERY_MS = 30_000;
 
 export async function makeMirror(context: CommandContext): Promise<ExitCode> {
   const { args, flags, io } = context;
@@ -43,7 +42,7 @@ export async function makeMirror(context: CommandContext): Promise<ExitCode> {
   const mirror = new Mirror(source, target, flags);
   const timer = setInterval(() => {
     io.stdout(`${mirror.total}\n`);
-  }, totalEveryMs);
+  }, TOTAL_EVERY_MS);
   try {
     return await orFail(mirror.run());
   } finally {
@@ -122,7 +121,7 @@ class Mirror {
 
   #keys(): Range {
     const prefix = this.#prefix;
-    return prefix === '' ? range(openEnd, openEnd) : range(prefix, prefixEnd(prefix));
+    return prefix === '' ? range(OPEN_END, OPEN_END) : range(prefix, prefixEnd(prefix));
   }
 
   async #currentRevision(): Promise<bigint> {
@@ -135,7 +134,7 @@ class Mirror {
   async #copyAll(revision: bigint): Promise<void> {
     const keys = this.#keys();
     for (let key = keys.key; ;) {
-      const request = RangeRequest.create({ ...keys, key, revision, limit: pageKeys });
+      const request = RangeRequest.create({ ...keys, key, revision, limit: PAGE_KEYS });
       const page = await this.#source.call(kvService.range, request, { timeoutMs: Infinity });
       await this.#putAll(page.kvs);
       const last = page.kvs[page.kvs.length - 1];
@@ -145,8 +144,8 @@ class Mirror {
   }
 
   async #putAll(kvs: readonly KeyValue[]): Promise<void> {
-    for (let from = 0; from < kvs.length; from += putsMax) {
-      const batch = kvs.slice(from, from + putsMax);
+    for (let from = 0; from < kvs.length; from += PUTS_MAX) {
+      const batch = kvs.slice(from, from + PUTS_MAX);
       await Promise.all(
         batch.map(async (kv) => {
           const request = this.#put(kv);

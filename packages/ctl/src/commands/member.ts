@@ -1,4 +1,5 @@
 /** `member`: joining, leaving, and the members' addresses. */
+import { fromText, NumError, parseUint64, quote, type ByteString } from '@kv/cli';
 import {
   MemberAddRequest,
   MemberListRequest,
@@ -10,11 +11,8 @@ import {
   type MemberAddResponse,
 } from '@kv/proto/cluster';
 import type { ResponseHeader } from '@kv/proto/kv';
-import { fromText, type ByteString } from '../bytes.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
-import { quote } from '../go/quote.js';
-import { NumError, parseUint64 } from '../go/values.js';
 import * as shapes from '../print/json-shapes.js';
 import { always, unlessEmpty } from '../print/json-value.js';
 import type { AnswerOf, Report } from '../print/reports.js';

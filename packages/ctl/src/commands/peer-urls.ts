@@ -1,7 +1,6 @@
 /** The peer URLs of a member, checked before they are sent (etcd client/pkg/types/urls.go). */
-import { toText, type ByteString } from '../bytes.js';
+import { quote, toText, type ByteString } from '@kv/cli';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
-import { quote } from '../go/quote.js';
 
 /** The value of `--peer-urls`. Throws `ExitError` when it is empty. */
 export function requirePeerUrls(text: ByteString): ByteString {
@@ -20,10 +19,10 @@ export function splitPeerUrls(text: ByteString): string[] {
 }
 
 /** Go's parts of a URL: scheme, authority, path. */
-const parts = /^([a-zA-Z][a-zA-Z0-9+.-]*):(?:\/\/([^/?#]*))?([^?#]*)/;
+const PARTS = /^([a-zA-Z][a-zA-Z0-9+.-]*):(?:\/\/([^/?#]*))?([^?#]*)/;
 
 function problemOf(url: ByteString): ByteString | undefined {
-  const [, scheme = '', authority = '', path = ''] = parts.exec(url) ?? [];
+  const [, scheme = '', authority = '', path = ''] = PARTS.exec(url) ?? [];
   switch (scheme.toLowerCase()) {
     case 'unix':
     case 'unixs':

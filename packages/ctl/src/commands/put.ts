@@ -1,14 +1,12 @@
 /** `put`: one key, its value from the arguments or from standard input. */
+import { NumError, parseInt64, toBytes, type ByteString, type FlagSet } from '@kv/cli';
 import { PutRequest, kvService } from '@kv/proto/kv';
-import { toBytes, type ByteString } from '../bytes.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
-import { NumError, parseInt64 } from '../go/values.js';
-import type { FlagSet } from '../grammar/flags.js';
 import type { Io } from '../io.js';
 import { orFail } from './shared/calls.js';
 
-const wrongArguments = 'put command needs 1 argument and input from stdin or 2 arguments';
+const WRONG_ARGUMENTS = 'put command needs 1 argument and input from stdin or 2 arguments';
 
 export async function put(context: CommandContext): Promise<ExitCode> {
   const request = putRequest(context.flags, context.args, context.io);
@@ -21,7 +19,7 @@ export async function put(context: CommandContext): Promise<ExitCode> {
 /** The request of a `put` line, here and in transactions. Throws `ExitError`. */
 export function putRequest(flags: FlagSet, args: readonly ByteString[], io: Io): PutRequest {
   const [key] = args;
-  if (key === undefined) throw badArgs(wrongArguments);
+  if (key === undefined) throw badArgs(WRONG_ARGUMENTS);
   const ignoreValue = flags.bool('ignore-value');
   if (ignoreValue && args.length > 1) {
     throw badArgs("put command needs only 1 argument when 'ignore-value' is set");
@@ -41,7 +39,7 @@ function valueOf(args: readonly ByteString[], io: Io): Uint8Array {
   const [, value] = args;
   if (value !== undefined) return toBytes(value);
   const input = io.readAll();
-  if (input.length === 0) throw badArgs(wrongArguments);
+  if (input.length === 0) throw badArgs(WRONG_ARGUMENTS);
   return input;
 }
 

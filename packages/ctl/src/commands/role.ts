@@ -1,5 +1,14 @@
 /** `role`: which keys may be read and written by users who have it. */
 import {
+  fromBytes,
+  fromText,
+  quote,
+  toBytes,
+  toText,
+  type ByteString,
+  type FlagSet,
+} from '@kv/cli';
+import {
   AuthRoleAddRequest,
   AuthRoleDeleteRequest,
   AuthRoleGetRequest,
@@ -10,17 +19,14 @@ import {
   type AuthRoleGetResponse,
   type Permission,
 } from '@kv/proto/auth';
-import { fromBytes, fromText, toBytes, toText, type ByteString } from '../bytes.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
-import { quote } from '../go/quote.js';
-import type { FlagSet } from '../grammar/flags.js';
 import * as shapes from '../print/json-shapes.js';
 import { unlessEmpty, type Json } from '../print/json-value.js';
 import { listReport, type Report } from '../print/reports.js';
 import { explicitTimeoutMs, noArguments, oneArgument, orFail } from './shared/calls.js';
 import { change } from './shared/change.js';
-import { openEnd, prefixEnd } from './shared/range.js';
+import { OPEN_END, prefixEnd } from './shared/range.js';
 
 /** `role add`: makes a role without rights. */
 export async function add(context: CommandContext): Promise<ExitCode> {
@@ -62,7 +68,7 @@ export async function list(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-const types: ReadonlyMap<string, Permission_Type> = new Map([
+const TYPES: ReadonlyMap<string, Permission_Type> = new Map([
   ['READ', Permission_Type.READ],
   ['WRITE', Permission_Type.WRITE],
   ['READWRITE', Permission_Type.READWRITE],
@@ -87,7 +93,7 @@ export async function grantPermission(context: CommandContext): Promise<ExitCode
 }
 
 function permissionType(name: ByteString): Permission_Type {
-  const type = types.get(name.toUpperCase());
+  const type = TYPES.get(name.toUpperCase());
   if (type === undefined) throw badArgs(`invalid permission type: ${name}`);
   return type;
 }
@@ -114,7 +120,7 @@ export async function revokePermission(context: CommandContext): Promise<ExitCod
 /** The key as it was typed. */
 function rangeName(key: ByteString, end: ByteString): ByteString {
   if (end === '') return `key ${key}`;
-  return end === openEnd ? `range [${key}, <open ended>` : `range [${key}, ${end})`;
+  return end === OPEN_END ? `range [${key}, <open ended>` : `range [${key}, ${end})`;
 }
 
 /** The keys that a right is about: from arguments, `--prefix` and `--from-key` of `role grant-permission` and `revoke-permission`. */
@@ -139,12 +145,12 @@ function permissionRange(
   }
   if (prefix && fromKey) throw badArgs('--from-key and --prefix flags are mutually exclusive');
   // No key is empty: the first one is a zero byte.
-  if (key === '') return { key: openEnd, end: prefix || fromKey ? openEnd : '' };
-  return { key, end: prefix ? prefixEnd(key) : fromKey ? openEnd : '' };
+  if (key === '') return { key: OPEN_END, end: prefix || fromKey ? OPEN_END : '' };
+  return { key, end: prefix ? prefixEnd(key) : fromKey ? OPEN_END : '' };
 }
 
 /** A role's rights in every format. */
-const everything = `\t[, <open ended>\n`;
+const EVERYTHING = `\t[, <open ended>\n`;
 
 export function roleReport(role: ByteString, answer: AuthRoleGetResponse): Report {
   return {
@@ -165,7 +171,7 @@ function roleText(role: ByteString, { perm }: AuthRoleGetResponse): ByteString {
   const isRoot = role === 'root' && perm.length === 0;
   const lines = (only: Permission_Type): ByteString =>
     isRoot
-      ? everything
+      ? EVERYTHING
       : perm
           .filter(({ permType }) => permType === only || permType === Permission_Type.READWRITE)
           .map((permission) => `\t${rangeText(permission)}\n`)
@@ -178,16 +184,16 @@ function rangeText(permission: Permission): ByteString {
   const key = fromBytes(permission.key);
   const end = fromBytes(permission.rangeEnd);
   if (end === '') return key;
-  const range = end === openEnd ? `[${key}, <open ended>` : `[${key}, ${end})`;
+  const range = end === OPEN_END ? `[${key}, <open ended>` : `[${key}, ${end})`;
   return key !== '' && prefixEnd(key) === end ? `${range} (prefix ${key})` : range;
 }
 
-const typeNames: readonly string[] = ['READ', 'WRITE', 'READWRITE'];
+const TYPE_NAMES: readonly string[] = ['READ', 'WRITE', 'READWRITE'];
 
 /** Two blanks before the type, as etcdctl has them. */
 function permissionFields({ permType, key, rangeEnd }: Permission): ByteString {
   return (
-    `"PermType" :  ${typeNames[permType] ?? String(permType)}\n` +
+    `"PermType" :  ${TYPE_NAMES[permType] ?? String(permType)}\n` +
     `"Key" : ${quote(fromBytes(key))}\n"RangeEnd" : ${quote(fromBytes(rangeEnd))}\n`
   );
 }

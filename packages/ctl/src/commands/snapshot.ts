@@ -1,7 +1,7 @@
 /** `snapshot save`: an image of one member's store as a file, which appears under its name only when it is complete and on disk. */
+import { fromText, toBytes, toText, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { maintenanceService } from '@kv/proto/maintenance';
-import { fromText, toBytes, toText, type ByteString } from '../bytes.js';
 import { rawErrorText } from '../connect/error-text.js';
 import type { Configuration } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
@@ -15,11 +15,11 @@ import { Stopwatch, explicitTimeoutMs, limit, oneArgument } from './shared/calls
 const fs = process.getBuiltinModule('node:fs');
 
 /** The server appends a digest to an image whose size is a multiple of the first. */
-const sectorBytes = 512;
-const digestBytes = 32;
+const SECTOR_BYTES = 512;
+const DIGEST_BYTES = 32;
 /** Bytes that wait for the disk at most: written all at once, they would hold up the syncs of a member on the same one. */
-const unsyncedBytesMax = 4 * 1024 * 1024;
-const privateMode = 0o600;
+const UNSYNCED_BYTES_MAX = 4 * 1024 * 1024;
+const PRIVATE_MODE = 0o600;
 
 export async function save(context: CommandContext): Promise<ExitCode> {
   const path = oneArgument(context.args, 'snapshot save expects one argument <filename>');
@@ -64,7 +64,7 @@ async function download(
   const client = await connect([endpoint]);
   const partPath = `${path}.part`;
   const fd = attempt(
-    () => fs.openSync(fileName(partPath), 'w', privateMode),
+    () => fs.openSync(fileName(partPath), 'w', PRIVATE_MODE),
     (reason) => `could not open ${partPath} (open ${partPath}: ${reason})`,
   );
   try {
@@ -96,7 +96,7 @@ async function fetch(
   const stopwatch = new Stopwatch();
   let version = '';
   let size = 0;
-  let syncAt = unsyncedBytesMax;
+  let syncAt = UNSYNCED_BYTES_MAX;
   using progress = new Progress(io);
   try {
     const stream = await client.stream(maintenanceService.snapshot, { signal });
@@ -115,12 +115,12 @@ async function fetch(
       size += part.blob.length;
       if (size >= syncAt) {
         sync(fd);
-        syncAt = size + unsyncedBytesMax;
+        syncAt = size + UNSYNCED_BYTES_MAX;
       }
       progress.add(part.blob.length);
     }
     progress.clear();
-    if (size % sectorBytes !== digestBytes) {
+    if (size % SECTOR_BYTES !== DIGEST_BYTES) {
       throw failure(`sha256 checksum not found [bytes: ${size}]`);
     }
     sync(fd);

@@ -1,6 +1,6 @@
 /** Commands about the cluster and its members. As `table.ts`. */
 import type { CommandEntry } from '../context.js';
-import { bool, clusterMaintenance, consistency, int, string } from './table-parts.js';
+import { bool, CLUSTER_MAINTENANCE, consistency, int, string } from './table-parts.js';
 import * as text from './table-texts.js';
 
 const cluster = bool('cluster', 'use all endpoints from the cluster member list');
@@ -9,7 +9,7 @@ export const memberCommand: CommandEntry = {
   use: 'member <subcommand>',
   short: 'Membership related commands. Use `etcdctl member --help` to see subcommands',
   long: 'Membership related commands',
-  group: clusterMaintenance,
+  group: CLUSTER_MAINTENANCE,
   commands: [
     {
       use: 'add <memberName> [options]',
@@ -34,7 +34,7 @@ export const memberCommand: CommandEntry = {
     {
       use: 'list',
       short: 'Lists all members in the cluster',
-      long: text.memberList,
+      long: text.MEMBER_LIST,
       flags: [consistency],
       load: async () => (await import('./member.js')).list,
     },
@@ -51,7 +51,7 @@ export const endpointCommand: CommandEntry = {
   use: 'endpoint <subcommand>',
   short: 'Endpoint related commands. Use `etcdctl endpoint --help` to see subcommands',
   long: 'Endpoint related commands',
-  group: clusterMaintenance,
+  group: CLUSTER_MAINTENANCE,
   persistentFlags: [cluster],
   commands: [
     {
@@ -62,7 +62,7 @@ export const endpointCommand: CommandEntry = {
     {
       use: 'status',
       short: 'Prints out the status of endpoints specified in `--endpoints` flag',
-      long: text.endpointStatus,
+      long: text.ENDPOINT_STATUS,
       load: async () => (await import('./endpoint.js')).status,
     },
     {
@@ -77,13 +77,13 @@ export const endpointCommand: CommandEntry = {
 export const backupCommand: CommandEntry = {
   use: 'backup <subcommand>',
   short: 'Backup related commands',
-  group: clusterMaintenance,
+  group: CLUSTER_MAINTENANCE,
   persistentFlags: [cluster],
   commands: [
     {
       use: 'status',
       short:
-        'Prints when the continuous backup last had everything, and was last restored on trial',
+        'Prints when the continuous backup was last up to date, and when a restore was last verified',
       load: async () => (await import('./backup.js')).backupStatus,
     },
   ],
@@ -92,7 +92,7 @@ export const backupCommand: CommandEntry = {
 export const featureCommand: CommandEntry = {
   use: 'feature <subcommand>',
   short: 'Lists, disables and enables features that etcd or older releases lack',
-  group: clusterMaintenance,
+  group: CLUSTER_MAINTENANCE,
   commands: [
     {
       use: 'list',
@@ -101,16 +101,17 @@ export const featureCommand: CommandEntry = {
     },
     {
       use: 'disable <name>',
-      short: 'Turns a feature off and deletes its data, whatever the flags of the members say',
+      short: 'Turns a feature off and deletes its data, regardless of the flags of the members',
       long:
-        'Turns a feature off and deletes its data, whatever the flags of the members say. Waits until no log holds its entries, after which\n' +
+        'Turns a feature off and deletes its data, regardless of the flags of the members. Waits until no log holds its entries, after which\n' +
         'members can be exported for etcd. Once a feature was disabled, members cannot go back to release 0.2.0 or older.',
       flags: [
         {
           name: 'wait',
           type: 'duration',
           default: 60_000_000_000n,
-          usage: 'How long to wait for the members to finish. They go on after the command exits',
+          usage:
+            'How long to wait for the members to finish. They continue after the command exits',
         },
       ],
       load: async () => (await import('./feature.js')).disable,
@@ -127,7 +128,7 @@ export const alarmCommand: CommandEntry = {
   use: 'alarm <subcommand>',
   short: 'Alarm related commands. Use `etcdctl alarm --help` to see subcommands',
   long: 'Alarm related commands',
-  group: clusterMaintenance,
+  group: CLUSTER_MAINTENANCE,
   commands: [
     {
       use: 'disarm',
@@ -141,7 +142,7 @@ export const alarmCommand: CommandEntry = {
 export const defragCommand: CommandEntry = {
   use: 'defrag',
   short: 'Defragments the storage of the etcd members with given endpoints',
-  group: clusterMaintenance,
+  group: CLUSTER_MAINTENANCE,
   persistentFlags: [cluster],
   load: async () => (await import('./maintenance.js')).defrag,
 };
@@ -149,20 +150,20 @@ export const defragCommand: CommandEntry = {
 export const moveLeaderCommand: CommandEntry = {
   use: 'move-leader <transferee-member-id>',
   short: 'Transfers leadership to another etcd cluster member.',
-  group: clusterMaintenance,
+  group: CLUSTER_MAINTENANCE,
   load: async () => (await import('./maintenance.js')).moveLeader,
 };
 
 export const snapshotCommand: CommandEntry = {
   use: 'snapshot <subcommand>',
   short: 'Manages etcd node snapshots',
-  examples: text.snapshotExamples,
-  group: clusterMaintenance,
+  examples: text.SNAPSHOT_EXAMPLES,
+  group: CLUSTER_MAINTENANCE,
   commands: [
     {
       use: 'save <filename>',
       short: 'Stores an etcd node backend snapshot to a given file',
-      examples: text.snapshotExamples,
+      examples: text.SNAPSHOT_EXAMPLES,
       load: async () => (await import('./snapshot.js')).save,
     },
   ],
@@ -172,7 +173,7 @@ export const downgradeCommand: CommandEntry = {
   use: 'downgrade <TARGET_VERSION>',
   short: 'Downgrade related commands. Use `etcdctl downgrade --help` to see subcommands',
   long: 'Downgrade related commands',
-  group: clusterMaintenance,
+  group: CLUSTER_MAINTENANCE,
   commands: [
     {
       use: 'validate <TARGET_VERSION>',

@@ -1,7 +1,7 @@
 /** Commands about keys, and leases on which keys hang. As `table.ts`. */
+import type { FlagSpec } from '@kv/cli';
 import type { CommandEntry } from '../context.js';
-import type { FlagSpec } from '../grammar/flags.js';
-import { bool, consistency, int, keyValue, string } from './table-parts.js';
+import { bool, consistency, int, KEY_VALUE, string } from './table-parts.js';
 import * as text from './table-texts.js';
 
 const getFlags: readonly FlagSpec[] = [
@@ -56,7 +56,7 @@ export const watchFlags: readonly FlagSpec[] = [
 export const getCommand: CommandEntry = {
   use: 'get [options] <key> [range_end]',
   short: 'Gets the key or a range of keys',
-  group: keyValue,
+  group: KEY_VALUE,
   flags: getFlags,
   load: async () => (await import('./get.js')).get,
 };
@@ -64,8 +64,8 @@ export const getCommand: CommandEntry = {
 export const putCommand: CommandEntry = {
   use: 'put [options] <key> <value> (<value> can also be given from stdin)',
   short: 'Puts the given key into the store',
-  long: text.put,
-  group: keyValue,
+  long: text.PUT,
+  group: KEY_VALUE,
   flags: putFlags,
   load: async () => (await import('./put.js')).put,
 };
@@ -73,19 +73,22 @@ export const putCommand: CommandEntry = {
 export const delCommand: CommandEntry = {
   use: 'del [options] <key> [range_end]',
   short: 'Removes the specified key or range of keys [key, range_end)',
-  group: keyValue,
-  flags: [...delFlags, bool('dry-run', 'tell what would be deleted, and delete nothing')],
+  group: KEY_VALUE,
+  flags: [...delFlags, bool('dry-run', 'print what would be deleted, without deleting it')],
   load: async () => (await import('./del.js')).del,
 };
 
 export const txnCommand: CommandEntry = {
   use: 'txn [options]',
   short: 'Txn processes all the requests in one transaction',
-  long: text.txn,
-  group: keyValue,
+  long: text.TXN,
+  group: KEY_VALUE,
   flags: [
     bool('interactive', 'Input transaction in interactive mode', 'i'),
-    bool('dry-run', 'make the comparisons, tell what would follow, and change nothing'),
+    bool(
+      'dry-run',
+      'evaluate the comparisons and print which requests would run, without changing anything',
+    ),
   ],
   load: async () => (await import('./txn.js')).txn,
 };
@@ -93,7 +96,7 @@ export const txnCommand: CommandEntry = {
 export const compactionCommand: CommandEntry = {
   use: 'compaction [options] <revision>',
   short: 'Compacts the event history in etcd',
-  group: keyValue,
+  group: KEY_VALUE,
   flags: [bool('physical', "'true' to wait for compaction to physically remove all old revisions")],
   load: async () => (await import('./maintenance.js')).compaction,
 };
@@ -101,7 +104,7 @@ export const compactionCommand: CommandEntry = {
 export const watchCommand: CommandEntry = {
   use: 'watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]',
   short: 'Watches events stream on keys or prefixes',
-  group: keyValue,
+  group: KEY_VALUE,
   flags: watchFlags,
   load: async () => (await import('./watch.js')).watch,
 };
@@ -110,7 +113,7 @@ export const leaseCommand: CommandEntry = {
   use: 'lease <subcommand>',
   short: 'Lease related commands. Use `etcdctl lease --help` to see subcommands',
   long: 'Lease related commands',
-  group: keyValue,
+  group: KEY_VALUE,
   commands: [
     {
       use: 'grant <ttl>',

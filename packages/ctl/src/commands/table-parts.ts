@@ -1,6 +1,5 @@
 /** Short ways to write the flags of commands, and the titles under which help lists commands. */
-import type { ByteString } from '../bytes.js';
-import type { FlagSpec } from '../grammar/flags.js';
+import type { ByteString, FlagSpec } from '@kv/cli';
 
 export function bool(name: string, usage: string, shorthand?: string): FlagSpec {
   const base = { name, type: 'bool', default: false, usage } as const;
@@ -22,8 +21,8 @@ export const consistency: FlagSpec = string(
 );
 
 /** Titles under which help lists the commands. */
-export const keyValue = 'Key-value commands';
-export const clusterMaintenance = 'Cluster maintenance commands';
-export const concurrency = 'Concurrency commands';
-export const authentication = 'Authentication commands';
-export const utility = 'Utility commands';
+export const KEY_VALUE = 'Key-value commands';
+export const CLUSTER_MAINTENANCE = 'Cluster maintenance commands';
+export const CONCURRENCY = 'Concurrency commands';
+export const AUTHENTICATION = 'Authentication commands';
+export const UTILITY = 'Utility commands';

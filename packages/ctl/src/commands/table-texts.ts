@@ -1,6 +1,6 @@
 /** Descriptions of several lines in help pages; each must be to the byte what etcdctl 3.7.1 prints. */
 
-export const put = `
+export const PUT = `
 Puts the given key into the store.
 
 When <value> begins with '-', <value> is interpreted as a flag.
@@ -20,7 +20,7 @@ $ cat file | put <key>
 will store the content of the file to <key>.
 `;
 
-export const txn = `Txn reads multiple etcd requests from standard input and applies them as a single atomic transaction.
+export const TXN = `Txn reads multiple etcd requests from standard input and applies them as a single atomic transaction.
 
 A transaction consists of three components:
 1) a list of conditions,
@@ -44,19 +44,19 @@ put key2 "some extra key"
 
 Refer to https://github.com/etcd-io/etcd/blob/main/etcdctl/README.md#txn-options.`;
 
-export const endpointStatus = `When --write-out is set to simple, this command prints out comma-separated status lists for each endpoint.
+export const ENDPOINT_STATUS = `When --write-out is set to simple, this command prints out comma-separated status lists for each endpoint.
 The items in the lists are endpoint, ID, version, db size, is leader, is learner, raft term, raft index, raft applied index, errors.
 `;
 
-export const memberList = `When --write-out is set to simple, this command prints out comma-separated member lists for each endpoint.
+export const MEMBER_LIST = `When --write-out is set to simple, this command prints out comma-separated member lists for each endpoint.
 The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learner.
 `;
 
-export const help = `Help provides help for any command in the application.
+export const HELP = `Help provides help for any command in the application.
 Simply type etcdctl help [path to command] for full details.`;
 
 /** Lines without words are two blanks: they are indented like the others. */
-export const snapshotExamples = `  # Save snapshot to a given file
+export const SNAPSHOT_EXAMPLES = `  # Save snapshot to a given file
   etcdctl snapshot save /backup/etcd-snapshot.db
   
   # Get snapshot from given address and save it to file
@@ -74,7 +74,7 @@ export const snapshotExamples = `  # Save snapshot to a given file
   # Save snapshot with desirable time format
   etcdctl snapshot save /mnt/backup/etcd/backup_$(date +%Y%m%d_%H%M%S).db`;
 
-export const completion = `To load completions:
+export const COMPLETION = `To load completions:
 
 Bash:
 

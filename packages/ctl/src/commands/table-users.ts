@@ -1,12 +1,12 @@
 /** Commands about users and their rights. As `table.ts`. */
 import type { CommandEntry } from '../context.js';
-import { authentication, bool, string } from './table-parts.js';
+import { AUTHENTICATION, bool, string } from './table-parts.js';
 
 export const authCommand: CommandEntry = {
   use: 'auth <enable or disable>',
   short: 'Enable or disable authentication. Use `etcdctl auth --help` to see subcommands',
   long: 'Enable or disable authentication',
-  group: authentication,
+  group: AUTHENTICATION,
   commands: [
     {
       use: 'enable',
@@ -25,9 +25,9 @@ export const authCommand: CommandEntry = {
     },
     {
       use: 'can-i <get|put|delete|watch> <key> [range_end]',
-      short: 'Tells whether the roles of a user grant something',
+      short: 'Checks whether the roles of a user permit an operation',
       flags: [
-        string('as', 'the user in question (default: the one of --user)'),
+        string('as', 'the user to check (default: the user of --user)'),
         bool('prefix', 'all keys with this prefix'),
         bool('from-key', 'all keys that are greater than or equal to the given key'),
       ],
@@ -40,7 +40,7 @@ export const userCommand: CommandEntry = {
   use: 'user <subcommand>',
   short: 'User related commands. Use `etcdctl user --help` to see subcommands',
   long: 'User related commands',
-  group: authentication,
+  group: AUTHENTICATION,
   commands: [
     {
       use: 'add <user name or user:password> [options]',
@@ -103,7 +103,7 @@ export const roleCommand: CommandEntry = {
   use: 'role <subcommand>',
   short: 'Role related commands. Use `etcdctl role --help` to see subcommands',
   long: 'Role related commands',
-  group: authentication,
+  group: AUTHENTICATION,
   commands: [
     {
       use: 'add <role name>',

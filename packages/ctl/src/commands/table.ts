@@ -3,12 +3,16 @@
  *
  * A new command is an entry here, or in the table that is imported for its subject, and a function in the file that its `load` names.
  */
-import type { ByteString } from '../bytes.js';
-import { globalFlags } from '../connect/options.js';
-import { quote } from '../go/quote.js';
+import {
+  FlagError,
+  pathText,
+  quote,
+  type ByteString,
+  type CommandPath,
+  type FlagSpec,
+} from '@kv/cli';
+import { GLOBAL_FLAGS } from '../connect/options.js';
 import type { CommandEntry } from '../context.js';
-import { pathText, type CommandPath } from '../grammar/command.js';
-import { FlagError, type FlagSpec } from '../grammar/flags.js';
 import {
   memberCommand,
   endpointCommand,
@@ -30,14 +34,14 @@ import {
   leaseCommand,
 } from './table-keys.js';
 import {
-  authentication,
+  AUTHENTICATION,
   bool,
-  clusterMaintenance,
-  concurrency,
+  CLUSTER_MAINTENANCE,
+  CONCURRENCY,
   int,
-  keyValue,
+  KEY_VALUE,
   string,
-  utility,
+  UTILITY,
 } from './table-parts.js';
 import * as text from './table-texts.js';
 import { authCommand, userCommand, roleCommand } from './table-users.js';
@@ -81,7 +85,7 @@ const mirrorFlags: readonly FlagSpec[] = [
 const mirrorCommand: CommandEntry = {
   use: 'make-mirror [options] <destination>',
   short: 'Makes a mirror at the destination etcd cluster',
-  group: utility,
+  group: UTILITY,
   flags: mirrorFlags,
   load: async () => (await import('./make-mirror.js')).makeMirror,
 };
@@ -101,7 +105,7 @@ const checkCommand: CommandEntry = {
   short:
     'commands for checking properties of the etcd cluster. Use `etcdctl check --help` to see subcommands',
   long: 'commands for checking properties of the etcd cluster',
-  group: utility,
+  group: UTILITY,
   commands: [
     {
       use: 'perf [options]',
@@ -145,14 +149,14 @@ const checkCommand: CommandEntry = {
   ],
 };
 
-const shells: readonly string[] = ['bash', 'zsh', 'fish', 'powershell'];
+const SHELLS: readonly string[] = ['bash', 'zsh', 'fish', 'powershell'];
 
 function onlyValidArgument(args: readonly ByteString[], path: CommandPath): void {
   const [shell] = args;
   if (shell === undefined || args.length !== 1) {
     throw new FlagError(`accepts 1 arg(s), received ${args.length}`);
   }
-  if (shells.includes(shell)) return;
+  if (SHELLS.includes(shell)) return;
   throw new FlagError(`invalid argument ${quote(shell)} for ${quote(pathText(path))}`);
 }
 
@@ -160,8 +164,8 @@ function onlyValidArgument(args: readonly ByteString[], path: CommandPath): void
 export const commandTree: CommandEntry = {
   use: 'etcdctl',
   short: 'A simple command line client for etcd3.',
-  persistentFlags: globalFlags,
-  groups: [keyValue, clusterMaintenance, concurrency, authentication, utility],
+  persistentFlags: GLOBAL_FLAGS,
+  groups: [KEY_VALUE, CLUSTER_MAINTENANCE, CONCURRENCY, AUTHENTICATION, UTILITY],
   commands: [
     getCommand,
     putCommand,
@@ -178,7 +182,7 @@ export const commandTree: CommandEntry = {
     {
       use: 'version',
       short: 'Prints the version of etcdctl',
-      group: utility,
+      group: UTILITY,
       load: async () => (await import('./help.js')).version,
     },
     leaseCommand,
@@ -188,14 +192,14 @@ export const commandTree: CommandEntry = {
     {
       use: 'lock <lockname> [exec-command arg1 arg2 ...]',
       short: 'Acquires a named lock',
-      group: concurrency,
+      group: CONCURRENCY,
       flags: [{ name: 'ttl', type: 'int', default: 10n, usage: 'timeout for session' }],
       load: async () => (await import('./lock.js')).lock,
     },
     {
       use: 'elect <election-name> [proposal]',
       short: 'Observes and participates in leader election',
-      group: concurrency,
+      group: CONCURRENCY,
       flags: [bool('listen', 'observation mode', 'l')],
       load: async () => (await import('./elect.js')).elect,
     },
@@ -206,10 +210,10 @@ export const commandTree: CommandEntry = {
     {
       use: 'completion [bash|zsh|fish|powershell]',
       short: 'Generate completion script',
-      long: text.completion,
-      group: utility,
+      long: text.COMPLETION,
+      group: UTILITY,
       plainUse: true,
-      validArgs: shells,
+      validArgs: SHELLS,
       checkArgs: onlyValidArgument,
       load: async () => (await import('./help.js')).completion,
     },
@@ -217,14 +221,14 @@ export const commandTree: CommandEntry = {
     {
       use: 'options',
       short: 'Show the global command-line flags',
-      group: utility,
+      group: UTILITY,
       load: async () => (await import('./help.js')).options,
     },
     {
       use: 'help [command]',
       short: 'Help about any command',
-      long: text.help,
-      group: utility,
+      long: text.HELP,
+      group: UTILITY,
       load: async () => (await import('./help.js')).help,
     },
   ],

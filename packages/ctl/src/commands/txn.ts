@@ -1,17 +1,17 @@
 /** `txn`: comparisons and two lists of requests from standard input, each list ended by an empty line. */
+import {
+  findCommand,
+  FlagError,
+  flagSetOf,
+  last,
+  UnknownCommandError,
+  type ByteString,
+  type CommandSpec,
+} from '@kv/cli';
 import { RequestOp, TxnRequest, kvService, type Compare } from '@kv/proto/kv';
-import type { ByteString } from '../bytes.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
 import { splitWords, trimSpace } from '../go/scan.js';
-import {
-  UnknownCommandError,
-  findCommand,
-  flagSetOf,
-  last,
-  type CommandSpec,
-} from '../grammar/command.js';
-import { FlagError } from '../grammar/flags.js';
 import type { Io } from '../io.js';
 import { delCommand, delFlags, getCommand, putCommand } from './table-keys.js';
 import { parseComparison } from './shared/compare-line.js';
@@ -113,7 +113,7 @@ async function parseWords(
     try {
       flags.parse(args);
     } catch (error) {
-      const { usageText } = await import('../grammar/usage.js');
+      const { usageText } = await import('@kv/cli/usage');
       io.stderr(`${usageText(path)}\n`);
       throw error;
     }

@@ -1,4 +1,5 @@
 /** `user`: passwords and roles of users. */
+import { fromText, toText, type ByteString, type FlagSet } from '@kv/cli';
 import {
   AuthRoleGetRequest,
   AuthUserAddRequest,
@@ -9,11 +10,9 @@ import {
   AuthUserRevokeRoleRequest,
   authService,
 } from '@kv/proto/auth';
-import { fromText, toText, type ByteString } from '../bytes.js';
 import { askPassword } from '../connect/config.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
-import type { FlagSet } from '../grammar/flags.js';
 import type { Io } from '../io.js';
 import { unlessEmpty } from '../print/json-value.js';
 import { listReport, sentenceReport } from '../print/reports.js';

@@ -1,9 +1,7 @@
 /** What a `watch` line asks for: keys from arguments or environment, and the command after `--`. */
-import type { ByteString } from '../bytes.js';
+import { FlagSet, quote, type ByteString } from '@kv/cli';
 import type { Environment } from '../connect/session.js';
 import { badArgs, type ExitError } from '../exit.js';
-import { quote } from '../go/quote.js';
-import { FlagSet } from '../grammar/flags.js';
 import { watchFlags } from './table-keys.js';
 
 export interface WatchArgs {
@@ -14,9 +12,9 @@ export interface WatchArgs {
   readonly command: readonly ByteString[];
 }
 
-const wrongCount = 'bad number of arguments';
-const conflict = `${wrongCount} (found conflicting environment key)`;
-const lonelySeparator = `${wrongCount} (found separator --, but no commands)`;
+const WRONG_COUNT = 'bad number of arguments';
+const CONFLICT = `${WRONG_COUNT} (found conflicting environment key)`;
+const LONELY_SEPARATOR = `${WRONG_COUNT} (found separator --, but no commands)`;
 
 /** Keys of `ETCDCTL_WATCH_KEY` and `ETCDCTL_WATCH_RANGE_END`. Throws `ExitError`. */
 export function environmentKeys(environment: Environment): readonly ByteString[] {
@@ -36,7 +34,7 @@ export function commandLineWatch(
 ): WatchArgs {
   const words = commandLine.slice(commandLine.indexOf('watch') + 1);
   if (!words.includes('--') && words.length === 0 && fromEnvironment.length === 0) {
-    throw badArgs(wrongCount);
+    throw badArgs(WRONG_COUNT);
   }
   return combine(flags, words, fromEnvironment);
 }
@@ -50,13 +48,13 @@ export function interactiveWatch(
   if (words[words.indexOf('--') + 1] === undefined && words.includes('--')) throw separatorError();
   flags.parse(words);
   if (!words.includes('--') && fromEnvironment.length === 0 && flags.args.length === 0) {
-    throw badArgs(wrongCount);
+    throw badArgs(WRONG_COUNT);
   }
   return combine(flags, words, fromEnvironment);
 }
 
 function separatorError(): ExitError {
-  return badArgs(lonelySeparator);
+  return badArgs(LONELY_SEPARATOR);
 }
 
 /** What stands after `--` is the command; what is left of the arguments are keys, unless the environment names them. */
@@ -69,8 +67,8 @@ function combine(
   const command = separator < 0 ? [] : words.slice(separator + 1);
   if (separator >= 0 && command.length === 0) throw separatorError();
   const typed = flags.args.slice(0, flags.args.length - command.length);
-  if (fromEnvironment.length > 0 && typed.length > 0) throw badArgs(conflict);
+  if (fromEnvironment.length > 0 && typed.length > 0) throw badArgs(CONFLICT);
   return { flags, keys: [...fromEnvironment, ...typed], command };
 }
 
-export { wrongCount as wrongArgumentCount };
+export { WRONG_COUNT as wrongArgumentCount };

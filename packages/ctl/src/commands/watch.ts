@@ -1,19 +1,17 @@
 /** `watch`: events as they happen, printed, or handed to a command one by one; interactively any number of watches. */
+import { FlagError, fromBytes, fromText, quote, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { causeOfCancel, watchMessages, type MessageWatch } from '@kv/client/watch-messages';
 import { WatchCreateRequest, type WatchResponse } from '@kv/proto/watch';
 import { findWireErrorKey, wireErrors } from '@kv/proto/errors';
-import { fromBytes, fromText, type ByteString } from '../bytes.js';
 import type { Session } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
 import { rawErrorText, statusText } from '../connect/error-text.js';
-import { quote } from '../go/quote.js';
 import { splitWords } from '../go/scan.js';
-import { FlagError } from '../grammar/flags.js';
 import { eventName } from '../print/rows.js';
 import { runProgram } from './shared/processes.js';
-import { openEnd, prefixEnd, range } from './shared/range.js';
+import { OPEN_END, prefixEnd, range } from './shared/range.js';
 import {
   commandLineWatch,
   environmentKeys,
@@ -44,7 +42,7 @@ function createRequest({ flags, keys }: WatchArgs): WatchCreateRequest {
   // etcdctl takes a range end only when it is the last of two words.
   const wanted = prefix
     ? key === ''
-      ? range(openEnd, openEnd)
+      ? range(OPEN_END, OPEN_END)
       : range(key, prefixEnd(key))
     : range(key, keys.length === 2 ? (end ?? '') : '');
   return WatchCreateRequest.create({
@@ -66,14 +64,14 @@ async function follow(
   watch: MessageWatch,
   command: readonly ByteString[],
 ): Promise<WatchResponse | KvError> {
-  let last = endedAnswer;
+  let last = ENDED_ANSWER;
   try {
     for await (const answer of watch) {
       last = answer;
       if (answer.canceled) context.io.stderr(`watch was canceled (${cancelText(answer)})\n`);
       // A watch that was refused when created is to etcd's client a stream that ended: the answer itself is not shown.
       const isRefused = answer.created && answer.canceled && answer.cancelReason !== '';
-      await show(context, session, isRefused ? endedAnswer : answer, command);
+      await show(context, session, isRefused ? ENDED_ANSWER : answer, command);
     }
   } catch (error) {
     if (!(error instanceof KvError)) throw error;
@@ -84,14 +82,14 @@ async function follow(
         ? fromText(error.details)
         : rawErrorText(error);
     context.io.stderr(`watch was canceled (${reason})\n`);
-    session.printer.watch(endedAnswer);
+    session.printer.watch(ENDED_ANSWER);
     return error;
   }
   return last;
 }
 
 /** What etcd's client reports when the stream itself ended. */
-const endedAnswer: WatchResponse = {
+const ENDED_ANSWER: WatchResponse = {
   header: { clusterId: 0n, memberId: 0n, revision: 0n, raftTerm: 0n },
   watchId: 0n,
   created: false,

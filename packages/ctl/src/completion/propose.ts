@@ -1,25 +1,26 @@
 /** `__complete`: what could follow on a command line, for the completion scripts (cobra 1.10 completions.go). */
-import type { ByteString } from '../bytes.js';
-import { ExitCode } from '../exit.js';
 import {
-  UnknownCommandError,
   findCommand,
+  FlagError,
   flagSetOf,
-  helpFlagName,
+  HELP_FLAG_NAME,
   inheritedFlags,
   last,
   localFlags,
   nameOf,
+  UnknownCommandError,
+  type ByteString,
   type CommandPath,
   type CommandSpec,
-} from '../grammar/command.js';
-import { FlagError, type FlagSet } from '../grammar/flags.js';
-import type { FlagSpec } from '../grammar/flags.js';
+  type FlagSet,
+  type FlagSpec,
+} from '@kv/cli';
+import { ExitCode } from '../exit.js';
 import type { Io } from '../io.js';
 
 /** Whether the shell may go on with the names of files. */
 type Directive = 'default' | 'noFiles';
-const directives = {
+const DIRECTIVES = {
   default: { code: 0, name: 'ShellCompDirectiveDefault' },
   noFiles: { code: 4, name: 'ShellCompDirectiveNoFileComp' },
 } as const satisfies Readonly<Record<Directive, unknown>>;
@@ -62,7 +63,7 @@ export function propose(root: CommandSpec, args: readonly ByteString[], io: Io):
   for (const { text, description } of list) {
     io.stdout(describes && description !== undefined ? `${text}\t${description}\n` : `${text}\n`);
   }
-  const { code, name } = directives[directive];
+  const { code, name } = DIRECTIVES[directive];
   io.stdout(`:${code}\n`);
   io.stderr(`Completion ended with directive: ${name}\n`);
   return ExitCode.success;
@@ -106,7 +107,7 @@ function proposalsOf(
   if (value?.kind === 'unknown') {
     return none(`Subcommand '${nameOf(last(path))}' does not support flag '${value.name}'`);
   }
-  if (flags.bool(helpFlagName)) return { list: [], directive: 'noFiles' };
+  if (flags.bool(HELP_FLAG_NAME)) return { list: [], directive: 'noFiles' };
   if (value !== undefined) {
     const list = (value.flag.proposals ?? []).map((text) => ({ text }));
     return { list, directive: 'default' };

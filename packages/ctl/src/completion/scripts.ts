@@ -9,17 +9,17 @@
 export function completionScript(shell: string): string {
   switch (shell) {
     case 'bash':
-      return bash;
+      return BASH;
     case 'zsh':
-      return zsh;
+      return ZSH;
     case 'fish':
-      return fish;
+      return FISH;
     default:
-      return powershell;
+      return POWERSHELL;
   }
 }
 
-const bash = `# bash completion for kvctl
+const BASH = `# bash completion for kvctl
 
 _kvctl_complete() {
   local words=() replies=() line prefix index last directive=0
@@ -47,7 +47,7 @@ _kvctl_complete() {
 complete -o default -F _kvctl_complete kvctl etcdctl
 `;
 
-const zsh = `#compdef kvctl etcdctl
+const ZSH = `#compdef kvctl etcdctl
 compdef _kvctl kvctl etcdctl
 
 _kvctl() {
@@ -73,7 +73,7 @@ _kvctl() {
 if [[ $funcstack[1] == _kvctl ]]; then _kvctl; fi
 `;
 
-const fish = `# fish completion for kvctl
+const FISH = `# fish completion for kvctl
 
 function __kvctl_proposals
     set -l words (commandline -opc)
@@ -100,7 +100,7 @@ for name in kvctl etcdctl
 end
 `;
 
-const powershell = `# PowerShell completion for kvctl
+const POWERSHELL = `# PowerShell completion for kvctl
 
 Register-ArgumentCompleter -Native -CommandName 'kvctl', 'etcdctl' -ScriptBlock {
     param($wordToComplete, $commandAst, $cursorPosition)

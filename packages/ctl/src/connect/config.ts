@@ -1,7 +1,6 @@
 /** From the global options to what the client needs, checked in the order in which etcdctl checks (etcdctl command/global.go). */
-import { fromBytes, fromText, toBytes, toText, type ByteString } from '../bytes.js';
+import { fromBytes, fromText, toBytes, toText, type ByteString, type FlagSet } from '@kv/cli';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
-import type { FlagSet } from '../grammar/flags.js';
 import { InputText } from '../input-text.js';
 import type { Io } from '../io.js';
 
@@ -34,8 +33,8 @@ export interface ClientConfig {
   readonly responseBytesMax: number;
 }
 
-const requestBytesDefault = 2 * 1024 * 1024;
-const responseBytesDefault = 2_147_483_647;
+const REQUEST_BYTES_DEFAULT = 2 * 1024 * 1024;
+const RESPONSE_BYTES_DEFAULT = 2_147_483_647;
 
 /** Throws `ExitError`. Asks for a password that is missing, unless told not to: then it is empty. */
 export async function clientConfig(
@@ -55,8 +54,8 @@ export async function clientConfig(
     commandTimeoutMs: milliseconds(flags.duration('command-timeout')),
     keepAliveMs: milliseconds(flags.duration('keepalive-time')),
     keepAliveTimeoutMs: milliseconds(flags.duration('keepalive-timeout')),
-    requestBytesMax: sizeOf(flags, 'max-request-bytes', requestBytesDefault),
-    responseBytesMax: sizeOf(flags, 'max-recv-bytes', responseBytesDefault),
+    requestBytesMax: sizeOf(flags, 'max-request-bytes', REQUEST_BYTES_DEFAULT),
+    responseBytesMax: sizeOf(flags, 'max-recv-bytes', RESPONSE_BYTES_DEFAULT),
   };
 }
 
@@ -133,7 +132,7 @@ async function authOf(flags: FlagSet, io: Io, asksPassword: boolean): Promise<Cr
   const colon = user.indexOf(':');
   if (path !== '') {
     if (password !== '' || colon >= 0)
-      throw badArgs('--password-file and a password on the command line exclude each other');
+      throw badArgs('--password-file cannot be combined with a password on the command line');
     return as(user, await passwordOfFile(path));
   }
   if (password !== '') return as(user, password);

@@ -1,5 +1,16 @@
 /** From the global options to clients: the only place that opens one. */
 import {
+  fromText,
+  last,
+  nameOf,
+  toText,
+  valueText,
+  type ByteString,
+  type CommandPath,
+  type FlagSet,
+  type FlagSpec,
+} from '@kv/cli';
+import {
   KvError,
   RawClient,
   StatusError,
@@ -10,11 +21,8 @@ import {
   type TlsOptions,
 } from '@kv/client/raw';
 import { redactUrls } from '@kv/wire';
-import { fromText, toText, type ByteString } from '../bytes.js';
 import type { Configuration, ConfigureOptions, Environment } from './session.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
-import { last, nameOf, type CommandPath } from '../grammar/command.js';
-import { valueText, type FlagSet, type FlagSpec } from '../grammar/flags.js';
 import { logLine, type Io } from '../io.js';
 import { openPrinter } from '../print/printer.js';
 import {
@@ -29,7 +37,7 @@ import { applyEnvironment, variableOf } from './environment.js';
 import { errorText, statusText } from './error-text.js';
 
 /** Variables that `watch` reads itself. */
-const watchVariables = ['ETCDCTL_WATCH_KEY', 'ETCDCTL_WATCH_RANGE_END'];
+const WATCH_VARIABLES = ['ETCDCTL_WATCH_KEY', 'ETCDCTL_WATCH_RANGE_END'];
 
 /** Throws `ExitError`. `close` closes every client that was opened. */
 export async function configure(
@@ -48,7 +56,7 @@ export async function configure(
     readonly opened: (client: RawClient) => void;
   } & ConfigureOptions,
 ): Promise<{ readonly configuration: Configuration; readonly close: () => Promise<void> }> {
-  const known = nameOf(last(path)) === 'watch' ? watchVariables : [];
+  const known = nameOf(last(path)) === 'watch' ? WATCH_VARIABLES : [];
   applyEnvironment(environment, flags, inherited, known, (line) => {
     io.stderr(line);
   });
@@ -106,7 +114,8 @@ export class Clients {
   ): Promise<RawClient> {
     const options = await this.#options(endpoints, config);
     try {
-      const client = await RawClient.open(options);
+      // Like etcdctl, a command sends its write once. Asking for an idempotency key first would cost it a round trip.
+      const client = await RawClient.open({ ...options, exactlyOnce: false });
       this.#open.push(client);
       this.#opened(client);
       await client.authenticate();

@@ -1,10 +1,9 @@
 /** Endpoints from DNS: SRV records of `_etcd-client-ssl._tcp` (https) and `_etcd-client._tcp` (http). */
 import { resolveSrv } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
+import { fromText, quote, type ByteString } from '@kv/cli';
 import { searchDns } from '@kv/wire/dns-search';
-import { fromText, type ByteString } from '../bytes.js';
 import { ExitCode, ExitError } from '../exit.js';
-import { quote } from '../go/quote.js';
 
 /** Both look-ups failing is an error; finding nothing is not. */
 export async function discoverEndpoints(

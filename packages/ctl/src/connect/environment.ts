@@ -1,15 +1,15 @@
 /** `ETCDCTL_…` variables: values for global flags, conflicts with the command line, and names that nobody knows. */
+import { FlagError, type FlagSet, type FlagSpec } from '@kv/cli';
 import type { Environment } from './session.js';
 import { ExitCode, ExitError } from '../exit.js';
-import { FlagError, type FlagSet, type FlagSpec } from '../grammar/flags.js';
 import { logLine } from '../io.js';
 
-const prefix = 'ETCDCTL_';
-const conflict =
+const PREFIX = 'ETCDCTL_';
+const CONFLICT =
   'conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))';
 
 export function variableOf(flagName: string): string {
-  return prefix + flagName.toUpperCase().replaceAll('-', '_');
+  return PREFIX + flagName.toUpperCase().replaceAll('-', '_');
 }
 
 /**
@@ -35,9 +35,9 @@ export function applyEnvironment(
     }
   }
   for (const name of environment.keys()) {
-    if (!name.startsWith(prefix) || used.has(name)) continue;
+    if (!name.startsWith(PREFIX) || used.has(name)) continue;
     if (shadowed.has(name)) {
-      warn(logLine('fatal', conflict, { 'environment-variable': name }));
+      warn(logLine('fatal', CONFLICT, { 'environment-variable': name }));
       // The log line has said it: no `Error:` line.
       throw new ExitError(ExitCode.error, '');
     }

@@ -1,7 +1,7 @@
 /** The text that etcdctl prints for a failed call (etcd client/v3/client.go ContextError, api/v3rpc/rpctypes). */
+import { fromText, type ByteString } from '@kv/cli';
 import { KvError } from '@kv/client/raw';
 import { findWireErrorKey } from '@kv/proto/errors';
-import { fromText, type ByteString } from '../bytes.js';
 
 /** Known errors are their text; a limit that passed is Go's; anything else shows code and description. */
 export function errorText(error: unknown): ByteString {
@@ -24,7 +24,7 @@ function isEtcdText(details: string): boolean {
   return findWireErrorKey(details) !== undefined && /^(etcdserver: |election: )/.test(details);
 }
 
-const names: readonly string[] = [
+const NAMES: readonly string[] = [
   'OK',
   'Canceled',
   'Unknown',
@@ -45,5 +45,5 @@ const names: readonly string[] = [
 ];
 
 export function statusText(code: number, message: string): string {
-  return `rpc error: code = ${names[code] ?? `Code(${code})`} desc = ${message}`;
+  return `rpc error: code = ${NAMES[code] ?? `Code(${code})`} desc = ${message}`;
 }

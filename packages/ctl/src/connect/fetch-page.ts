@@ -1,11 +1,11 @@
 /** A page that a member serves over HTTP beside gRPC, with the TLS files of the command line. */
 import { Agent, get, type RequestOptions } from 'node:https';
 import { get as getPlain } from 'node:http';
-import { toText, type ByteString } from '../bytes.js';
+import { toText, type ByteString } from '@kv/cli';
 import { readFile, type ClientConfig } from './config.js';
 
 /** A page of metrics is some hundred kilobytes. */
-const pageBytesMax = 64 * 1024 * 1024;
+const PAGE_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface Page {
   readonly status: number;
@@ -39,7 +39,7 @@ export async function fetchPage(
       response.setEncoding('latin1');
       response.on('data', (chunk: string) => {
         text += chunk;
-        if (text.length > pageBytesMax) request.destroy(new Error('the page is too long'));
+        if (text.length > PAGE_BYTES_MAX) request.destroy(new Error('the page is too long'));
       });
       response.on('end', () => {
         resolve({ status: response.statusCode ?? 0, text });

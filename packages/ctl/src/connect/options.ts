@@ -1,9 +1,9 @@
 /** The options that every command takes. */
-import type { FlagSpec } from '../grammar/flags.js';
+import type { FlagSpec } from '@kv/cli';
 
-const second = 1_000_000_000n;
+const SECOND = 1_000_000_000n;
 
-export const globalFlags: readonly FlagSpec[] = [
+export const GLOBAL_FLAGS: readonly FlagSpec[] = [
   { name: 'endpoints', type: 'strings', default: ['127.0.0.1:2379'], usage: 'gRPC endpoints' },
   { name: 'debug', type: 'bool', default: false, usage: 'enable client-side debug logging' },
   {
@@ -18,25 +18,25 @@ export const globalFlags: readonly FlagSpec[] = [
   {
     name: 'dial-timeout',
     type: 'duration',
-    default: 2n * second,
+    default: 2n * SECOND,
     usage: 'dial timeout for client connections',
   },
   {
     name: 'command-timeout',
     type: 'duration',
-    default: 5n * second,
+    default: 5n * SECOND,
     usage: 'timeout for short running command (excluding dial timeout)',
   },
   {
     name: 'keepalive-time',
     type: 'duration',
-    default: 2n * second,
+    default: 2n * SECOND,
     usage: 'keepalive time for client connections',
   },
   {
     name: 'keepalive-timeout',
     type: 'duration',
-    default: 6n * second,
+    default: 6n * SECOND,
     usage: 'keepalive timeout for client connections',
   },
   {

@@ -1,6 +1,6 @@
 /** What a command has once its global options are read: the configuration, a printer, and clients. */
+import type { ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
-import type { ByteString } from '../bytes.js';
 import type { Printer } from '../print/printer.js';
 import type { ClientConfig } from './config.js';
 

@@ -1,7 +1,7 @@
 /** Certificates and keys of the command line, read and checked before anything is dialled, with Go's texts (crypto/tls X509KeyPair). */
 import type * as Crypto from 'node:crypto';
+import { toText, type ByteString } from '@kv/cli';
 import type { TlsOptions } from '@kv/client/raw';
-import { toText, type ByteString } from '../bytes.js';
 import { badArgs } from '../exit.js';
 import { readFile, type TlsConfig } from './config.js';
 

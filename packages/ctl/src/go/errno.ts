@@ -1,7 +1,7 @@
 /** Failures of files in Go's words: `open /x: no such file or directory`. */
-import { fromText, type ByteString } from '../bytes.js';
+import { fromText, type ByteString } from '@kv/cli';
 
-const texts: ReadonlyMap<string, string> = new Map([
+const TEXTS: ReadonlyMap<string, string> = new Map([
   ['ENOENT', 'no such file or directory'],
   ['EACCES', 'permission denied'],
   ['EPERM', 'operation not permitted'],
@@ -18,6 +18,6 @@ const texts: ReadonlyMap<string, string> = new Map([
 /** Why a call of the file system failed. */
 export function errnoText(error: unknown): ByteString {
   const code = error instanceof Error ? (error as NodeJS.ErrnoException).code : undefined;
-  const known = code === undefined ? undefined : texts.get(code);
+  const known = code === undefined ? undefined : TEXTS.get(code);
   return known ?? fromText(error instanceof Error ? error.message : String(error));
 }

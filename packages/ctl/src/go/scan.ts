@@ -1,7 +1,6 @@
 /** Text taken apart as Go's library does it: words, and `fmt.Sscanf`. */
-import type { ByteString } from '../bytes.js';
+import { unquote, type ByteString } from '@kv/cli';
 import { ExitCode, ExitError } from '../exit.js';
-import { unquote } from './quote.js';
 
 /** What was read before the first thing that did not fit; `count` of three is success. What follows is ignored. */
 export interface Scanned {
@@ -41,11 +40,11 @@ function scanQuoted(
  * A string in double quotes with escapes, one in single quotes as it is, or what stands between blanks. A quote that is never closed is
  * dropped. The pattern cannot backtrack far: each alternative is told by its first character.
  */
-const word = /"(?:[^"\\]|\\[^\n])*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*/g;
+const WORD = /"(?:[^"\\]|\\[^\n])*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*/g;
 
 /** Throws `ExitError` (invalid input) for an escape that Go does not know. */
 export function splitWords(line: ByteString): ByteString[] {
-  return (line.match(word) ?? []).map((text) => {
+  return (line.match(WORD) ?? []).map((text) => {
     if (text.startsWith("'")) return text.slice(1, -1);
     if (!text.startsWith('"')) return text;
     const plain = unquote(text);

@@ -1,4 +1,5 @@
 /** The format for scripts: one `"Name" : value` per line. */
+import { fromBytes, fromText, quote, type ByteString } from '@kv/cli';
 import type { MemberListResponse } from '@kv/proto/cluster';
 import type {
   DeleteRangeResponse,
@@ -18,8 +19,6 @@ import type {
 } from '@kv/proto/lease';
 import type { AlarmResponse } from '@kv/proto/maintenance';
 import type { WatchResponse } from '@kv/proto/watch';
-import { fromBytes, fromText, type ByteString } from '../bytes.js';
-import { quote } from '../go/quote.js';
 import {
   unsupported,
   type EndpointHashKV,

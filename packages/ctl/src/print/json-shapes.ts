@@ -1,4 +1,5 @@
 /** Answers as JSON: the members of etcd's Go structures, in their order, with their omissions. */
+import { fromText } from '@kv/cli';
 import type { Member } from '@kv/proto/cluster';
 import type {
   DeleteRangeResponse,
@@ -11,7 +12,6 @@ import type {
 } from '@kv/proto/kv';
 import type { HashKVResponse, StatusResponse } from '@kv/proto/maintenance';
 import type { Event } from '@kv/proto/watch';
-import { fromText } from '../bytes.js';
 import { JsonObject, always, unlessEmpty, type Json, type JsonMember } from './json-value.js';
 import { hexId } from './rows.js';
 

@@ -1,5 +1,5 @@
 /** JSON as Go's encoding/json writes it: integers of any size as numbers, bytes in base64, members in a given order. */
-import { toText, type ByteString } from '../bytes.js';
+import { toText, type ByteString } from '@kv/cli';
 
 /** Text is a `ByteString`; bytes become base64. */
 export type Json =

@@ -1,4 +1,5 @@
 /** The format for programs: one line of JSON. */
+import { fromText } from '@kv/cli';
 import type { MemberListResponse } from '@kv/proto/cluster';
 import type { DeleteRangeResponse, PutResponse, RangeResponse, TxnResponse } from '@kv/proto/kv';
 import type {
@@ -10,7 +11,6 @@ import type {
 } from '@kv/proto/lease';
 import type { AlarmResponse } from '@kv/proto/maintenance';
 import type { WatchResponse } from '@kv/proto/watch';
-import { fromText } from '../bytes.js';
 import * as shapes from './json-shapes.js';
 import { addJson, always, unlessEmpty, type Json } from './json-value.js';
 import { writeInPieces } from './pieces.js';

@@ -1,5 +1,5 @@
 /** Writes output that can be longer than a string, which V8 limits to 512 MiB. A response can have 2 GiB. */
-import type { ByteString } from '../bytes.js';
+import type { ByteString } from '@kv/cli';
 import type { Output } from './printer.js';
 
 const WRITE_BYTES: number = 1024 * 1024;

@@ -1,5 +1,5 @@
 /** What every output format can print, one method for each kind of answer. */
-import type { ByteString } from '../bytes.js';
+import type { ByteString } from '@kv/cli';
 import { ExitCode, ExitError } from '../exit.js';
 import type { MemberListResponse } from '@kv/proto/cluster';
 import type {

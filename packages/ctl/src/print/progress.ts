@@ -1,46 +1,46 @@
 /** How far long work is: one line of a terminal, drawn again and again, and gone in the end. Nothing where standard error is no terminal. */
-import type { ByteString } from '../bytes.js';
+import type { ByteString } from '@kv/cli';
 import type { Io } from '../io.js';
 
-const intervalMs = 100;
-const clearLine = '\r\x1b[K';
+const INTERVAL_MS = 100;
+const CLEAR_LINE = '\r\x1b[K';
 
 export class Progress implements Disposable {
-  private readonly io: Pick<Io, 'stderr' | 'drawsProgress'>;
-  private what: ByteString = '';
-  private total = 0;
-  private done = 0;
-  private drawnAtMs = -Infinity;
-  private isDrawn = false;
+  readonly #io: Pick<Io, 'stderr' | 'drawsProgress'>;
+  #what: ByteString = '';
+  #total = 0;
+  #done = 0;
+  #drawnAtMs = -Infinity;
+  #isDrawn = false;
 
   constructor(io: Pick<Io, 'stderr' | 'drawsProgress'>) {
-    this.io = io;
+    this.#io = io;
   }
 
   /** Begins the next part of the work, of so many steps. */
   begin(what: ByteString, total: number): void {
-    this.what = what;
-    this.total = total;
-    this.done = 0;
+    this.#what = what;
+    this.#total = total;
+    this.#done = 0;
   }
 
   /** So many more steps are done. */
   add(count: number): void {
-    this.done += count;
-    if (!this.io.drawsProgress) return;
+    this.#done += count;
+    if (!this.#io.drawsProgress) return;
     const nowMs = performance.now();
-    if (nowMs - this.drawnAtMs < intervalMs) return;
-    this.drawnAtMs = nowMs;
-    this.isDrawn = true;
+    if (nowMs - this.#drawnAtMs < INTERVAL_MS) return;
+    this.#drawnAtMs = nowMs;
+    this.#isDrawn = true;
     // What is read twice counts twice.
-    const percent = Math.min(99, Math.floor((100 * this.done) / Math.max(1, this.total)));
-    this.io.stderr(`${clearLine}${this.what}: ${percent}%`);
+    const percent = Math.min(99, Math.floor((100 * this.#done) / Math.max(1, this.#total)));
+    this.#io.stderr(`${CLEAR_LINE}${this.#what}: ${percent}%`);
   }
 
   /** Before anything else is printed. Idempotent. */
   clear(): void {
-    if (this.isDrawn) this.io.stderr(clearLine);
-    this.isDrawn = false;
+    if (this.#isDrawn) this.#io.stderr(CLEAR_LINE);
+    this.#isDrawn = false;
   }
 
   [Symbol.dispose](): void {

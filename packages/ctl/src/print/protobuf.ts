@@ -1,5 +1,5 @@
 /** The answer's bytes on the wire, without a newline. */
-import { fromText } from '../bytes.js';
+import { fromText } from '@kv/cli';
 import { ExitCode, ExitError } from '../exit.js';
 import { unsupported, type Output, type Printer } from './printer.js';
 import type { ResponseHeader } from '@kv/proto/kv';

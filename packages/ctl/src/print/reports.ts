@@ -2,9 +2,9 @@
  * Answers about members, users and the like: each brings what every format shows of it, made by the command that asked. So printers
  * need not know them, and commands that are run often do not load them.
  */
+import type { ByteString } from '@kv/cli';
 import type { Codec } from '@kv/proto/codec';
 import type { ResponseHeader } from '@kv/proto/kv';
-import type { ByteString } from '../bytes.js';
 import * as shapes from './json-shapes.js';
 import { unlessEmpty, type Json } from './json-value.js';
 import type { PrintOptions } from './printer.js';

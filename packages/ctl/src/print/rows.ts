@@ -1,6 +1,6 @@
 /** What several formats share: members and endpoints as rows of cells, identifiers in hex, escaped bytes, sizes. */
+import { fromText, type ByteString } from '@kv/cli';
 import type { MemberListResponse } from '@kv/proto/cluster';
-import { fromText, type ByteString } from '../bytes.js';
 import type { EndpointHashKV, EndpointHealth, EndpointStatus } from './printer.js';
 
 /** Lines of the simple format, and rows of tables. */
@@ -107,28 +107,28 @@ export function hexBytes(bytes: Uint8Array): ByteString {
   return out;
 }
 
-const alarmNames: readonly string[] = ['NONE', 'NOSPACE', 'CORRUPT'];
+const ALARM_NAMES: readonly string[] = ['NONE', 'NOSPACE', 'CORRUPT'];
 
 /** Name of an alarm's number. Without a value import of the messages: a put would load those of maintenance too. */
 export function alarmName(alarm: number): string {
-  return alarmNames[alarm] ?? String(alarm);
+  return ALARM_NAMES[alarm] ?? String(alarm);
 }
 
-const eventNames: readonly string[] = ['PUT', 'DELETE'];
+const EVENT_NAMES: readonly string[] = ['PUT', 'DELETE'];
 
 export function eventName(type: number): string {
-  return eventNames[type] ?? String(type);
+  return EVENT_NAMES[type] ?? String(type);
 }
 
-const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const;
+const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const;
 
 /** A size in powers of 1000, as go-humanize writes it: one decimal below ten units. */
 export function humanBytes(bytes: bigint): string {
   const size = Number(BigInt.asUintN(64, bytes));
   if (size < 10) return `${size} B`;
-  const power = Math.min(units.length - 1, Math.floor(Math.log(size) / Math.log(1000)));
+  const power = Math.min(UNITS.length - 1, Math.floor(Math.log(size) / Math.log(1000)));
   const value = Math.floor((size / 1000 ** power) * 10 + 0.5) / 10;
-  return `${value < 10 ? value.toFixed(1) : roundHalfEven(value)} ${units[power] ?? ''}`;
+  return `${value < 10 ? value.toFixed(1) : roundHalfEven(value)} ${UNITS[power] ?? ''}`;
 }
 
 /** `%.0f` rounds a half to even. */

@@ -1,4 +1,5 @@
 /** The format for people: values as they are, one sentence for most other things. */
+import { fromBytes, type ByteString } from '@kv/cli';
 import type { MemberListResponse } from '@kv/proto/cluster';
 import type {
   DeleteRangeResponse,
@@ -16,7 +17,6 @@ import type {
 } from '@kv/proto/lease';
 import type { AlarmResponse } from '@kv/proto/maintenance';
 import type { WatchResponse } from '@kv/proto/watch';
-import { fromBytes, type ByteString } from '../bytes.js';
 import { writeInPieces } from './pieces.js';
 import type { Report } from './reports.js';
 import {

@@ -1,5 +1,5 @@
 /** Tables in box-drawing characters: members, endpoints and backups only. */
-import { fromText, toText, type ByteString } from '../bytes.js';
+import { fromText, toText, type ByteString } from '@kv/cli';
 import { unsupported, type Output, type Printer } from './printer.js';
 import { hashRows, healthRows, memberRows, statusRows, type Rows } from './rows.js';
 

@@ -6,9 +6,9 @@ import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import type { Backend } from '@kv/mvcc';
 import { MemoryBackend, type BackendHarness } from '@kv/mvcc/testing';
 
-const steps = 60;
-const bucket = 'rows';
-const commitKey = Buffer.from('commit');
+const STEPS = 60;
+const BUCKET = 'rows';
+const COMMIT_KEY = Buffer.from('commit');
 
 /** A number below this one. */
 type Choose = (below: number) => number;
@@ -24,7 +24,7 @@ export async function compareStores(
   let durable = 0;
   let seq = 0;
   let commits = 0;
-  for (let step = 0; step < steps; step++) {
+  for (let step = 0; step < STEPS; step++) {
     const model = await copyOf(models.at(-1));
     const both = [backend, model];
     for (const each of both) each.begin();
@@ -32,7 +32,7 @@ export async function compareStores(
     const isKept = choose(5) > 0;
     if (isKept) commits++;
     for (const each of both) {
-      each.writeRow(bucket, commitKey, Buffer.from(String(commits)));
+      each.writeRow(BUCKET, COMMIT_KEY, Buffer.from(String(commits)));
       if (isKept) each.commit();
       else each.rollback();
     }
@@ -46,7 +46,7 @@ export async function compareStores(
     if (next > 0) continue;
     for (let i = choose(3); i > 0; i--) void backend.checkpoint();
     backend = await crash(backend);
-    const found = Number(Buffer.from(backend.readRow(bucket, commitKey) ?? []).toString());
+    const found = Number(Buffer.from(backend.readRow(BUCKET, COMMIT_KEY) ?? []).toString());
     ok(found >= durable && found <= commits, `commit ${found}, of ${durable} to ${commits}`);
     // Those that are lost are none of its history any more.
     models = models.slice(0, models.length - (commits - found));
@@ -87,8 +87,8 @@ function change(backends: readonly Backend[], seq: number, choose: Choose): void
     const key = Buffer.from([choose(30)]);
     const value = choose(4) === 0 ? undefined : Buffer.alloc(choose(50), seq);
     for (const backend of backends) {
-      if (value === undefined) backend.deleteRow(bucket, key);
-      else backend.writeRow(bucket, key, value);
+      if (value === undefined) backend.deleteRow(BUCKET, key);
+      else backend.writeRow(BUCKET, key, value);
     }
   }
 }
@@ -103,7 +103,7 @@ function compare(backend: Backend, model: Backend = new MemoryBackend(), choose:
   const seqs = Array.from({ length: 20 }, () => choose(900));
   strictEqual(hex(backend.readRecords(seqs)), hex(model.readRecords(seqs)));
   const rowsOf = (of: Backend): string[] =>
-    of.scanRows(bucket, undefined, 1e6).map(({ key, value }) => `${hex(key)}=${hex(value)}`);
+    of.scanRows(BUCKET, undefined, 1e6).map(({ key, value }) => `${hex(key)}=${hex(value)}`);
   deepStrictEqual(rowsOf(backend), rowsOf(model));
   deepStrictEqual(backend.verify(), []);
 }

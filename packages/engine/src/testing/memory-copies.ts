@@ -14,21 +14,21 @@ export interface MemoryCopiesOptions {
 }
 
 export class MemoryCopies implements Copies {
-  private readonly options: MemoryCopiesOptions;
-  private readonly making = new Set<Promise<unknown>>();
-  private stopped: MvccError | undefined;
+  readonly #options: MemoryCopiesOptions;
+  readonly #making = new Set<Promise<unknown>>();
+  #stopped: MvccError | undefined;
 
   constructor(options: MemoryCopiesOptions) {
-    this.options = options;
+    this.#options = options;
   }
 
   make(...[, rows, signal, form, read, check]: Parameters<Copies['make']>): Promise<BackendImage> {
-    if (this.stopped !== undefined) return Promise.reject(this.stopped);
+    if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
     const copy = new MemoryBackend();
     const making = read(async (snapshot) => {
       await sendStore(snapshot, rows, async (part) => {
-        await this.options.turn();
-        if (this.stopped !== undefined) throw this.stopped;
+        await this.#options.turn();
+        if (this.#stopped !== undefined) throw this.#stopped;
         signal?.throwIfAborted();
         copy.begin();
         takePart(copy, part);
@@ -36,16 +36,16 @@ export class MemoryCopies implements Copies {
       });
       return copy.exportImage(rows, signal, form, check);
     });
-    this.making.add(making);
+    this.#making.add(making);
     const ended = (): void => {
-      this.making.delete(making);
+      this.#making.delete(making);
     };
     making.then(ended, ended);
     return making;
   }
 
   read(path: string): ReceivedStore {
-    const copy = MemoryBackend.fromImage(this.options.readFile(path));
+    const copy = MemoryBackend.fromImage(this.#options.readFile(path));
     const { formats } = copy;
     return {
       format: formats.current,
@@ -59,12 +59,12 @@ export class MemoryCopies implements Copies {
   }
 
   async stop(reason: MvccError): Promise<void> {
-    this.stopped = reason;
-    await Promise.allSettled(this.making);
+    this.#stopped = reason;
+    await Promise.allSettled(this.#making);
   }
 
   resume(): void {
-    this.stopped = undefined;
+    this.#stopped = undefined;
   }
 
   assertRoom(): Promise<void> {

@@ -3,7 +3,7 @@ import { textOf } from '../keys.js';
 import type { Change, Listing, Pair, StorageEngine } from '../port.js';
 import { keysOf, listPairs } from './map-listing.js';
 
-const partLength = 3;
+const PART_LENGTH = 3;
 
 export interface MemoryEngineOptions {
   /** Asked before each write: an error to fail with. */
@@ -15,40 +15,40 @@ export interface MemoryEngineOptions {
 export class MemoryEngine implements StorageEngine {
   /** Those that were not closed yet. */
   openListings = 0;
-  private readonly options: MemoryEngineOptions;
-  private pairsByKey: Map<string, Pair>;
+  readonly #options: MemoryEngineOptions;
+  #pairsByKey: Map<string, Pair>;
 
   constructor(options: MemoryEngineOptions = {}, pairs: Map<string, Pair> = new Map()) {
-    this.options = options;
-    this.pairsByKey = pairs;
+    this.#options = options;
+    this.#pairsByKey = pairs;
   }
 
   /** What another process finds: all that has been written. */
   copy(): MemoryEngine {
-    return new MemoryEngine(this.options, new Map(this.pairsByKey));
+    return new MemoryEngine(this.#options, new Map(this.#pairsByKey));
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    const value = this.pairsByKey.get(textOf(key))?.value;
+    const value = this.#pairsByKey.get(textOf(key))?.value;
     return value && new Uint8Array(value);
   }
 
   async write(changes: readonly Change[]): Promise<void> {
-    await this.options.sync?.();
-    const fault = this.options.fault?.();
+    await this.#options.sync?.();
+    const fault = this.#options.fault?.();
     if (fault !== undefined) throw fault;
-    const pairs = new Map(this.pairsByKey);
+    const pairs = new Map(this.#pairsByKey);
     for (const { key, value } of changes) {
       if (value === undefined) pairs.delete(textOf(key));
       else pairs.set(textOf(key), { key: new Uint8Array(key), value: new Uint8Array(value) });
     }
-    this.pairsByKey = pairs;
+    this.#pairsByKey = pairs;
   }
 
   pairs(from: Uint8Array, to: Uint8Array): Listing<Pair> {
     this.openListings++;
-    return listPairs(this.pairsByKey, from, to, {
-      partLength,
+    return listPairs(this.#pairsByKey, from, to, {
+      partLength: PART_LENGTH,
       onClose: () => {
         this.openListings--;
       },

@@ -1,7 +1,9 @@
 /**
- * What a member answers others beside Raft's messages, in etcd's words, as a function of the request: the same over HTTP, in tests and
- * in the simulator. `GET /members`, `/members/hashkv`, `/downgrade/enabled`; `POST /members/promote/<decimal id>`, `/leases`,
- * `/leases/internal`. `GET /kv/log-purge` is our own.
+ * Handles the requests that members send each other outside Raft, with the same responses and error texts as etcd. It
+ * is a plain function from request to response, so the HTTP server, the tests and the simulator all use the same code.
+ *
+ * The routes are `GET /members`, `/members/hashkv` and `/downgrade/enabled`, and `POST /members/promote/<decimal id>`,
+ * `/leases` and `/leases/internal`. `GET /kv/log-purge` is our own addition.
  */
 import { bufferOver, utf8 } from '../ports/buffer.js';
 import { errorOf } from '../ports/errors.js';
@@ -12,14 +14,14 @@ import type { AccessProblem } from '../services/auth/access.js';
 import {
   OFFER_TO_PROPOSE,
   PROMOTE_PATH,
-  promotionDenials,
-  promotionRefusals,
+  PROMOTION_DENIALS,
+  PROMOTION_REFUSALS,
   STATUS_READY,
   type PromotionFailure,
   type PromotionListener,
 } from '../services/cluster/promotion.js';
 import { PURGE_PATH } from '../services/features/purge-report.js';
-import { HASH_PATH, hashRefusals, hashToJson } from '../services/maintenance/peer-hash.js';
+import { HASH_PATH, HASH_REFUSALS, hashToJson } from '../services/maintenance/peer-hash.js';
 import { rpcErrorOf } from '../services/status.js';
 import { answerLeaseQuestion, isLeasePath } from './lease-answers.js';
 import type { PeerApi } from './peer-api.js';
@@ -31,7 +33,10 @@ const MEMBERS_PATH = '/members';
 const DOWNGRADE_PATH = '/downgrade/enabled';
 const ID_MAX: bigint = 2n ** 64n - 1n;
 
-/** Never rejects. `signal`: the member that asked has gone, and waits for nothing any more. */
+/**
+ * Returns the response to a peer's request. The promise never rejects. `signal` aborts when the requesting member has
+ * disconnected.
+ */
 export async function answerPeer(
   api: PeerApi,
   question: PeerQuestion,
@@ -96,14 +101,17 @@ async function answerHash(api: PeerApi, { headers, body }: PeerQuestion): Promis
   if (revision === undefined) return refusal(400, 'error unmarshalling request');
   try {
     const hash = await api.hasher.hashAt(revision);
-    if (typeof hash === 'string') return refusal(400, hashRefusals[hash]);
+    if (typeof hash === 'string') return refusal(400, HASH_REFUSALS[hash]);
     return reply('application/json', utf8(hashToJson(hash)));
   } catch (error) {
     return refusal(400, errorOf(error).message);
   }
 }
 
-/** 0 where the object names none; undefined when it is no such object. */
+/**
+ * Reads the revision from the JSON body of a hash request. Returns 0 if the body has none, and undefined if the body is
+ * invalid.
+ */
 function revisionIn(body: Uint8Array): number | undefined {
   try {
     const parsed: unknown = JSON.parse(new TextDecoder().decode(body));
@@ -116,7 +124,7 @@ function revisionIn(body: Uint8Array): number | undefined {
   }
 }
 
-/** A promotion that another member passes on to the leader. */
+/** Handles a request to promote a learner, which another member has forwarded to the leader. */
 async function promote(
   api: PeerApi,
   { path, headers, body }: PeerQuestion,
@@ -155,7 +163,7 @@ async function promote(
 }
 
 function denial(problem: AccessProblem): PeerReply {
-  return refusal(promotionDenials[problem], rpcErrorOf(problem).message);
+  return refusal(PROMOTION_DENIALS[problem], rpcErrorOf(problem).message);
 }
 
 function promotionRefusal(failure: PromotionFailure): PeerReply {
@@ -163,7 +171,7 @@ function promotionRefusal(failure: PromotionFailure): PeerReply {
     case 'memberNotFound':
     case 'notLearner':
     case 'learnerNotReady': {
-      const { status, text } = promotionRefusals[failure];
+      const { status, text } = PROMOTION_REFUSALS[failure];
       return refusal(status, text);
     }
     default:

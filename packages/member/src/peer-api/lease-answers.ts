@@ -1,4 +1,7 @@
-/** What the leader answers other members about leases: renewals and remaining times that their clients have asked them for. */
+/**
+ * Handles the lease requests that followers forward to the leader on behalf of their clients: renewals and queries for
+ * the remaining TTL.
+ */
 import type { LeaseId } from '@kv/lease';
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '@kv/proto';
 import { LeaseInternalRequest } from '@kv/proto/internal';
@@ -69,7 +72,10 @@ function replyTo<T>(
   }
 }
 
-/** The member that asked tries again, here or elsewhere, whatever the text. */
+/**
+ * Builds the error response for a lease request. The text is only informative: the requesting member retries on any
+ * error, here or at a new leader.
+ */
 function problemReply(problem: LeaseProblem, status: number): PeerReply {
   return problem === 'waitAppliedIndexTimeout'
     ? refusal(408, 'waiting for node to catch up its applied index has timed out')

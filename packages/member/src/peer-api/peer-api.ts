@@ -1,4 +1,7 @@
-/** The questions that other members ask a member beside Raft's: its members, promotions, leases, hashes. */
+/**
+ * The operations that a member offers to its peers outside Raft: listing members, promoting learners, renewing leases
+ * and hashing the store.
+ */
 import type { MemberRecord } from '../ports/member-record.js';
 import type { Promotion } from '../services/cluster/promotion.js';
 import type { PurgeReport } from '../services/features/purge-report.js';
@@ -9,20 +12,23 @@ import type { PromotionAccess } from './promotion-access.js';
 
 export type LeaseAuthority = Pick<PrimaryAnswers, 'renew' | 'timeToLive'>;
 
-/** A member, as far as other members ask it. */
+/** The view of a member that the handlers of peer requests need. */
 export interface PeerApi {
   readonly clusterId: ClusterId;
-  /** Until it is, only what is on its disk can be told: its members, and hashes. */
+  /**
+   * Returns whether the member has finished starting. Until then it serves only what it can read from its disk: the
+   * member list and hashes of the store.
+   */
   isStarted(): boolean;
   readonly leases: LeaseAuthority;
   readonly promotion: Pick<Promotion, 'promote'>;
-  /** Without it, every promotion is allowed. */
+  /** Authorizes the promotion of a learner. If absent, every promotion is allowed. */
   readonly promotionAccess?: PromotionAccess;
   readonly hasher: StoreHasher;
-  /** Ascending by id. */
+  /** Returns all members in ascending order of id. */
   members(): readonly MemberRecord[];
-  /** As of now, cluster-wide. Rejects when that can not be told. */
+  /** Resolves to whether a downgrade is enabled, using a linearizable read. Rejects if that read fails. */
   downgradeEnabled(): Promise<boolean>;
-  /** How far this member has cut its log since a feature was disabled. */
+  /** Reports up to which index this member has discarded its Raft log since a feature was disabled. */
   purgeReport?(): PurgeReport;
 }

@@ -1,11 +1,11 @@
-/** A question of another member and its answer, free of HTTP's objects. */
+/** A request from another member and the response to it, as plain data that does not depend on Node's HTTP objects. */
 import { utf8 } from '../ports/buffer.js';
 
 export interface PeerQuestion {
   readonly method: string;
-  /** Without a query. */
+  /** The request path, without the query string. */
   readonly path: string;
-  /** By lower-case names. */
+  /** The request headers, keyed by lower-case name. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: Uint8Array;
 }
@@ -20,7 +20,7 @@ export function reply(contentType: string, body: Uint8Array): PeerReply {
   return { status: 200, headers: { 'Content-Type': contentType }, body };
 }
 
-/** As Go's http.Error writes it: members of both kinds compare the text. */
+/** Builds an error response exactly as Go's `http.Error` does, because both etcd members and ours compare the text. */
 export function refusal(status: number, text: string): PeerReply {
   return {
     status,

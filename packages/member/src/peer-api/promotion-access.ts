@@ -1,10 +1,11 @@
 /**
- * Decides whether a promotion that arrives at the peer port is allowed. While access control is on it needs the token of an administrator,
- * as in etcd v3.7.1 (server/etcdserver/api/etcdhttp/peer.go).
+ * Decides whether a learner promotion that arrives at the peer port is allowed. While access control is on it needs the
+ * token of an administrator, as in etcd v3.7.1 (server/etcdserver/api/etcdhttp/peer.go).
  *
- * Release 0.2.0 checks its client but does not pass the token on. So that promotions keep working during a rolling upgrade, a request
- * without a token is accepted if it names a member of that release as its sender. The name can be forged, but that opens nothing new: the
- * peer port of that member passes on any promotion. The exception ends when the last such member is upgraded or removed.
+ * A member of release 0.2.0 authorizes its client but does not forward the token. So that promotions keep working
+ * during a rolling upgrade, a request without a token is accepted if it names a member of that release as its sender.
+ * The sender's name can be forged, but an attacker gains nothing by that: the peer port of that older member already
+ * forwards any promotion. The exception ends when the last such member is upgraded or removed.
  */
 import { hexOf } from '../ports/int64.js';
 import type { Logger } from '../ports/logger.js';
@@ -13,7 +14,10 @@ import { featureSet, usersAndRoles } from '../requests/features.js';
 import type { Access, AccessProblem } from '../services/auth/access.js';
 import type { Membership } from '../state/membership.js';
 
-/** `sender` is the member id in hex that the request claims. */
+/**
+ * Resolves to the reason for denying a promotion, or to undefined if it is allowed. `sender` is the member id, in hex,
+ * that the request claims to come from.
+ */
 export type PromotionAccess = (
   token: string | undefined,
   sender: string | undefined,

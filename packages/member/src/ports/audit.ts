@@ -1,30 +1,35 @@
-/** Who changed what, and who was refused: a port, as it is a file that outlives the log. Values, passwords and tokens are never in it. */
+/**
+ * The interface to the audit log, which records who changed what and whose requests were denied. It is a separate file
+ * because the Raft log is discarded over time. It never contains values, passwords or tokens.
+ */
 
-/** As text where it is UTF-8. */
+/** A key in an audit record: a string if the key is valid UTF-8, otherwise Base64. */
 export type AuditedKey = string | { readonly base64: string };
 
-/** One key, or those from a key on up to another one, which is not among them; without `to`, all that follow. */
+/**
+ * A single key, or the range from `from` (inclusive) to `to` (exclusive). Without `to`, the range has no upper bound.
+ */
 export type AuditedKeys = AuditedKey | { readonly from: AuditedKey; readonly to?: AuditedKey };
 
 export interface AuditRecord {
-  /** Undefined for nobody that is known. */
+  /** The name of the user who made the request, or undefined if the caller is not a known user. */
   readonly user: string | undefined;
   readonly address: string;
-  /** `etcdserverpb.KV/Put` */
+  /** The gRPC method, such as `etcdserverpb.KV/Put`. */
   readonly method: string;
-  /** That the request names. */
+  /** The keys and key ranges that the request names. */
   readonly keys: readonly AuditedKeys[];
-  /** Users and roles that the request names. */
+  /** The users and roles that the request names. */
   readonly names: readonly string[];
-  /** That the answer shows; undefined where it shows none. */
+  /** The revision in the response header, or undefined if the response has none. */
   readonly revision: number | undefined;
-  /** `ok`, or the text of the error. A backup has a record with `started` first. */
+  /** `ok`, or the error message. A backup also gets a record with `started` when it begins. */
   readonly outcome: string;
-  /** Present if a key, a name or the list of keys was cut to keep the record short. */
+  /** Present if a key, a name or the list of keys was shortened to limit the size of the record. */
   readonly truncated?: true;
 }
 
 export interface AuditLog {
-  /** Does not throw. */
+  /** Appends a record to the audit log. It must not throw. */
   record(record: AuditRecord): void;
 }

@@ -1,16 +1,19 @@
-/** What a continuous backup reads of a member: its log behind what is applied, copies of its store, and whether it leads. */
+/**
+ * The interface through which a continuous backup reads a member: its applied log entries, copies of its store, and
+ * whether it is the leader.
+ */
 import type { StoreImage } from '@kv/mvcc';
 import type { Entry } from '@kv/raft';
 import type { ClusterId, MemberId } from './ids.js';
 
-/** How far a member is, as of one turn. */
+/** How far a member has applied and written its log. All fields are read at the same instant. */
 export interface AppliedPosition {
-  /** Of the last entry that was applied. */
+  /** The index of the last applied entry. `term` is that entry's term. */
   readonly index: number;
   readonly term: number;
-  /** The newest revision. */
+  /** The store's current revision. */
   readonly revision: number;
-  /** Bytes written to the log since the member started. */
+  /** The number of bytes written to the WAL since the member started. */
   readonly logBytes: number;
 }
 
@@ -18,30 +21,42 @@ export interface BackupSource {
   readonly clusterId: ClusterId;
   readonly memberId: MemberId;
   position(): AppliedPosition;
-  /** As far as this member knows. */
+  /** Returns whether this member believes that it is the leader. A deposed leader may not know yet. */
   isLeader(): boolean;
-  /** Resolves when a quorum has confirmed the leader, after the call. */
+  /** Resolves once a quorum has confirmed the current leader, in a round that began after this call. */
   confirmLeader(signal: AbortSignal): Promise<void>;
   /**
-   * Applied entries from `from` on, both inclusive, as many as fit into `bytesMax`, at least one. Undefined when the log does not have them,
-   * or not any more. Their data is borrowed: to be used within this turn.
+   * Returns applied entries from index `from` to `to`, both inclusive: as many as fit into `bytesMax`, but at least
+   * one. Returns undefined if the log does not contain them. The entries' data is not copied, and must be used within
+   * the current event-loop iteration.
    */
   entries(from: number, to: number, bytesMax: number): readonly Entry[] | undefined;
-  /** Of an entry that the log has, or of the last one before those; else undefined. */
+  /**
+   * Returns the term of the entry at `index`. It is known for the entries in the log and for the one just before them,
+   * and is undefined otherwise.
+   */
   termOf(index: number): number | undefined;
-  /** Keeps the entries from here on in the log, within the limits for members that are behind. Undefined: none. */
+  /**
+   * Keeps the log entries from `index` on, subject to the same size limits as the entries kept for lagging members.
+   * Passing undefined releases them.
+   */
   keepFrom(index: number | undefined): void;
-  /** A copy of the store as a database of etcd. MvccError as of `MvccStore.exportImage`. */
+  /**
+   * Makes a copy of the store in etcd's database format. Rejects with the same MvccErrors as `MvccStore.exportImage`.
+   */
   exportImage(signal: AbortSignal): Promise<StoreImage>;
-  /** As `Maintenance.HashKV`; undefined when the revision is compacted. */
+  /**
+   * Computes the same hash as `Maintenance.HashKV` at this revision. Resolves to undefined if the revision has been
+   * compacted.
+   */
   hashAt(revision: number): Promise<BackedUpHash | undefined>;
-  /** MvccError `disk-full` if a file of this size on the member's disk would take what it needs. */
+  /** Rejects with MvccError `disk-full` if a file of this size would take disk space that the member needs. */
   assertRoom(bytes: number): Promise<void>;
 }
 
 export interface BackedUpHash {
-  /** CRC-32C, unsigned. */
+  /** The KV hash, an unsigned CRC-32C. */
   readonly hash: number;
-  /** -1: never compacted. */
+  /** The store's compact revision when the hash was computed, or -1 if it was never compacted. */
   readonly compactRevision: number;
 }

@@ -1,31 +1,31 @@
 /**
- * What a member asks of the world before it takes part in a cluster: other members by their addresses, and names of hosts. Links to
- * other members (`ports/peer-transport.ts`) come later.
+ * The network access that a member needs before it takes part in a cluster: HTTP requests to peer URLs, and DNS
+ * lookups. The Raft connections (`ports/peer-transport.ts`) are opened later.
  */
 import type { ClusterId } from './ids.js';
 
 export interface LookupAnswer {
   readonly status: number;
-  /** As in the header `X-Etcd-Cluster-ID`; empty without one. */
+  /** The value of the response header `X-Etcd-Cluster-ID`, or an empty string if it is missing. */
   readonly clusterId: string;
   readonly body: Buffer;
 }
 
-/** What goes with a GET that is more than its URL. */
+/** The cluster id and the body that can be sent with a GET request to a peer. */
 export interface LookupQuestion {
-  /** Refused by members of another cluster. */
+  /** The sender's cluster id. A member of a different cluster refuses the request. */
   readonly clusterId: ClusterId;
   readonly body: Uint8Array;
 }
 
 export interface BootstrapNetwork {
-  /** GET of a URL. Rejects when nobody answers in time. */
+  /** Sends a GET request to a URL. Rejects if no response arrives within the timeout. */
   get(url: string, timeoutMs: number, question?: LookupQuestion): Promise<LookupAnswer>;
-  /** The first address of a host, as an IP. Rejects when there is none. */
+  /** Resolves a host name to its first IP address. Rejects if it has none. */
   resolve(host: string): Promise<string>;
 }
 
-/** Nobody is reached. */
+/** A network on which every request and every DNS lookup fails. */
 export const noNetwork: BootstrapNetwork = Object.freeze({
   get: (url: string) => Promise.reject(new Error(`${url} is not reached: there is no network`)),
   resolve: (host: string) => Promise.reject(new Error(`${host} is not known: there is no network`)),

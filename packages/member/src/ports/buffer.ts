@@ -1,4 +1,7 @@
-/** Bytes as Node's Buffer, without a copy: for the methods that Uint8Array lacks. Buffers never leave this package. */
+/**
+ * Helpers for Node Buffers: viewing a Uint8Array as a Buffer without copying, converting UTF-8, and allocating messages
+ * of an exact size.
+ */
 import { invariant } from '@kv/wire';
 
 export function bufferOver(bytes: Uint8Array): Buffer {
@@ -7,7 +10,7 @@ export function bufferOver(bytes: Uint8Array): Buffer {
     : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Short texts that are stored or compared as bytes. */
+/** Encodes a string as UTF-8. */
 export function utf8(text: string): Buffer {
   return Buffer.from(text, 'utf8');
 }
@@ -16,12 +19,15 @@ export function textOf(bytes: Uint8Array): string {
   return bufferOver(bytes).toString('utf8');
 }
 
-/** A buffer of exactly this size, uninitialised: every byte must be written. */
+/** Allocates an uninitialised buffer of exactly this size. The caller must write every byte. */
 export function allocate(size: number): Buffer {
   return Buffer.allocUnsafe(size);
 }
 
-/** The computed size and the bytes written are one fact said twice. */
+/**
+ * Returns an encoded message after asserting that the write position `at` is exactly the buffer's end. A wrong size
+ * calculation would otherwise truncate the message or leak uninitialised memory.
+ */
 export function finished(buffer: Buffer, at: number): Buffer {
   invariant(at === buffer.length, 'a message fills the buffer that was sized for it', {
     at,

@@ -1,27 +1,38 @@
-/** Time as a port: the only way in which a member learns what time it is or lets time pass. */
+/**
+ * The clock interface. A member reads the time and starts timers only through it, so that tests and the simulator can
+ * control time.
+ */
 
-/** A timer that was started. */
+/** A handle to a running timer. */
 export interface Timer {
-  /** After it returns the callback will not be called (any more). Idempotent. */
+  /** Stops the timer, so that its callback is not called again. It is safe to call this more than once. */
   cancel(): void;
 }
 
 export interface Clock {
-  /** Milliseconds that only rise; the origin means nothing. On the same scale as a call's `deadlineMs`. */
+  /**
+   * Returns a monotonic time in milliseconds, with an arbitrary origin. A request's `deadlineMs` is on the same scale.
+   */
   monotonicMs(): number;
-  /** Milliseconds since 1970 UTC; may jump. Only for identifiers and logs, never for durations. */
+  /**
+   * Returns the wall-clock time in milliseconds since the Unix epoch. It can jump, so never use it to measure
+   * durations.
+   */
   wallMs(): number;
-  /** The time that this thread has spent waiting for events so far. Absent where work takes no time, as in a simulation. */
+  /**
+   * Returns the total time that this thread's event loop has been idle, in milliseconds. Absent where work takes no
+   * time, as in the simulator.
+   */
   idleMs?(): number;
-  /** Calls back once, `delayMs` from now or later. The timer alone does not keep the process alive. */
+  /** Calls `callback` once, no earlier than `delayMs` from now. The timer does not keep the process alive. */
   after(delayMs: number, callback: () => void): Timer;
-  /** Calls back every `periodMs`. The timer alone does not keep the process alive. */
+  /** Calls `callback` every `periodMs`. The timer does not keep the process alive. */
   every(periodMs: number, callback: () => void): Timer;
-  /** Calls back in a later turn of the loop, after I/O that is ready has been seen. */
+  /** Calls `callback` after the event loop has processed pending I/O, like `setImmediate`. */
   soon(callback: () => void): void;
 }
 
-/** The clock of this process. */
+/** The real clock, backed by Node's timers. */
 export const systemClock: Clock = Object.freeze({
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),

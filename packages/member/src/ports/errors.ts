@@ -1,37 +1,40 @@
-/** What goes wrong for the member as a whole. What goes wrong for one call is in `services/status.ts`. */
+/** The errors that affect a member as a whole. The errors for a single request are in `services/status.ts`. */
 import { brandError, CodedError } from '@kv/wire';
 
 export type MemberErrorCode =
-  /** The configuration and what is on disk contradict each other. */
+  /** The configuration is inconsistent, or contradicts the data on disk. */
   | 'config_mismatch'
-  /** This member can neither found a cluster nor join one. */
+  /** The member can neither found a cluster nor join one. */
   | 'bootstrap_failed'
-  /** The token by which this member was to find its cluster is of no use. */
+  /** The member could not find its cluster through the discovery token. */
   | 'discovery_failed'
-  /** The discovery service does not let this member in. */
+  /** The discovery service refused this member access. */
   | 'discovery_denied'
-  /** The data directory holds something that this program does not understand. */
+  /** The data directory contains something that this release does not support. */
   | 'unsupported_data'
-  /** Log or store can not be read, or were damaged. */
+  /** The WAL or the store is damaged or cannot be read. */
   | 'damaged_data'
-  /** The cluster has removed this member for ever. */
+  /** The member has been permanently removed from the cluster. */
   | 'removed'
-  /** Used after `close`. */
+  /** The member was used after `close`. */
   | 'closed';
 
-/** Recognised across duplicate installs of this package. Match by `code`. */
+/**
+ * An error that affects the member as a whole. Distinguish cases by `code`. `instanceof` works even if this package is
+ * installed more than once.
+ */
 export class MemberError extends CodedError<MemberErrorCode> {
   static {
     brandError(this, '@kv/server.MemberError');
   }
 }
 
-/** In etcd's words, which people look for. */
+/** Returns the error for a member that has been removed. It uses etcd's wording, which operators search for. */
 export function removedError(): MemberError {
   return new MemberError('removed', 'the member has been permanently removed from the cluster');
 }
 
-/** What was thrown, as an Error: a caught value may be anything. */
+/** Converts a caught value, which can be of any type, into an Error. */
 export function errorOf(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
 }

@@ -1,9 +1,12 @@
-/** Durations as Go's `time` package reads and prints them. They are whole nanoseconds, of which 64 bits last 292 years. */
+/**
+ * Parses and formats durations as Go's `time` package does. A duration is a whole number of nanoseconds in 64 bits,
+ * which covers 292 years.
+ */
 import { parsed, quote, refused } from './go-values.js';
 import type { Parsed } from './go-values.js';
 
-/** Nanoseconds per unit. */
-const units: Readonly<Record<string, bigint>> = {
+/** The number of nanoseconds in each unit. */
+const UNITS: Readonly<Record<string, bigint>> = {
   ns: 1n,
   us: 1_000n,
   µs: 1_000n, // U+00B5
@@ -14,9 +17,12 @@ const units: Readonly<Record<string, bigint>> = {
   h: 3_600_000_000_000n,
 };
 
-const max = 2n ** 63n - 1n;
+const MAX = 2n ** 63n - 1n;
 
-/** Go's time.ParseDuration: `1h30m`, `1.5s`, `-2ms`; `0` needs no unit. The reason is Go's own. */
+/**
+ * Parses a duration like Go's time.ParseDuration, for example `1h30m`, `1.5s` or `-2ms`. `0` needs no unit. The error
+ * texts are the same as Go's.
+ */
 export function parseDuration(text: string): Parsed<bigint> {
   const invalid = refused<bigint>(`time: invalid duration ${quote(text)}`);
   const sign = /^[+-]/.exec(text)?.[0];
@@ -32,14 +38,14 @@ export function parseDuration(text: string): Parsed<bigint> {
     rest = rest.slice(number?.[0].length);
     const unit = /^[^.\d]*/.exec(rest)?.[0] ?? '';
     if (unit === '') return refused(`time: missing unit in duration ${quote(text)}`);
-    const scale = units[unit];
+    const scale = UNITS[unit];
     if (scale === undefined) {
       return refused(`time: unknown unit ${quote(unit)} in duration ${quote(text)}`);
     }
     rest = rest.slice(unit.length);
     total += BigInt(whole || '0') * scale;
     if (fraction !== '') total += (BigInt(fraction) * scale) / 10n ** BigInt(fraction.length);
-    if (total > max) return invalid;
+    if (total > MAX) return invalid;
   }
   return parsed(sign === '-' ? -total : total);
 }
@@ -52,7 +58,7 @@ function fractional(value: bigint, unit: bigint): string {
   return `${whole.toString()}.${rest.toString().padStart(width, '0').replace(/0+$/, '')}`;
 }
 
-/** Go's Duration.String: `0s`, `1.5s`, `1m0s`, `100ms`. */
+/** Formats a duration like Go's Duration.String, for example `0s`, `1.5s`, `1m0s` or `100ms`. */
 export function formatDuration(ns: bigint): string {
   if (ns === 0n) return '0s';
   if (ns < 0n) return `-${formatDuration(-ns)}`;
@@ -66,7 +72,10 @@ export function formatDuration(ns: bigint): string {
   return `${(minutes / 60n).toString()}h${(minutes % 60n).toString()}m${seconds}`;
 }
 
-/** Milliseconds, rounded up so that a positive duration stays positive; Node's timers know nothing smaller. */
+/**
+ * Converts nanoseconds to whole milliseconds, the resolution of Node's timers. It rounds up, so that a positive
+ * duration never becomes 0.
+ */
 export function toMs(ns: bigint): number {
   return ns <= 0n ? Number(ns / 1_000_000n) : Number((ns + 999_999n) / 1_000_000n);
 }

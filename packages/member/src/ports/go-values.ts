@@ -1,24 +1,27 @@
-/** Values as Go's `flag` and `strconv` packages read them, with their error texts: scripts and tests match on these. */
+/**
+ * Parses values as Go's `flag` and `strconv` packages do. The error texts are the same too, because scripts and tests
+ * match them.
+ */
 
-/** A value, or why it is none. */
+/** The result of parsing: either a value, or the reason why the text is invalid. */
 export type Parsed<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
 export const parsed = <T>(value: T): Parsed<T> => ({ ok: true, value });
 export const refused = <T>(reason: string): Parsed<T> => ({ ok: false, reason });
 
-const trueWords = new Set(['1', 't', 'T', 'true', 'TRUE', 'True']);
-const falseWords = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);
+const TRUE_WORDS = new Set(['1', 't', 'T', 'true', 'TRUE', 'True']);
+const FALSE_WORDS = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);
 
-/** Go's strconv.ParseBool. */
+/** Parses a boolean like Go's strconv.ParseBool. Returns undefined for any other text. */
 export function parseBool(text: string): boolean | undefined {
-  if (trueWords.has(text)) return true;
-  if (falseWords.has(text)) return false;
+  if (TRUE_WORDS.has(text)) return true;
+  if (FALSE_WORDS.has(text)) return false;
   return undefined;
 }
 
-/** The integer types of flags and their bounds, both inclusive. */
-export const integerBounds: Readonly<
+/** The minimum and maximum, both inclusive, of each integer type that a flag can have. */
+export const INTEGER_BOUNDS: Readonly<
   Record<'int' | 'uint' | 'u32' | 'u64' | 'i64', { readonly min: bigint; readonly max: bigint }>
 > = {
   int: { min: -(2n ** 63n), max: 2n ** 63n - 1n },
@@ -28,8 +31,11 @@ export const integerBounds: Readonly<
   i64: { min: -(2n ** 63n), max: 2n ** 63n - 1n },
 };
 
-/** Digits with underscores between them only, after an optional base prefix (Go's strconv.ParseInt with base 0). */
-const digits: readonly { readonly pattern: RegExp; readonly prefix: string }[] = [
+/**
+ * The integer syntaxes that Go's strconv.ParseInt accepts with base 0: an optional base prefix, then digits that may be
+ * separated by underscores.
+ */
+const DIGITS: readonly { readonly pattern: RegExp; readonly prefix: string }[] = [
   { pattern: /^0[xX](?:_?[0-9a-fA-F])+$/, prefix: '' },
   { pattern: /^0[bB](?:_?[01])+$/, prefix: '' },
   { pattern: /^0[oO](?:_?[0-7])+$/, prefix: '' },
@@ -37,12 +43,14 @@ const digits: readonly { readonly pattern: RegExp; readonly prefix: string }[] =
   { pattern: /^(?:0|[1-9](?:_?[0-9])*)$/, prefix: '' },
 ];
 
-/** An integer as Go writes it in source: sign (signed types only), base prefix, underscores. */
-export function parseInteger(text: string, type: keyof typeof integerBounds): Parsed<bigint> {
-  const bounds = integerBounds[type];
+/**
+ * Parses an integer in Go's literal syntax, with an optional sign (for signed types only), base prefix and underscores.
+ */
+export function parseInteger(text: string, type: keyof typeof INTEGER_BOUNDS): Parsed<bigint> {
+  const bounds = INTEGER_BOUNDS[type];
   const sign = bounds.min < 0n ? /^[+-]/.exec(text)?.[0] : undefined;
   const unsigned = sign === undefined ? text : text.slice(1);
-  const form = digits.find(({ pattern }) => pattern.test(unsigned));
+  const form = DIGITS.find(({ pattern }) => pattern.test(unsigned));
   if (form === undefined) return refused('parse error');
   const magnitude = BigInt(form.prefix + unsigned.replaceAll('_', '').toLowerCase());
   const value = sign === '-' ? -magnitude : magnitude;
@@ -50,7 +58,7 @@ export function parseInteger(text: string, type: keyof typeof integerBounds): Pa
   return parsed(value);
 }
 
-const singleQuotes: Readonly<Record<string, string>> = {
+const SINGLE_QUOTES: Readonly<Record<string, string>> = {
   '\u0007': '\\a',
   '\b': '\\b',
   '\f': '\\f',
@@ -62,10 +70,10 @@ const singleQuotes: Readonly<Record<string, string>> = {
   '"': '\\"',
 };
 
-/** A text in double quotes, as Go's `%q` prints it. */
+/** Quotes and escapes a string as Go's `%q` does. */
 export function quote(text: string): string {
   const inner = Array.from(text, (char) => {
-    const short = singleQuotes[char];
+    const short = SINGLE_QUOTES[char];
     if (short !== undefined) return short;
     const code = char.codePointAt(0) ?? 0;
     if (char === ' ' || /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u.test(char)) return char;

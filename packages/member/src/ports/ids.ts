@@ -1,14 +1,17 @@
-/** The identifiers that a member deals in. 64 bits, so bigints; branded, so that one kind is not taken for another. */
+/**
+ * The types of member, cluster and request ids. The 64-bit ids are bigints. Each type is branded, so that the compiler
+ * rejects one kind of id in place of another.
+ */
 import type { NodeId } from '@kv/raft';
 import type { Brand } from '@kv/wire';
 
-/** A member of the cluster. The same number as its raft {@link NodeId}. */
+/** The id of a cluster member. It is the same number as the member's Raft {@link NodeId}. */
 export type MemberId = NodeId;
 
 export type ClusterId = Brand<bigint, 'ClusterId'>;
 
 /**
- * One request of one member: 48 bits, so a number; together with 16 bits of the member's id it makes etcd's 64-bit request
- * id (see `requests/request-id.ts`).
+ * The 48-bit sequence number of a request on one member, which fits into a JavaScript number. Together with 16 bits of
+ * the member id, it forms etcd's 64-bit request id (see `requests/request-id.ts`).
  */
 export type RequestSequence = Brand<number, 'RequestSequence'>;

@@ -1,4 +1,7 @@
-/** The ports of this process, for programs that serve no member: time and chance, and no more is loaded. */
+/**
+ * A lightweight entry point for programs that do not run a member. It exports the clock, the random source and a few
+ * types without loading the rest of the package.
+ */
 export { errorOf } from './errors.js';
 export { systemClock } from './clock.js';
 export type { Clock, Timer } from './clock.js';

@@ -1,14 +1,16 @@
 /**
- * The only place where 64-bit numbers of the wire become ours, and back.
+ * Converts between the 64-bit integers of the wire protocol and the types that the member uses. All such conversions go
+ * through this file.
  *
- * *Counters* (revisions, versions, sizes, limits) saturate at ±(2^53 - 1): every stored revision is smaller, so comparing
- * with a client's 2^63 - 1 keeps its answer. *Identifiers* (leases, members, watches) pass unchanged, as bigints.
+ * *Counters* (revisions, versions, sizes, limits) become numbers and are clamped to ±(2^53 - 1). Every stored revision
+ * is smaller than that, so a comparison with a client's 2^63 - 1 still gives the same result. *Identifiers* (of leases,
+ * members and watches) stay bigints and keep their exact value.
  */
 
 const MAX: number = Number.MAX_SAFE_INTEGER;
 const TWO_32 = 0x1_0000_0000;
 
-/** A signed 64-bit number from its halves (unsigned 32 bits each), saturated. */
+/** Combines two unsigned 32-bit halves into a signed 64-bit counter, clamped to the safe integer range. */
 export function counterFromHalves(low: number, high: number): number {
   if (high === 0) return low;
   const value = (high | 0) * TWO_32 + low;
@@ -16,30 +18,30 @@ export function counterFromHalves(low: number, high: number): number {
   return value < -MAX ? -MAX : value;
 }
 
-/** A counter from a decoded message, saturated. */
+/** Converts a 64-bit counter from a decoded message into a number, clamped to the safe integer range. */
 export function counterFromInt64(value: bigint): number {
   const number = Number(value);
   if (number > MAX) return MAX;
   return number < -MAX ? -MAX : number;
 }
 
-/** A counter of ours for an encoder. Exact: counters are safe integers. */
+/** Converts a counter to a bigint for encoding. This is exact, because counters are safe integers. */
 export function int64FromCounter(value: number): bigint {
   return BigInt(value);
 }
 
-/** A signed identifier from its halves. */
+/** Combines two unsigned 32-bit halves into a signed 64-bit id. */
 export function signedFromHalves(low: number, high: number): bigint {
   if (high === 0) return low === 0 ? 0n : BigInt(low);
   return (BigInt(high | 0) << 32n) | BigInt(low);
 }
 
-/** An unsigned identifier from its halves. */
+/** Combines two unsigned 32-bit halves into an unsigned 64-bit id. */
 export function unsignedFromHalves(low: number, high: number): bigint {
   return high === 0 ? BigInt(low) : (BigInt(high) << 32n) | BigInt(low);
 }
 
-/** As etcd prints identifiers everywhere: lower-case hex without leading zeros. */
+/** Formats an id as etcd does: in lower-case hex, without leading zeros. */
 export function hexOf(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16);
 }

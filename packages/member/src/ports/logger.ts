@@ -1,26 +1,26 @@
 /**
- * Logging as a port: a level, a constant message, and the data in fields.
+ * The logging interface. A log line has a level, a constant message, and fields for the variable data.
  *
- * Levels as etcd defines them (etcd Documentation/contributor-guide/logging.md): `debug` for developers; `info` for
- * milestones; `warn` for what may need attention; `error` when something failed that was asked for; `panic` and `fatal`
- * just before the process ends. Above `debug`, keys appear only in the warnings about slow requests, and values never appear.
- * Credentials are never logged.
+ * The levels follow etcd (Documentation/contributor-guide/logging.md): `debug` is for developers, `info` for
+ * milestones, `warn` for conditions that may need attention, `error` for a requested operation that failed, and `panic`
+ * and `fatal` for errors just before the process exits. Above `debug`, keys appear only in the warnings about slow
+ * requests, and values never appear. Credentials are never logged.
  */
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'panic' | 'fatal';
 
-/** A field's value. A bigint is an identifier and prints as lower-case hex, as etcd prints it. */
+/** The value of a log field. A bigint is treated as an id and is printed in lower-case hex, as in etcd. */
 export type LogValue = string | number | boolean | bigint | readonly string[] | Error | undefined;
 
 export type LogFields = Readonly<Record<string, LogValue>>;
 
 export interface Logger {
-  /** Whether a line of this level would be written: ask before building costly fields. */
+  /** Returns whether lines of this level are written. Check it before computing expensive fields. */
   enabled(level: LogLevel): boolean;
   log(level: LogLevel, message: string, fields?: LogFields): void;
 }
 
-/** Writes nothing. */
+/** A logger that discards everything. */
 export const silentLogger: Logger = Object.freeze({
   enabled: () => false,
   log: () => undefined,

@@ -1,42 +1,55 @@
 /**
- * What one member is told when it opens: etcd's flags in camelCase with their unit last, already checked and defaulted.
+ * The configuration of a member. The fields correspond to etcd's flags, in camelCase and with the unit at the end of
+ * the name.
  *
- * `config/` makes it from arguments, environment and file and reports every problem; from here on nobody asks whether a
- * value makes sense. What must be equal on every member of a cluster is marked *cluster-wide*.
+ * The server's `config/` folder builds it from the command line, the environment and the configuration file, applies
+ * the defaults, and reports invalid values. The member does not validate them again. Settings that must be equal on all
+ * members are marked *cluster-wide*.
  */
 
-/** One member named in the initial cluster. */
+/** One member in `--initial-cluster`. */
 export interface InitialMember {
   readonly name: string;
-  /** Peer URLs as written (scheme://host:port), in the order of the flag. */
+  /** The member's peer URLs, each in the form scheme://host:port. */
   readonly peerUrls: readonly string[];
 }
 
-/** How history is thinned by the leader on its own (semantics: "Automatic compaction"). */
+/** The policy by which the leader automatically compacts old revisions: never, by age, or by number of revisions. */
 export type AutoCompaction =
   | { readonly mode: 'off' }
   | { readonly mode: 'periodic'; readonly retentionMs: number }
-  | { readonly mode: 'revision'; readonly retentionRevisions: number };
+  | {
+      readonly mode: 'revision';
+      readonly retentionRevisions: number;
+      /** Compacts at the start and checks every second, instead of every five minutes. This suits a process that may not run for long. */
+      readonly isEager?: boolean;
+    };
 
 export interface MemberConfig {
   readonly name: string;
-  /** Holds `member/snap/db`, `member/snap/*.snap` and, unless {@link walDir} says otherwise, `member/wal`. */
+  /**
+   * The data directory. It holds `member/snap/db`, `member/snap/*.snap` and, unless {@link walDir} is set,
+   * `member/wal`.
+   */
   readonly dataDir: string;
-  /** A directory for the log outside of `dataDir`; `''` means `dataDir/member/wal`. */
+  /** A separate directory for the WAL. `''` means `member/wal` in the data directory. */
   readonly walDir: string;
 
-  /** Advertised to other members while bootstrapping; the member's id derives from them. */
+  /** The peer URLs that this member advertises while it bootstraps. A founding member's id is derived from them. */
   readonly initialAdvertisePeerUrls: readonly string[];
-  /** Published through the log at each start. */
+  /** The client URLs that this member publishes to the cluster, through the Raft log, at each start. */
   readonly advertiseClientUrls: readonly string[];
-  /** *Cluster-wide.* Everyone that founds the cluster, this member included. Only read when there is no log yet. */
+  /**
+   * *Cluster-wide.* All members of the initial cluster, including this one. It is read only when the member has no log
+   * yet.
+   */
   readonly initialCluster: readonly InitialMember[];
-  /** *Cluster-wide.* Enters the ids of members and of the cluster. */
+  /** *Cluster-wide.* A token from which the ids of the founding members and of the cluster are derived. */
   readonly initialClusterToken: string;
   readonly initialClusterState: 'new' | 'existing';
   readonly forceNewCluster: boolean;
 
-  /** Length of a raft tick. */
+  /** The interval between the leader's heartbeats, which is also the length of a Raft tick. */
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
   readonly initialElectionTickAdvance: boolean;
@@ -44,65 +57,94 @@ export interface MemberConfig {
   readonly strictReconfigCheck: boolean;
   readonly maxLearners: number;
 
-  /** Applied entries between two snapshots on disk. */
+  /** The number of applied entries between two snapshots on disk. */
   readonly snapshotCount: number;
-  /** Entries kept in memory below the newest snapshot, for followers that are a little behind. */
+  /**
+   * The number of applied entries that are kept, so that a follower that is slightly behind can catch up without a
+   * snapshot.
+   */
   readonly snapshotCatchupEntries: number;
-  /** Segments of the log that are kept though they are no longer needed; 0 keeps all. */
+  /** The number of WAL segments to keep even when they are no longer needed. 0 keeps all of them. */
   readonly maxWals: number;
-  /** Snapshot files that are kept; 0 keeps all. */
+  /** The number of snapshot files to keep. 0 keeps all of them. */
   readonly maxSnapshots: number;
-  /** Skips every fsync. For tests only: a crash loses what was acknowledged. */
+  /** Disables fsync. Use it only for tests, because a crash can then lose acknowledged writes. */
   readonly unsafeNoFsync: boolean;
 
-  /** Size of the store at which puts are refused; 0 means the default of 2 GiB, negative means no quota. */
+  /**
+   * The size of the store at which puts are refused. 0 means the default of 2 GiB, and a negative number means no
+   * quota.
+   */
   readonly quotaBackendBytes: number;
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
-  /** Bounds every proposal and every linearizable read: 5 s + 2 election timeouts in etcd. */
+  /** The timeout for every proposal and every linearizable read. In etcd it is 5 s plus two election timeouts. */
   readonly requestTimeoutMs: number;
 
-  /** Streams of watchers that asked for progress get one after this long without events. */
+  /** A watcher that set `progress_notify` gets a progress notification after this long without events. */
   readonly watchProgressNotifyIntervalMs: number;
-  /** Bounds how long watchers are not told of what is written after they were told; the more there are, the longer. 0: no rest. */
+  /**
+   * The longest delay before watchers are notified again after a notification that went to very many of them. The delay
+   * grows with the number of watchers, and lets several changes share one response. 0 disables the delay.
+   */
   readonly watchRestMsMax: number;
-  /** Whether remaining times of leases go through the log, so that a new leader does not grant them anew. */
+  /**
+   * Whether the remaining TTLs of leases are periodically written to the Raft log, so that a new leader does not reset
+   * them to their full TTL.
+   */
   readonly leaseCheckpoint: boolean;
   readonly leaseCheckpointIntervalMs: number;
 
   readonly autoCompaction: AutoCompaction;
-  /** Records examined per slice of a compaction. */
+  /** The number of records that a compaction examines in one batch. */
   readonly compactionBatchLimit: number;
-  /** Pause between two slices of a compaction. */
+  /** The pause between two batches of a compaction. */
   readonly compactionSleepIntervalMs: number;
 
-  /** Compares the store with those of the others before it is served, when it is not new. */
+  /**
+   * Whether a member that has existing data compares its store's hash with those of its peers at startup, before it
+   * serves requests.
+   */
   readonly initialCorruptCheck: boolean;
-  /** Time between a leader's comparisons of everything; 0: never. */
+  /** The interval at which the leader compares hashes of the whole store across members. 0 disables the check. */
   readonly corruptCheckIntervalMs: number;
-  /** Time between a leader's comparisons of hashes made at compactions; 0: never. */
+  /**
+   * The interval at which the leader compares the hashes that members computed during compactions. 0 disables the
+   * check.
+   */
   readonly compactHashCheckIntervalMs: number;
 
   /**
-   * *Cluster-wide.* Shortest time between two records of when a revision was written; absent or 0: nothing is recorded. Turned on once
-   * all members know it. An older release refuses the data directory from then on.
+   * *Cluster-wide.* The minimum interval between two records of the time at which a revision was written. If absent or
+   * 0, no times are recorded. Recording starts once all members support it, and from then on older releases refuse the
+   * data directory.
    */
   readonly revisionTimesIntervalMs?: number;
 
-  /** Time after which a token of a user ends that was not used; 300 s where it is absent. */
+  /**
+   * *Cluster-wide.* How long the cluster keeps the result of a write with an idempotency key. If absent or 0, this member does not turn
+   * the feature on. It is turned on once all members support it, and from then on older releases refuse the data directory.
+   */
+  readonly idempotencyRetentionMs?: number;
+  /** *Cluster-wide.* The limit on the total size of those results. Beyond it, the oldest are evicted early. The default is 16 MiB. */
+  readonly idempotencyBytesMax?: number;
+
+  /** The time after which an unused auth token expires. The default is 300 s. */
   readonly authTokenTtlMs?: number;
-  /** Whether clients have to show a certificate: the name in it is then that of a user. */
+  /** Whether clients must present a TLS certificate. The certificate's common name is then taken as the user name. */
   readonly clientCertAuth?: boolean;
 
-  /** A request whose apply takes longer than this is logged as a warning. */
+  /** A warning is logged for a request that takes longer than this to apply. */
   readonly warningApplyDurationMs: number;
-  /** The same for a whole unary call. */
+  /** A warning is logged for a unary request that takes longer than this from arrival to response. */
   readonly warningUnaryRequestDurationMs: number;
 }
 
 const MS_PER_MINUTE = 60_000;
 
-/** etcd's defaults for one member that founds its own cluster on this machine (etcd v3.7.1 server/embed/config.go). */
+/**
+ * etcd's default settings, which describe a single-member cluster on localhost (etcd v3.7.1 server/embed/config.go).
+ */
 export const defaultMemberConfig: MemberConfig = Object.freeze({
   name: 'default',
   dataDir: 'default.etcd',

@@ -1,18 +1,18 @@
-/** One member as the cluster knows it, and the JSON that etcd keeps and sends of it. */
+/** The cluster's record of one member, and its conversion to and from the JSON that etcd stores and sends. */
 import type { MemberId } from './ids.js';
 
 export interface MemberRecord {
   readonly id: MemberId;
   readonly peerUrls: readonly string[];
   readonly isLearner: boolean;
-  /** Empty until the member has started and published itself. */
+  /** The member's name. It is empty until the member has started and published its attributes. */
   readonly name: string;
   readonly clientUrls: readonly string[];
 }
 
 /**
- * JSON as etcd marshals `membership.Member` (etcd v3.7.1 server/etcdserver/api/membership/member.go): the id is a 64-bit
- * number, which JSON.stringify does not write and JSON.parse does not keep.
+ * Encodes a member as etcd marshals `membership.Member` (etcd v3.7.1 server/etcdserver/api/membership/member.go). The
+ * id is written by hand, because it is a 64-bit JSON number, which JSON.stringify cannot produce from a bigint.
  */
 export function memberToJson(member: MemberRecord): string {
   const rest = JSON.stringify({
@@ -24,18 +24,24 @@ export function memberToJson(member: MemberRecord): string {
   return `{"id":${String(member.id)},${rest.slice(1)}`;
 }
 
-/** The context of a promotion, as etcd marshals `membership.ConfigChangeContext`. */
+/**
+ * Encodes the context of the configuration change that promotes a learner, as etcd marshals
+ * `membership.ConfigChangeContext`.
+ */
 export function promotionToJson(id: MemberId): string {
   return `{"id":${String(id)},"peerURLs":null,"isPromote":true}`;
 }
 
-/** What a configuration change carries beside the member: whether it turns a learner into a voter. */
+/** The context of a configuration change: the member's record, and whether the change promotes a learner to a voter. */
 export interface MemberContext {
   readonly member: MemberRecord;
   readonly isPromotion: boolean;
 }
 
-/** Reads `memberToJson`, or the context of a configuration change. Undefined for what is neither. */
+/**
+ * Parses the output of `memberToJson` or the context of a configuration change. Returns undefined if the text is
+ * neither.
+ */
 export function memberFromJson(text: string): MemberContext | undefined {
   const parsed = parseWithIds(text);
   const member = memberOf(parsed);
@@ -53,7 +59,7 @@ export function memberFromJsonParts(
   return memberOf(Object.assign({}, ...objects, { id: String(id) }));
 }
 
-/** Reads what a member answers at `/members`. Undefined for what is no list of members. */
+/** Parses the response of a peer's `/members` endpoint. Returns undefined if the text is not a list of members. */
 export function membersFromJson(text: string): readonly MemberRecord[] | undefined {
   const parsed = parseWithIds(text);
   if (!Array.isArray(parsed)) return undefined;
@@ -61,7 +67,10 @@ export function membersFromJson(text: string): readonly MemberRecord[] | undefin
   return members.every((member) => member !== undefined) ? members : undefined;
 }
 
-/** JSON with each id as a string, before it becomes a double. Inside of a JSON string the quotes would be escaped. */
+/**
+ * Parses JSON after wrapping every `"id"` number in quotes, so that 64-bit ids are not rounded to doubles. The pattern
+ * cannot match inside a JSON string, where the quotes would be escaped.
+ */
 function parseWithIds(text: string): unknown {
   try {
     return JSON.parse(text.replace(/"id":\s*(\d+)/g, '"id":"$1"'));

@@ -1,11 +1,14 @@
-/** How near the process is to the end of its memory: a member that goes on until there is none left ends without a word. */
+/**
+ * Reports how close the process is to its memory limit. The member uses it to refuse data in time, because a process
+ * that runs out of memory is killed without a useful message.
+ */
 
 export interface MemoryUse {
-  /** What is nearest to its limit: the heap of JavaScript, or all that the system lets the process have. */
+  /** Which limit is closest to being reached: that of the JavaScript heap, or that of the whole process. */
   readonly of: 'heap' | 'process';
   readonly usedBytes: number;
   readonly limitBytes: number;
 }
 
-/** Asked at every tick. What is garbage does not count as used. */
+/** Returns the current memory usage, not counting garbage. It is called on every tick. */
 export type MemoryGauge = () => MemoryUse;

@@ -1,10 +1,10 @@
-/** Bucket bounds of histograms: powers of two times the first. */
+/** Builds exponential bucket bounds for histograms. */
 
 /**
- * `count` bounds, each twice the one before. In seconds, B1 is (0.001, 14), B2 (0.0001, 20), B3 (0.0001, 16), B5 (0.1, 13), B6 (0.01, 15),
- * B7 (0.01, 17), B11 (1, 24); in milliseconds, B9 is (1, 13) and B10 (100, 14).
+ * Returns `count` bucket bounds that start at `first` and double each time. For example, (0.001, 14) covers 1 ms to
+ * about 8 s.
  */
 export function doublingBuckets(first: number, count: number): readonly number[] {
-  // Multiplying by powers of two is exact, so 0.001 * 8 is written 0.008.
+  // Multiplying by a power of two adds no rounding error, so 0.001 * 8 prints as 0.008.
   return Array.from({ length: count }, (_, n) => first * 2 ** n);
 }

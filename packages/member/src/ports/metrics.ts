@@ -1,7 +1,7 @@
 /**
- * Metrics as a port: instruments are made once, by etcd's names where etcd has one, and then only counted.
+ * The metrics interface. Each metric is created once, under etcd's name if etcd has it, and is then only updated.
  *
- * Label values come in the order of the label names, so that counting needs no object.
+ * Label values are passed as arguments in the order of the label names, so that an update needs no object for them.
  */
 
 export interface Counter {
@@ -13,13 +13,16 @@ export interface Gauge {
 }
 
 export interface Histogram {
-  /** In the unit of the name's last word; durations are seconds. */
+  /** Records a value in the unit that ends the metric's name. Durations are in seconds. */
   observe(value: number, ...labels: readonly string[]): void;
-  /** The line of these labels, for who counts often: it is looked up once. */
+  /**
+   * Returns the time series for these label values. Hot paths keep it, to avoid looking up the labels on every
+   * observation.
+   */
   of(...labels: readonly string[]): Line;
 }
 
-/** One line of a histogram. */
+/** One time series of a histogram, with fixed label values. */
 export interface Line {
   observe(value: number): void;
 }
@@ -27,9 +30,12 @@ export interface Line {
 export interface Metrics {
   counter(name: string, help: string, labelNames?: readonly string[]): Counter;
   gauge(name: string, help: string, labelNames?: readonly string[]): Gauge;
-  /** A gauge whose value is asked for when somebody looks. */
+  /** Registers a gauge whose value is obtained by calling `read` whenever the metrics are scraped. */
   gaugeOf(name: string, help: string, read: () => number): void;
-  /** The same of what only grows. */
+  /**
+   * Registers a counter whose value is obtained by calling `read` whenever the metrics are scraped. The value must
+   * never decrease.
+   */
   counterOf(name: string, help: string, read: () => number): void;
   histogram(
     name: string,
@@ -39,8 +45,11 @@ export interface Metrics {
   ): Histogram;
 }
 
-/** Lines by an operation and whether it succeeded, each made when it is first needed and then found without its labels. */
-export class OutcomeLines {
+/**
+ * Caches a histogram's time series by operation name and success. Each is created on first use, and later found without
+ * building its labels.
+ */
+export class SeriesByOutcome {
   readonly #make: (operation: string, success: string) => Line;
   readonly #succeeded = new Map<string, Line>();
   readonly #failed = new Map<string, Line>();
@@ -50,18 +59,18 @@ export class OutcomeLines {
   }
 
   get(operation: string, success: boolean): Line {
-    const lines = success ? this.#succeeded : this.#failed;
-    const known = lines.get(operation);
+    const series = success ? this.#succeeded : this.#failed;
+    const known = series.get(operation);
     if (known !== undefined) return known;
     const made = this.#make(operation, String(success));
-    lines.set(operation, made);
+    series.set(operation, made);
     return made;
   }
 }
 
 const nothing = (): void => undefined;
 
-/** Counts nothing. */
+/** An implementation of `Metrics` that records nothing. */
 export const noMetrics: Metrics = Object.freeze({
   counter: () => ({ inc: nothing }),
   gauge: () => ({ set: nothing }),

@@ -1,18 +1,27 @@
-/** Passwords to hashes: a port, as a good hash is slow on purpose and takes a library. Never asked while an entry is applied. */
+/**
+ * The interface for hashing and verifying passwords. Hashing is deliberately slow and needs a library, so the host
+ * process provides it. It is never called while an entry is applied.
+ */
 
 import type { Peer } from '@kv/rpc';
 
-/** Who waits for a hash. A hasher shares its time fairly between the hosts and connections of its requesters. */
+/**
+ * The client on whose behalf a password is hashed. The hasher uses it to share its time fairly between hosts and
+ * connections.
+ */
 export interface HashRequester {
   readonly peer: Peer;
-  /** The requester has gone: the hasher may drop work that has not begun, and rejects then. */
+  /** Aborts when the client has disconnected. The hasher may then reject work that it has not started. */
   readonly signal?: AbortSignal;
 }
 
 export interface PasswordHasher {
-  /** The hash to store, another one each time. */
+  /** Returns the hash to store for a password. It is salted, so each call returns a different one. */
   hash(password: string, requester?: HashRequester): Promise<Uint8Array>;
-  /** Whether the hash was made from this password. Without a hash it takes as long, and resolves with false. */
+  /**
+   * Returns whether the password matches the hash. If `hash` is undefined, it takes just as long and resolves to false,
+   * so that the timing does not reveal whether a user exists.
+   */
   matches(
     password: string,
     hash: Uint8Array | undefined,
@@ -20,7 +29,10 @@ export interface PasswordHasher {
   ): Promise<boolean>;
 }
 
-/** Of a member that was given none: its users can only have certificates or signed tokens. */
+/**
+ * The hasher of a member that was started without one. Its users can authenticate only with certificates or signed
+ * tokens.
+ */
 export const noPasswords: PasswordHasher = {
   hash: () => Promise.reject(new Error('this member was started without a way to hash passwords')),
   matches: () => Promise.resolve(false),

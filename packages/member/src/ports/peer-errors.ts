@@ -1,27 +1,36 @@
-/** What goes wrong between members. None of it ends this member: Raft repeats what matters. */
+/**
+ * The errors in communication between members. None of them is fatal to the member, because Raft retries whatever it
+ * needs.
+ */
 import { brandError, CodedError } from '@kv/wire';
 
 export type PeerErrorCode =
-  /** What a peer sent is not what it should be. */
+  /** A peer sent invalid data. */
   | 'malformed'
-  /** No address of the peer answered in time. */
+  /** None of the peer's addresses responded in time. */
   | 'unreachable'
-  /** The peer answered, and refused. */
+  /** The peer refused the request. */
   | 'refused'
-  /** The transport is closed. */
+  /** The transport has been closed. */
   | 'closed';
 
 export interface PeerErrorOptions extends ErrorOptions {
   readonly reason?: 'diskFull';
 }
 
-/** Recognised across duplicate installs of this package. Match by `code`. */
+/**
+ * An error in communication with another member. Distinguish cases by `code`. `instanceof` works even if this package
+ * is installed more than once.
+ */
 export class PeerError extends CodedError<PeerErrorCode> {
   static {
     brandError(this, '@kv/server.PeerError');
   }
 
-  /** Why a peer has refused, where it matters to the sender: `diskFull` when it has no space for what it was sent. */
+  /**
+   * Why the peer refused, if the sender should react to it. `diskFull` means that the peer has no disk space for the
+   * data.
+   */
   readonly reason?: 'diskFull';
 
   constructor(code: PeerErrorCode, message: string, options?: PeerErrorOptions) {

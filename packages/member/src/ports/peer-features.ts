@@ -1,14 +1,14 @@
 /**
- * Which features each peer knows, and what may be sent to it therefore. A transport keeps one, and puts into it what peers say of
- * themselves; what is known of a peer outlives its connections.
+ * Tracks which features each peer supports, and decides which messages may be sent to it. The transport owns one
+ * instance and records what peers announce. The information is kept when a peer disconnects.
  *
- * | the peer                                    | gets                                          |
- * | ------------------------------------------- | --------------------------------------------- |
- * | knows every feature that is in use          | everything                                    |
- * | was not heard yet                           | everything but entries, which it may not know |
- * | does not know one of them (older releases)  | nothing, and nothing is taken from it         |
+ * | the peer                                   | is sent                                                         |
+ * | ------------------------------------------ | --------------------------------------------------------------- |
+ * | supports every feature that is in use      | all messages                                                    |
+ * | has never connected                        | no entries or snapshots, because it might not understand them   |
+ * | lacks such a feature (an older release)    | nothing, and its own messages are ignored                       |
  *
- * Members of etcd know what etcd has as well, such as users and roles.
+ * An etcd member counts as supporting the features that etcd also has, such as users and roles.
  */
 import type { Message } from '@kv/raft';
 import type { MemberId } from './ids.js';
@@ -17,17 +17,20 @@ export class PeerFeatures {
   readonly #known = new Map<MemberId, readonly string[]>();
   #required: readonly string[] = [];
 
-  /** Every member must know these from now on. */
+  /** Sets the features that every member must support from now on. */
   require(features: readonly string[]): void {
     this.#required = features;
   }
 
-  /** A peer says what it knows. It may be another release than the last time. */
+  /**
+   * Records the features that a peer has announced. They replace the earlier ones, because the peer may have restarted
+   * with another release.
+   */
   heard(id: MemberId, features: readonly string[]): void {
     this.#known.set(id, features);
   }
 
-  /** Undefined until the peer was heard. */
+  /** Returns the features that a peer has announced, or undefined if it has never connected. */
   of(id: MemberId): readonly string[] | undefined {
     return this.#known.get(id);
   }
@@ -36,12 +39,15 @@ export class PeerFeatures {
     this.#known.delete(id);
   }
 
-  /** What a member lacks that knows these. */
+  /** Returns the required features that are missing from the given list. */
   lacking(known: readonly string[]): readonly string[] {
     return this.#required.filter((name) => !known.includes(name));
   }
 
-  /** Whether the peer is of a release that can not be part of the cluster any more. */
+  /**
+   * Returns whether a peer has announced that it lacks a required feature, so that it can no longer take part in the
+   * cluster.
+   */
   isLeftOut(id: MemberId): boolean {
     if (this.#required.length === 0) return false;
     const known = this.#known.get(id);

@@ -1,36 +1,45 @@
 /**
- * The way to the other members, as a port. `http-transport.ts` speaks etcd's protocol; a member that is alone has nobody to
- * send to.
+ * The interface through which a member communicates with its peers. The server's `http-transport.ts` implements it with
+ * etcd's peer protocol, and `noPeers` implements it for a member without peers.
  */
 import type { Message, MsgSnap } from '@kv/raft';
 import type { MemberRecord } from './member-record.js';
 import type { ClusterId, MemberId } from './ids.js';
 import { PeerError } from './peer-errors.js';
 
-/** Who speaks: this member. */
+/** The information about this member that the transport sends to its peers. */
 export interface LocalMember {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
-  /** Where it is reached, for those that do not know it yet. */
+  /** This member's peer URLs, sent so that peers that do not know the member yet can connect to it. */
   readonly peerUrls: readonly string[];
-  /** Names of the features that it knows and older releases do not. None by default. */
+  /** The names of the features that this member supports and that older releases lack. The default is none. */
   readonly features?: readonly string[];
-  /** The current fingerprint of its starting state, which the transport sends on every connection; undefined if it has none. */
+  /**
+   * Returns the current fingerprint of this member's starting state (the data that it held before it applied the log:
+   * none, or a restored backup), or undefined if it has no fingerprint. The transport sends it on every connection.
+   */
   readonly fingerprint?: () => string | undefined;
 }
 
-/** What comes from others. Called in turns of the transport's own, never from inside of `send`. */
+/** Receives messages and events from the transport. The methods are called asynchronously, never from inside `send`. */
 export interface PeerReceiver {
-  /** A message for this member. The bytes in it are owned by the receiver. */
+  /** Delivers a Raft message to this member. The receiver takes ownership of the message's bytes. */
   receive(message: Message): void;
-  /** The last message to this member could not be sent. */
+  /** Reports that a message to the given peer could not be sent. */
   unreachable(id: MemberId): void;
-  /** All streams with this peer have ended, and each of its addresses refuses a new one: nobody listens there. Told once per loss. */
+  /**
+   * Reports that all streams with a peer have ended and that all its addresses refuse connections, so its process is
+   * probably gone. It is called once per outage.
+   */
   peerRefused(id: MemberId): void;
   /**
-   * A snapshot comes, with the copy of a store. Resolves when all of it is here, verified and durable, and Raft was told. Rejects
-   * when it can not be taken; nothing has changed then. The chunks are the receiver's; an error of theirs ends the transfer. `bytes`: no
-   * more than that will come, if it is known. `isDatabase`: as in {@link SnapshotImage}.
+   * Receives a snapshot together with a copy of the leader's store. Resolves when the copy is complete, verified and
+   * durable, and the message has been passed to Raft. Rejects, without changing anything, if the snapshot cannot be
+   * accepted.
+   *
+   * The receiver takes ownership of the chunks, and an error from their iterator aborts the transfer. `bytes` is an
+   * upper bound on their total size, if known. `isDatabase` has the same meaning as in {@link SnapshotImage}.
    */
   receiveSnapshot(
     message: MsgSnap,
@@ -39,22 +48,26 @@ export interface PeerReceiver {
     isDatabase?: boolean,
   ): Promise<void>;
   /**
-   * Whether Raft traffic may be exchanged with a peer that has sent this fingerprint of its starting state, or none. The transport asks
-   * for every connection, before it acts on anything else that the peer says. Without this method every peer is admitted.
+   * Returns whether Raft messages may be exchanged with a peer that has sent this fingerprint of its starting state, or
+   * none. The transport calls it for every connection, before it acts on anything else from that peer. If the method is
+   * absent, every peer is admitted.
    */
   admits?(id: MemberId, fingerprint: string | undefined): boolean;
-  /** Whether this member was removed from the cluster: nothing is taken from it any more. */
+  /**
+   * Returns whether the given peer has been removed from the cluster. The transport accepts nothing from a removed
+   * peer.
+   */
   isRemoved(id: MemberId): boolean;
-  /** A peer says that this very member was removed. Told at most once. */
+  /** Reports that a peer has said that this member was removed from the cluster. It is called at most once. */
   removed(): void;
 }
 
-/** A request to a member that is no message of Raft: about leases, versions, hashes. */
+/** A request to a peer that is not a Raft message, for example about leases, versions or hashes. */
 export interface PeerRequest {
   readonly method: 'GET' | 'POST';
-  /** Below the member's peer URL, with its slash. */
+  /** The path to append to the peer's URL, including the leading slash. */
   readonly path: string;
-  /** Protobuf, or JSON where etcd has JSON. */
+  /** The request body: protobuf, or JSON for the endpoints where etcd uses JSON. */
   readonly body: Uint8Array;
   /** The token of the client on whose behalf the request is made. It is sent in the header `Authorization`. */
   readonly token?: string;
@@ -66,55 +79,71 @@ export interface PeerAnswer {
   readonly body: Buffer;
 }
 
-/** The copy of a store that goes with a snapshot. */
+/** The copy of a store that is sent with a snapshot. */
 export interface SnapshotImage {
   readonly bytes: number;
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** Data format of the store. 1 by default, which every release takes. */
+  /** The data format of the store. The default is 1, which every release accepts. */
   readonly format?: number;
-  /** It is a database of etcd, which has no digest and no data format. */
+  /**
+   * Whether the copy is in etcd's database format. Such a copy is sent without a digest, and `format` does not apply to
+   * it.
+   */
   readonly isDatabase?: boolean;
 }
 
 export interface PeerTransport {
-  /** Starts to take connections. Called once, before anything else. */
+  /** Starts accepting connections from peers. It is called once, before any other method. */
   start(local: LocalMember, receiver: PeerReceiver): void;
   /**
-   * What can not be sent is lost, and reported by `unreachable`. As far as the connection takes it, the rest leaves before this
-   * returns: the caller may block its thread next.
+   * Sends Raft messages. A message that cannot be sent is dropped and reported through `unreachable`. The others must
+   * be written to the connection before this returns, as far as it accepts them, because the caller may block the
+   * thread with a sync next.
    */
   send(messages: readonly Message[]): void;
   /**
-   * Sends a snapshot and the copy of the store that it stands for, at the pace of the peer. Resolves once the peer has it for
-   * good; rejects with PeerError otherwise, and with the reason of `signal`.
+   * Sends a snapshot message and its copy of the store, as fast as the peer reads it. Resolves once the peer has stored
+   * it durably. Rejects with a PeerError on failure, or with the reason of `signal` if it aborts.
    */
   sendSnapshot(message: MsgSnap, image: SnapshotImage, signal: AbortSignal): Promise<void>;
-  /** Whether this peer is of a kind that can use our snapshots; undefined until it was heard. */
+  /** Returns whether a peer can install snapshots in our format, or undefined if it has never connected. */
   takesSnapshots(id: MemberId): boolean | undefined;
-  /** Whether this peer is a member of etcd, which takes databases of its own kind. Without this method none is sent. */
+  /**
+   * Returns whether a peer is an etcd member, which needs snapshots in etcd's database format. If the method is absent,
+   * no such snapshot is sent.
+   */
   takesDatabases?(id: MemberId): boolean;
   /**
-   * Features that this peer has said it knows, also while it is not connected; undefined until it was heard. Without this method no
-   * such feature is ever used.
+   * Returns the features that a peer last announced, even if it is disconnected now, or undefined if it has never
+   * connected. If the method is absent, features that need the peers' support are never used.
    */
   featuresOf?(id: MemberId): readonly string[] | undefined;
   /**
-   * Every member must know these features from now on: peers that do not are sent nothing, are not listened to, and are told why.
-   * Replaces what was required before.
+   * Sets the features that every member must support, replacing the previous list. The transport exchanges no messages
+   * with a peer that lacks one of them, and tells that peer why.
    */
   requireFeatures?(features: readonly string[]): void;
-  /** Ends the connections with the peers that `isStale` selects. Both sides connect again, and exchange their current fingerprints. */
+  /**
+   * Ends the connections with the peers that `isStale` selects. Both sides connect again, and exchange the current
+   * fingerprints of their starting states.
+   */
   reconnect?(isStale: (id: MemberId) => boolean): void;
-  /** The members to keep connections to; this one is not among them. Replaces what was set before. */
+  /** Sets the members to stay connected to, replacing the previous list. The list does not include this member. */
   setPeers(peers: readonly MemberRecord[]): void;
-  /** Monotonic milliseconds since when this member has been connected without a break; undefined while it is not. */
+  /**
+   * Returns the monotonic time since which the given peer has been connected without interruption, or undefined if it
+   * is not connected.
+   */
   connectedSinceMs(id: MemberId): number | undefined;
-  /** Asks one of the peers, at each of its URLs until one answers. Rejects with PeerError when none does in time. */
+  /**
+   * Sends a request to a peer, trying each of its URLs until one responds. Rejects with a PeerError if none responds in
+   * time.
+   */
   call(id: MemberId, request: PeerRequest): Promise<PeerAnswer>;
   close(): Promise<void>;
 }
 
-/** For a member that is alone: nobody is reached. */
+/** The transport of a member without peers. It drops all messages and fails all requests. */
 export const noPeers: PeerTransport = Object.freeze({
   start: () => undefined,
   send: () => undefined,

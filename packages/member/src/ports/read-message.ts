@@ -1,14 +1,17 @@
-/** Raft messages as other members send them: what can not be read is the sender's mistake, never a bug of this member. */
+/**
+ * Decodes Raft messages from peers. A message that cannot be decoded is reported as the sender's error, and is never
+ * fatal to this member.
+ */
 import { RaftError, type Message } from '@kv/raft';
 import { decodeMessage } from '@kv/raft/codec';
 import { PeerError } from './peer-errors.js';
 
-/** Throws `PeerError('malformed')`. */
+/** Decodes a Raft message from a peer. Throws `PeerError('malformed')` if the bytes are invalid. */
 export function readMessage(bytes: Uint8Array): Message {
   return reading(() => decodeMessage(bytes));
 }
 
-/** What the codecs of Raft refuse is the peer's mistake, told as such. */
+/** Runs a Raft decoder on data from a peer, and converts a `RaftError` into `PeerError('malformed')`. */
 export function reading<T>(read: () => T): T {
   try {
     return read();

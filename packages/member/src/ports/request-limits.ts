@@ -1,67 +1,106 @@
-/** Every bound of requests inside of a member, with its reason. Bounds of the wire are in the transport. */
+/**
+ * The limits on requests inside a member, each with its reason. Limits of the wire protocol are defined in the
+ * transport.
+ */
 
-/** A proposal is refused while the log is this far ahead of what is applied (etcd's maxGapBetweenApplyAndCommitIndex). */
+/**
+ * Proposals are refused while the commit index is more than this many entries ahead of the applied index (etcd's
+ * maxGapBetweenApplyAndCommitIndex).
+ */
 export const APPLY_BACKLOG_MAX = 5000;
 
-/** Proposals that wait for a turn of the loop. More is refused: nobody can be served that soon. */
+/**
+ * The maximum number of proposals queued for the Raft loop. Further ones are refused, because they could not be served
+ * in time.
+ */
 export const INBOX_PROPOSALS_MAX = 100_000;
 
-/** Bytes of proposals that wait for a turn of the loop. */
+/** The maximum total size of the proposals queued for the Raft loop. */
 export const INBOX_BYTES_MAX: number = 256 * 1024 * 1024;
 
-/** Messages of peers that wait for a turn of the loop. More is dropped: Raft repeats what matters. */
+/** The maximum number of peer messages queued for the Raft loop. Further ones are dropped, which Raft tolerates. */
 export const INBOX_MESSAGES_MAX = 16_384;
 
-/** Memory of messages of peers that wait for a turn of the loop. One that comes when none waits is taken, whatever its size. */
+/**
+ * The maximum memory used by peer messages queued for the Raft loop. A message that finds the queue empty is accepted
+ * whatever its size.
+ */
 export const INBOX_MESSAGE_BYTES_MAX: number = 64 * 1024 * 1024;
 
-/** Memory of a message, and of each entry in it, beside its data: so that a million empty ones are not free. */
+/**
+ * The memory that is charged for each queued message and for each entry in it, in addition to the data. Without it, a
+ * million empty entries would count as nothing.
+ */
 export const MESSAGE_OVERHEAD_BYTES = 128;
 
 /**
- * Proposals taken in one turn. Below {@link APPLY_BACKLOG_MAX}, so that a leader that commits a whole turn at once does not
- * refuse others for it; large enough that the sync, not the turn, bounds the rate.
+ * The maximum number of proposals that one iteration of the Raft loop takes. It is below {@link APPLY_BACKLOG_MAX}, so
+ * that committing one full batch does not cause other requests to be refused. It is large enough that the disk sync,
+ * and not this limit, bounds throughput.
  */
-export const PROPOSALS_PER_TURN_MAX = 4000;
+export const PROPOSALS_PER_ITERATION_MAX = 4000;
 
-/** Bytes of proposals taken in one turn: what one sync writes. One proposal may exceed it. */
-export const PROPOSAL_BYTES_PER_TURN_MAX: number = 16 * 1024 * 1024;
+/**
+ * The maximum total size of the proposals that one iteration of the Raft loop takes, and thus that one sync writes. A
+ * single larger proposal is still taken.
+ */
+export const PROPOSAL_BYTES_PER_ITERATION_MAX: number = 16 * 1024 * 1024;
 
-/** A read-index request without answer is repeated after this long (etcd's readIndexRetryTime). */
+/** A read index request is repeated if it has had no response for this long (etcd's readIndexRetryTime). */
 export const READ_INDEX_RETRY_MS = 500;
 
-/** Linearizable reads that wait for a round. More is refused. */
+/** The maximum number of linearizable reads that may wait for a read index round. Further ones are refused. */
 export const WAITING_READS_MAX = 100_000;
 
-/** How long lease and membership calls wait for the apply loop (etcd's applyTimeout). */
+/**
+ * How long lease and membership requests wait for the applied index to reach the commit index (etcd's applyTimeout).
+ */
 export const APPLY_WAIT_MS = 1000;
 
-/** Bytes of a response of the KV service: gRPC's bound, which is also etcd's. */
+/** The maximum size of a response from the KV service. This is gRPC's limit, which etcd also uses. */
 export const MESSAGE_BYTES_MAX: number = 2 ** 31 - 1;
 
-/** Estimated work of one step of a long read, in microseconds. */
+/** The estimated work, in microseconds, that a long read does in one step before it lets other requests run. */
 export const STEP_US = 500;
 
-/** Estimated work of applying entries in one event-loop iteration, in microseconds. More than a read's, because all writes wait for it. */
+/**
+ * The estimated work, in microseconds, spent on applying entries in one event-loop iteration. It is more than a read's
+ * step, because all later writes wait for the apply.
+ */
 export const APPLY_STEP_US = 5000;
 
-/** A client that reads nothing for this long loses its request, if the request holds back a compaction or the budget is tight. */
+/**
+ * A read is cancelled if its client has received nothing for this long, and either the read is blocking a compaction or
+ * the memory budget is nearly used up.
+ */
 export const READER_STALL_MS = 60_000;
 
-/** The limit for all other stalled clients. The kernel buffers megabytes, so a client that is only slow can look stalled for minutes. */
+/**
+ * A read is cancelled if its client has received nothing for this long, even if it blocks no compaction and memory is
+ * plentiful. The kernel buffers megabytes, so a client that is merely slow can appear stalled for minutes.
+ */
 export const READER_STALL_MS_MAX: number = 10 * 60_000;
 
-/** Once reads have held back a compaction for this long, those that still do are ended. */
+/** Once reads have blocked a compaction for this long, all reads that still block it are cancelled. */
 export const COMPACTION_HOLD_MS_MAX: number = 5 * 60_000;
 
-/** A read keeps up to this many bytes of pairs between computing the size of its response and sending it. Beyond it, it loads them as it sends them. */
+/**
+ * A read first computes the size of its response and then sends it. In between, it keeps up to this many bytes of
+ * key-value pairs in memory. A larger response is loaded again while it is sent.
+ */
 export const KEPT_BYTES_MAX: number = 8 * 1024 * 1024;
 
-/** The same for all reads together, unless a quarter of the memory budget is less. */
+/**
+ * The limit on key-value pairs that all reads together keep in memory until they are sent. A quarter of the memory
+ * budget applies instead if that is less.
+ */
 export const KEPT_BYTES_TOTAL_MAX: number = 64 * 1024 * 1024;
 
-/** Bytes of a response that is built in memory, such as the keys of a lease. */
+/** The maximum size of a response that is built entirely in memory, such as the list of a lease's keys. */
 export const RESPONSE_BYTES_MAX: number = 64 * 1024 * 1024;
 
-/** Bytes of a leader's entries that one turn takes in, more only by one message: they are written to the log at once. */
-export const MESSAGE_BYTES_PER_TURN_MAX: number = 16 * 1024 * 1024;
+/**
+ * The maximum total size of the leader's entries that a follower processes in one iteration of the Raft loop, and thus
+ * writes to the WAL at once. The last message may exceed it.
+ */
+export const MESSAGE_BYTES_PER_ITERATION_MAX: number = 16 * 1024 * 1024;

@@ -1,20 +1,31 @@
-/** Answers which revision the store had at a time: for whoever serves the question. */
+/**
+ * The interface for looking up which revision the store had at a given time. The server uses it to serve that query.
+ */
 
 export type RevisionAnswer =
-  /** The newest revision that was recorded at or before the time. What was written after the last record before it is not in it. */
+  /**
+   * The newest revision that was recorded at or before the requested time. Times are recorded at intervals, so writes
+   * between that record and the requested time are not included.
+   */
   | { readonly type: 'known'; readonly revision: number }
-  /** The time is before the first record. */
+  /** The requested time is before the first recorded time. */
   | { readonly type: 'unknown' }
   | { readonly type: 'future' }
-  /** The history of that time was compacted. */
+  /** The revision that was current at the requested time has been compacted. */
   | { readonly type: 'compacted' }
-  /** Times are to be recorded, but not all members know how to. */
+  /** Recording revision times is configured, but has not started because some member does not support it. */
   | { readonly type: 'waiting' }
   | { readonly type: 'off' };
 
 export interface RevisionSource {
-  /** As of all that was recorded before the call. Rejects with an `RpcError` as a linearizable read does. */
+  /**
+   * Looks up the revision at a time. The lookup is linearizable, so it sees every time recorded before the call, and
+   * rejects with the same `RpcError`s as a linearizable read.
+   */
   revisionAt(timeMs: number, signal: AbortSignal): Promise<RevisionAnswer>;
-  /** Rejects with an `RpcError` while access control is on, unless the token is that of a user. Absent: everybody may ask. */
+  /**
+   * Authorizes a lookup. While access control is enabled, it rejects with an `RpcError` unless the token belongs to a
+   * user. If the method is absent, any client may look up revisions.
+   */
   admit?(token: string | undefined): Promise<void>;
 }

@@ -1,20 +1,26 @@
-/** Tokens that prove by themselves who holds them, such as JSON Web Tokens: a port, as signing them takes a library. */
+/**
+ * The interface for issuing and verifying signed auth tokens, such as JSON Web Tokens. Signing needs a library, so the
+ * host process provides it.
+ */
 
-/** What a valid token says. */
+/** The claims in a signed token. */
 export interface TokenClaims {
   readonly user: string;
-  /** Of users and roles when the token was made. */
+  /** The auth revision (the version of users and roles) at the time when the token was issued. */
   readonly authRevision: number;
 }
 
 export interface VerifiedClaims extends TokenClaims {
-  /** Milliseconds since 1970; Infinity for a token that is valid for ever. */
+  /** The token's expiry time in milliseconds since the Unix epoch, or Infinity if it never expires. */
   readonly expiresMs: number;
 }
 
 export interface SignedTokens {
-  /** Rejects where this member can only verify: then it knows no private key. */
+  /** Issues a token with these claims. Rejects if this member has no private key and can only verify tokens. */
   issue(claims: TokenClaims): Promise<string>;
-  /** Resolves with undefined for what is no valid token now; never rejects. Asked once for a token that is used often. */
+  /**
+   * Resolves to a token's claims, or to undefined if the token is invalid or has expired. It never rejects. The member
+   * caches the result, so a frequently used token is verified only once.
+   */
   verify(token: string): Promise<VerifiedClaims | undefined>;
 }

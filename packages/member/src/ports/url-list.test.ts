@@ -20,7 +20,7 @@ describe('URL lists', () => {
     ]);
   });
 
-  // Each text was printed by etcd 3.7.1 for this value.
+  // Each expected text is what etcd 3.7.1 printed for that value.
   it.each([
     ['127.0.0.1:2379', 'parse "127.0.0.1:2379": first path segment in URL cannot contain colon'],
     ['%?', 'parse "%?": invalid URL escape "%"'],

@@ -1,4 +1,7 @@
-/** URL lists as etcd reads them (etcd v3.7.1 client/pkg/types/urls.go), with the texts of Go's URL parser. */
+/**
+ * Parses lists of URLs as etcd does (etcd v3.7.1 client/pkg/types/urls.go), with the same error texts as Go's URL
+ * parser.
+ */
 import { parsed, quote, refused } from './go-values.js';
 import type { Parsed } from './go-values.js';
 
@@ -7,37 +10,41 @@ export type UrlScheme = 'http' | 'https' | 'unix' | 'unixs';
 /** An address to listen on or to advertise. */
 export interface EtcdUrl {
   readonly scheme: UrlScheme;
-  /** Without brackets; empty for "all interfaces". For sockets of the file system the first part of the path. */
+  /**
+   * The host, without IPv6 brackets. Empty means all interfaces. For a Unix socket, it is the first part of the path.
+   */
   readonly host: string;
-  /** undefined for sockets of the file system. */
+  /** The TCP port, or undefined for a Unix socket. */
   readonly port: number | undefined;
-  /** For sockets of the file system: host and path together. Empty otherwise. */
+  /** The path of a Unix socket, which is the URL's host and path joined together. Empty for other URLs. */
   readonly socketPath: string;
-  /** As etcd prints it. */
+  /** The whole URL, formatted as etcd prints it. */
   readonly text: string;
 }
 
-/** Whether connections to this address are to be encrypted. */
+/** Returns whether connections to this URL use TLS. */
 export const isSecure = ({ scheme }: EtcdUrl): boolean => scheme === 'https' || scheme === 'unixs';
 
-const schemes: ReadonlySet<string> = new Set(['http', 'https', 'unix', 'unixs']);
+const SCHEMES: ReadonlySet<string> = new Set(['http', 'https', 'unix', 'unixs']);
 
 function isScheme(text: string): text is UrlScheme {
-  return schemes.has(text);
+  return SCHEMES.has(text);
 }
 
-/** What Go's net/url splits a URL into, as far as etcd looks at it. */
+/** The components into which Go's net/url splits a URL, limited to those that etcd uses. */
 interface GoUrl {
   readonly scheme: string;
-  /** With `user:password@` in front when there is one; etcd keeps it. */
+  /** The host and port, preceded by `user:password@` if the URL has it. etcd preserves that prefix. */
   readonly authority: string;
   readonly host: string;
   readonly path: string;
-  /** Query and fragment, which etcd keeps and does not use. */
+  /** The query and the fragment, which etcd preserves but does not use. */
   readonly tail: string;
 }
 
-/** Go's url.Parse for the URLs that appear on command lines; the reasons are Go's. */
+/**
+ * Parses a URL like Go's url.Parse, for the forms that appear on command lines. The error texts are the same as Go's.
+ */
 export function parseGoUrl(text: string): Parsed<GoUrl> {
   const fail = (why: string): Parsed<GoUrl> => refused(`parse ${quote(text)}: ${why}`);
   // eslint-disable-next-line no-control-regex -- Go refuses exactly these
@@ -50,11 +57,11 @@ export function parseGoUrl(text: string): Parsed<GoUrl> {
   if (scheme === '' && /^[^/?#]*:/.test(rest)) {
     return fail('first path segment in URL cannot contain colon');
   }
-  // Go calls this opaque and looks no further.
+  // Go treats a URL whose scheme is not followed by a slash as opaque, and does not parse it further.
   if (scheme !== '' && !rest.startsWith('/')) {
     return parsed({ scheme, authority: '', host: '', path: '', tail: rest });
   }
-  // Go looks into each part by itself, and not into the query.
+  // Go checks percent escapes in each component separately, and does not check the query.
   const badEscape = /%(?![0-9a-fA-F]{2})[^#]{0,2}/.exec(rest.replace(/\?[^#]*/, ''))?.[0];
   if (!rest.startsWith('//')) {
     if (badEscape !== undefined) return fail(`invalid URL escape ${quote(badEscape)}`);
@@ -85,7 +92,7 @@ function hostProblem(host: string): string | undefined {
   return undefined;
 }
 
-/** One item of a list. */
+/** Parses and validates one URL of a list. */
 export function parseEtcdUrl(item: string): Parsed<EtcdUrl> {
   const url = parseGoUrl(item);
   if (!url.ok) return url;
@@ -105,7 +112,10 @@ export function parseEtcdUrl(item: string): Parsed<EtcdUrl> {
   return parsed({ scheme, host: name, port, socketPath: '', text });
 }
 
-/** A comma list: blanks around items are cut, duplicates dropped, the rest sorted by text. */
+/**
+ * Parses a comma-separated list of URLs. Whitespace around items is trimmed, duplicates are dropped, and the result is
+ * sorted by text.
+ */
 export function parseUrlList(list: string): Parsed<readonly EtcdUrl[]> {
   const found = new Map<string, EtcdUrl>();
   for (const item of list.split(',')) {

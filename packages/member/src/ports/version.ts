@@ -1,7 +1,10 @@
-/** What we say to be: the release of etcd whose API and files these are. */
+/**
+ * The version numbers that a member reports. They are those of the etcd release whose API and file formats it
+ * implements.
+ */
 
-/** `etcd --version`, `Status.version`, `/version`. */
+/** The version that `etcd --version`, `Status.version` and `/version` report. */
 export const SERVER_VERSION = '3.7.1';
 
-/** The feature level of a cluster of such members, and of what they store. */
+/** The cluster version and storage version of a cluster in which all members run this release. */
 export const FEATURE_VERSION = '3.7.0';

@@ -1,4 +1,4 @@
-/** The hand-written reader and writer against the generated codecs, and against bytes that are no message. */
+/** Compares the hand-written protobuf reader and writer with the generated codecs, on valid and on malformed input. */
 import { PutRequest, RangeRequest, TxnRequest } from '@kv/proto';
 import { InternalRaftRequest } from '@kv/proto/internal';
 
@@ -115,7 +115,7 @@ describe('requests', () => {
         return false;
       }
     };
-    // Bytes that are often tags, lengths and ends of groups, so that many of the messages are nearly right.
+    // Favour bytes that are valid tags, lengths and group ends, so that many of the messages are nearly valid.
     const byte = fc.oneof(fc.nat({ max: 255 }), fc.nat({ max: 0x2f }), fc.constantFrom(0x80, 0xff));
     fc.assert(
       fc.property(fc.array(byte, { maxLength: 40 }), (garbage) => {

@@ -1,4 +1,7 @@
-/** How far this member has applied the log, and who waits for it to get somewhere. */
+/**
+ * Tracks the index of the last log entry that this member has applied, and notifies callers that are waiting for a
+ * given index.
+ */
 import type { LogIndex, Term } from '@kv/raft';
 import { invariant } from '@kv/wire';
 
@@ -10,7 +13,10 @@ interface IndexWaiter {
 export class AppliedIndex {
   #index: LogIndex;
   #term: Term;
-  /** Usually a few, because readers wait in batches. Requests with a fresh token wait one by one, so removal must be cheap. */
+  /**
+   * The callers that are waiting for an index. There are usually few, because reads wait in batches. Requests with a
+   * newly issued auth token wait individually, though, so this is a set to make removal cheap.
+   */
   readonly #waiters = new Set<IndexWaiter>();
 
   constructor(index: LogIndex, term: Term) {
@@ -22,12 +28,15 @@ export class AppliedIndex {
     return this.#index;
   }
 
-  /** The term of the newest applied entry: what response headers show. */
+  /** The term of the last applied entry. Response headers report it as the Raft term. */
   get term(): Term {
     return this.#term;
   }
 
-  /** Calls back once everything up to `index` is applied: at once if it is. Returns how to stop waiting. */
+  /**
+   * Calls `reached` once all entries up to `index` have been applied, synchronously if they already are. Returns a
+   * function that cancels the wait.
+   */
   whenReached(index: LogIndex, reached: () => void): () => void {
     if (index <= this.#index) {
       reached();

@@ -1,8 +1,9 @@
 /**
- * Applies committed entries in order, a bounded amount of work per event-loop iteration.
+ * Applies committed entries in order, and limits how much of that work is done in one event-loop iteration.
  *
- * Nearly always, everything is applied inside `add`. An entry that compares or deletes very many keys takes several iterations, and later
- * entries wait here for it. Raft runs meanwhile, so the leader sends its heartbeats and the followers acknowledge them.
+ * Nearly always, all entries are applied synchronously inside `add`. An entry that compares or deletes very many keys
+ * takes several iterations, and later entries wait in this queue. Raft keeps running in the meantime, so a long entry
+ * does not stop heartbeats and cause an election.
  */
 import { WorkMeter } from '@kv/mvcc';
 import type { MvccStore, Steps } from '@kv/mvcc';
@@ -15,24 +16,32 @@ export interface ApplyQueuePorts {
   readonly applier: Applier;
   readonly store: Pick<MvccStore, 'gate'>;
   readonly clock: Clock;
-  /** A batch has been applied. `entries` may begin with some that had been applied before a restart. */
+  /**
+   * Called after a batch has been applied. `entries` may start with entries that were skipped because they had been
+   * applied before a restart.
+   */
   readonly applied: (batch: AppliedBatch, entries: readonly Entry[], tookMs: number) => void;
-  /** All entries of one `add` have been applied. */
+  /** Called when all entries that were passed to one call of `add` have been applied. */
   readonly completed: (response: StorageApply['response']) => void;
-  /** Runs a later step, unless the loop has ended. An error in it ends the member. */
+  /**
+   * Runs a deferred step of the queue, unless the Raft loop has stopped. An error in the step is fatal to the member.
+   */
   readonly resume: (step: () => void) => void;
 }
 
-/** The estimated cost of a batch, apart from its entries. */
+/** The estimated fixed cost of applying a batch, in microseconds, excluding the cost of its entries. */
 const BATCH_US = 20;
 
 export class ApplyQueue {
   readonly #ports: ApplyQueuePorts;
   readonly #meter = new WorkMeter();
   readonly #queue: StorageApply[] = [];
-  /** The next entry of the first element of the queue. */
+  /** The position of the next entry to apply within the first element of `#queue`. */
   #position = 0;
-  /** The steps of the entry at `#position`, if it needs any. */
+  /**
+   * The remaining steps of the entry at `#position`, if applying that entry takes several event-loop iterations (a
+   * "long entry").
+   */
   #long: Steps<AppliedBatch> | undefined;
   #longSteps = 0;
   #startedMs = 0;
@@ -42,7 +51,7 @@ export class ApplyQueue {
     this.#ports = ports;
   }
 
-  /** Whether a later step is due. */
+  /** Whether entries are still waiting, so that another step has been scheduled. */
   get isBusy(): boolean {
     return this.#isBusy;
   }
@@ -52,19 +61,25 @@ export class ApplyQueue {
     if (!this.#isBusy) this.#step();
   }
 
-  /** Applies everything now, however long that takes. */
+  /** Applies all queued entries synchronously, however long that takes. */
   finish(): void {
     this.#meter.refill(Infinity);
     while (this.#queue.length > 0) this.#advance();
   }
 
-  /** Completes an entry that is half written, so that the store can be closed cleanly. */
+  /**
+   * Finishes applying a long entry whose changes are partly written to the store, so that the store can be closed
+   * cleanly.
+   */
   finishWrite(): void {
     this.#meter.refill(Infinity);
     while (this.#ports.applier.isWriting) this.#advance();
   }
 
-  /** Drops what is left. An entry that is half written is rolled back, after which the store can only be closed. */
+  /**
+   * Discards the queued entries. An entry whose changes are partly written to the store is rolled back, after which the
+   * store can only be closed.
+   */
   close(): void {
     this.#ports.applier.abandon();
     this.#long = undefined;
@@ -89,13 +104,16 @@ export class ApplyQueue {
         this.#step();
       });
     };
-    // After a large write, the store's gate stays closed for seconds. Waiting for it here, and not in the loop, keeps Raft running.
+    // After a large write, the store can apply backpressure for seconds. Waiting for it here, and not in the Raft loop,
+    // keeps Raft running.
     const gate = this.#long === undefined ? store.gate() : undefined;
     if (gate === undefined) clock.soon(proceed);
     else void gate.then(proceed);
   }
 
-  /** Returns false if the rest must wait for a later step. */
+  /**
+   * Does the next piece of queued work. Returns false if the remaining work must wait for a later event-loop iteration.
+   */
   #advance(): boolean {
     const [work] = this.#queue;
     if (work === undefined) return true;
@@ -123,7 +141,8 @@ export class ApplyQueue {
   }
 
   #advanceLong(long: Steps<AppliedBatch>, entries: readonly Entry[]): boolean {
-    // A write that pauses costs watchers a read of history, so an entry does not start with a meter that is nearly spent.
+    // Do not start a long entry when this step's time budget is mostly used up. The entry might then pause
+    // unnecessarily, and a write that pauses forces watchers to read its events back from the store.
     if (this.#longSteps === 0 && this.#meter.leftUs < APPLY_STEP_US / 2) return false;
     this.#longSteps++;
     const step = long.next();

@@ -1,4 +1,4 @@
-/** Whom this member is connected to. */
+/** Reports which other members this member is connected to. */
 import type { Membership } from '../state/membership.js';
 import type { MemberId } from '../ports/ids.js';
 import type { PeerTransport } from '../ports/peer-transport.js';
@@ -19,13 +19,16 @@ export class Connectivity {
     this.#peers = peers;
   }
 
-  /** Other members that are reached now. */
+  /** Returns the number of other members that are currently connected. */
   connectedCount(): number {
     const others = this.#membership.others(this.#self);
     return others.filter(({ id }) => this.#peers.connectedSinceMs(id) !== undefined).length;
   }
 
-  /** Whether this member has been connected since then to whom it needs: as leader to a quorum, else to its leader. */
+  /**
+   * Returns whether this member has had the connections that a proposal needs, without interruption since `startedMs`.
+   * A leader needs a quorum of voters, and a follower needs its leader. The result is true if no leader is known.
+   */
   connectedSince(
     startedMs: number,
     leadership: Pick<Leadership, 'leaderId' | 'isLeader'>,

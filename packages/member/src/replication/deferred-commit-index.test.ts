@@ -1,4 +1,7 @@
-/** What only tells how far is committed waits for the entries that tell it too, and never for longer. */
+/**
+ * Checks that a message that only announces the commit index is delayed while entries are about to follow, and no
+ * longer than that.
+ */
 import { toIndex, toTerm, type Entry, type LogIndex, type Message } from '@kv/raft';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { MemberId } from '../ports/ids.js';
@@ -38,15 +41,15 @@ beforeEach(() => {
 describe('a message that only tells how far is committed', () => {
   it('is sent at once when no entries are about to follow', () => {
     const told = append(a, toIndex(6));
-    expect(news.sift([told], false)).toEqual([told]);
+    expect(news.filter([told], false)).toEqual([told]);
     expect(news.due(false)).toEqual([]);
   });
 
   it('is held while entries are about to follow, the newest for each member, and released in the end', () => {
     const newest = append(a, toIndex(7));
     const other = append(b, toIndex(6));
-    expect(news.sift([append(a, toIndex(6)), other], true)).toEqual([]);
-    expect(news.sift([newest], true)).toEqual([]);
+    expect(news.filter([append(a, toIndex(6)), other], true)).toEqual([]);
+    expect(news.filter([newest], true)).toEqual([]);
     expect(news.isHeld).toBe(true);
     expect(news.due(false)).toEqual([newest, other]);
     expect(news.isHeld).toBe(false);
@@ -55,53 +58,53 @@ describe('a message that only tells how far is committed', () => {
   it('is not sent at all once entries went to the member, and is to the others', async () => {
     const other = append(b, toIndex(6));
     const entries = append(a, toIndex(6), [entry]);
-    news.sift([append(a, toIndex(6)), other], true);
-    expect(news.sift([entries], true)).toEqual([entries]);
+    news.filter([append(a, toIndex(6)), other], true);
+    expect(news.filter([entries], true)).toEqual([entries]);
     await clock.advance(HOLD_MS);
     expect(news.due(false)).toEqual([other]);
   });
 
   it('does not come after a newer one that was sent', () => {
     const newer = append(a, toIndex(7));
-    news.sift([append(a, toIndex(6))], true);
-    expect(news.sift([newer], false)).toEqual([newer]);
+    news.filter([append(a, toIndex(6))], true);
+    expect(news.filter([newer], false)).toEqual([newer]);
     expect(news.due(false)).toEqual([]);
   });
 
   it('holds up nothing else: entries, heartbeats', () => {
     const entries = append(a, toIndex(6), [entry]);
-    expect(news.sift([heartbeat, entries], true)).toEqual([heartbeat, entries]);
+    expect(news.filter([heartbeat, entries], true)).toEqual([heartbeat, entries]);
   });
 });
 
 describe('when entries have followed soon', () => {
   beforeEach(() => {
-    news.sift([append(a, toIndex(6))], false);
-    news.sift([append(a, toIndex(6), [entry])], false);
+    news.filter([append(a, toIndex(6))], false);
+    news.filter([append(a, toIndex(6), [entry])], false);
   });
 
   it('it is held a little for the next ones, and they make it needless', async () => {
-    expect(news.sift([append(a, toIndex(7))], false)).toEqual([]);
+    expect(news.filter([append(a, toIndex(7))], false)).toEqual([]);
     const next = append(a, toIndex(7), [entry]);
-    expect(news.sift([next], false)).toEqual([next]);
+    expect(news.filter([next], false)).toEqual([next]);
     await clock.advance(HOLD_MS);
     expect([woken, news.due(false)]).toEqual([0, []]);
   });
 
   it('it is sent when none come in time, and so are the following ones at once', async () => {
     const [last, later] = [append(a, toIndex(7)), append(a, toIndex(8))];
-    news.sift([last], false);
+    news.filter([last], false);
     expect(news.due(false)).toEqual([]);
     await clock.advance(HOLD_MS);
     expect([woken, news.due(false)]).toEqual([1, [last]]);
-    expect(news.sift([later], false)).toEqual([later]);
+    expect(news.filter([later], false)).toEqual([later]);
   });
 
   it('it is not held for a follower whose own callers wait', () => {
     news.awaitedBy(a);
     const [told, other] = [append(a, toIndex(7)), append(b, toIndex(7))];
-    expect(news.sift([told, other], false)).toEqual([told]);
-    // What they waited for has come: the next one can wait again.
-    expect(news.sift([append(a, toIndex(8))], false)).toEqual([]);
+    expect(news.filter([told, other], false)).toEqual([told]);
+    // The follower's clients have their commit index now, so the next announcement can be delayed again.
+    expect(news.filter([append(a, toIndex(8))], false)).toEqual([]);
   });
 });

@@ -1,9 +1,14 @@
 /**
- * Holds back a leader's messages that tell nothing but how far is committed, while entries are about to follow: these tell that as
- * well, and cost no message and no answer of their own. Entries are about to follow while proposals wait for the log's sync, and for
- * {@link HOLD_MS} while they came that soon before: a lone writer sends its next request once it has the answer to the last.
+ * Delays the leader's empty MsgApp messages, which only announce a new commit index, when more entries are about to be
+ * sent. The MsgApp with those entries carries the commit index too, which saves a message and its response. Delaying is
+ * safe, because Raft tolerates any delay or loss of messages.
  *
- * Not held beyond the sync is what a follower has callers waiting for: it has forwarded a proposal, or asks how far to read.
+ * Entries are expected in two cases. First, proposals are waiting for the current WAL sync. Second, the previous commit
+ * announcement was followed by entries within {@link HOLD_MS}, which is typical of a single client that sends each
+ * write as soon as it has the last response.
+ *
+ * The second case does not apply to a follower that has forwarded a proposal or requested a read index, because its
+ * clients are waiting for the commit index.
  */
 import type { Message } from '@kv/raft';
 import type { Clock, Timer } from '../ports/clock.js';
@@ -11,7 +16,10 @@ import type { MemberId } from '../ports/ids.js';
 
 type Append = Extract<Message, { readonly type: 'MsgApp' }>;
 
-/** Watchers and readers of followers see the last of several writes later by this. */
+/**
+ * How long a commit announcement is delayed in the expectation of another write. Watchers and serializable reads on
+ * followers see the last write of a series this much later.
+ */
 export const HOLD_MS = 1;
 
 const NONE: readonly Message[] = [];
@@ -19,42 +27,48 @@ const NONE: readonly Message[] = [];
 export class DeferredCommitIndex {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'after'>;
   readonly #wake: () => void;
-  /** The newest for each member. */
+  /** The newest delayed empty MsgApp for each follower. */
   readonly #held = new Map<Append['to'], Append>();
-  /** Whether anything is. A field, as the loop looks at it in every turn. */
+  /**
+   * Whether any message is being delayed. This is cached in a field because the Raft loop checks it in every iteration.
+   */
   isHeld = false;
-  /** Since when. */
+  /** The monotonic time at which the current delay began. */
   #heldMs = 0;
-  /** When a message that tells nothing else was seen last. */
-  #toldMs = -Infinity;
-  /** After the last such message, entries came within {@link HOLD_MS}. */
+  /** The monotonic time at which Raft last produced an empty MsgApp. */
+  #announcedMs = -Infinity;
+  /**
+   * Whether the last MsgApp with entries came within {@link HOLD_MS} after an empty one. If so, the next entries are
+   * expected just as soon.
+   */
   #isFollowedSoon = false;
-  /** Followers with callers that wait for what is committed. */
+  /** The followers whose clients are waiting for the commit index to advance. */
   readonly #awaiting = new Set<Append['to']>();
   #timer: Timer | undefined;
 
-  /** `wake`: `due` is to be asked again. */
+  /** `wake` is called when a delay has expired. The Raft loop must then call `due` again. */
   constructor(clock: Pick<Clock, 'monotonicMs' | 'after'>, wake: () => void) {
     this.#clock = clock;
     this.#wake = wake;
   }
 
   /**
-   * What of `messages` is sent now, with what was held and is due. What is held for a member that is sent entries is dropped: they
-   * tell more.
+   * Returns the messages to send now: all except the empty MsgApps that are delayed, plus earlier ones whose delay has
+   * ended. A delayed message is dropped when its follower is sent entries, because their MsgApp carries a commit index
+   * that is at least as new.
    */
-  sift(messages: readonly Message[], entriesFollow: boolean): readonly Message[] {
+  filter(messages: readonly Message[], entriesFollow: boolean): readonly Message[] {
     const sent: Message[] = [];
     const nowMs = this.#clock.monotonicMs();
     for (const message of messages) {
       if (message.type !== 'MsgApp') sent.push(message);
       else if (message.entries.length === 0) {
         if (!this.isHeld) this.#heldMs = nowMs;
-        this.#toldMs = nowMs;
+        this.#announcedMs = nowMs;
         this.#held.set(message.to, message);
         this.isHeld = true;
       } else {
-        this.#isFollowedSoon = nowMs - this.#toldMs <= HOLD_MS;
+        this.#isFollowedSoon = nowMs - this.#announcedMs <= HOLD_MS;
         this.#held.delete(message.to);
         sent.push(message);
       }
@@ -64,14 +78,17 @@ export class DeferredCommitIndex {
     return sent;
   }
 
-  /** Callers of this follower wait for what is committed now, or for what it has just proposed. */
+  /**
+   * Records that this follower has forwarded a proposal or requested a read index, so its clients are waiting for the
+   * commit index.
+   */
   awaitedBy(member: MemberId): void {
     this.#awaiting.add(member);
   }
 
   /**
-   * What is held no longer. `entriesFollow`: proposals wait for the sync under way, so all is, and this is asked again when that has
-   * ended.
+   * Removes and returns the delayed messages that must be sent now. `entriesFollow` means that proposals are waiting
+   * for the current WAL sync. All messages then stay delayed, and the Raft loop calls this again after the sync.
    */
   due(entriesFollow: boolean): readonly Message[] {
     if (!this.isHeld || entriesFollow) return NONE;
@@ -79,7 +96,7 @@ export class DeferredCommitIndex {
     const due: Message[] = [];
     for (const [to, message] of this.#held) {
       if (this.#isFollowedSoon && !this.#awaiting.has(to)) continue;
-      // All that was sent to it is committed: its callers have what they waited for.
+      // All entries that were sent to this follower are committed, so its clients have nothing more to wait for.
       if (message.commit >= message.index) this.#awaiting.delete(to);
       this.#held.delete(to);
       due.push(message);
@@ -89,12 +106,15 @@ export class DeferredCommitIndex {
     return due;
   }
 
-  /** Wakes nobody any more. */
+  /** Cancels the timer, so that `wake` is not called any more. */
   close(): void {
     this.#timer?.cancel();
   }
 
-  /** It runs on when entries were sent before its end, and finds nothing then: that costs less than to end it with each. */
+  /**
+   * Starts the timer that ends the delay. The timer is not cancelled when entries are sent first: letting it fire with
+   * nothing to do is cheaper than cancelling it on every write.
+   */
   #startTimer(): void {
     this.#timer ??= this.#clock.after(HOLD_MS, () => {
       this.#timer = undefined;

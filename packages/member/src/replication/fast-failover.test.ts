@@ -1,6 +1,6 @@
 /**
- * Who forgets a leader whose process is gone, and who stands for election when. Method: a node that only keeps count, and a clock
- * that the test turns.
+ * Checks which members forget a leader whose process is gone, and when each of them campaigns. The tests use a fake
+ * Raft node that only counts calls, and a fake clock.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { toTerm } from '@kv/raft';
@@ -33,11 +33,17 @@ beforeEach(() => {
 
 function follower(id: MemberId, leader: MemberId): Changing<ForgettingNode> {
   const config = {
-    ...{ voters: [C, A, B], votersOutgoing: [], learners: [D] },
-    ...{ learnersNext: [], autoLeave: false },
+    voters: [C, A, B],
+    votersOutgoing: [],
+    learners: [D],
+    learnersNext: [],
+    autoLeave: false,
   };
   const node: Changing<ForgettingNode> = {
-    ...{ id, leader, term: toTerm(5), role: 'follower' },
+    id,
+    leader,
+    term: toTerm(5),
+    role: 'follower',
     status: () => ({ config }) as unknown as ReturnType<ForgettingNode['status']>,
     forgetLeader: () => {
       forgotten += 1;
@@ -63,14 +69,16 @@ function fastFailover(node: ForgettingNode, preVote = true): FastFailover {
     },
     wake: () => {
       clock.soon(() => {
-        lost.turn(node);
+        lost.run(node);
       });
     },
   });
   return lost;
 }
 
-/** How long after the refusal it campaigns; undefined if it does not. */
+/**
+ * Returns how many milliseconds after the leader refuses connections the node campaigns, or undefined if it never does.
+ */
 async function campaignMs(node: ForgettingNode, refused: MemberId): Promise<number | undefined> {
   fastFailover(node).peerRefused(refused);
   await clock.settle();
@@ -91,15 +99,20 @@ describe('a follower whose leader refuses', () => {
     const node = follower(id, leader);
     expect(await campaignMs(node, leader)).toBe(ms);
     expect(campaigns).toBe(1);
-    // Once more, for those who had not heard of it; then it is left to the election timeout.
+    // The member campaigns once more, for peers that had not noticed the loss yet. After that it relies on the election
+    // timeout.
     await clock.advance(HEARTBEAT_MS / 2);
     expect(campaigns).toBe(2);
     await clock.advance(5000);
     expect([forgotten, campaigns]).toEqual([1, 2]);
     expect(lines).toMatchObject([
       {
-        ...{ level: 'info', message: LOST_LEADER, term: 5 },
-        ...{ 'local-member-id': id, 'lost-leader-id': leader, 'campaigns-after': `${ms}ms` },
+        level: 'info',
+        message: LOST_LEADER,
+        term: 5,
+        'local-member-id': id,
+        'lost-leader-id': leader,
+        'campaigns-after': `${ms}ms`,
       },
     ]);
   });
@@ -173,7 +186,7 @@ describe('while it waits for its turn', () => {
     const lost = fastFailover(follower(C, A));
     lost.peerRefused(A);
     await clock.advance(HEARTBEAT_MS - 10);
-    lost.otherStands();
+    lost.peerCampaigns();
     await clock.advance(HEARTBEAT_MS - 10);
     expect(campaigns).toBe(0);
     await clock.advance(10);

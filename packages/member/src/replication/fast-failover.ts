@@ -1,37 +1,42 @@
 /**
- * A leader whose process is gone, or that was removed from the cluster, is replaced at once, not after an election timeout: its
- * followers forget it, so that they grant pre-votes, and stand for election one after the other.
+ * Replaces a leader immediately, without an election timeout, when its process is gone or it was removed from the
+ * cluster. Each follower forgets the leader, which lets it grant pre-votes, and the voters campaign one after another.
  *
  * ```
- *   refused, removed ──▶ a turn of the loop: forget ──▶ rank x heartbeat interval ──▶ a turn: campaign, if still without a leader in this term
+ *   leader refuses connections or is removed ──▶ forget it ──▶ wait rank × heartbeat interval ──▶ campaign
  * ```
  *
- * The last one who hears of the loss finds that all others have forgotten the leader, too: so one of the campaigns succeeds, in
- * whatever order they hear of it. Each is repeated once, for those who have heard of it just afterwards; who hears that another one
- * stands waits for a heartbeat interval more, so that they do not split the vote.
+ * Followers notice the loss at different times, and one that has not noticed yet refuses pre-votes. But the last
+ * follower to notice finds that all others have forgotten the leader, so its campaign can succeed whatever the order.
+ * Each member campaigns a second time, for peers that noticed just after its first attempt. A member that receives a
+ * pre-vote request waits another heartbeat interval, so that the vote is not split.
  *
- * Nothing depends on whether the leader is really gone: whoever still hears it refuses the pre-vote (thesis §9.6, §4.2.3), and one
- * who hears it again follows it. Source: `ForgetLeader` of etcd-io/raft, node.go.
+ * This is safe even if the leader is alive. Forgetting changes neither the term nor the vote. Members that still
+ * receive heartbeats refuse the pre-vote (Raft thesis §9.6, §4.2.3), and a member that has forgotten the leader follows
+ * it again at its next message. See `ForgetLeader` in node.go of etcd-io/raft.
  */
 import type { RawNode, Term } from '@kv/raft';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { MemberId } from '../ports/ids.js';
 import type { Logger } from '../ports/logger.js';
 
-const NOBODY = 0n as MemberId;
+const NO_LEADER = 0n as MemberId;
 
-/** What operators find in the log, and the simulator counts. */
+/** The log messages for a fast failover. Operators search for them, and the simulator counts them. */
 export const LOST_LEADER = 'lost the leader: nothing listens at its peer URLs any more';
 
 export const REMOVED_LEADER = 'lost the leader: it was removed from the cluster';
 
 export interface FastFailoverParts {
-  /** Without pre-votes a campaign disturbs those who still hear the leader: then nothing is done. */
+  /**
+   * Whether Raft's pre-vote is enabled. Without it, a campaign would raise the term and depose a leader that is still
+   * alive, so fast failover is turned off.
+   */
   readonly preVote: boolean;
   readonly heartbeatIntervalMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** A turn of the loop is to come soon. */
+  /** Schedules an iteration of the Raft loop. */
   readonly wake: () => void;
 }
 
@@ -40,53 +45,70 @@ export type ForgettingNode = Pick<
   'id' | 'term' | 'leader' | 'role' | 'status' | 'forgetLeader' | 'campaign'
 >;
 
-/** How often a member stands. */
+/**
+ * The number of times that a member campaigns after losing its leader, before it falls back to the election timeout.
+ */
 const CAMPAIGNS_MAX = 2;
 
-/** This member is to stand for election, unless things change before. */
+/** A planned campaign. It is abandoned if a leader appears or the term changes first. */
 interface Candidacy {
-  /** In which the leader was forgotten. */
+  /** The term in which this member forgot its leader. */
   readonly term: Term;
   campaignsLeft: number;
-  /** Undefined once the wait is over. */
+  /** The timer that delays the next campaign. Undefined once the campaign is due. */
   wait: Timer | undefined;
 }
 
 export class FastFailover {
   readonly #parts: FastFailoverParts;
-  /** Peers that are gone, with what is said of it, and that no turn has looked at. */
+  /** The peers that were reported as gone since the last call of `run`, each with the message to log. */
   readonly #gone = new Map<MemberId, string>();
   #candidacy: Candidacy | undefined;
-  /** Whether the next turn of the loop is to call `turn`. A field, as each turn looks at it. */
+  /**
+   * Whether the Raft loop must call `run` in its next iteration. This is a plain field because the loop checks it in
+   * every iteration.
+   */
   isDue = false;
 
   constructor(parts: FastFailoverParts) {
     this.#parts = parts;
   }
 
-  /** As `PeerReceiver.peerRefused`. */
+  /**
+   * Reports that all streams to a peer have ended and that all its addresses refuse connections. See
+   * `PeerReceiver.peerRefused`.
+   */
   peerRefused(id: MemberId): void {
     this.#add(id, LOST_LEADER);
   }
 
-  /** This member has applied that the peer is none any more: what is passed on to it from now on is lost. */
+  /**
+   * Reports that this member has applied the removal of a peer. If the peer was the leader, proposals that are
+   * forwarded to it from now on would be lost.
+   */
   peerRemoved(id: MemberId): void {
     this.#add(id, REMOVED_LEADER);
   }
 
-  /** A turn of the loop, in which all that had come of the peers was taken in. */
-  turn(node: ForgettingNode): void {
+  /**
+   * Forgets the leader if it was reported as gone, and campaigns if a campaign is due. The Raft loop calls this only
+   * after it has processed all queued peer messages.
+   */
+  run(node: ForgettingNode): void {
     this.isDue = false;
     for (const [id, why] of this.#gone) {
       if (node.role === 'follower' && node.leader === id) this.#forget(node, id, why);
     }
     this.#gone.clear();
     const candidacy = this.#candidacy;
-    if (candidacy !== undefined && candidacy.wait === undefined) this.#stand(node, candidacy);
+    if (candidacy !== undefined && candidacy.wait === undefined) this.#campaign(node, candidacy);
   }
 
-  /** Another member asks for a pre-vote: it is given the time to win. */
-  otherStands(): void {
+  /**
+   * Called when another member requests a pre-vote. Postpones this member's own campaign by a heartbeat interval, so
+   * that the two do not split the vote.
+   */
+  peerCampaigns(): void {
     if (this.#candidacy?.wait === undefined) return;
     this.#candidacy.wait.cancel();
     this.#wait(this.#candidacy, this.#parts.heartbeatIntervalMs);
@@ -121,11 +143,13 @@ export class FastFailover {
     if (waitMs > 0) this.#wait(this.#candidacy, waitMs);
   }
 
-  /** Does nothing when somebody leads by now, or when this member has voted for somebody. */
-  #stand(node: ForgettingNode, candidacy: Candidacy): void {
+  /**
+   * Starts a campaign, unless a leader is known by now or an election has already moved this member to a later term.
+   */
+  #campaign(node: ForgettingNode, candidacy: Candidacy): void {
     const isOpen = node.role === 'follower' || node.role === 'preCandidate';
     candidacy.campaignsLeft -= 1;
-    if (!isOpen || node.leader !== NOBODY || node.term !== candidacy.term) {
+    if (!isOpen || node.leader !== NO_LEADER || node.term !== candidacy.term) {
       this.#candidacy = undefined;
       return;
     }
@@ -147,7 +171,10 @@ export class FastFailover {
   }
 }
 
-/** The place among the voters, by id, that are left without this leader; undefined for who is no voter. */
+/**
+ * Returns this member's position among the voters other than the lost leader, ordered by id. Returns undefined if this
+ * member is not a voter.
+ */
 function rankOf(node: ForgettingNode, leader: MemberId): number | undefined {
   const { voters, votersOutgoing } = node.status().config;
   const others = new Set([...voters, ...votersOutgoing]);

@@ -1,4 +1,4 @@
-/** When a heartbeat counts as late, and what is said of it. */
+/** Checks when a heartbeat counts as late, and what is logged about it. */
 import type { Message } from '@kv/raft';
 import { expect, it } from 'vitest';
 import type { MemberId } from '../ports/ids.js';

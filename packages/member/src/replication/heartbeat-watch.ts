@@ -1,6 +1,6 @@
 /**
- * Notices heartbeats of a leader that leave late, which its followers take for silence: its disk or its thread is overloaded
- * (etcd v3.7.1 server/etcdserver/raft.go, processMessages, and pkg/contention).
+ * Logs a warning when the leader sends a heartbeat late, which means that its disk or main thread is overloaded and
+ * that followers may start an election (etcd v3.7.1 server/etcdserver/raft.go, processMessages, and pkg/contention).
  */
 import type { Message } from '@kv/raft';
 import type { Clock } from '../ports/clock.js';
@@ -11,7 +11,9 @@ import type { Logger } from '../ports/logger.js';
 import type { PeerTransport } from '../ports/peer-transport.js';
 import type { ReplicaMetrics } from './replica-metrics.js';
 
-/** Intervals between two heartbeats to one member, above which the second is late. */
+/**
+ * A heartbeat is late if more than this many heartbeat intervals have passed since the previous one to the same member.
+ */
 const INTERVALS_MAX = 2;
 
 export interface HeartbeatPorts {
@@ -23,7 +25,7 @@ export interface HeartbeatPorts {
 export class HeartbeatWatch {
   readonly #intervalMs: number;
   readonly #ports: HeartbeatPorts;
-  /** When the last heartbeat to each member left. */
+  /** The monotonic time at which the last heartbeat was sent to each member. */
   readonly #sentMs = new Map<MemberId, number>();
 
   constructor(intervalMs: number, ports: HeartbeatPorts) {
@@ -31,13 +33,13 @@ export class HeartbeatWatch {
     this.#ports = ports;
   }
 
-  /** These leave now. */
+  /** Checks the heartbeats among these messages, which are about to be sent. */
   sending(messages: readonly Message[]): void {
     for (const { type, to } of messages) if (type === 'MsgHeartbeat') this.#sendingTo(to);
   }
 
-  /** Sees what goes to `peers` before they do. */
-  before(peers: Pick<PeerTransport, 'send'>): Pick<PeerTransport, 'send'> {
+  /** Wraps a transport so that all outgoing messages are checked for late heartbeats before they are sent. */
+  wrap(peers: Pick<PeerTransport, 'send'>): Pick<PeerTransport, 'send'> {
     return {
       send: (messages) => {
         this.sending(messages);
@@ -46,7 +48,10 @@ export class HeartbeatWatch {
     };
   }
 
-  /** Leader or role has changed: what was sent before says nothing of what is sent now. */
+  /**
+   * Forgets the send times. Called when the leader or this member's role changes, since a gap between two periods of
+   * leadership is not a late heartbeat.
+   */
   reset(): void {
     this.#sentMs.clear();
   }
@@ -72,7 +77,7 @@ export class HeartbeatWatch {
   }
 }
 
-/** To the microsecond, as Go prints it. */
+/** Formats a duration as Go does, rounded to microseconds. */
 function durationText(ms: number): string {
   return formatDuration(BigInt(Math.round(ms * 1000)) * 1000n);
 }

@@ -1,10 +1,10 @@
-/** How much of what waits one turn takes. */
+/** Checks the inbox's size limits, and how much one iteration of the Raft loop takes from it. */
 import { toIndex, toTerm, type Message } from '@kv/raft';
 import { expect, it } from 'vitest';
 import {
   INBOX_MESSAGE_BYTES_MAX,
   INBOX_MESSAGES_MAX,
-  MESSAGE_BYTES_PER_TURN_MAX,
+  MESSAGE_BYTES_PER_ITERATION_MAX,
 } from '../ports/request-limits.js';
 import { Inbox } from './inbox.js';
 
@@ -16,7 +16,7 @@ const append = (bytes: number, type: 'MsgApp' | 'MsgProp' = 'MsgApp'): Message =
 
 it("a leader's entries that gathered while the disk hung are taken in pieces, in order, none left out", () => {
   const inbox = new Inbox();
-  const sent = Array.from({ length: 10 }, () => append(MESSAGE_BYTES_PER_TURN_MAX / 4));
+  const sent = Array.from({ length: 10 }, () => append(MESSAGE_BYTES_PER_ITERATION_MAX / 4));
   for (const message of sent) inbox.addMessage(message);
   const turns: (readonly Message[])[] = [];
   while (inbox.hasMessages) turns.push(inbox.takeMessages());
@@ -26,7 +26,7 @@ it("a leader's entries that gathered while the disk hung are taken in pieces, in
 
 it('one message is taken, whatever its size, and small ones all at once', () => {
   const inbox = new Inbox();
-  inbox.addMessage(append(2 * MESSAGE_BYTES_PER_TURN_MAX));
+  inbox.addMessage(append(2 * MESSAGE_BYTES_PER_ITERATION_MAX));
   expect(inbox.takeMessages()).toHaveLength(1);
   for (let n = 0; n < 1000; n++) inbox.addMessage(append(10));
   expect(inbox.takeMessages()).toHaveLength(1000);
@@ -40,7 +40,7 @@ it.each(['MsgApp', 'MsgProp'] as const)(
     const quarter = INBOX_MESSAGE_BYTES_MAX / 4;
     const taken = Array.from({ length: 6 }, () => inbox.addMessage(append(quarter - 1000, type)));
     expect(taken).toEqual([true, true, true, true, false, false]);
-    // What is small still finds room: heartbeats and votes say who leads.
+    // Small messages still fit, so heartbeats and votes get through and leadership is unaffected.
     expect(inbox.addMessage({ type: 'MsgHeartbeat' } as Message)).toBe(true);
     expect(inbox.addMessage(append(4000, type))).toBe(false);
     inbox.takeMessages();

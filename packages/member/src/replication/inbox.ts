@@ -1,6 +1,6 @@
 /**
- * What waits for the next turn of the loop: proposals of this member and messages of others. Bounded in number and bytes;
- * the loop empties it in order of arrival, as much as one turn may take.
+ * Queues the input for the Raft loop: local proposals and messages from peers. Both queues are limited in length and in
+ * bytes. In each iteration, the loop takes a bounded amount from them in arrival order.
  */
 import type { Message } from '@kv/raft';
 import {
@@ -8,29 +8,32 @@ import {
   INBOX_MESSAGE_BYTES_MAX,
   INBOX_MESSAGES_MAX,
   INBOX_PROPOSALS_MAX,
-  MESSAGE_BYTES_PER_TURN_MAX,
+  MESSAGE_BYTES_PER_ITERATION_MAX,
   MESSAGE_OVERHEAD_BYTES,
-  PROPOSAL_BYTES_PER_TURN_MAX,
-  PROPOSALS_PER_TURN_MAX,
+  PROPOSAL_BYTES_PER_ITERATION_MAX,
+  PROPOSALS_PER_ITERATION_MAX,
 } from '../ports/request-limits.js';
 import type { Proposal } from '../requests/proposal.js';
 
 export class Inbox {
   #proposals: Proposal[] = [];
-  /** The first of `#proposals` that was not taken: taking moves it, and the array is cut when all are taken. */
+  /**
+   * The position of the first proposal that has not been taken yet. The array is reset only when all have been taken,
+   * which avoids shifting it.
+   */
   #next = 0;
   #bytes = 0;
   #messages: Message[] = [];
-  /** What `#messages` hold in memory. */
+  /** The estimated memory use of `#messages`, in bytes. */
   #messageBytes = 0;
   #wake: () => void = () => undefined;
 
-  /** `wake`: called with everything that comes in. */
-  wakes(wake: () => void): void {
+  /** Registers the callback that wakes the Raft loop whenever a proposal or a message is queued. */
+  onWork(wake: () => void): void {
     this.#wake = wake;
   }
 
-  /** False when there is no room. */
+  /** Queues a proposal. Returns false if the queue is full. */
   addProposal(proposal: Proposal): boolean {
     if (this.#proposals.length - this.#next >= INBOX_PROPOSALS_MAX) return false;
     if (this.#bytes + proposal.data.length > INBOX_BYTES_MAX) return false;
@@ -40,7 +43,10 @@ export class Inbox {
     return true;
   }
 
-  /** Drops the message when there is no room: Raft repeats what matters. False then. */
+  /**
+   * Queues a peer's message. If the queue is full, drops the message and returns false. That is safe because Raft
+   * tolerates lost messages.
+   */
   addMessage(message: Message): boolean {
     const waiting = this.#messages.length;
     const bytes = memoryOf(message);
@@ -60,15 +66,18 @@ export class Inbox {
     return this.#messages.length > 0;
   }
 
-  /** What one turn takes: those whose callers still wait, oldest first. */
+  /**
+   * Removes and returns the proposals for one iteration of the Raft loop, oldest first. Proposals that have already
+   * ended, for example by a timeout, are discarded.
+   */
   takeProposals(): readonly Proposal[] {
     const taken: Proposal[] = [];
     let bytes = 0;
-    while (this.#next < this.#proposals.length && taken.length < PROPOSALS_PER_TURN_MAX) {
+    while (this.#next < this.#proposals.length && taken.length < PROPOSALS_PER_ITERATION_MAX) {
       const proposal = this.#proposals[this.#next];
       if (proposal === undefined) break;
       const size = proposal.data.length;
-      if (taken.length > 0 && bytes + size > PROPOSAL_BYTES_PER_TURN_MAX) break;
+      if (taken.length > 0 && bytes + size > PROPOSAL_BYTES_PER_ITERATION_MAX) break;
       this.#next += 1;
       this.#bytes -= size;
       if (proposal.state === 'ended') continue;
@@ -82,20 +91,23 @@ export class Inbox {
     return taken;
   }
 
-  /** Puts back what could not be handed over, ahead of everything else. */
+  /** Returns proposals that Raft could not accept yet to the front of the queue. */
   putBack(proposals: readonly Proposal[]): void {
     this.#proposals = [...proposals, ...this.#proposals.slice(this.#next)];
     this.#next = 0;
     for (const proposal of proposals) this.#bytes += proposal.data.length;
   }
 
-  /** What one turn takes, oldest first: at least one, and no more once their entries have passed the bound on bytes. */
+  /**
+   * Removes and returns the peer messages for one iteration of the Raft loop, oldest first. It stops after the message
+   * whose entries exceed the byte limit, so even an oversized message is processed.
+   */
   takeMessages(): readonly Message[] {
     const taken = this.#messages;
     let bytes = 0;
     const last = taken.findIndex((message) => {
       bytes += entryBytesOf(message);
-      return bytes > MESSAGE_BYTES_PER_TURN_MAX;
+      return bytes > MESSAGE_BYTES_PER_ITERATION_MAX;
     });
     this.#messages = last < 0 ? [] : taken.splice(last + 1);
     this.#messageBytes = 0;
@@ -104,7 +116,10 @@ export class Inbox {
   }
 }
 
-/** What a message holds while it waits. Entries of a leader and proposals that were passed on are what is large. */
+/**
+ * Estimates the memory that a queued message uses. Only MsgApp and MsgProp carry entries, so other messages count as a
+ * fixed overhead.
+ */
 function memoryOf(message: Message): number {
   let bytes = MESSAGE_OVERHEAD_BYTES;
   if (message.type !== 'MsgApp' && message.type !== 'MsgProp') return bytes;

@@ -1,4 +1,4 @@
-/** Once, and only where other members are reached in time. */
+/** Checks that the first election timeout is shortened at most once, and only if peers connect soon after the start. */
 import { expect, it } from 'vitest';
 import { InitialElection } from './initial-election.js';
 

@@ -1,17 +1,23 @@
 /**
- * Shortens the first wait for a leader: once other members are reached and none of them has said that it
- * leads, most of the election timeout is skipped. Once per start.
+ * Speeds up the first election after the member starts (etcd's `--initial-election-tick-advance`). Once enough peers
+ * are connected and no leader is known, most of the election timeout is skipped. This happens at most once per start.
  */
 
-/** After this a member waits as long as any other. */
+/**
+ * The election timeout is shortened only within this time after the start. Later, the member waits for the full
+ * timeout.
+ */
 const WITHIN_MS = 5000;
-/** Of other members: one may be the one that is down, and a vote of its own is not worth a campaign that must fail. */
+/**
+ * The number of peers that must be connected before the election timeout is shortened. With fewer, an early campaign
+ * might not reach a quorum.
+ */
 const CONNECTED_MIN = 2;
 
 export interface InitialElectionParts {
   readonly enabled: boolean;
   readonly startedMs: number;
-  /** Other members that are reached. */
+  /** Returns the number of other members that are currently connected. */
   readonly connectedCount: () => number;
   readonly advance: () => void;
 }

@@ -10,7 +10,7 @@ import {
 
 const bytes = 300;
 
-/** After syncs elsewhere that took so long. */
+/** Returns an `InlineSyncs` that has observed `count` syncs of this duration in the thread pool. */
 function afterQuick(count: number, tookMs = QUICK_SYNC_MS): InlineSyncs {
   const syncs = new InlineSyncs();
   for (let i = 0; i < count; i++) syncs.observe(tookMs, false);
@@ -36,7 +36,8 @@ describe('syncs on the thread of the loop', () => {
   it('are for several entries only while they take next to no time on average', () => {
     const syncs = afterQuick(QUICK_SYNCS_MIN, BATCH_SYNC_MS + 0.1);
     expect(syncs.allow(2, bytes)).toBe(false);
-    // Elsewhere the time includes waiting for this thread: the shortest tells most.
+    // The measured time of a sync in the thread pool includes scheduling delays, so the shortest such time is the best
+    // estimate of the disk's speed.
     syncs.observe(BATCH_SYNC_MS / 2, false);
     expect(syncs.allow(2, bytes)).toBe(true);
     syncs.observe(2 * BATCH_SYNC_MS, true);

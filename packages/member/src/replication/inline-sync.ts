@@ -1,40 +1,55 @@
 /**
- * Decides which syncs of the log run on the loop's own thread instead of in libuv's pool.
+ * Decides which WAL syncs run inline on the main thread instead of in libuv's thread pool.
  *
- * A trip through the pool costs several wake-ups of threads, which wait for a core: on a good disk that is more than the sync itself. But a
- * sync on this thread stops everything else for as long as the disk takes. So those run here for which only one caller waits, while the disk
- * is quick without exception; and small batches, while it takes next to no time. Of a disk that becomes slow, the loop feels one sync.
+ * Using the pool costs several thread wake-ups, each of which may wait for a CPU core. On a fast disk that takes longer
+ * than the sync itself. An inline sync, however, blocks everything else until the disk responds. So a single entry is
+ * synced inline only if all recent syncs were fast, and a small batch only if syncs are also very short on average. If
+ * the disk becomes slow, the main thread is blocked for just one sync.
  */
 
-/** A sync that takes longer was slow. Far below half a heartbeat, which no turn of the loop may exceed. */
+/**
+ * A sync that takes longer than this counts as slow. It is far below half a heartbeat interval, the longest that an
+ * event-loop iteration may take.
+ */
 export const QUICK_SYNC_MS = 2;
 
-/** So many quick ones in a row make a quick disk. */
+/** The number of consecutive fast syncs that is required before syncs run inline. */
 export const QUICK_SYNCS_MIN = 8;
 
-/** For several entries, those on this thread may take so long on average: others have work for it meanwhile. */
+/**
+ * A batch of several entries is synced inline only if the average sync takes at most this long. The limit is stricter
+ * than for one entry, because other clients then have work for the main thread.
+ */
 export const BATCH_SYNC_MS = 0.5;
 
-/** Entries and bytes that are still written in no time beside the sync itself. */
+/**
+ * The largest batch that is synced inline, in entries and in bytes. Writing this much takes little time compared with
+ * the sync.
+ */
 export const INLINE_ENTRIES_MAX = 128;
 export const INLINE_BYTES_MAX: number = 64 * 1024;
 
 export class InlineSyncs {
   #quickInARow = 0;
-  /** What the disk itself takes, on average. Of a sync elsewhere it is known that it took no longer than until this thread heard of it. */
+  /**
+   * The estimated duration of a sync on this disk, as a moving average of inline syncs. A sync in the thread pool
+   * includes scheduling delays, so it gives only an upper bound.
+   */
   #diskMs = 1000;
 
-  /** Whether the sync of so many entries, with so many bytes, may run on this thread. */
+  /** Returns whether a sync of this many entries and bytes may run on the main thread. */
   allow(entries: number, bytes: number): boolean {
     if (this.#quickInARow < QUICK_SYNCS_MIN) return false;
     if (entries > INLINE_ENTRIES_MAX || bytes > INLINE_BYTES_MAX) return false;
     return entries <= 1 || this.#diskMs <= BATCH_SYNC_MS;
   }
 
-  /** A sync took so long, on this thread or until it was heard of here. */
-  observe(tookMs: number, wasHere: boolean): void {
+  /**
+   * Records the duration of a sync. For a sync in the thread pool, `tookMs` lasts until the main thread was notified.
+   */
+  observe(tookMs: number, wasInline: boolean): void {
     this.#quickInARow = tookMs <= QUICK_SYNC_MS ? this.#quickInARow + 1 : 0;
-    if (wasHere) this.#diskMs += (tookMs - this.#diskMs) / 8;
+    if (wasInline) this.#diskMs += (tookMs - this.#diskMs) / 8;
     else this.#diskMs = Math.min(this.#diskMs, tookMs);
   }
 }

@@ -1,4 +1,4 @@
-/** Moves leadership to another member, and waits until this member sees it there. */
+/** Transfers leadership to another member, and waits until this member sees the target as the leader. */
 import type { Clock } from '../ports/clock.js';
 import type { MemberId } from '../ports/ids.js';
 import type { MemberRecord } from '../ports/member-record.js';
@@ -6,7 +6,10 @@ import type { Replica } from './replica.js';
 
 export type TransferringReplica = Pick<Replica, 'transferLeader' | 'leadership'>;
 
-/** Asks Raft for the transfer and looks every `pollMs` whether it has happened. Returns how to stop looking. */
+/**
+ * Asks Raft to transfer leadership, checks every `pollMs` whether the target has become the leader, and then calls
+ * `done`. Returns a function that stops the polling.
+ */
 export function transferLeadership(
   replica: TransferringReplica,
   target: MemberId,
@@ -25,7 +28,7 @@ export function transferLeadership(
   };
 }
 
-/** The voter that has been connected for longest; undefined when none is. */
+/** Returns the voter that has been connected for the longest time, or undefined if no voter is connected. */
 export function findSuccessor(
   voters: readonly MemberRecord[],
   connectedSinceMs: (id: MemberId) => number | undefined,

@@ -1,4 +1,7 @@
-/** Who leads, as this member sees it, and since when it leads itself. Changed by the loop's turns only. */
+/**
+ * Tracks which member is the leader, as far as this member knows, and since when this member has been the leader. Only
+ * the Raft loop updates it.
+ */
 import type { SoftState, Term } from '@kv/raft';
 import type { Clock } from '../ports/clock.js';
 import { hexOf } from '../ports/int64.js';
@@ -6,19 +9,22 @@ import type { Logger } from '../ports/logger.js';
 import type { MemberId } from '../ports/ids.js';
 import type { ReplicaMetrics } from './replica-metrics.js';
 
-const NOBODY = 0n as MemberId;
+const NO_LEADER = 0n as MemberId;
 
 export interface LeadershipListener {
-  /** A leader other than the one before, if there was one. */
+  /**
+   * Called when this member learns of a new leader, including the first one. It is not called when the leader becomes
+   * unknown.
+   */
   readonly leaderChanged: () => void;
-  /** This member stopped leading. */
+  /** Called when this member stops being the leader. */
   readonly deposed: () => void;
 }
 
-/** A change of leader in etcd's words, which log parsers match. */
+/** Describes a change of leader in etcd's exact wording, because log parsers match it. */
 function changeText(before: MemberId, after: MemberId): string {
-  if (before === NOBODY) return `elected leader ${hexOf(after)}`;
-  if (after === NOBODY) return `lost leader ${hexOf(before)}`;
+  if (before === NO_LEADER) return `elected leader ${hexOf(after)}`;
+  if (after === NO_LEADER) return `lost leader ${hexOf(before)}`;
   return `changed leader from ${hexOf(before)} to ${hexOf(after)}`;
 }
 
@@ -28,7 +34,7 @@ export class Leadership {
   readonly #logger: Logger;
   readonly #metrics: ReplicaMetrics;
   readonly #listener: LeadershipListener;
-  #leader: MemberId = NOBODY;
+  #leader: MemberId = NO_LEADER;
   #sinceMs: number | undefined;
 
   constructor(
@@ -43,7 +49,7 @@ export class Leadership {
     this.#listener = listener;
   }
 
-  /** 0n while none is known. */
+  /** The id of the current leader, or 0n if no leader is known. */
   get leaderId(): MemberId {
     return this.#leader;
   }
@@ -52,7 +58,7 @@ export class Leadership {
     return this.#sinceMs !== undefined;
   }
 
-  /** Monotonic time at which this member became leader; undefined while it is not. */
+  /** The monotonic time at which this member became the leader, or undefined if it is not the leader. */
   get leaderSinceMs(): number | undefined {
     return this.#sinceMs;
   }
@@ -65,15 +71,19 @@ export class Leadership {
     if (leads && !led) this.#sinceMs = this.#clock.monotonicMs();
     if (!leads) this.#sinceMs = undefined;
 
-    const changed = state.leader !== NOBODY && state.leader !== before;
-    this.#metrics.leadership(state.leader !== NOBODY, leads, changed);
+    const changed = state.leader !== NO_LEADER && state.leader !== before;
+    this.#metrics.leadership(state.leader !== NO_LEADER, leads, changed);
     if (before !== state.leader) {
       const message = `raft.node: ${hexOf(this.#self)} ${changeText(before, state.leader)} at term ${term}`;
       this.#logger.log('info', message, { logger: 'raft' });
-      this.#logger.log('info', state.leader === NOBODY ? 'lost its leader' : 'follows a leader', {
-        'local-member-id': this.#self,
-        'leader-member-id': state.leader,
-      });
+      this.#logger.log(
+        'info',
+        state.leader === NO_LEADER ? 'lost its leader' : 'follows a leader',
+        {
+          'local-member-id': this.#self,
+          'leader-member-id': state.leader,
+        },
+      );
     }
     if (changed) this.#listener.leaderChanged();
     if (led && !leads) this.#listener.deposed();

@@ -1,4 +1,7 @@
-/** The order in which pieces of work are done, with a disk that syncs when the test says so (invariant I1). */
+/**
+ * Checks the order in which WAL writes complete, and that nothing is acknowledged before it is durable (invariant I1 in
+ * DESIGN.md). The test's disk finishes a sync only when the test says so.
+ */
 import type { Entry, HardState, StorageAppend } from '@kv/raft';
 import { toIndex, toTerm } from '@kv/raft';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -62,7 +65,10 @@ const entry = (index: number, bytes = 10): Entry => ({
   data: new Uint8Array(bytes),
 });
 
-/** Entries, the promise to the leader that they are here, and the report to Raft. */
+/**
+ * Builds a write with these entries and its two responses: the acknowledgement to the leader, and the one to the local
+ * Raft node.
+ */
 function entries(...all: readonly Entry[]): StorageAppend {
   const last = all.at(-1);
   return {
@@ -87,7 +93,7 @@ function commit(index: number): StorageAppend {
   return { hardState, entries: [], snapshot: undefined, responses: [] };
 }
 
-/** The running sync ends, and what is told then. */
+/** Finishes the sync in progress, and returns the notifications that this causes. */
 function finish(): readonly string[] {
   told = [];
   syncs.shift()?.();

@@ -1,13 +1,14 @@
 /**
- * Makes durable what Raft gives out, in order, and hands on what may be said only then (invariant I1).
+ * Writes Raft's entries and hard state to the WAL, and releases the votes and acknowledgements that depend on a write
+ * only once it is durable (invariant I1). If they were sent earlier, a crash could make this member vote twice in one
+ * term, or lose an entry that the leader has counted towards a quorum. Writes complete in the order of submission.
  *
  * ```
- *   write ──▶ wal.append ──▶ waiting ──▶ under way ──▶ memory's log, responses
- *                              ▲  one sync for all that waits   ▲
- *                              └─ next, when this one ends ─────┘
+ *   write ──▶ wal.append ──▶ waiting ──▶ sync in progress ──▶ in-memory log, responses
  * ```
  *
- * At most one sync is under way. Whoever asks for one owns its promise and calls `finish` when it has resolved.
+ * At most one sync is in progress. It covers all writes that were waiting when it began, and later writes share the
+ * next one. The caller of `sync` owns the returned promise, and must call `finish` when it resolves.
  */
 import type { MvccStore } from '@kv/mvcc';
 import type { RawNode, StorageAppend } from '@kv/raft';
@@ -17,7 +18,10 @@ import type { Clock } from '../ports/clock.js';
 import { InlineSyncs } from './inline-sync.js';
 import type { ReplicaMetrics } from './replica-metrics.js';
 
-/** Above this many bytes that wait behind a sync, no more messages of a leader are taken in. */
+/**
+ * When more than this many bytes of entries are waiting for the next sync, the Raft loop stops processing peer messages
+ * until that sync starts.
+ */
 export const WAITING_BYTES_MAX: number = 16 * 1024 * 1024;
 
 export interface LogWriterParts {
@@ -27,44 +31,53 @@ export interface LogWriterParts {
   readonly store: Pick<MvccStore, 'isDiskBusy'>;
   readonly clock: Clock;
   readonly metrics: Pick<ReplicaMetrics, 'written' | 'synced' | 'committed'>;
-  /** What others may hear now. */
-  readonly send: (messages: readonly Promised[]) => void;
+  /** Sends votes and acknowledgements to peers. It is called only after the state that they vouch for is durable. */
+  readonly send: (messages: readonly PeerResponse[]) => void;
 }
 
-/** What a piece of work says to other members when it is done. */
-export type Promised = Exclude<
+/**
+ * A message to a peer, such as a vote or an acknowledgement, that Raft allows to be sent only after a write is durable.
+ */
+export type PeerResponse = Exclude<
   StorageAppend['responses'][number],
   { type: 'MsgStorageAppendResp' }
 >;
 
 interface Written {
   readonly append: StorageAppend;
-  /** Entries, term or vote are new: it is done when a sync that began after it has ended. */
+  /**
+   * Whether the write must be durable before it completes, as for new entries, a new term or a new vote. Only a sync
+   * that starts after the write covers it.
+   */
   readonly mustSync: boolean;
 }
 
 export class LogWriter {
   readonly #parts: LogWriterParts;
   readonly #inlineSyncs = new InlineSyncs();
-  /** Written, and not covered by the sync under way. */
+  /** The writes that have been appended to the WAL but are not covered by the sync in progress. */
   #waiting: Written[] = [];
   #waitingBytes = 0;
-  #underWay: { readonly covered: readonly Written[]; readonly startedMs: number } | undefined;
+  #currentSync: { readonly covered: readonly Written[]; readonly startedMs: number } | undefined;
 
   constructor(parts: LogWriterParts) {
     this.#parts = parts;
   }
 
-  /** A sync is under way, and what is written now waits for the next one. */
+  /** Whether a sync is in progress. A write that is made now has to wait for the next sync. */
   get isSyncing(): boolean {
-    return this.#underWay !== undefined;
+    return this.#currentSync !== undefined;
   }
 
   get isFull(): boolean {
     return this.#waitingBytes > WAITING_BYTES_MAX;
   }
 
-  /** Writes one piece of work; it is done at once if neither it nor what came before needs a sync. Throws what ends the member. */
+  /**
+   * Appends entries and hard state to the WAL. The write completes immediately if it needs no sync and no earlier write
+   * is outstanding. Otherwise it is queued, so that writes complete in order. Any error thrown here is fatal to the
+   * member.
+   */
   write(append: StorageAppend, mustSync: boolean): void {
     const { wal, clock, metrics } = this.#parts;
     const { entries, hardState } = append;
@@ -73,44 +86,56 @@ export class LogWriter {
     metrics.written(clock.monotonicMs() - startedMs);
     if (hardState !== undefined) metrics.committed(hardState.commit);
     if (!mustSync && !this.isSyncing && this.#waiting.length === 0) {
-      this.#done(append);
+      this.#complete(append);
       return;
     }
     this.#waiting.push({ append, mustSync });
     for (const entry of entries) this.#waitingBytes += entry.data.length;
   }
 
-  /** Whether what was written is to be synced on this thread, as that is quick. */
-  get syncsHere(): boolean {
+  /**
+   * Whether the outstanding write should be synced inline on the main thread, because the sync is expected to be fast.
+   */
+  get syncsInline(): boolean {
     const [only, more] = this.#waiting;
     if (only === undefined || more !== undefined || this.isSyncing) return false;
-    // The sync would stop this thread for as long as the disk is at the store's work.
+    // While the store is keeping the disk busy, an inline sync would block the main thread until the store's I/O is
+    // done.
     if (this.#parts.store.isDiskBusy) return false;
     return this.#inlineSyncs.allow(only.append.entries.length, this.#waitingBytes);
   }
 
-  /** Syncs what was written on this thread, if that is quick. False, with nothing done, otherwise. */
+  /**
+   * Syncs the outstanding write inline and completes it, if the sync is expected to be fast. Otherwise does nothing and
+   * returns false.
+   */
   syncNow(): boolean {
     const { wal, clock } = this.#parts;
     const startedMs = clock.monotonicMs();
-    if (!this.syncsHere || !wal.syncNow()) return false;
+    if (!this.syncsInline || !wal.syncNow()) return false;
     this.#finish(this.#takeWaiting(), startedMs, true);
     return true;
   }
 
-  /** Begins a sync of all that waits; undefined if nothing does, or one is under way. */
+  /**
+   * Starts an asynchronous sync of all outstanding writes. Returns undefined if there are none, or if a sync is already
+   * in progress.
+   */
   sync(): Promise<void> | undefined {
     if (this.isSyncing || this.#waiting.length === 0) return undefined;
     const { wal, clock } = this.#parts;
-    this.#underWay = { covered: this.#takeWaiting(), startedMs: clock.monotonicMs() };
+    this.#currentSync = { covered: this.#takeWaiting(), startedMs: clock.monotonicMs() };
     return wal.sync();
   }
 
-  /** The sync has ended: what it covered is done, and what came behind that and needs none of its own. */
+  /**
+   * Called when the asynchronous sync has finished. Completes the writes that it covered, and also the later writes up
+   * to the first one that needs a sync of its own.
+   */
   finish(): void {
-    const ended = this.#underWay;
+    const ended = this.#currentSync;
     invariant(ended !== undefined, 'a sync that ends was under way');
-    this.#underWay = undefined;
+    this.#currentSync = undefined;
     const next = this.#waiting.findIndex(({ mustSync }) => mustSync);
     const free = this.#waiting.splice(0, next < 0 ? this.#waiting.length : next);
     this.#finish([...ended.covered, ...free], ended.startedMs, false);
@@ -123,16 +148,19 @@ export class LogWriter {
     return taken;
   }
 
-  #finish(done: readonly Written[], startedMs: number, wasHere: boolean): void {
+  #finish(done: readonly Written[], startedMs: number, wasInline: boolean): void {
     const { clock, metrics } = this.#parts;
     const tookMs = clock.monotonicMs() - startedMs;
     metrics.synced(tookMs);
-    this.#inlineSyncs.observe(tookMs, wasHere);
-    for (const { append } of done) this.#done(append);
+    this.#inlineSyncs.observe(tookMs, wasInline);
+    for (const { append } of done) this.#complete(append);
   }
 
-  /** It is on stable storage: memory's log has it, others hear what it promises, and then Raft itself. */
-  #done({ entries, hardState, responses }: StorageAppend): void {
+  /**
+   * Completes a write that is as durable as Raft requires: adds it to the in-memory log, then delivers the responses
+   * that were waiting for it.
+   */
+  #complete({ entries, hardState, responses }: StorageAppend): void {
     const { node, log, send } = this.#parts;
     log.append(entries);
     if (hardState !== undefined) log.setHardState(hardState);
@@ -140,16 +168,19 @@ export class LogWriter {
   }
 }
 
-/** To whom they go: others first, for they wait longer. */
+/**
+ * Delivers the responses of a completed write. Those for peers are sent before the local Raft node gets its own,
+ * because they take longer to arrive.
+ */
 export function deliver(
   responses: StorageAppend['responses'],
   node: LogWriterParts['node'],
   send: LogWriterParts['send'],
 ): void {
-  const promised = responses.filter(
-    (response): response is Promised =>
+  const toPeers = responses.filter(
+    (response): response is PeerResponse =>
       response.type !== 'MsgStorageAppendResp' && response.to !== node.id,
   );
-  if (promised.length > 0) send(promised);
+  if (toPeers.length > 0) send(toPeers);
   for (const response of responses) if (response.to === node.id) node.step(response);
 }

@@ -1,4 +1,4 @@
-/** What the loop of a replica works with, and whom it tells. */
+/** The dependencies of the Raft loop (`loop.ts`), and the listener that it notifies. */
 import type { MvccStore } from '@kv/mvcc';
 import type { RawNode, SoftState } from '@kv/raft';
 import type { StableLog, Wal } from '@kv/wal';
@@ -27,20 +27,23 @@ export interface LoopParts {
   readonly appliedIndex: AppliedIndex;
   readonly retention: Pick<LogRetention, 'applied' | 'restored'>;
   readonly peers: Pick<PeerTransport, 'send'>;
-  readonly fastFailover: Pick<FastFailover, 'isDue' | 'turn' | 'otherStands'>;
+  readonly fastFailover: Pick<FastFailover, 'isDue' | 'run' | 'peerCampaigns'>;
   readonly snapshots: Pick<SnapshotExchange, 'install' | 'inbox'>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: ReplicaMetrics;
   readonly requests: RequestMetrics;
-  /** While its gate returns a promise, the store takes no transaction. */
+  /**
+   * The store, for its backpressure: while `gate()` returns a promise, the loop waits before it starts another store
+   * transaction.
+   */
   readonly store: Pick<MvccStore, 'gate' | 'isDiskBusy'>;
 }
 
-/** What the loop tells beside that. */
+/** Receives the Raft loop's notifications about leadership and fatal errors. */
 export interface LoopListener {
-  /** Leader or role changed. */
+  /** Called when the leader or this member's Raft role changes. */
   readonly leadership: (state: SoftState) => void;
-  /** The member can not go on. Told once. */
+  /** Called at most once, when an error makes it impossible for the member to continue. */
   readonly failed: (error: Error) => void;
 }

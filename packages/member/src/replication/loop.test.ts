@@ -1,11 +1,11 @@
 /**
- * The order of things in the loop, with a disk that syncs when the test says so: what is durable before what is told
- * (invariant I1), what waits for a sync and what does not, and how it ends.
+ * Checks the order of events in the Raft loop, using a disk whose syncs finish only when the test says so: that nothing
+ * is acknowledged before it is durable (invariant I1), which work waits for a sync, and how the loop stops.
  */
 import { MvccStore } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { PutRequest, RangeRequest } from '@kv/proto';
-import { toIndex, toTerm, type Term } from '@kv/raft';
+import { toIndex, toNodeId, toTerm, type Term } from '@kv/raft';
 import { StableLog, type Wal, type WalBatch, nodeFileSystem } from '@kv/wal';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ApplyMetrics } from '../state/apply-observer.js';
@@ -24,7 +24,7 @@ import { FakeClock } from '../testing/index.js';
 import { INLINE_ENTRIES_MAX, QUICK_SYNCS_MIN } from './inline-sync.js';
 import { Replica } from './replica.js';
 
-/** A log whose syncs wait for the test. */
+/** A fake WAL whose syncs finish only when the test says so. */
 class ManualLog {
   appended: WalBatch[] = [];
   readonly #syncs: { readonly resolve: () => void; readonly reject: (error: Error) => void }[] = [];
@@ -37,7 +37,7 @@ class ManualLog {
     return new Promise((resolve, reject) => this.#syncs.push({ resolve, reject }));
   }
 
-  /** Syncs in the turn that asks for one, if the test says so. */
+  /** Whether the fake WAL accepts inline syncs. */
   quick = false;
   syncedNow = 0;
 
@@ -67,12 +67,15 @@ let replica: Replica;
 let store: MvccStore;
 let heard: string[];
 let failures: Error[];
+let logged: string[];
+let receiver: Parameters<typeof noPeers.start>[1];
 
 beforeEach(async () => {
   clock = new FakeClock();
   log = new ManualLog();
   heard = [];
   failures = [];
+  logged = [];
   store = await MvccStore.open(new MemoryBackend());
   const founding = foundingOf(defaultMemberConfig);
   const recovered = {
@@ -111,10 +114,15 @@ beforeEach(async () => {
     new Quota(-1, () => 0),
     {
       clock,
-      logger: silentLogger,
+      logger: { enabled: () => true, log: (_level, message) => void logged.push(message) },
       metrics: noMetrics,
       random: () => 0,
-      peers: noPeers,
+      peers: {
+        ...noPeers,
+        start: (_local, given) => {
+          receiver = given;
+        },
+      },
       observer,
       requests,
       fileSystem: nodeFileSystem,
@@ -135,7 +143,7 @@ beforeEach(async () => {
     restored: () => undefined,
   });
   await clock.settle();
-  // The vote and the first entry of the term.
+  // Sync the member's vote for itself and the first entry of its term.
   while (log.syncsUnderWay > 0) {
     log.finishSync();
     await clock.settle();
@@ -302,6 +310,26 @@ describe('a read', () => {
     await clock.settle();
     expect(heard.filter((line) => line.startsWith('after'))).toEqual(['after read at 2']);
   });
+});
+
+it('a heartbeat that reveals lost data is logged once a minute, however often it arrives', async () => {
+  const refusals = async (): Promise<number> => {
+    receiver.receive({
+      type: 'MsgHeartbeat',
+      from: toNodeId(7n),
+      to: foundingOf(defaultMemberConfig).memberId,
+      term: toTerm(9),
+      commit: toIndex(153),
+      context: new Uint8Array(0),
+    });
+    await clock.settle();
+    return logged.filter((message) => message === 'refused a message from another member').length;
+  };
+  expect(await refusals()).toBe(1);
+  await clock.advance(59_000);
+  expect(await refusals()).toBe(1);
+  await clock.advance(1000);
+  expect(await refusals()).toBe(2);
 });
 
 describe('the end', () => {

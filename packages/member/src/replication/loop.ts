@@ -1,20 +1,20 @@
 /**
- * The sole owner of the Raft node: drains the inbox, takes one `Ready`, has it written, applies what is committed, answers; again
- * and again.
+ * The Raft loop, which drives the Raft node. Each iteration passes queued proposals and peer messages to Raft, takes
+ * one `Ready`, writes it to the WAL, sends its messages, and applies the committed entries.
  *
  * ```
- *   turn:   inbox ──▶ node.propose, node.step ──▶ ready
- *           messages ──▶ peers        entries ──▶ writer.write, writer.sync ─┐ the disk works; messages are taken in and
- *           committed, durable ──▶ applier.apply ──▶ answers                 │ what they commit is applied meanwhile, and
- *   synced: ◀────────────────────────────────────────────────────────────────┘ proposals gather in the inbox
- *           promises ──▶ peers, node.step ──▶ turn
+ *   iteration:   inbox ──▶ node.propose, node.step ──▶ Ready
+ *                messages ──▶ peers
+ *                new entries, hard state ──▶ writer.write, writer.sync
+ *                committed and durable entries ──▶ applier ──▶ responses to clients
+ *   after sync:  votes and acknowledgements ──▶ peers, node.step ──▶ next iteration
  * ```
  *
- * On a quick disk few entries are synced in the turn itself, and their callers answered in it (`inline-sync.ts`). That a change of
- * membership is committed is durable before it is applied; of other entries a restarted member hears from the others.
+ * The loop keeps running during a sync. It still processes peer messages, because an acknowledgement may commit the
+ * previous batch. Proposals wait in the inbox, so all that arrive during one sync form the next batch. On a fast disk,
+ * a small batch is synced inside the iteration instead (`inline-sync.ts`).
  *
- * Everything between two waits happens in one turn of the event loop, so nothing here needs a lock. Proposals wait for the sync
- * under way, so a batch is whatever arrived during it; acknowledgements of others do not, for they may commit the batch before.
+ * An iteration is synchronous, so nothing here needs a lock.
  */
 import { RaftError } from '@kv/raft';
 import type {
@@ -37,19 +37,24 @@ import { deliver, LogWriter } from './log-writer.js';
 import { NOT_STARTED, type StateFollower } from './state-follower.js';
 
 /**
- * - `running`: the next turn may run, also while the log is synced.
- * - `waiting`: for the store, its gate or its replacement; no turn runs.
- * - `ended`: closed or failed; nothing happens any more.
+ * The state of the Raft loop.
+ * - `running`: iterations may run, including while the WAL is being synced.
+ * - `waiting`: no iteration runs, because the loop waits for the store's backpressure, for a snapshot to be installed,
+ *   or for the sync that precedes a membership change.
+ * - `ended`: the loop was closed or has failed, and does nothing more.
  */
 type State = 'running' | 'waiting' | 'ended';
 
-/** What is written where nothing but a sync is needed. */
+/** An empty write, used to request a WAL sync when Raft has nothing new to store. */
 const NO_WORK: StorageAppend = {
   hardState: undefined,
   entries: [],
   snapshot: undefined,
   responses: [],
 };
+
+/** A leader repeats a refused heartbeat many times a second, so each kind of refusal is logged at most this often. */
+const REFUSAL_LOG_INTERVAL_MS = 60_000;
 
 interface ProposedConfChange {
   readonly change: ConfChange;
@@ -66,18 +71,23 @@ export class ReplicaLoop {
   #state: State = 'running';
   #scheduled = false;
   #tickDue = false;
-  /** A tick has passed since the sync under way began. */
+  /** Whether Raft has been ticked since the current WAL sync began. */
   #tickedInSync = false;
-  /** The sync of the log that is under way, with what follows it. Never rejects. */
+  /** The WAL sync in progress, including the work that runs when it finishes. The promise never rejects. */
   #syncing: Promise<void> | undefined;
-  /** A snapshot was given to Raft in this turn. */
+  /** Whether a MsgSnap was passed to Raft in the current iteration. */
   #snapshotStepped = false;
-  /** Changes of configuration that wait for a turn, and for a leader. */
+  /** The configuration changes that are waiting to be proposed in an iteration in which a leader is known. */
   #confChanges: ProposedConfChange[] = [];
-  /** What the loop waits for in state `waiting`. Never rejects. */
+  /** The promise that the loop is waiting for in the state `waiting`. It never rejects. */
   #waiting: Promise<void> | undefined;
+  /** The monotonic time at which each kind of refused message was last logged. */
+  readonly #refusalLoggedMs = new Map<RaftError['code'], number>();
 
-  /** What the log had committed at the start. Before it is applied, nothing is taken in: who the others are is in there. */
+  /**
+   * The commit index that was recovered from the WAL. The loop takes no input until it has applied the log up to here,
+   * because those entries may change the membership, and the member must not act on an outdated one.
+   */
   readonly #replayTo: LogIndex;
 
   constructor(parts: LoopParts, listener: LoopListener) {
@@ -101,8 +111,8 @@ export class ReplicaLoop {
         if (this.#hasWork() || !this.#applying.isBusy) this.wake();
       },
     });
-    parts.inbox.wakes(wake);
-    parts.readIndex.wakes(wake);
+    parts.inbox.onWork(wake);
+    parts.readIndex.onWork(wake);
     this.#writer = new LogWriter({
       ...parts,
       send: (messages) => {
@@ -111,23 +121,26 @@ export class ReplicaLoop {
     });
   }
 
-  /** The first turn comes soon, which applies what the log has committed. */
+  /** Starts the loop. Its first iteration begins to apply the committed entries that were recovered from the WAL. */
   start(follower: StateFollower): void {
     this.#follower = follower;
     this.wake();
   }
 
-  /** A turn comes soon. */
+  /** Schedules an iteration of the loop, unless one is already scheduled or the loop is not running. */
   wake(): void {
     if (this.#scheduled || this.#state !== 'running') return;
     this.#scheduled = true;
     this.#parts.clock.soon(() => {
       this.#scheduled = false;
-      this.#turn();
+      this.#iterate();
     });
   }
 
-  /** A heartbeat interval has passed. Ticks missed during a wait count once: a stall must not look like a silent leader. */
+  /**
+   * Called once per heartbeat interval. Ticks that accumulate while the loop is stalled count as one. Otherwise a
+   * follower that was stalled itself would run through its election timeout and campaign against a healthy leader.
+   */
   tick(): void {
     this.#tickDue = true;
     this.wake();
@@ -140,13 +153,19 @@ export class ReplicaLoop {
     }
   }
 
-  /** `dropped`: Raft does not take it. One that is taken may be lost all the same. */
+  /**
+   * Queues a configuration change to be proposed. `dropped` is called if Raft refuses it. A change that Raft accepts
+   * can still be lost, for example when the leader changes.
+   */
   proposeConfChange(change: ConfChange, dropped: () => void): void {
     this.#confChanges.push({ change, dropped });
     this.wake();
   }
 
-  /** Runs something on the node in a turn of its own: elections, transfers, reports. */
+  /**
+   * Runs a function on the Raft node in a later event-loop iteration, so that it never interrupts an iteration of this
+   * loop. Used for campaigns, leadership transfers and status reports.
+   */
   withNode(use: (node: RawNode) => void): void {
     this.#parts.clock.soon(() => {
       if (this.#state === 'ended') return;
@@ -155,7 +174,10 @@ export class ReplicaLoop {
     });
   }
 
-  /** Ends without finishing what is under way. Resolves once the log is no longer used. Idempotent. */
+  /**
+   * Stops the loop. An entry that is partly applied to the store is finished, and other queued work is abandoned.
+   * Resolves once the WAL is no longer in use. It is safe to call this more than once.
+   */
   async close(): Promise<void> {
     this.#guarded(() => {
       this.#applying.finishWrite();
@@ -166,7 +188,7 @@ export class ReplicaLoop {
     await Promise.all([this.#syncing, this.#waiting]);
   }
 
-  #turn(): void {
+  #iterate(): void {
     if (this.#state !== 'running') return;
     this.#guarded(() => {
       const gate = this.#applying.isBusy ? undefined : this.#parts.store.gate();
@@ -175,9 +197,10 @@ export class ReplicaLoop {
         return;
       }
       this.#takeInput();
-      const isDurable = this.#handleNext();
-      // What a lone member has synced it has committed: its caller hears in the same turn.
-      if (isDurable) this.#handleNext();
+      const isDurable = this.#handleNextReady();
+      // In a single-member cluster, an inline sync also commits the entries. Handle the resulting `Ready` now, so that
+      // the client gets its response in the same iteration.
+      if (isDurable) this.#handleNextReady();
       this.#sendDeferredCommit();
       if (this.#snapshotStepped) this.#settleSnapshot();
       if (this.#hasWork()) this.wake();
@@ -188,23 +211,29 @@ export class ReplicaLoop {
     const { node, inbox, readIndex } = this.#parts;
     if (this.#state !== 'running') return false;
     if (node.hasReady()) return true;
-    if (this.#isStuck()) return false;
+    if (this.#isSyncStalled()) return false;
     if (readIndex.wantsRound) return true;
     if (inbox.hasMessages && !this.#writer.isFull) return true;
-    // Proposals without a leader wait for one, and for a sync: taking a turn would only spin.
-    return inbox.hasProposals && this.#takesProposals();
+    // Queued proposals count as work only if they can be proposed now. Otherwise the loop would spin while it waits for
+    // a leader or a sync.
+    return inbox.hasProposals && this.#canPropose();
   }
 
-  /** Proposals also wait while a long entry is applied. In the log they would only add to the backlog for which others are refused. */
-  #takesProposals(): boolean {
+  /**
+   * Returns whether queued proposals may be passed to Raft now. That needs a known leader and no WAL sync in progress.
+   * Proposals also wait while a long entry is being applied: in the log they would only enlarge the apply backlog,
+   * which causes other requests to be refused.
+   */
+  #canPropose(): boolean {
     return this.#parts.node.leader !== 0n && !this.#writer.isSyncing && !this.#applying.isBusy;
   }
 
   /**
-   * The sync under way takes longer than a heartbeat interval. Then nothing is taken in: a member whose disk hangs could lead nobody
-   * on, so it falls silent, and others elect another.
+   * Returns whether the current WAL sync has lasted for more than a heartbeat interval. The loop then takes no input
+   * and no ticks. A leader with a hung disk thus stops sending heartbeats, which would otherwise prevent the followers
+   * from electing a leader that can write.
    */
-  #isStuck(): boolean {
+  #isSyncStalled(): boolean {
     return this.#tickDue && this.#tickedInSync;
   }
 
@@ -214,23 +243,26 @@ export class ReplicaLoop {
     if (due.length > 0) this.#parts.peers.send(due);
   }
 
-  /** Proposals wait for the sync under way: with its end they become entries that go to all. */
+  /**
+   * Returns whether proposals are waiting for the current WAL sync. If so, new entries will be sent to the followers as
+   * soon as it finishes.
+   */
   #entriesFollow(): boolean {
     return this.#writer.isSyncing && this.#parts.inbox.hasProposals;
   }
 
   #takeInput(): void {
     const { node, inbox, readIndex, clock, fastFailover } = this.#parts;
-    if (node.applied < this.#replayTo || this.#isStuck()) return;
+    if (node.applied < this.#replayTo || this.#isSyncStalled()) return;
     if (!this.#writer.isFull) for (const message of inbox.takeMessages()) this.#step(message);
     if (this.#tickDue) {
       this.#tickDue = false;
       this.#tickedInSync = this.#writer.isSyncing;
       node.tick();
     }
-    // What a leader that is gone had sent would make it be remembered.
-    if (fastFailover.isDue && !inbox.hasMessages) fastFailover.turn(node);
-    if (this.#takesProposals()) {
+    // Drain the inbox first: a queued message from the dead leader would undo `forgetLeader`.
+    if (fastFailover.isDue && !inbox.hasMessages) fastFailover.run(node);
+    if (this.#canPropose()) {
       for (const { change, dropped } of this.#confChanges.splice(0)) {
         if (node.proposeConfChange(change).outcome === 'dropped') dropped();
       }
@@ -239,7 +271,10 @@ export class ReplicaLoop {
     if (readIndex.wantsRound) readIndex.begin(clock.monotonicMs());
   }
 
-  /** Raft hands out what it accepts in the turn in which it hears of it. */
+  /**
+   * Discards a received snapshot if Raft has not accepted it. Raft returns an accepted snapshot in the same iteration
+   * in which it gets the MsgSnap, so one that is still unclaimed now was ignored.
+   */
   #settleSnapshot(): void {
     this.#snapshotStepped = false;
     this.#parts.snapshots.inbox.settle();
@@ -247,23 +282,28 @@ export class ReplicaLoop {
 
   #step(message: Message): void {
     if (message.type === 'MsgSnap') {
-      // Raft takes the snapshot's configuration at once. An older change of membership must not be applied on top of it.
+      // Raft adopts a snapshot's configuration as soon as it accepts the message. Apply all queued entries first: an
+      // older membership change among them would otherwise be applied on top of that newer configuration.
       this.#applying.finish();
       this.#snapshotStepped = true;
     }
-    if (message.type === 'MsgPreVote') this.#parts.fastFailover.otherStands();
+    if (message.type === 'MsgPreVote') this.#parts.fastFailover.peerCampaigns();
     if (message.type === 'MsgProp' || message.type === 'MsgReadIndex') {
       this.#deferredCommit.awaitedBy(message.from);
     }
     try {
       this.#parts.node.step(message);
     } catch (error) {
-      // What a peer sends may be nonsense: it changes nothing here.
+      // A peer can send an invalid message. Raft rejects it without changing its state, so it is enough to log it.
       const refused =
         error instanceof RaftError &&
         (error.code === 'invalidMessage' || error.code === 'commitBeyondLog');
       if (!refused) throw error;
-      this.#parts.logger.log('warn', 'refused a message of another member', {
+      const nowMs = this.#parts.clock.monotonicMs();
+      const loggedMs = this.#refusalLoggedMs.get(error.code) ?? -Infinity;
+      if (nowMs - loggedMs < REFUSAL_LOG_INTERVAL_MS) return;
+      this.#refusalLoggedMs.set(error.code, nowMs);
+      this.#parts.logger.log('warn', 'refused a message from another member', {
         'remote-peer-id': message.from,
         error: error.message,
       });
@@ -272,7 +312,7 @@ export class ReplicaLoop {
 
   #propose(taken: readonly Proposal[]): void {
     const { node, inbox, pending } = this.#parts;
-    const proposals = taken.filter((proposal) => this.#isInItsTerm(proposal));
+    const proposals = taken.filter((proposal) => this.#checkTerm(proposal));
     if (proposals.length === 0) return;
     const result = node.propose(proposals.map((proposal) => proposal.data));
     if (result.outcome !== 'dropped') {
@@ -284,8 +324,11 @@ export class ReplicaLoop {
     }
   }
 
-  /** False for one that is bound to a term of this leader that is over: it is dropped. */
-  #isInItsTerm(proposal: Proposal): boolean {
+  /**
+   * Returns whether a proposal may still be proposed. A proposal with `onlyInTerm` is failed as dropped if this member
+   * is not the leader of that term.
+   */
+  #checkTerm(proposal: Proposal): boolean {
     const { node, pending } = this.#parts;
     const { onlyInTerm } = proposal;
     if (onlyInTerm === undefined) return true;
@@ -294,31 +337,42 @@ export class ReplicaLoop {
     return false;
   }
 
-  /** Takes one `Ready`. True if its entries are durable already. */
-  #handleNext(): boolean {
+  /**
+   * Handles the next `Ready` from Raft, if there is one. Returns true if its entries were synced inline and are already
+   * durable.
+   */
+  #handleNextReady(): boolean {
     const { node } = this.#parts;
-    return this.#state === 'running' && node.hasReady() && this.#handle(node.ready());
+    return this.#state === 'running' && node.hasReady() && this.#handleReady(node.ready());
   }
 
-  #handle(ready: Ready): boolean {
+  #handleReady(ready: Ready): boolean {
     const { peers, readIndex } = this.#parts;
     const { messages, storageAppend: append, storageApply: apply } = ready;
     if (ready.softState !== undefined) this.#listener.leadership(ready.softState);
     const outgoing =
-      messages.length === 0 ? messages : this.#deferredCommit.sift(messages, this.#entriesFollow());
+      messages.length === 0
+        ? messages
+        : this.#deferredCommit.filter(messages, this.#entriesFollow());
     for (const { context, index } of ready.readStates) readIndex.confirmed(context, index);
     if (append?.snapshot !== undefined) {
       peers.send(outgoing);
       this.#install(append, append.snapshot);
       return false;
     }
-    // Who was removed ends, and can not vote for it any more: so a member must not forget that a change was committed.
+    // Sync the commit index before applying a membership change (invariant I7). Normally it needs no sync, because a
+    // restarted member learns it again from the leader. But suppose that one of two members is removed and exits, and
+    // the other crashes and forgets that the removal was committed. It would wait forever for a vote from the removed
+    // member.
     const reconfigures = apply?.entries.some(({ type }) => type !== 'normal') === true;
     if (append !== undefined || reconfigures) {
       this.#writer.write(append ?? NO_WORK, ready.mustSync || reconfigures);
     }
-    // All disks work at the same time. To write to a socket takes as long as the kernel lets a follower run first.
-    if (!this.#writer.syncsHere) this.#sync();
+    // Start an asynchronous sync before sending, so that the leader's disk works in parallel with the followers' disks.
+    // A socket write can take a while, because the kernel may run the receiving process first. An inline sync blocks,
+    // so it comes after sending. Sending before the sync ends is safe: the leader counts itself towards a quorum only
+    // once its write is durable, and votes and acknowledgements are not among these messages.
+    if (!this.#writer.syncsInline) this.#sync();
     if (outgoing.length > 0) peers.send(outgoing);
     const isDurable = this.#writer.syncNow();
     this.#sync();
@@ -331,7 +385,9 @@ export class ReplicaLoop {
     return isDurable;
   }
 
-  /** Begins a sync of what was written, unless there is nothing, or one is under way. */
+  /**
+   * Starts an asynchronous sync of the outstanding WAL writes, unless there are none or a sync is already in progress.
+   */
   #sync(): void {
     const sync = this.#writer.sync();
     if (sync === undefined) return;
@@ -343,8 +399,8 @@ export class ReplicaLoop {
         this.#guarded(() => {
           this.#writer.finish();
         });
-        this.#turn();
-        // What was written meanwhile, with what the turn has added to it.
+        this.#iterate();
+        // Sync the writes that arrived during the previous sync, together with any that the iteration above has added.
         this.#guarded(() => {
           this.#sync();
         });
@@ -356,7 +412,10 @@ export class ReplicaLoop {
     );
   }
 
-  /** A snapshot replaces log and store, behind all that was written before. It never comes with committed entries. */
+  /**
+   * Installs a snapshot from the leader, which replaces both the log and the store, after all earlier WAL writes are
+   * durable. A `Ready` with a snapshot never has committed entries to apply.
+   */
   #install({ entries, hardState, responses }: StorageAppend, snapshot: Snapshot): void {
     const { snapshots, log, applier, appliedIndex, node, peers, metrics, retention } = this.#parts;
     const { index, term } = snapshot.meta;
@@ -377,23 +436,27 @@ export class ReplicaLoop {
     });
   }
 
-  /** Resolves once nothing that was written waits for the disk; rejects if the loop ends before. */
+  /** Resolves once no WAL sync is in progress any more. Rejects if the loop has stopped by then. */
   async #synced(): Promise<void> {
     while (this.#syncing !== undefined) await this.#syncing;
     if (this.#state === 'ended')
-      throw new Error('the member ended before a snapshot was installed');
+      throw new Error('the member stopped before a snapshot was installed');
   }
 
-  /** Has the rest follow a batch, callers' answers included (invariant I1). */
+  /**
+   * Passes an applied batch to the rest of the member, which then responds to the waiting clients. The entries are
+   * committed and the store transaction has ended, so no crash or rollback can undo what a client sees (invariant I1 in
+   * DESIGN.md).
+   */
   #applied(batch: AppliedBatch, entries: readonly Entry[], tookMs: number): void {
     this.#parts.metrics.applied(batch, tookMs);
-    this.#trim(batch, entries);
+    this.#compactLog(batch, entries);
     this.#follower.applied(batch, entries, () => {
-      this.#answer(batch);
+      this.#respond(batch);
     });
   }
 
-  #answer({ last, answers }: AppliedBatch): void {
+  #respond({ last, answers }: AppliedBatch): void {
     const { appliedIndex, pending, requests, clock } = this.#parts;
     const isNewTerm = last.term > appliedIndex.term;
     appliedIndex.advance(last.index, last.term);
@@ -405,14 +468,18 @@ export class ReplicaLoop {
     if (isNewTerm) pending.termBegan(last.term);
   }
 
-  #trim({ last }: AppliedBatch, entries: readonly Entry[]): void {
+  #compactLog({ last }: AppliedBatch, entries: readonly Entry[]): void {
     let bytes = 0;
     for (const entry of entries) bytes += entry.data.length;
-    const forget = this.#parts.retention.applied(last, entries.length, bytes);
-    if (forget !== undefined && forget <= this.#parts.node.applied) this.#parts.log.compact(forget);
+    const discardTo = this.#parts.retention.applied(last, entries.length, bytes);
+    if (discardTo !== undefined && discardTo <= this.#parts.node.applied)
+      this.#parts.log.compact(discardTo);
   }
 
-  /** No turn runs until the promise resolves; then `proceed`, unless the loop has ended meanwhile. */
+  /**
+   * Suspends the loop until the promise resolves, then runs `proceed` and resumes. Nothing runs if the loop has stopped
+   * in the meantime.
+   */
   #wait(promise: Promise<void>, proceed: () => void): void {
     this.#state = 'waiting';
     this.#waiting = promise.then(
@@ -421,7 +488,7 @@ export class ReplicaLoop {
         if (this.#state === 'ended') return;
         this.#state = 'running';
         this.#guarded(proceed);
-        this.#turn();
+        this.#iterate();
       },
       (error: unknown) => {
         this.#waiting = undefined;
@@ -430,7 +497,10 @@ export class ReplicaLoop {
     );
   }
 
-  /** Whatever is thrown inside ends the member: nothing is retried (invariant I4). */
+  /**
+   * Runs a function and treats any exception as fatal to the member. Nothing is retried (invariant I4), because after a
+   * failed write or sync it is unknown what the disk contains.
+   */
   #guarded(run: () => void): void {
     if (this.#state === 'ended') return;
     try {

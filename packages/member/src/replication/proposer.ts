@@ -1,12 +1,22 @@
 /**
- * Takes commands from services (and from the member itself) to the log: gives them an id, remembers who waits, and puts
- * them into the inbox. Refuses what can not be served; fails what takes too long.
+ * Submits requests to the Raft log, for the services and for the member itself. It assigns each request an id,
+ * registers the waiting caller, and queues the entry for the Raft loop. It also refuses requests when the member is
+ * overloaded, and fails those that time out.
  */
 import type { RawNode, Term } from '@kv/raft';
+import { unreachable } from '@kv/wire';
 import type { AppliedIndex } from './applied-index.js';
 import type { Caller } from '../requests/caller.js';
 import type { Command } from '../requests/command.js';
-import { decodeRequest, spliceEntry, type RequestField } from '../requests/entry-codec.js';
+import {
+  beginEntry,
+  decodeRequest,
+  spliceEntry,
+  type RequestField,
+} from '../requests/entry-codec.js';
+import { KEYED_WRITE_FIELD } from '../requests/features/idempotency-keys.js';
+import { decodeKeyedWrite, type KeyedRequest } from '../requests/keyed-write.js';
+import type { Feature } from '../requests/features.js';
 import type { Clock } from '../ports/clock.js';
 import type { RequestSequence } from '../ports/ids.js';
 import type { Inbox } from './inbox.js';
@@ -27,13 +37,18 @@ export interface ProposerParts {
   readonly maxRequestBytes: number;
   readonly requestTimeoutMs: number;
   readonly electionTimeoutMs: number;
-  /** Monotonic time at which this member became leader; undefined while it is not. */
+  /** Returns the monotonic time at which this member became the leader, or undefined if it is not the leader. */
   readonly leaderSinceMs: () => number | undefined;
-  /** Whether this member has been connected to its leader, or as leader to a quorum, since then. */
+  /**
+   * Returns whether this member has been connected to its leader (or, as the leader, to a quorum) without interruption
+   * since `startedMs`.
+   */
   readonly connectedSince: (startedMs: number) => boolean;
+  /** Returns whether the feature is on, according to the entries that this member has applied. */
+  readonly isFeatureOn: (feature: Feature) => boolean;
 }
 
-/** A request as an entry, not proposed yet. */
+/** A request that has been encoded as a log entry but has not been proposed yet. */
 export interface Draft {
   readonly sequence: RequestSequence;
   readonly data: Buffer;
@@ -49,27 +64,45 @@ export class Proposer {
     this.#parts = parts;
   }
 
-  /** Whether so many committed entries wait to be applied that proposals are refused. */
+  /** Whether so many committed entries are waiting to be applied that new proposals are refused. */
   get isBacklogged(): boolean {
     const { node, appliedIndex } = this.#parts;
     return !this.#stopped && node.commit > appliedIndex.index + APPLY_BACKLOG_MAX;
   }
 
   /**
-   * The entry around a request's bytes (copied), with the command read from it: what is checked next is what will be
-   * applied. Throws for bytes that are no such request. `caller`: undefined while access control is off.
+   * Copies an encoded request into a log entry, and decodes the command from that entry. The command that the service
+   * validates is therefore exactly the one that will be applied. Throws if the bytes are not a valid request. `caller`
+   * is undefined while access control is disabled.
    */
   draft(field: RequestField, request: Uint8Array, caller?: Caller): Draft {
     const { ids } = this.#parts;
     const sequence = ids.next();
     const data = spliceEntry(ids, sequence, field, request, caller);
     const command = decodeRequest(field, data, data.length - request.length, data.length);
+    // Every member would exit at such an entry, and again at each start, so it must never reach the log.
+    if (command.type === 'unsupported') {
+      unreachable('a proposed entry is in the `entries` of a feature that is in `FEATURES`', {
+        field,
+      });
+    }
+    return { sequence, data, command, caller };
+  }
+
+  /** Like `draft`, for a request with an idempotency key. It is encoded directly into the entry, which saves a copy. */
+  draftKeyed(request: KeyedRequest, caller?: Caller): Draft {
+    const { ids } = this.#parts;
+    const sequence = ids.next();
+    const data = beginEntry(ids, sequence, KEYED_WRITE_FIELD, request.length, caller);
+    request.writeTo(data);
+    const command = decodeKeyedWrite(data, data.length - request.length, data.length);
     return { sequence, data, command, caller };
   }
 
   /**
-   * Hands a draft over. The waiter hears later, exactly once; when it is refused here, at once. With `onlyInTerm` it is
-   * proposed by this member as leader of that term, or dropped.
+   * Queues an encoded request (a draft) for the Raft loop. The waiter is notified exactly once: synchronously if the
+   * proposal is refused here, and otherwise later. With `onlyInTerm`, the proposal is dropped unless this member
+   * proposes it as the leader of that term. An entry of a feature that is off has the outcome `featureOff` at once.
    */
   propose(draft: Draft, waiter: Waiter, onlyInTerm?: Term): void {
     const refusal = this.#refusal(draft);
@@ -80,6 +113,11 @@ export class Proposer {
     }
     const { pending, inbox, clock } = this.#parts;
     const { sequence, command, data, caller } = draft;
+    // While a feature is off, the cluster may have members of etcd or of an older release, which would exit at its entry.
+    if (command.type === 'featureEntry' && !this.#parts.isFeatureOn(command.feature)) {
+      waiter.applied({ type: 'featureOff' }, data);
+      return;
+    }
     const nowMs = clock.monotonicMs();
     const proposal = new Proposal(sequence, command, data, waiter, nowMs, onlyInTerm, caller);
     if (!inbox.addProposal(proposal)) {
@@ -89,7 +127,7 @@ export class Proposer {
     pending.add(proposal);
   }
 
-  /** At every tick: fails what has waited for longer than the request timeout. */
+  /** Fails the proposals that have been pending for longer than the request timeout. Called on every tick. */
   tick(nowMs: number): void {
     const { pending, requestTimeoutMs, metrics } = this.#parts;
     pending.expire(nowMs - requestTimeoutMs, (proposal) => {
@@ -98,7 +136,7 @@ export class Proposer {
     });
   }
 
-  /** Fails everything, now and from now on. Idempotent. */
+  /** Fails all pending proposals and refuses new ones. It is safe to call this more than once. */
   stop(): void {
     this.#stopped = true;
     this.#parts.pending.failAll('stopped');
@@ -107,7 +145,9 @@ export class Proposer {
   #refusal(draft: Draft): ProposalFailure | undefined {
     if (this.#stopped) return 'stopped';
     if (this.isBacklogged) return 'tooManyRequests';
-    if (draft.data.length > this.#parts.maxRequestBytes) return 'requestTooLarge';
+    // A request that is accepted without an idempotency key is also accepted with one.
+    const keyBytes = draft.command.type === 'keyedWrite' ? draft.command.overheadBytes : 0;
+    if (draft.data.length - keyBytes > this.#parts.maxRequestBytes) return 'requestTooLarge';
     return undefined;
   }
 

@@ -1,4 +1,7 @@
-/** What Raft is told at the start: etcd's settings, and how far this member is. */
+/**
+ * Builds the configuration with which the Raft node starts: the same settings as etcd's, and this member's applied
+ * index.
+ */
 import { toIndex, type LogIndex, type RaftEvent, type RawNode } from '@kv/raft';
 import { hexOf } from '../ports/int64.js';
 import type { Logger } from '../ports/logger.js';
@@ -6,13 +9,20 @@ import type { MemberConfig } from '../ports/member-config.js';
 import { electionTicksOf } from '../state/replicated-state.js';
 import type { Storage } from '../startup/storage.js';
 
-/** etcd's maxSizePerMsg and maxInflightMsgs. */
+/** These two limits have the values of etcd's `maxSizePerMsg` and `maxInflightMsgs`. */
 const MESSAGE_BYTES_MAX: number = 1024 * 1024;
 const INFLIGHT_MESSAGES_MAX = 512;
-/** Bytes of committed entries in one `Ready`: bounds the turn in which they are applied. */
+/**
+ * The maximum size of the committed entries in one `Ready`. It limits how long one iteration of the Raft loop spends
+ * applying them.
+ */
 const APPLYING_BYTES_MAX: number = 1024 * 1024;
 
-/** What the store holds, as far as the log says that it is committed: of the rest it hears from the next leader. */
+/**
+ * Returns the applied index to start Raft with: the store's consistent index, capped at the commit index in the WAL.
+ * The commit index is not always synced, so after a crash the store can be ahead of it, but Raft requires applied <=
+ * committed. The next leader commits the remaining entries again, and the applier skips them.
+ */
 function appliedIndexOf({ store, recovered }: Storage): LogIndex {
   const { snapshot, hardState } = recovered;
   const committed = Math.max(snapshot.index, hardState?.commit ?? 0);
@@ -26,7 +36,10 @@ const ROLES = {
   becameLeader: 'leader',
 } as const;
 
-/** Changes of role are logged in etcd's words, with the data in the message, because log parsers match these lines. */
+/**
+ * Logs a Raft event. Role changes use etcd's exact wording, with the values inside the message, because log parsers
+ * match these lines.
+ */
 function logEvent(event: RaftEvent, logger: Logger): void {
   switch (event.type) {
     case 'becameFollower':

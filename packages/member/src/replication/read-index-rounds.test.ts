@@ -1,4 +1,4 @@
-/** Rounds of linearizable reads: who is served by which round, and how rounds fail. */
+/** Checks which read index round serves which linearizable read, and how rounds fail. */
 import { toIndex, type LogIndex } from '@kv/raft';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ReadIndexRounds, type Reader } from './read-index-rounds.js';

@@ -1,8 +1,13 @@
 /**
- * Linearizable reads in batches (thesis §6.4; etcd v3.7.1 server/etcdserver/read/read.go): one read-index round serves all
- * readers that had arrived when it began; who arrives during a round waits for the next one (invariant I6).
+ * Batches linearizable reads (Raft thesis §6.4; etcd v3.7.1 server/etcdserver/read/read.go). In a round, the leader
+ * confirms with a quorum that it is still the leader and returns its commit index. The round's reads are served once
+ * this member has applied that index.
  *
- * Time and leadership come in as calls; nothing here starts a timer.
+ * A round serves only the reads that arrived before it began (invariant I6). A later read must wait for the next round:
+ * a write could have been acknowledged after the leader noted its commit index but before that read arrived, and the
+ * read would miss it.
+ *
+ * This class starts no timers. The replica reports ticks and changes of leader by calling its methods.
  */
 import type { LogIndex } from '@kv/raft';
 import { invariant } from '@kv/wire';
@@ -11,28 +16,37 @@ import { READ_INDEX_RETRY_MS, WAITING_READS_MAX } from '../ports/request-limits.
 
 export type ReadFailure = 'timedOut' | 'leaderChanged' | 'stopped' | 'tooManyRequests';
 
-/** Hears exactly one of the two. `ready` runs in the turn in which the read may be served; it must not throw. */
+/**
+ * A linearizable read that is waiting. Exactly one of the two methods is called. `ready` is called as soon as the read
+ * may be served, and must not throw.
+ */
 export interface Reader {
-  /** May return the time at which it finished. The next reader gets that as `nowMs`, and need not read the clock again. */
+  /**
+   * Serves the read. It may return the monotonic time at which it finished, which the next reader receives as `nowMs`
+   * to save reading the clock again.
+   */
   ready(nowMs?: number): unknown;
   failed(failure: ReadFailure): void;
 }
 
 export interface LinearizablePorts {
-  /** Asks Raft for a read index under this context; the answer comes back by `confirmed`. */
+  /** Asks Raft for a read index, using `context` to identify the request. Raft's response is passed to `confirmed`. */
   readonly requestIndex: (context: Uint8Array) => void;
   readonly whenApplied: (index: LogIndex, reached: () => void) => void;
   readonly requestTimeoutMs: number;
-  /** A round ended without an index. */
+  /** Called when a round fails without having obtained a read index. */
   readonly roundFailed: (failure: ReadFailure) => void;
-  /** A round is asked for again, as no answer has come. */
+  /** Called when the read index is requested again because no response has arrived in time. */
   readonly roundIsLate?: () => void;
 }
 
 interface Round {
   readonly readers: readonly Reader[];
   readonly startedMs: number;
-  /** Any of these contexts answers the round: first and last, inclusive. */
+  /**
+   * The first of the round's context numbers; each retry uses a new one, up to `lastContext`. A response to any of them
+   * completes the round, because all were sent after its reads arrived.
+   */
   readonly firstContext: number;
   lastContext: number;
   askedMs: number;
@@ -42,18 +56,23 @@ export class ReadIndexRounds {
   readonly #ports: LinearizablePorts;
   #waiting: Reader[] = [];
   #round: Round | undefined;
-  /** Confirmed rounds that wait until their index is applied. */
+  /** The rounds that have a read index and are waiting for this member to apply the log up to it. */
   readonly #applying = new Set<Round>();
   readonly #prefix: number;
   #nextContext: number;
   #stopped = false;
-  /** Whether readers wait and no round is under way: the loop calls `begin` in its next turn. A field, as each turn looks at it. */
+  /**
+   * Whether reads are waiting and no round is in progress, so that the Raft loop must call `begin`. This is cached in a
+   * field because the loop checks it in every iteration.
+   */
   wantsRound = false;
   #wake: () => void = () => undefined;
 
   /**
-   * `firstContext`: where the 48-bit context numbers of this process begin; differs between restarts. `prefix`: 16 bits of
-   * this member: a leader takes two requests with the same context for one.
+   * A context identifies a read index request, and consists of the 16-bit `prefix` and a 48-bit counter that starts at
+   * `firstContext`. The prefix must differ between members, because the leader treats requests with equal contexts as
+   * one. `firstContext` must differ between restarts, or a delayed response from before a restart could confirm a new
+   * read with an outdated index.
    */
   constructor(ports: LinearizablePorts, firstContext: number, prefix = 0) {
     this.#ports = ports;
@@ -61,8 +80,8 @@ export class ReadIndexRounds {
     this.#prefix = prefix;
   }
 
-  /** `wake`: called when a reader waits for a round. */
-  wakes(wake: () => void): void {
+  /** Registers the callback that wakes the Raft loop when a read starts waiting for a round. */
+  onWork(wake: () => void): void {
     this.#wake = wake;
   }
 
@@ -76,7 +95,7 @@ export class ReadIndexRounds {
     }
   }
 
-  /** Starts a round with everybody who waits. */
+  /** Starts a round for all reads that are currently waiting. */
   begin(nowMs: number): void {
     invariant(this.wantsRound, 'a round begins when none is under way and somebody waits');
     const context = this.#nextContext;
@@ -93,7 +112,10 @@ export class ReadIndexRounds {
     this.#ask(round, nowMs);
   }
 
-  /** Raft answered. Answers to rounds that have ended are ignored. */
+  /**
+   * Handles a read index from Raft. Responses that belong to earlier rounds are ignored, because their index may be too
+   * old for the current reads.
+   */
   confirmed(context: Uint8Array, index: LogIndex): void {
     const round = this.#round;
     if (round === undefined) return;
@@ -111,7 +133,10 @@ export class ReadIndexRounds {
     });
   }
 
-  /** At every tick: asks again after {@link READ_INDEX_RETRY_MS}, gives up after the request timeout. */
+  /**
+   * Called on every tick. Repeats an unanswered read index request after {@link READ_INDEX_RETRY_MS}, and fails the
+   * round after the request timeout.
+   */
   tick(nowMs: number): void {
     const round = this.#round;
     if (round === undefined) return;
@@ -122,7 +147,10 @@ export class ReadIndexRounds {
     }
   }
 
-  /** The first entry of a term was committed: a leader that put requests aside answers now. */
+  /**
+   * Called when the first entry of a new term has been applied. A new leader cannot provide a read index until that
+   * entry is committed, so the request is repeated now instead of at the next retry.
+   */
   termBegan(nowMs: number): void {
     if (this.#round !== undefined) this.#ask(this.#round, nowMs);
   }
@@ -131,7 +159,7 @@ export class ReadIndexRounds {
     if (this.#round !== undefined) this.#failRound('leaderChanged');
   }
 
-  /** Fails everybody. Idempotent. */
+  /** Fails all waiting reads and refuses new ones. It is safe to call this more than once. */
   stop(): void {
     this.#stopped = true;
     if (this.#round !== undefined) this.#failRound('stopped');
@@ -162,14 +190,14 @@ export class ReadIndexRounds {
   }
 }
 
-/** Eight bytes, as etcd's contexts are. */
+/** Encodes a read index context in eight bytes, the length that etcd uses. */
 function contextBytes(prefix: number, number: number): Uint8Array {
   const bytes = Buffer.alloc(8);
   bytes.writeUIntBE(number, bytes.writeUInt16BE(prefix), 6);
   return bytes;
 }
 
-/** -1 for a context that is not of this member. */
+/** Returns the counter in a read index context, or -1 if the context was not created by this member. */
 function contextNumber(prefix: number, context: Uint8Array): number {
   if (context.length !== 8) return -1;
   const bytes = bufferOver(context);

@@ -1,4 +1,7 @@
-/** What the replica counts, under etcd's names. */
+/**
+ * The metrics for Raft leadership, WAL writes and applying entries. They have etcd's names where etcd has the same
+ * metric.
+ */
 import type { LogIndex } from '@kv/raft';
 import type { AppliedBatch } from '../state/applier.js';
 import { silentLogger } from '../ports/logger.js';
@@ -6,7 +9,7 @@ import type { Logger } from '../ports/logger.js';
 import type { Counter, Gauge, Histogram, Metrics } from '../ports/metrics.js';
 import { doublingBuckets } from '../ports/metric-buckets.js';
 
-/** A sync that takes longer is logged (etcd's number). */
+/** A WAL sync that takes longer than this is logged as a warning. etcd uses the same threshold. */
 const SLOW_SYNC_MS = 1000;
 
 export class ReplicaMetrics {
@@ -28,10 +31,10 @@ export class ReplicaMetrics {
       'etcd_server_has_leader',
       'Whether this member knows a leader.',
     );
-    this.#isLeader = metrics.gauge('etcd_server_is_leader', 'Whether this member leads.');
+    this.#isLeader = metrics.gauge('etcd_server_is_leader', 'Whether this member is the leader.');
     this.#leaderChanges = metrics.counter(
       'etcd_server_leader_changes_seen_total',
-      'Leaders that this member has seen take over.',
+      'Leader changes that this member has seen.',
     );
     this.#committed = metrics.gauge(
       'etcd_server_proposals_committed_total',
@@ -43,28 +46,28 @@ export class ReplicaMetrics {
     );
     this.#write = metrics.histogram(
       'etcd_disk_wal_write_duration_seconds',
-      'Time to hand one batch of records to the log, without its sync.',
+      'Time to pass one batch of records to the WAL, without the fsync.',
       doublingBuckets(0.001, 14),
     );
     this.#fsync = metrics.histogram(
       'etcd_disk_wal_fsync_duration_seconds',
-      'Time of one write and sync of the log.',
+      'Duration of one write and fsync of the WAL.',
       doublingBuckets(0.001, 14),
     );
     this.#applyBatch = metrics.histogram(
       'kv_server_apply_batch_duration_seconds',
-      'Time in which the loop applied one batch of entries, transaction included.',
+      'Time to apply one batch of entries, including its transaction.',
       doublingBuckets(0.0001, 16),
     );
     this.#droppedMessages = metrics.counter(
       'kv_server_peer_messages_dropped_total',
-      'Messages of other members for which the inbox had no room.',
+      'Messages from other members that were dropped because the inbox was full.',
     );
     this.#lateHeartbeats = metrics.counter(
       'etcd_server_heartbeat_send_failures_total',
       'Heartbeats that this leader sent later than twice their interval.',
     );
-    // Dashboards find a cluster by this one, so it is there from the start.
+    // Dashboards discover a cluster through `etcd_server_has_leader`, so it must have a value from the start.
     this.#hasLeader.set(0);
     this.#isLeader.set(0);
   }

@@ -1,6 +1,6 @@
 /**
- * The consensus side of a member, put together: Raft node, loop, and the two ways in (proposals and linearizable reads). Knows
- * nothing of services.
+ * Assembles the consensus side of a member: the Raft node, the loop that drives it, and the entry points for proposals
+ * and linearizable reads. It does not depend on the gRPC services.
  */
 import type { Backend } from '@kv/mvcc';
 import { RawNode, toIndex, toTerm } from '@kv/raft';
@@ -23,6 +23,7 @@ import type { LocalMember, PeerTransport } from '../ports/peer-transport.js';
 import type { Random } from '../ports/random.js';
 import { electionTicksOf } from '../state/replicated-state.js';
 import { ReadIndexRounds } from './read-index-rounds.js';
+import { isReadyFor } from '../requests/features.js';
 import { Pending } from '../requests/pending.js';
 import { Proposer } from './proposer.js';
 import type { RequestMetrics } from './request-metrics.js';
@@ -48,8 +49,9 @@ import { snapshotMetrics } from '../snapshots/snapshot-metrics.js';
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
- * Request ids begin up to this much later than the wall clock says. A clock that says the same at two starts would give them twice, and
- * an answer to a read of the former life would do for one of this life.
+ * Request ids and read index contexts start from the wall clock plus a random offset of up to this many milliseconds.
+ * Without the offset, two starts with the same clock reading would reuse ids, and a delayed response to a read from
+ * before the restart could confirm a new read.
  */
 const START_SHIFT_MS: number = 2 ** 20;
 
@@ -67,11 +69,11 @@ export interface ReplicaPorts {
 }
 
 export interface ReplicaListener {
-  /** Runs this while this member makes no snapshot of its own. */
+  /** Runs `work` while this member is taking no snapshot or checkpoint of its own. */
   readonly exclusively: (work: () => Promise<SnapshotMark>) => Promise<void>;
-  /** This member stopped leading. */
+  /** Called when this member stops being the leader. */
   readonly deposed: () => void;
-  /** The member can not go on. Told once. */
+  /** Called when an error makes it impossible for the member to continue. */
   readonly failed: (error: Error) => void;
 }
 
@@ -142,7 +144,8 @@ export class Replica {
     this.#connectivity = new Connectivity(memberId, state.membership, ports.peers);
     this.#initialElection = this.#makeInitialElection(config);
     this.#fastFailover = new FastFailover({
-      ...config,
+      preVote: config.preVote,
+      heartbeatIntervalMs: config.heartbeatIntervalMs,
       clock,
       logger,
       wake: () => {
@@ -163,7 +166,7 @@ export class Replica {
         applier: this.#makeApplier(state, quota, ports),
         appliedIndex: this.appliedIndex,
         retention: this.retention,
-        peers: heartbeats.before(this.#snapshots),
+        peers: heartbeats.wrap(this.#snapshots),
         fastFailover: this.#fastFailover,
         snapshots: this.#snapshots,
         clock,
@@ -174,7 +177,7 @@ export class Replica {
       },
       this.#loopListener(listener, heartbeats),
     );
-    this.proposer = this.#makeProposer(config, ports, inbox);
+    this.proposer = this.#makeProposer(config, state, ports, inbox);
   }
 
   #loopListener(
@@ -231,9 +234,15 @@ export class Replica {
   ): SnapshotExchange {
     const { clock } = ports;
     return new SnapshotExchange({
-      ...{ store, state, wal, exclusively },
-      ...{ fileSystem: ports.fileSystem, snapDir: dirs.snapDir },
-      ...{ peers: ports.peers, clock, logger: ports.logger },
+      store,
+      state,
+      wal,
+      exclusively,
+      fileSystem: ports.fileSystem,
+      snapDir: dirs.snapDir,
+      peers: ports.peers,
+      clock,
+      logger: ports.logger,
       metrics: snapshotMetrics(ports.metrics, () => clock.monotonicMs()),
       appliedIndex: () => this.appliedIndex.index,
       report: (id, outcome) => {
@@ -296,7 +305,12 @@ export class Replica {
     );
   }
 
-  #makeProposer(config: MemberConfig, ports: ReplicaPorts, inbox: Inbox): Proposer {
+  #makeProposer(
+    config: MemberConfig,
+    state: ReplicatedState,
+    ports: ReplicaPorts,
+    inbox: Inbox,
+  ): Proposer {
     return new Proposer({
       ids: this.ids,
       pending: this.pending,
@@ -310,6 +324,7 @@ export class Replica {
       electionTimeoutMs: config.electionTimeoutMs,
       leaderSinceMs: () => this.leadership.leaderSinceMs,
       connectedSince: (startedMs) => this.#connectivity.connectedSince(startedMs, this.leadership),
+      isFeatureOn: (feature) => isReadyFor(state.store, feature),
     });
   }
 
@@ -317,31 +332,35 @@ export class Replica {
     return this.#node.commit;
   }
 
-  /** Whether this member leads, and in this term. */
+  /** Returns whether this member is the leader of the given term. */
   leads(term: Term): boolean {
     return this.leadership.isLeader && this.#node.term === term;
   }
 
-  /** The term in which this member leads; undefined while it does not. */
+  /** The current term if this member is the leader, otherwise undefined. */
   get leaderTerm(): Term | undefined {
     return this.leadership.isLeader ? this.#node.term : undefined;
   }
 
-  /** Monotonic time of the last tick. */
+  /** The monotonic time of the last tick. */
   get lastTickMs(): number {
     return this.#lastTickMs;
   }
 
-  /** The configuration as of now. */
+  /** Returns Raft's current configuration of voters and learners. */
   confState(): ConfState {
     return this.#node.status().config;
   }
 
-  /** Starts to listen to others, and the first turn, which applies what the log has committed. */
+  /**
+   * Starts the peer transport and the Raft loop. The loop first applies the committed entries that were recovered from
+   * the WAL.
+   */
   start(follower: StateFollower): void {
     this.#peers.start(this.#local, {
       receive: (message) => {
-        // A snapshot without its store is none.
+        // Ignore a MsgSnap that arrives as an ordinary message. A snapshot is usable only with its copy of the store,
+        // which comes through `receiveSnapshot`.
         if (message.type === 'MsgSnap') return;
         this.startingState.receiving(message);
         this.#loop.receive(message);
@@ -369,7 +388,7 @@ export class Replica {
     this.#loop.start(follower);
   }
 
-  /** A heartbeat interval has passed. */
+  /** Advances all timeouts of the replica. Called once per heartbeat interval. */
   tick(): void {
     const nowMs = this.#clock.monotonicMs();
     this.#lastTickMs = nowMs;
@@ -382,23 +401,26 @@ export class Replica {
     if (outvoted !== undefined) this.#fail(outvoted);
   }
 
-  /** An entry has changed the membership, of this member if one is named; or it was replaced with the store. */
+  /**
+   * Updates the peer connections after the membership has changed. `id` is the member that a log entry changed, and is
+   * undefined if a snapshot replaced the whole membership.
+   */
   membershipChanged(id?: MemberId): void {
     this.#setPeers();
     if (id !== undefined && this.#membership.isRemoved(id)) this.#fastFailover.peerRemoved(id);
   }
 
-  /** The first entry of a term was applied. */
+  /** Called when the first entry of a new term has been applied. */
   termBegan(): void {
     this.readIndex.termBegan(this.#clock.monotonicMs());
   }
 
-  /** Proposed once there is a leader; `dropped` when Raft does not take it. */
+  /** Proposes a configuration change as soon as a leader is known. `dropped` is called if Raft refuses it. */
   proposeConfChange(change: ConfChange, dropped: () => void): void {
     this.#loop.proposeConfChange(change, dropped);
   }
 
-  /** What Raft knows; on the leader, also how far each member is. */
+  /** Returns Raft's status. On the leader it includes the replication progress of each member. */
   status(): Status {
     return this.#node.status();
   }
@@ -409,7 +431,10 @@ export class Replica {
     });
   }
 
-  /** Fails everybody who waits, and stops the loop. Resolves once the log is no longer used. */
+  /**
+   * Fails all pending proposals and reads, and stops the Raft loop and the peer transport. Resolves once the WAL is no
+   * longer in use.
+   */
   async close(): Promise<void> {
     this.proposer.stop();
     this.readIndex.stop();
@@ -420,13 +445,20 @@ export class Replica {
     await sending;
   }
 
-  /** What Raft offers to members that are too far behind: the state as applied now. Its store follows when it is sent. */
+  /**
+   * Returns the snapshot that Raft offers to a follower that is too far behind. It holds only the current applied
+   * index, term and configuration. The store is copied when the snapshot is sent.
+   */
   #snapshot(): Snapshot {
     const { index, term } = this.appliedIndex;
     return { meta: { index, term, confState: this.confState() }, data: NO_BYTES };
   }
 
-  /** Until a member that joins has read in the log that it is one, it listens to those that it was told of, too. */
+  /**
+   * Tells the transport which peers to connect to. A joining member does not know the membership until it has received
+   * the log. So until it has applied its own addition, it also connects to the members that it learned of during
+   * bootstrap.
+   */
   #setPeers(): void {
     const membership = this.#membership;
     const known = membership.others(this.#memberId);
@@ -443,7 +475,10 @@ export class Replica {
     });
   }
 
-  /** In a later turn: nobody else can lead, and waiting for an election timeout would only cost time. */
+  /**
+   * Campaigns in a later event-loop iteration if this member is the only voter. No other member can become the leader,
+   * so there is no reason to wait for an election timeout.
+   */
   #campaignIfAlone(): void {
     this.#loop.withNode((node) => {
       const { voters } = node.status().config;

@@ -1,13 +1,13 @@
-/** How long requests take inside of the server, those of the log and those that only read. */
+/** Measures how long requests take inside the server, both writes and reads, and logs the slow ones. */
 import type { UnaryCall } from '@kv/rpc';
-import { commandNames } from '../requests/command.js';
+import { nameOfCommand } from '../requests/command.js';
 import type { Command, RangeCommand, TxnCommand } from '../requests/command.js';
 import { describeCommand } from '../requests/describe-command.js';
 import type { Outcome } from '../requests/outcome.js';
 import type { Clock } from '../ports/clock.js';
 import type { Logger } from '../ports/logger.js';
 import { doublingBuckets } from '../ports/metric-buckets.js';
-import { OutcomeLines } from '../ports/metrics.js';
+import { SeriesByOutcome } from '../ports/metrics.js';
 import type { Counter, Metrics } from '../ports/metrics.js';
 import { READ_INDEX_RETRY_MS } from '../ports/request-limits.js';
 import type { TxnOutcome } from '../requests/outcome.js';
@@ -15,7 +15,7 @@ import type { StoreOperations } from '../state/apply-observer.js';
 import type { ReadFailure } from './read-index-rounds.js';
 import type { Proposal } from '../requests/proposal.js';
 
-/** The gRPC methods of the requests that have keys. */
+/** The gRPC method for each type of key-value request, as shown in the log message for a slow request. */
 const METHODS: Readonly<Record<string, string>> = {
   Range: '/etcdserverpb.KV/Range',
   Put: '/etcdserverpb.KV/Put',
@@ -28,14 +28,14 @@ export class RequestMetrics {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #slowMs: number;
-  readonly #requests: OutcomeLines;
-  readonly #ranges: OutcomeLines;
+  readonly #requests: SeriesByOutcome;
+  readonly #ranges: SeriesByOutcome;
   readonly #failed: Counter;
   readonly #slowRounds: Counter;
   readonly #failedRounds: Counter;
   readonly #operations: StoreOperations | undefined;
 
-  /** `slowMs`: a request that takes longer, from its arrival to its answer, is logged. */
+  /** A request is logged as slow if more than `slowMs` pass between its arrival and its response. */
   constructor(
     clock: Clock,
     logger: Logger,
@@ -49,41 +49,41 @@ export class RequestMetrics {
     this.#slowMs = slowMs;
     const requests = metrics.histogram(
       'etcd_server_request_duration_seconds',
-      'Time of a request inside of the server.',
+      'Time that a request spends in the server.',
       doublingBuckets(0.001, 14),
       ['type', 'success'],
     );
     const ranges = metrics.histogram(
       'etcd_server_range_duration_seconds',
-      'Time of one range against the store.',
+      'Duration of one range read from the store.',
       doublingBuckets(0.0001, 20),
       ['success'],
     );
-    this.#requests = new OutcomeLines((type, success) => requests.of(type, success));
-    this.#ranges = new OutcomeLines((_type, success) => ranges.of(success));
+    this.#requests = new SeriesByOutcome((type, success) => requests.of(type, success));
+    this.#ranges = new SeriesByOutcome((_type, success) => ranges.of(success));
     this.#failed = metrics.counter(
       'etcd_server_proposals_failed_total',
-      'Proposals that were refused or had no result in time.',
+      'Proposals that were refused or timed out.',
     );
     this.#slowRounds = metrics.counter(
       'etcd_server_slow_read_indexes_total',
-      'Rounds of linearizable reads without an answer in time.',
+      'ReadIndex requests for linearizable reads that timed out.',
     );
     this.#failedRounds = metrics.counter(
       'etcd_server_read_indexes_failed_total',
-      'Rounds of linearizable reads that failed.',
+      'ReadIndex requests for linearizable reads that failed.',
     );
   }
 
-  /** Monotonic milliseconds. */
+  /** Returns the monotonic time in milliseconds. */
   now(): number {
     return this.#clock.monotonicMs();
   }
 
-  /** A proposal of this member is answered. */
+  /** Records the duration of a proposal whose outcome is being returned to its caller. */
   answered(proposal: Proposal, outcome: Outcome, nowMs: number): void {
     const { command } = proposal;
-    const type = command.type === 'auth' ? command.name : commandNames[command.type];
+    const type = nameOfCommand(command);
     const tookMs = nowMs - proposal.startedMs;
     this.#requests.get(type, outcome.type !== 'rejected').observe(tookMs / 1000);
     if (tookMs > this.#slowMs) this.#logSlow(type, tookMs, command, proposal.waiter.remote);
@@ -93,7 +93,10 @@ export class RequestMetrics {
     this.#failed.inc();
   }
 
-  /** A read was answered: `arrivedMs` when its call came, `startedMs` when it went to the store. */
+  /**
+   * Records the duration of a finished read. `arrivedMs` is when the request arrived, and `startedMs` is when it began
+   * to read the store. Returns the current monotonic time.
+   */
   read(
     type: 'Range' | 'ReadonlyTxn',
     success: boolean,
@@ -101,7 +104,7 @@ export class RequestMetrics {
     startedMs: number,
     call: UnaryCall,
     command: RangeCommand | TxnCommand,
-  ): void {
+  ): number {
     const nowMs = this.now();
     if (type === 'Range') {
       this.#ranges.get(type, success).observe((nowMs - startedMs) / 1000);
@@ -110,9 +113,10 @@ export class RequestMetrics {
     const tookMs = nowMs - arrivedMs;
     this.#requests.get(type, success).observe(tookMs / 1000);
     if (tookMs > this.#slowMs) this.#logSlow(type, tookMs, command, call.peer.address);
+    return nowMs;
   }
 
-  /** What a transaction that only reads has read. */
+  /** Counts the store operations of a read-only Txn. */
   txnRead(outcome: TxnOutcome): void {
     this.#operations?.txn(outcome);
   }
@@ -123,13 +127,13 @@ export class RequestMetrics {
     });
   }
 
-  /** A round of linearizable reads ended without an index. */
+  /** Counts a round of linearizable reads that failed without obtaining a read index. */
   roundFailed(failure: ReadFailure): void {
     if (failure === 'timedOut') this.#slowRounds.inc();
     else if (failure === 'leaderChanged') this.#failedRounds.inc();
   }
 
-  /** The fields other than `request` have etcd's names. */
+  /** Logs a slow request. All fields except `request` have the same names as in etcd. */
   #logSlow(
     type: string,
     tookMs: number,

@@ -1,6 +1,8 @@
 /**
- * Compares this member's starting state with those of its peers, by their fingerprints. Raft guarantees equal logs, and equal logs give
- * equal data only from equal starting states. DESIGN.md ("A common starting state") has the argument.
+ * Checks that this member and its peers started from the same data, by comparing fingerprints of their starting states.
+ * The starting state is the data to which the log is applied: an empty store, or a restored backup. Raft guarantees
+ * equal logs, but equal logs produce equal data only from equal starting states. DESIGN.md ("A common starting state")
+ * explains why the check is sufficient.
  */
 import { emptyFingerprint, findFingerprint, type MvccStore } from '@kv/mvcc';
 import type { Message } from '@kv/raft';
@@ -24,14 +26,17 @@ export interface StartingStateParts {
 }
 
 /**
- * How long a peer's fingerprint counts towards a majority. A refused peer that is running connects again twice a second, whereas one
- * that was stopped may have been restored again since.
+ * How long a peer's differing fingerprint counts towards the majority that makes this member exit. A refused peer that
+ * is still running reconnects twice a second. One that has gone quiet may have been stopped and restored again since.
  */
 const MISMATCH_VALID_MS = 5000;
-/** How often a lasting mismatch with one peer is logged. */
+/** The interval at which a persistent fingerprint mismatch with one peer is logged again. */
 const LOG_INTERVAL_MS = 60_000;
-/** Peers that are not known as members can claim any number of ids. */
-const STRANGERS_MAX = 64;
+/**
+ * The limit on remembered peer fingerprints. Beyond it, only those of known cluster members are added. Without it, an
+ * unknown peer could use up memory by claiming ever new ids.
+ */
+const FINGERPRINTS_MAX = 64;
 
 const ADVICE: string =
   'Do not delete a data directory before you know which state is the right one. If it is that of the majority, run ' +
@@ -41,17 +46,20 @@ const ADVICE: string =
 
 interface Mismatch {
   readonly fingerprint: string;
-  readonly heardMs: number;
+  readonly receivedMs: number;
   readonly loggedMs: number;
 }
 
 export class StartingState {
   readonly #parts: StartingStateParts;
   #fingerprint: string | undefined;
-  /** The member was added to a running cluster, and no leader has begun to send it entries or a snapshot. */
+  /**
+   * Whether this member was added to a running cluster and has not yet begun to receive entries or a snapshot from a
+   * leader.
+   */
   #isBlank: boolean;
-  /** The fingerprint that each peer sent last. */
-  readonly #heard = new Map<MemberId, string>();
+  /** The fingerprint that each peer sent most recently. */
+  readonly #peerFingerprints = new Map<MemberId, string>();
   readonly #mismatches = new Map<MemberId, Mismatch>();
 
   constructor(parts: StartingStateParts) {
@@ -59,46 +67,58 @@ export class StartingState {
     const { store, hasEntries } = parts;
     const isEmpty = store.consistentIndex.index === 0;
     this.#isBlank = isEmpty && !hasEntries;
-    // The store records that it began empty when it applies the first entry, but the log commits the member to that already.
+    // The store records the fingerprint of the empty starting state only when it applies entry 1. But an empty store
+    // whose log already has entries will replay them from entry 1, so its starting state is already decided.
     this.#fingerprint = isEmpty && hasEntries ? emptyFingerprint : findFingerprint(store);
   }
 
-  /** Undefined if the starting state is not known. */
+  /** The fingerprint of this member's starting state, or undefined if the starting state is unknown. */
   get fingerprint(): string | undefined {
     return this.#fingerprint;
   }
 
-  /** As `PeerReceiver.admits`. */
+  /**
+   * Records a peer's fingerprint and returns whether Raft messages may be exchanged with it. A peer is refused only if
+   * both sides have a fingerprint and the two differ. See `PeerReceiver.admits`.
+   */
   admits(id: MemberId, fingerprint: string | undefined): boolean {
-    if (fingerprint === undefined) this.#heard.delete(id);
-    else if (this.#heard.has(id) || this.#hasRoomFor(id)) this.#heard.set(id, fingerprint);
+    if (fingerprint === undefined) this.#peerFingerprints.delete(id);
+    else if (this.#peerFingerprints.has(id) || this.#hasRoomFor(id))
+      this.#peerFingerprints.set(id, fingerprint);
     const own = this.#fingerprint;
     if (own === undefined || fingerprint === undefined || fingerprint === own) {
       this.#mismatches.delete(id);
       return true;
     }
-    if (this.#heard.has(id)) this.#noteMismatch(id, fingerprint, own);
+    if (this.#peerFingerprints.has(id)) this.#noteMismatch(id, fingerprint, own);
     return false;
   }
 
   /**
-   * Called before Raft sees a message. A blank member commits to a starting state as soon as a leader begins to send one. If it waited
-   * until the state is stored, a leader with another fingerprint could append its entries to that state in the meantime.
+   * Called before Raft sees a message. A newly added member adopts a fingerprint as soon as a leader begins to send it
+   * entries or a snapshot. If it waited until that data is stored, a leader with another fingerprint could append its
+   * own entries on top of the data in the meantime.
    */
   receiving(message: Message): void {
     if (!this.#isBlank) return;
-    if (message.type === 'MsgSnap') this.#change(this.#heard.get(message.from));
+    if (message.type === 'MsgSnap') this.#change(this.#peerFingerprints.get(message.from));
     else if (message.type === 'MsgApp' && message.entries[0]?.index === 1) {
       this.#change(emptyFingerprint);
     }
   }
 
-  /** A snapshot has replaced the store. The fingerprint describes the state, so it is replaced too, if need be by none. */
+  /**
+   * Called after a snapshot has replaced the store. The member takes over the new store's fingerprint, or has none if
+   * that store has none.
+   */
   storeReplaced(): void {
     this.#change(findFingerprint(this.#parts.store));
   }
 
-  /** The error with which the member must exit, if a majority of the voters shares another fingerprint. */
+  /**
+   * Returns the error with which this member must exit if a majority of the voters share a fingerprint that differs
+   * from its own. Otherwise returns undefined.
+   */
   findOutvoted(): MemberError | undefined {
     const own = this.#fingerprint;
     if (this.#mismatches.size === 0 || own === undefined) return undefined;
@@ -107,7 +127,7 @@ export class StartingState {
     const sinceMs = clock.monotonicMs() - MISMATCH_VALID_MS;
     const fingerprintOf = (id: MemberId): string | undefined => {
       const mismatch = id === self ? undefined : this.#mismatches.get(id);
-      return mismatch !== undefined && mismatch.heardMs >= sinceMs
+      return mismatch !== undefined && mismatch.receivedMs >= sinceMs
         ? mismatch.fingerprint
         : undefined;
     };
@@ -125,18 +145,22 @@ export class StartingState {
   }
 
   #hasRoomFor(id: MemberId): boolean {
-    return this.#heard.size < STRANGERS_MAX || this.#parts.members().some((m) => m.id === id);
+    return (
+      this.#peerFingerprints.size < FINGERPRINTS_MAX ||
+      this.#parts.members().some((m) => m.id === id)
+    );
   }
 
   #noteMismatch(id: MemberId, fingerprint: string, own: string): void {
     const { self, clock, logger } = this.#parts;
-    const heardMs = clock.monotonicMs();
+    const receivedMs = clock.monotonicMs();
     const last = this.#mismatches.get(id);
-    const isLogged = last?.fingerprint === fingerprint && heardMs - last.loggedMs < LOG_INTERVAL_MS;
+    const isLogged =
+      last?.fingerprint === fingerprint && receivedMs - last.loggedMs < LOG_INTERVAL_MS;
     this.#mismatches.set(id, {
       fingerprint,
-      heardMs,
-      loggedMs: isLogged ? last.loggedMs : heardMs,
+      receivedMs,
+      loggedMs: isLogged ? last.loggedMs : receivedMs,
     });
     if (isLogged) return;
     logger.log('error', 'refused a peer that started from another state', {
@@ -153,9 +177,10 @@ export class StartingState {
     if (fingerprint === this.#fingerprint) return;
     this.#fingerprint = fingerprint;
     this.#mismatches.clear();
-    // Open connections were admitted under the old fingerprint. Without one, this member admits every peer anyway.
+    // Open connections were admitted under the old fingerprint, so they must be checked again. That is unnecessary if
+    // this member now has no fingerprint, because it then admits every peer.
     if (fingerprint !== undefined)
-      this.#parts.reconnect((id) => this.#heard.get(id) !== fingerprint);
+      this.#parts.reconnect((id) => this.#peerFingerprints.get(id) !== fingerprint);
   }
 }
 

@@ -1,17 +1,29 @@
-/** What hears of each applied batch: the rest of the member. */
+/**
+ * The interface through which the Raft loop notifies the rest of the member about applied entries and installed
+ * snapshots.
+ */
 import type { Entry } from '@kv/raft';
 import { unreachable } from '@kv/wire';
 import type { AppliedBatch } from '../state/applier.js';
 
-/** Called in the loop's turns; must not throw, nor call back into the loop but by its inbox. */
+/**
+ * These callbacks run inside the Raft loop. They must not throw, and may call back into the loop only by queueing input
+ * in its inbox.
+ */
 export interface StateFollower {
-  /** A batch was applied and its transaction has ended. Answers its callers by `answer`, once. */
-  readonly applied: (batch: AppliedBatch, entries: readonly Entry[], answer: () => void) => void;
-  /** A snapshot of the leader has replaced log and store, and the state in memory was read anew. */
+  /**
+   * Called after a batch has been applied and its store transaction has ended. It must call `respond` exactly once, to
+   * deliver the outcomes to the waiting clients.
+   */
+  readonly applied: (batch: AppliedBatch, entries: readonly Entry[], respond: () => void) => void;
+  /**
+   * Called after a snapshot from the leader has replaced the log and the store, and the in-memory state has been
+   * reloaded.
+   */
   readonly restored: () => void;
 }
 
-/** In its place until the loop starts. */
+/** A placeholder that is used until the Raft loop starts. Calling it is a bug. */
 export const NOT_STARTED: StateFollower = {
   applied: () => unreachable('entries are applied after the start'),
   restored: () => unreachable('snapshots are installed after the start'),

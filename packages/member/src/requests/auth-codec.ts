@@ -1,6 +1,7 @@
 /**
- * Requests that change users and roles, from their bytes to operations and back, by the generated coders. Passwords are not among them: a
- * hash takes the place of each before it is proposed (see `services/auth`), in Base64, as in etcd.
+ * Encodes and decodes the log entries that change users and roles, using the generated protobuf code. The entries
+ * contain no passwords: as in etcd, `services/auth` replaces each password with its Base64-encoded hash before the
+ * request is proposed.
  */
 import type { AuthOperation, Permission } from '@kv/auth';
 import { keyFromBytes } from '@kv/mvcc';
@@ -19,7 +20,7 @@ import {
 import { InternalAuthenticateRequest } from '@kv/proto/internal';
 import type { AuthCommand, AuthenticateCommand } from './command.js';
 
-/** Numbers of these requests in `InternalRaftRequest`. */
+/** The field numbers of the auth requests in `InternalRaftRequest`. */
 export const AuthField = {
   authEnable: 1000,
   authDisable: 1011,
@@ -36,7 +37,7 @@ export const AuthField = {
 } as const;
 export type AuthField = (typeof AuthField)[keyof typeof AuthField];
 
-/** Undefined for another field. */
+/** Decodes the auth request with the given field number. Returns undefined if the field is not an auth request. */
 export function decodeAuthRequest(
   field: number,
   bytes: Uint8Array,
@@ -50,7 +51,7 @@ export function decodeAuthRequest(
   return { type: 'auth', name: nameOf(operation), operation };
 }
 
-/** `AuthUserAdd` for `userAdd`. */
+/** Returns the name that metrics and logs use for an operation, such as `AuthUserAdd` for `userAdd`. */
 function nameOf({ type }: AuthOperation): string {
   return `Auth${type.charAt(0).toUpperCase()}${type.slice(1)}`;
 }
@@ -113,16 +114,22 @@ function permissionOf({ permType, key, rangeEnd }: WirePermission): Permission {
   return { type: permType, key: keyFromBytes(key), rangeEnd: keyFromBytes(rangeEnd) };
 }
 
-/** Base64 as Go's `StdEncoding` reads it: padded, and with line breaks anywhere. */
+/**
+ * Matches padded Base64, as Go's `StdEncoding` requires it. Go also ignores line breaks, so remove them before
+ * matching.
+ */
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
-/** Undefined for what is no Base64: such a request is refused when it is applied. */
+/**
+ * Decodes a password hash. Returns undefined if the text is not valid Base64, and the request is then rejected when it
+ * is applied.
+ */
 function hashOf(text: string): Uint8Array | undefined {
   const joined = text.replace(/[\r\n]/g, '');
   return BASE64.test(joined) ? Buffer.from(joined, 'base64') : undefined;
 }
 
-/** The log knows that somebody has logged in, and not with which password. */
+/** Encodes the log entry for a login. The password field is left empty, so that no password is written to the log. */
 export function encodeAuthenticate(user: string, tokenPrefix: string): Uint8Array {
   return InternalAuthenticateRequest.encode({
     name: user,

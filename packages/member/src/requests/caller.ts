@@ -1,8 +1,14 @@
-/** Who makes a request: what the checks before a service have found out, and what the header of its log entry carries. */
+/**
+ * The authenticated identity behind a request. It is determined before the request reaches its service, and is written
+ * into the header of the request's log entry.
+ */
 
 export interface Caller {
-  /** A user who existed when the call came in. */
+  /** The name of the user, who existed when the request arrived. */
   readonly user: string;
-  /** Of users and roles when the user was recognised: a later change makes the entry's permission void. */
+  /**
+   * The auth revision at which the user was authenticated. If users or roles change before the request is applied, the
+   * permission check for its keys fails.
+   */
   readonly authRevision: number;
 }

@@ -1,6 +1,6 @@
 /**
- * Goal: whatever a log entry or request holds, our decoders return a command or throw a `WireError`. They read a number of fields, and copy a
- * number of bytes, that is linear in the input.
+ * Goal: for any bytes in a log entry or a request, our decoders either return a command or throw a `WireError`. The
+ * number of fields that they read and of bytes that they copy is linear in the size of the input.
  */
 import { WireError, WireReader } from '@kv/wire';
 import {
@@ -25,7 +25,10 @@ const FIELDS: readonly number[] = [
   ...Object.values(RequestField),
   ...Object.values(AuthField),
 ];
-/** An unusual entry is read as a v2 request, by the generated decoder and by ours. A field takes at least two bytes. */
+/**
+ * The limit on fields read per input byte. The slow path parses an entry several times (as a v2 request, with the
+ * generated decoder and with ours), and a field takes at least two bytes.
+ */
 const STEPS_PER_BYTE_MAX = 4;
 
 let steps = 0;
@@ -33,7 +36,7 @@ let steps = 0;
 const { fieldTag } = WireReader.prototype;
 /* eslint-enable @typescript-eslint/unbound-method */
 beforeEach(() => {
-  // Not a spy, which would keep every call.
+  // Count calls by hand, because a spy would keep a record of every call in memory.
   WireReader.prototype.fieldTag = function (this: WireReader): number {
     steps += 1;
     return fieldTag.call(this);
@@ -95,7 +98,7 @@ it.each([
   ['groups that never end', new Uint8Array(20_000).fill(0x4b)],
 ])('%s', (what, txn) => {
   const entry = lengthField(RequestField.txn, txn);
-  // A second request makes the entry an unusual one, which takes the slow path.
+  // Also check an entry that holds two requests, because the decoder handles such an unusual entry on its slow path.
   const inputs = [entry, Buffer.concat([entry, lengthField(RequestField.txn, [])])];
   const concat = vi.spyOn(Buffer, 'concat');
   for (const input of inputs) check(input, what);

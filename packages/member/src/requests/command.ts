@@ -1,12 +1,14 @@
 /**
- * What can be asked of the replicated state, in our own types: one member of a union per kind, decoded once.
+ * The commands that can be applied to the replicated state, as a union with one type per kind of request. Each entry is
+ * decoded into a command once.
  *
- * Byte fields (values, operands of compares) are views of the log entry that the command was read from; entries never
- * change, so views stay good for as long as anyone holds them. Keys are copies.
+ * Byte fields, such as values and the operands of compares, are views into the log entry and not copies. Entries are
+ * never modified, so the views stay valid for as long as they are held. Keys are copied.
  */
 import type { AuthOperation } from '@kv/auth';
 import type { Key, KeyRange, LeaseId, RangeQuery } from '@kv/mvcc';
 import type { MemberId } from '../ports/ids.js';
+import type { FeatureEntry, SwitchableFeature } from './features/feature.js';
 
 export interface PutCommand {
   readonly type: 'put';
@@ -21,10 +23,13 @@ export interface PutCommand {
 export interface RangeCommand {
   readonly type: 'range';
   readonly query: RangeQuery;
-  /** 0 or negative: the newest. */
+  /** The revision to read at. Zero or a negative number means the current revision. */
   readonly revision: number;
   readonly serializable: boolean;
-  /** Whether sort order and target were numbers that exist; else the query says `none` by `key`. */
+  /**
+   * Whether the request's sort order and sort target were both valid enum values. An invalid one is replaced in `query`
+   * by `none` or `key`.
+   */
   readonly sortKnown: boolean;
 }
 
@@ -36,16 +41,19 @@ export interface DeleteRangeCommand {
 
 export type CompareResult = 'equal' | 'greater' | 'less' | 'notEqual' | 'unknown';
 
-/** The stored side of a compare, with the operand given; absent or mismatched operands are 0 or empty. */
+/**
+ * The field that a compare examines, and the value that it is compared with. If the request has no operand, or one for
+ * a different field, the value is 0 or empty.
+ */
 export type CompareOperand =
   | { readonly target: 'version' | 'create' | 'mod'; readonly counter: number }
   | { readonly target: 'lease'; readonly lease: LeaseId }
   | { readonly target: 'value'; readonly value: Uint8Array }
-  /** A target that does not exist compares as equal. */
+  /** The request named a compare target that does not exist. Both sides then count as equal. */
   | { readonly target: 'unknown' };
 
 export interface Compare {
-  /** `single` unless `range_end` was given. */
+  /** The keys to compare. This is a single key unless the request has a `range_end`. */
   readonly range: KeyRange;
   readonly result: CompareResult;
   readonly operand: CompareOperand;
@@ -58,7 +66,10 @@ export interface TxnCommand {
   readonly failure: readonly TxnOp[];
 }
 
-/** An operation with no request set: refused by validation, and without effect if it is in a log all the same. */
+/**
+ * A Txn operation in which no request is set. Validation rejects it, and if one is in the log nevertheless, it has no
+ * effect.
+ */
 export interface EmptyOp {
   readonly type: 'empty';
 }
@@ -97,7 +108,10 @@ export interface Alarm {
   readonly type: AlarmType;
 }
 
-/** A number is a type that nobody knows: etcd keeps such alarms, and they forbid nothing. */
+/**
+ * The type of a stored alarm. A number stands for an unknown type: etcd stores such alarms, but they do not block any
+ * request.
+ */
 export type StoredAlarmType = AlarmType | number;
 
 export interface StoredAlarm {
@@ -107,16 +121,19 @@ export interface StoredAlarm {
 
 export interface AlarmCommand {
   readonly type: 'alarm';
-  /** `ignored`: an action that does not exist. It is refused before it is proposed; in a log it does nothing. */
+  /**
+   * The action to take. `ignored` stands for an unknown action, which the service rejects before proposing it, and
+   * which has no effect if it is in the log.
+   */
   readonly action: 'get' | 'activate' | 'deactivate' | 'ignored';
   readonly memberId: MemberId;
-  /** `none`: all types (get), or nothing (activate, deactivate). */
+  /** The alarm type. With `none`, `get` returns alarms of all types, and `activate` and `deactivate` do nothing. */
   readonly alarm: StoredAlarmType | 'none';
 }
 
 export interface ClusterVersionSetCommand {
   readonly type: 'clusterVersionSet';
-  /** `3.7.0`. */
+  /** The new cluster version, such as `3.7.0`. */
   readonly version: string;
 }
 
@@ -133,62 +150,112 @@ export interface DowngradeSetCommand {
   readonly targetVersion: string;
 }
 
-/** The store is to have at least this data format. See `features.ts`. */
-export interface StoreFormatSetCommand {
-  readonly type: 'storeFormatSet';
+/** Turns a feature on, unless an operator has disabled it. The leader proposes this once every member supports the feature. */
+export interface FeatureOnCommand {
+  readonly type: 'featureOn';
+  readonly feature: SwitchableFeature;
+  /** The data format (the version of the store's layout) that the feature needs, according to the leader. */
   readonly format: number;
 }
 
-/** The store was at its revision of now when the leader's clock said this. */
-export interface RevisionMarkCommand {
-  readonly type: 'revisionMark';
-  /** Milliseconds since 1970. */
-  readonly timeMs: number;
+/** A log entry that a feature has declared. The feature's module decodes and applies it. */
+export interface FeatureEntryCommand {
+  readonly type: 'featureEntry';
+  readonly feature: SwitchableFeature;
+  readonly entry: FeatureEntry;
+  /** The entry's request, as the feature's `entry.decode` returned it. */
+  readonly request: unknown;
 }
 
-/** An operator disables a feature, or allows it again. */
+/** Disables a feature, or allows it again, at an operator's request. */
 export interface FeatureSwitchCommand {
   readonly type: 'featureSwitch';
   readonly name: string;
   readonly isAllowed: boolean;
 }
 
-/** Every member has cut its log at this index or later. */
+/** Records that every member has discarded its log entries up to at least `index`, after a feature was switched. */
 export interface FeaturesPurgedCommand {
   readonly type: 'featuresPurged';
   readonly index: number;
 }
 
 export type FeatureCommand =
-  StoreFormatSetCommand | RevisionMarkCommand | FeatureSwitchCommand | FeaturesPurgedCommand;
+  FeatureOnCommand | FeatureEntryCommand | FeatureSwitchCommand | FeaturesPurgedCommand;
 
-/** Users, roles or permissions change, or whether they are looked at. */
+/** The writes that can have an idempotency key. */
+export type KeyableCommand =
+  | PutCommand
+  | DeleteRangeCommand
+  | TxnCommand
+  | CompactCommand
+  | LeaseGrantCommand
+  | LeaseRevokeCommand;
+
+/** A position in the kept results. A client gets one before the first attempt of a write, and sends it with every attempt. */
+export interface Since {
+  /** A random number that changes whenever results were lost other than by eviction. */
+  readonly epoch: number;
+  readonly page: number;
+}
+
+/** One attempt of a write with an idempotency key. `epoch` is 0 if the client sent no position. */
+export interface KeyedWriteCommand extends Since {
+  readonly type: 'keyedWrite';
+  readonly write: KeyableCommand;
+  readonly isRetry: boolean;
+  /** The log entry. At `keyAt` it holds the key, and at `digestAt` the digest of the request, each after one byte with its length. */
+  readonly entry: Buffer;
+  readonly keyAt: number;
+  readonly digestAt: number;
+  /** How many bytes the entry has more, at most, than that of the same write without a key. */
+  readonly overheadBytes: number;
+}
+
+/** Advances the clock of the kept results to `timeMs`, and sets their limits. `epoch` is used only if the results have none. */
+export interface ResultsTickCommand {
+  readonly type: 'resultsTick';
+  readonly epoch: number;
+  readonly timeMs: number;
+  readonly retentionMs: number;
+  readonly bytesMax: number;
+}
+
+/** Changes users, roles or permissions, or enables or disables access control. */
 export interface AuthCommand {
   readonly type: 'auth';
-  /** As {@link commandNames} has it for other commands. */
+  /** The operation's name in metrics and logs. Other commands take theirs from {@link COMMAND_NAMES}. */
   readonly name: string;
   readonly operation: AuthOperation;
 }
 
-/** A user has given the right password to the member that proposed this. */
+/** Records a login. The member that proposed this command has already verified the user's password. */
 export interface AuthenticateCommand {
   readonly type: 'authenticate';
   readonly user: string;
-  /** Chosen by that member for tokens that all members remember; empty for others. */
+  /**
+   * The random part of a simple token, which the proposing member chose and every member remembers. Empty for signed
+   * tokens.
+   */
   readonly tokenPrefix: string;
 }
 
-/** A request that etcd writes but that changes nothing when applied (`range`, `auth_status`, ...). */
+/**
+ * A request that etcd writes to the log but that changes nothing when it is applied, such as `range` or `auth_status`.
+ */
 export interface NoEffectCommand {
   readonly type: 'noEffect';
 }
 
-/** A request that this version can not apply. Skipping it would make members differ, so it stops the member. */
+/**
+ * A request that this release cannot apply. Skipping it could make this member diverge from the others, so the member
+ * exits instead.
+ */
 export interface UnsupportedCommand {
   readonly type: 'unsupported';
-  /** Number of the field in `InternalRaftRequest`, 0 when there was none. */
+  /** The request's field number in `InternalRaftRequest`, or 0 if the entry holds no request. */
   readonly field: number;
-  /** Method and path, if the request writes through etcd's v2 API. */
+  /** The HTTP method and path, if the request is a write through etcd's v2 API. */
   readonly v2Write?: string;
 }
 
@@ -205,13 +272,28 @@ export type Command =
   | MemberAttributesSetCommand
   | DowngradeSetCommand
   | FeatureCommand
+  | KeyedWriteCommand
+  | ResultsTickCommand
   | AuthCommand
   | AuthenticateCommand
   | NoEffectCommand
   | UnsupportedCommand;
 
-/** Names as etcd's metrics and logs have them (`etcd_server_apply_duration_seconds{op}`). */
-export const commandNames: Readonly<Record<Exclude<Command['type'], 'auth'>, string>> = {
+/** Returns the write that a command with an idempotency key wraps. Any other command is returned as it is. */
+export function withoutKey(command: Command): Exclude<Command, KeyedWriteCommand> {
+  return command.type === 'keyedWrite' ? command.write : command;
+}
+
+/** Returns the name of a command in etcd's logs and metrics, such as the `op` label of `etcd_server_apply_duration_seconds`. */
+export function nameOfCommand(command: Command): string {
+  if (command.type === 'auth') return command.name;
+  if (command.type === 'keyedWrite') return COMMAND_NAMES[command.write.type];
+  return command.type === 'featureEntry' ? command.entry.name : COMMAND_NAMES[command.type];
+}
+
+const COMMAND_NAMES: Readonly<
+  Record<Exclude<Command['type'], 'auth' | 'featureEntry' | 'keyedWrite'>, string>
+> = {
   put: 'Put',
   deleteRange: 'DeleteRange',
   txn: 'Txn',
@@ -223,10 +305,10 @@ export const commandNames: Readonly<Record<Exclude<Command['type'], 'auth'>, str
   clusterVersionSet: 'ClusterVersionSet',
   memberAttributesSet: 'ClusterMemberAttrSet',
   downgradeSet: 'DowngradeInfoSet',
-  storeFormatSet: 'StoreFormatSet',
-  revisionMark: 'RevisionMark',
+  featureOn: 'StoreFormatSet',
   featureSwitch: 'FeatureSwitch',
   featuresPurged: 'FeaturesPurged',
+  resultsTick: 'IdempotencyTick',
   authenticate: 'Authenticate',
   noEffect: 'Unknown',
   unsupported: 'Unknown',

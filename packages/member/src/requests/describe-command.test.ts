@@ -1,4 +1,4 @@
-/** What the log shows of a request: keys and sizes, never a value, and never much. */
+/** Checks that log messages show a request's keys and sizes, never show a value, and stay short. */
 import type { Key, LeaseId } from '@kv/mvcc';
 import { expect, it } from 'vitest';
 import type { PutCommand, TxnCommand } from './command.js';

@@ -1,13 +1,16 @@
-/** Describes a request for the log, in the text format that etcd uses: its keys and the sizes of its values, but never a value. */
+/**
+ * Describes a request for log messages, in the text format that etcd uses. The text includes keys and the sizes of
+ * values, but never the values themselves.
+ */
 import type { KeyRange } from '@kv/mvcc';
 import type { Command, RangeCommand, TxnOp } from './command.js';
 
-/** These keep a line short, whatever a client sends. */
+/** These limits keep a log line short, however large the request is. */
 const KEY_BYTES_MAX = 256;
 const ITEMS_MAX = 4;
 const DEPTH_MAX = 2;
 
-/** A key holds one byte in each character. Bytes that are not printable ASCII become `\xNN`. */
+/** Quotes a key, which holds one byte per character. Bytes that are not printable ASCII are written as `\xNN`. */
 function quoted(key: string): string {
   const text = key
     .slice(0, KEY_BYTES_MAX)
@@ -39,7 +42,10 @@ function operationText(operation: TxnOp, depth: number): string {
   return `${OPERATION_NAMES[operation.type]}:{${describeCommand(operation, depth)}}`;
 }
 
-/** Empty for a request without keys. Requests about users are among those, because they can hold passwords. */
+/**
+ * Returns the text for a request, or an empty string if it has no keys. Auth requests are never described, because they
+ * can contain passwords.
+ */
 export function describeCommand(command: Command | RangeCommand, depth = 0): string {
   switch (command.type) {
     case 'put':
@@ -48,6 +54,8 @@ export function describeCommand(command: Command | RangeCommand, depth = 0): str
       const { range, limit } = command.query;
       return `${rangeText(range)}${limit > 0 ? ` limit:${limit}` : ''}`;
     }
+    case 'keyedWrite':
+      return describeCommand(command.write);
     case 'deleteRange':
       return rangeText(command.range);
     case 'txn': {

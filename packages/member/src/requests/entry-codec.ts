@@ -1,12 +1,13 @@
 /**
- * Log entries: `etcdserverpb.InternalRaftRequest` around the bytes of a request, made by splicing and read in place.
+ * Encodes and decodes the payload of log entries, which is an `etcdserverpb.InternalRaftRequest`. An entry is built by
+ * putting a header in front of the client's request bytes, without re-encoding them, and is decoded in place.
  *
  * ```
- *  a2 06 <len> { 08 <request id> }   field 100, header; while access control is on, also the caller's name and auth revision
- *  <tag> <len> <request as it came>  field 4 for a put, ...
+ *  a2 06 <len> { 08 <request id> }   field 100: the header, with the user and auth revision if access control is on
+ *  <tag> <len> <request bytes>       field 4 for a Put, 5 for a DeleteRange, and so on
  * ```
  *
- * The header is written first (protobuf fixes no order), so the id of an entry of ours is found in its first bytes.
+ * Protobuf allows fields in any order. We write the header first, so that the request id is in an entry's first bytes.
  */
 import {
   halvesSize,
@@ -21,16 +22,14 @@ import type { RequestIds } from './request-id.js';
 import type { RequestSequence } from '../ports/ids.js';
 import { allocate, finished } from '../ports/buffer.js';
 import { counterFromInt64, int64FromCounter } from '../ports/int64.js';
-import { decodeAuthRequest, type AuthField } from './auth-codec.js';
 import type { Caller } from './caller.js';
 import type { Command } from './command.js';
-import {
-  decodeFeaturesPurged,
-  decodeFeatureSwitch,
-  decodeRevisionMark,
-  decodeStoreFormatSet,
-} from './feature-codec.js';
+import { decodeFeaturesPurged } from './feature-codec.js';
+import { KEYED_WRITE_FIELD } from './features/idempotency-keys.js';
+import { featureOfField } from './features/lookup.js';
+import { decodeKeyedWrite } from './keyed-write.js';
 import { decodeDeleteRange, decodePut, decodeTxn } from './kv-codec.js';
+import { RequestField } from './request-field.js';
 import {
   decodeAlarm,
   decodeClusterVersionSet,
@@ -43,40 +42,24 @@ import {
 } from './state-codec.js';
 import { decodeV2Command } from './v2-codec.js';
 
-/** Numbers of requests in `InternalRaftRequest`; those from 20,000 on are ours (see `features.ts`). */
-export const RequestField = {
-  put: 4,
-  deleteRange: 5,
-  txn: 6,
-  compact: 7,
-  leaseGrant: 8,
-  leaseRevoke: 9,
-  alarm: 10,
-  leaseCheckpoint: 11,
-  authStatus: 1013,
-  clusterVersionSet: 1300,
-  memberAttributesSet: 1301,
-  downgradeSet: 1302,
-  storeFormatSet: 20_000,
-  revisionMark: 20_001,
-  featureSwitch: 20_002,
-} as const;
-/** Those of users and roles are beside their coders. */
-export type RequestField = (typeof RequestField)[keyof typeof RequestField] | AuthField;
+export { RequestField };
 
-/** Requests that etcd logs, or logged once, without effect: range, auth reads, a test of versions. */
+/**
+ * The field numbers of requests that etcd writes to the log, or did in earlier versions, but that change nothing:
+ * Range, auth reads, and a request for testing versions.
+ */
 const FIELDS_WITHOUT_EFFECT: ReadonlySet<number> = new Set([3, 1102, 1107, 1106, 1202, 9900]);
 
 const LEGACY_ID_FIELD = 1;
 const HEADER_FIELD = 100;
-/** Fields of `RequestHeader`. */
+/** The field numbers of `RequestHeader`. */
 const Header = { id: 1, user: 2, authRevision: 3 } as const;
 const HEADER_ID_TAG = 0x08;
 const TWO_32 = 0x1_0000_0000;
 
 /**
- * The entry around a request's bytes, which are copied. The copy is the last part of the entry: it begins at
- * `entry.length - request.length`.
+ * Builds a log entry from a header and the encoded request. The request's bytes are copied to the end of the entry, so
+ * they start at offset `entry.length - request.length`.
  */
 export function spliceEntry(
   ids: RequestIds,
@@ -85,12 +68,25 @@ export function spliceEntry(
   request: Uint8Array,
   caller?: Caller,
 ): Buffer {
+  const entry = beginEntry(ids, sequence, field, request.length, caller);
+  entry.set(request, entry.length - request.length);
+  return entry;
+}
+
+/** Like `spliceEntry`, but leaves the last `requestBytes` bytes uninitialised. The caller must write the request there. */
+export function beginEntry(
+  ids: RequestIds,
+  sequence: RequestSequence,
+  field: RequestField,
+  requestBytes: number,
+  caller?: Caller,
+): Buffer {
   const identity = caller && encodeCaller(caller);
   const low = sequence >>> 0;
   const high = ids.prefix * 0x1_0000 + Math.floor(sequence / TWO_32);
   const headerLength = 1 + halvesSize(low, high) + (identity?.length ?? 0);
   const entry = allocate(
-    lengthFieldSize(HEADER_FIELD, headerLength) + lengthFieldSize(field, request.length),
+    lengthFieldSize(HEADER_FIELD, headerLength) + lengthFieldSize(field, requestBytes),
   );
   let at = writeLengthPrefix(entry, 0, HEADER_FIELD, headerLength);
   entry[at++] = HEADER_ID_TAG;
@@ -99,15 +95,17 @@ export function spliceEntry(
     entry.set(identity, at);
     at += identity.length;
   }
-  at = writeLengthPrefix(entry, at, field, request.length);
-  entry.set(request, at);
-  return finished(entry, at + request.length);
+  at = writeLengthPrefix(entry, at, field, requestBytes);
+  return finished(entry, at + requestBytes);
 }
 
-/** Callers are the same objects until users change. */
+/**
+ * Caches the encoded form of each caller. The same `Caller` object is reused until users or roles change, so the cache
+ * almost always hits.
+ */
 const encodedCallers = new WeakMap<Caller, Uint8Array>();
 
-/** What stands behind the id in the header. */
+/** Encodes the user name and auth revision, which follow the request id in an entry's header. */
 function encodeCaller(caller: Caller): Uint8Array {
   const known = encodedCallers.get(caller);
   if (known !== undefined) return known;
@@ -121,7 +119,10 @@ function encodeCaller(caller: Caller): Uint8Array {
 const idReader: WireReader<Buffer> = new WireReader(Buffer.alloc(0));
 const headerReader: WireReader<Buffer> = new WireReader(Buffer.alloc(0));
 
-/** The request id of an entry, if this member made it. Reads no more than needed; throws a WireError for what is no entry. */
+/**
+ * Returns the sequence number in an entry's request id if this member created the id, otherwise undefined. It parses
+ * only as far as the id, and throws a WireError if those bytes are malformed.
+ */
 export function ownSequence(ids: RequestIds, entry: Buffer): RequestSequence | undefined {
   const reader = idReader.reset(entry, 0, entry.length);
   while (reader.next()) {
@@ -149,8 +150,9 @@ function sequenceOfHeader(
 }
 
 /**
- * The command of an entry, whoever made it. Views into `entry`. Throws for what is no `InternalRaftRequest`. Nearly all entries are a
- * header and one request of the KV service: these are read in one pass.
+ * Decodes the command in a log entry from any member. The command holds views into `entry`. Throws if the bytes are not
+ * an `InternalRaftRequest`. Nearly all entries consist of a header and one Put, DeleteRange or Txn, with or without
+ * an idempotency key, and those are decoded in a single pass.
  */
 export function decodeCommand(entry: Buffer): Command {
   const reader = new WireReader(entry);
@@ -158,7 +160,8 @@ export function decodeCommand(entry: Buffer): Command {
   while (reader.next()) {
     const { field, from, to } = reader;
     if (reader.is(HEADER_FIELD, WireType.length) && isPlainHeader(entry, from, to)) continue;
-    const isRequest = field >= RequestField.put && field <= RequestField.txn;
+    const isRequest =
+      (field >= RequestField.put && field <= RequestField.txn) || field === KEYED_WRITE_FIELD;
     if (command !== undefined || !isRequest || reader.wireType !== WireType.length) {
       return decodeRareCommand(entry);
     }
@@ -167,7 +170,10 @@ export function decodeCommand(entry: Buffer): Command {
   return command ?? { type: 'unsupported', field: 0 };
 }
 
-/** As members of ours write it: an id, and behind it a user with a name in ASCII and a revision, or nothing. */
+/**
+ * Returns whether a header has the common form that the fast path accepts: a request id, optionally followed by an
+ * ASCII user name and an auth revision.
+ */
 function isPlainHeader(entry: Buffer, from: number, to: number): boolean {
   const header = headerReader.reset(entry, from, to);
   if (!header.next() || !header.is(Header.id, WireType.varint)) return false;
@@ -177,7 +183,10 @@ function isPlainHeader(entry: Buffer, from: number, to: number): boolean {
   return header.next() && header.is(Header.authRevision, WireType.varint) && header.done;
 }
 
-/** The request in an entry of ours: a view of its bytes, to be proposed again. */
+/**
+ * Returns the field number and the bytes of the request in an entry that starts with its header, as ours do. The bytes
+ * are a view into the entry, and can be proposed again.
+ */
 export function requestIn(entry: Buffer): {
   readonly field: RequestField;
   readonly request: Buffer;
@@ -188,7 +197,10 @@ export function requestIn(entry: Buffer): {
   return { field: field as RequestField, request: entry.subarray(from, to) };
 }
 
-/** Whose request an entry is; undefined where nobody is named. Asked while access control is on. */
+/**
+ * Returns the caller that an entry's header names, or undefined if it names no user. This is needed only while access
+ * control is enabled.
+ */
 export function callerOf(entry: Buffer): Caller | undefined {
   const reader = new WireReader(entry);
   while (reader.next()) {
@@ -200,11 +212,15 @@ export function callerOf(entry: Buffer): Caller | undefined {
   return undefined;
 }
 
-/** The first request that this version knows: what is beside it is of a later version, and skipped as by Go. */
+/**
+ * The slow path of `decodeCommand`. It returns the first request in the entry that this release knows. Any other fields
+ * come from a later version and are skipped, as Go's decoder does.
+ */
 function decodeRareCommand(entry: Buffer): Command {
   const v2 = decodeV2Command(entry);
   if (v2 !== undefined) return v2;
-  // Knows all fields, also those that mean nothing here, and refuses what Go refuses.
+  // Run the generated decoder only for validation. It parses every field, including those that we ignore, and rejects
+  // the same input as Go's decoder.
   InternalRaftRequest.decode(entry);
   const reader = new WireReader(entry);
   let unsupported: Command | undefined;
@@ -217,7 +233,10 @@ function decodeRareCommand(entry: Buffer): Command {
   return unsupported ?? { type: 'unsupported', field: 0 };
 }
 
-/** The command of one request of this field number. `start` inclusive, `end` exclusive. */
+/**
+ * Decodes the request with the given field number from the bytes of `entry` between `start` (inclusive) and `end`
+ * (exclusive).
+ */
 export function decodeRequest(field: number, entry: Buffer, start: number, end: number): Command {
   switch (field) {
     case RequestField.put:
@@ -226,6 +245,8 @@ export function decodeRequest(field: number, entry: Buffer, start: number, end: 
       return decodeDeleteRange(entry, start, end);
     case RequestField.txn:
       return decodeTxn(entry, start, end);
+    case KEYED_WRITE_FIELD:
+      return decodeKeyedWrite(entry, start, end);
     default:
       return decodeRareRequest(field, entry.subarray(start, end));
   }
@@ -249,16 +270,10 @@ function decodeRareRequest(field: number, bytes: Buffer): Command {
       return decodeMemberAttributesSet(bytes);
     case RequestField.downgradeSet:
       return decodeDowngradeSet(bytes);
-    case RequestField.storeFormatSet:
-      return decodeStoreFormatSet(bytes);
-    case RequestField.revisionMark:
-      return decodeRevisionMark(bytes);
-    case RequestField.featureSwitch:
-      return decodeFeatureSwitch(bytes);
     case RequestField.authStatus:
       return decodeFeaturesPurged(bytes) ?? { type: 'noEffect' };
     default:
       if (FIELDS_WITHOUT_EFFECT.has(field)) return { type: 'noEffect' };
-      return decodeAuthRequest(field, bytes) ?? { type: 'unsupported', field };
+      return featureOfField(field)?.decoders.get(field)?.(bytes) ?? { type: 'unsupported', field };
   }
 }

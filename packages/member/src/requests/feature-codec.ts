@@ -1,15 +1,17 @@
 /**
- * Entries of features that etcd does not have. Their numbers in `InternalRaftRequest` are far above those of etcd. A release that does
- * not know a number stops at the entry, as skipping it would make its store differ from the others.
+ * Encodes and decodes the log entries that turn features on and off, which etcd does not have. Their field numbers in
+ * `InternalRaftRequest` are far above etcd's. A release that does not know a number exits at that entry, because
+ * skipping it would make its store diverge from the others.
  *
  * ```
- *  storeFormatSet, revisionMark   field 1: the data format, or milliseconds since 1970
+ *  featureOn                      field 1: the data format that the feature needs; the entry's number names the feature
  *  featureSwitch                  field 1: 1 to allow the feature, 0 to disable it; field 2: its name
  *  featuresPurged                 field 20,003 inside etcd's AuthStatusRequest: a log index
  * ```
  *
- * `featuresPurged` records that no log holds an entry that etcd cannot apply, so it must not be such an entry itself. It is therefore
- * sent as `AuthStatusRequest`, which etcd skips without looking inside (etcd v3.7.1 server/etcdserver/apply/apply.go, noSideEffect).
+ * `featuresPurged` records that no log holds an entry that etcd cannot apply, so it must not be such an entry itself.
+ * It is therefore sent as an `AuthStatusRequest`, which etcd skips without looking inside (etcd v3.7.1
+ * server/etcdserver/apply/apply.go, noSideEffect).
  */
 import {
   lengthFieldSize,
@@ -21,26 +23,13 @@ import {
 } from '@kv/wire';
 import { allocate, finished, utf8 } from '../ports/buffer.js';
 import { counterFromHalves } from '../ports/int64.js';
-import type {
-  FeaturesPurgedCommand,
-  FeatureSwitchCommand,
-  RevisionMarkCommand,
-  StoreFormatSetCommand,
-} from './command.js';
+import type { FeaturesPurgedCommand, FeatureSwitchCommand } from './command.js';
 
 const NUMBER_FIELD = 1;
 const NUMBER_TAG = 0x08;
 const NAME_FIELD = 2;
 const PURGED_FIELD = 20_003;
 const PURGED_TAG: number = PURGED_FIELD * 8;
-
-export function decodeStoreFormatSet(bytes: Buffer): StoreFormatSetCommand {
-  return { type: 'storeFormatSet', format: decodeNumber(bytes) };
-}
-
-export function decodeRevisionMark(bytes: Buffer): RevisionMarkCommand {
-  return { type: 'revisionMark', timeMs: decodeNumber(bytes) };
-}
 
 export function encodeFeatureSwitch(name: string, isAllowed: boolean): Uint8Array {
   const text = utf8(name);
@@ -67,20 +56,24 @@ export function encodeFeaturesPurged(index: number): Uint8Array {
   return finished(bytes, writeVarint(bytes, writeVarint(bytes, 0, PURGED_TAG), index));
 }
 
-/** Returns undefined for an ordinary `AuthStatusRequest`, as etcd logs it. */
+/**
+ * Decodes a `featuresPurged` command. Returns undefined for an ordinary `AuthStatusRequest`, which etcd writes to the
+ * log.
+ */
 export function decodeFeaturesPurged(bytes: Buffer): FeaturesPurgedCommand | undefined {
   const index = decodeNumber(bytes, PURGED_FIELD);
   return index === 0 ? undefined : { type: 'featuresPurged', index };
 }
 
-/** The request of `storeFormatSet` or `revisionMark`: `value` is a safe integer, not negative. */
+/** Encodes a request that has a single number, in field 1. `value` must be a non-negative safe integer. */
 export function encodeNumber(value: number): Uint8Array {
   const bytes = allocate(1 + varintSize(value));
   bytes[0] = NUMBER_TAG;
   return finished(bytes, writeVarint(bytes, 1, value));
 }
 
-function decodeNumber(bytes: Buffer, field: number = NUMBER_FIELD): number {
+/** Reads a number from a request. A field that is missing or negative gives 0. */
+export function decodeNumber(bytes: Buffer, field: number = NUMBER_FIELD): number {
   const reader = new WireReader(bytes);
   let value = 0;
   while (reader.next()) {

@@ -1,11 +1,13 @@
 /**
- * The list of features that etcd or an older release lacks, and which of them a store uses. Each feature has a module in `features/`.
- * Members tell each other which features they know, and a feature is used only when all members know it.
+ * Determines which features a release supports and which ones a store uses. A feature is something that etcd or an
+ * older release lacks, and has a module in `features/`. Members announce the features that they support, and one is
+ * used only when all members support it. The data format is the version number of a store's layout, which using a
+ * feature can raise.
  */
 import {
   decodeFeatureSet,
   featureSetKey,
-  releaseOf,
+  firstFormat,
   type FeatureSet,
   type MvccStore,
 } from '@kv/mvcc';
@@ -14,40 +16,37 @@ import { bufferOver } from '../ports/buffer.js';
 import { requestIn } from './entry-codec.js';
 import { featureSet, featureSwitches } from './features/feature-switches.js';
 import type { Feature, StoreTraits, SwitchableFeature } from './features/feature.js';
+import { FEATURES } from './features/list.js';
+import { featureOfField, switchableFeatures } from './features/lookup.js';
 import { revisionTimes } from './features/revision-times.js';
 import { usersAndRoles } from './features/users-and-roles.js';
 
-export { featureSet, featureSwitches, revisionTimes, usersAndRoles };
+export { featureSet, featureSwitches, revisionTimes, switchableFeatures, usersAndRoles };
 export type { Feature, SwitchableFeature };
 
-/** In the order of their data formats. A new feature is added at the end, with a data format of its own. */
-export const features: readonly Feature[] = [
-  revisionTimes,
-  usersAndRoles,
-  featureSet,
-  featureSwitches,
-];
+/** The features that an etcd member is assumed to support, since etcd does not announce any. */
+export const featuresOfEtcd: readonly string[] = FEATURES.filter(({ isInEtcd }) => isInEtcd).map(
+  ({ name }) => name,
+);
 
-/** Every feature that stores data which etcd lacks must be in this list, or there is no way back to etcd. */
-export const switchableFeatures: readonly SwitchableFeature[] = [revisionTimes];
-
-/** What a member of etcd counts as knowing. It names no features itself. */
-export const featuresOfEtcd: readonly string[] = features
-  .filter(({ isInEtcd }) => isInEtcd)
-  .map(({ name }) => name);
-
-/** Of a store that no feature has raised. Every release takes it. */
+/** The name of the snapshot format of a store that is still in data format 1. Every release accepts it. */
 export const FIRST_SNAPSHOT_FORM = 'sqlite-1';
 
-/** The part of a store that tells its features. */
+/** The part of a store that is needed to determine which features it uses. */
 export type FeatureSource = Pick<MvccStore, 'format' | 'revisionTimes' | 'bucket'>;
 
-/** Names of the features that a store of this format has room for: with the newest format that this release can write, those that it knows. */
+/**
+ * Returns the names of the features that a store of this data format can hold. For the newest format that this release
+ * writes, these are all the features that the release supports.
+ */
 export function featuresUpTo(storeFormat: number): readonly string[] {
-  return features.filter((feature) => feature.storeFormat <= storeFormat).map(({ name }) => name);
+  return FEATURES.filter((feature) => feature.storeFormat <= storeFormat).map(({ name }) => name);
 }
 
-/** Returns undefined for a store of data format 1 to 3, whose features follow from the format. */
+/**
+ * Returns the set of features that is kept in the store, or undefined for data formats 1 to 3, where the features
+ * follow from the format.
+ */
 export function storedFeatures(store: FeatureSource): FeatureSet | undefined {
   if (store.format < featureSet.storeFormat) return undefined;
   return decodeFeatureSet(store.bucket('meta').get(featureSetKey), 'the store');
@@ -55,7 +54,7 @@ export function storedFeatures(store: FeatureSource): FeatureSet | undefined {
 
 /** Names of the features that a store of data format 1 to 3 uses. */
 export function impliedFeatures(traits: StoreTraits): readonly string[] {
-  return features.filter(({ isImpliedBy }) => isImpliedBy(traits)).map(({ name }) => name);
+  return FEATURES.filter(({ isImpliedBy }) => isImpliedBy(traits)).map(({ name }) => name);
 }
 
 /** Names of the features that are in use, so that every member must know them. */
@@ -66,7 +65,7 @@ export function featuresUsedIn(store: FeatureSource): readonly string[] {
   return impliedFeatures({ format: store.format, hasRevisionTimes });
 }
 
-/** Whether the feature's entries take effect in this store. */
+/** Returns whether the feature is enabled in this store, so that its log entries take effect. */
 export function isReadyFor(store: FeatureSource, { name, storeFormat }: Feature): boolean {
   return storedFeatures(store)?.enabled.includes(name) ?? store.format >= storeFormat;
 }
@@ -75,28 +74,38 @@ export function isDisabledIn(store: FeatureSource, { name }: Feature): boolean {
   return storedFeatures(store)?.disabled.includes(name) === true;
 }
 
-/** The feature that an entry belongs to if etcd cannot apply it, else undefined. */
+/** Returns the feature that a log entry belongs to if etcd cannot apply the entry, otherwise undefined. */
 export function featureOfEntry({ type, data }: Entry): Feature | undefined {
   if (type !== 'normal' || data.length === 0) return undefined;
   const { field } = requestIn(bufferOver(data));
-  return features.find(({ isInEtcd, entries }) => !isInEtcd && entries.includes(field));
+  const feature = featureOfField(field);
+  return feature?.isInEtcd === false ? feature : undefined;
 }
 
+/**
+ * Returns the name, such as `sqlite-2`, that members use among themselves for the snapshot format of a store with this
+ * data format.
+ */
 export function snapshotFormOf(storeFormat: number): string {
-  const last = features.findLast((feature) => feature.storeFormat <= storeFormat);
-  return last?.snapshotForm ?? FIRST_SNAPSHOT_FORM;
+  const last = FEATURES.findLast((feature) => feature.storeFormat <= storeFormat);
+  return `sqlite-${last?.storeFormat ?? firstFormat}`;
 }
 
-/** Forms of snapshots that a member takes that knows these features. */
+/** Returns the snapshot formats that a member accepts, given the features that it supports. */
 export function snapshotFormsOf(known: readonly string[]): readonly string[] {
-  const taken = features.filter(({ name }) => known.includes(name));
-  return [...new Set([FIRST_SNAPSHOT_FORM, ...taken.map(({ snapshotForm }) => snapshotForm)])];
+  const taken = FEATURES.filter(({ name }) => known.includes(name));
+  return [
+    ...new Set([
+      FIRST_SNAPSHOT_FORM,
+      ...taken.map(({ storeFormat }) => snapshotFormOf(storeFormat)),
+    ]),
+  ];
 }
 
-/** What to start in the place of a member that lacks these features. */
+/** Returns the text that tells an operator which release to run instead of one that lacks these features. */
 export function releaseWith(lacking: readonly string[]): string {
-  const newest = features.findLast(({ name }) => lacking.includes(name));
+  const newest = FEATURES.findLast(({ name }) => lacking.includes(name));
   return newest === undefined
     ? 'the release that the other members run'
-    : `release ${releaseOf(newest.storeFormat)} or newer`;
+    : `release ${newest.release} or newer`;
 }

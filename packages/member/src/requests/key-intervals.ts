@@ -1,22 +1,27 @@
 /**
- * The keys that the deletions of a transaction cover. Additions and lookups alternate while a transaction is checked, so the intervals are
- * kept in sorted runs, and two runs of similar length are merged. No interval is merged more than a logarithmic number of times.
+ * The set of key ranges that the deletions in a Txn cover, used to detect a put of a deleted key. Insertions and
+ * lookups alternate while a Txn is validated, so sorting everything for each lookup would be quadratic. Instead the
+ * intervals are kept in sorted runs, and runs of similar length are merged. Each interval takes part in at most a
+ * logarithmic number of merges.
  */
 import type { Key, KeyRange } from '@kv/mvcc';
 
 interface Interval {
-  /** Inclusive. */
+  /** The first key of the interval (inclusive). */
   readonly start: string;
-  /** Exclusive. */
+  /** The end of the interval (exclusive). */
   readonly end: string;
 }
 
-/** Sorted, and without overlaps. */
+/** A sorted list of intervals that do not overlap. */
 type Run = readonly Interval[];
 
 export class KeyIntervals {
   readonly #runs: Run[] = [];
-  /** Added since the last lookup. Most transactions that delete much put nothing, and never need them sorted. */
+  /**
+   * The intervals added since the last lookup. They are sorted lazily, because most Txns with many deletions contain no
+   * put and so need no lookup.
+   */
   #unsorted: Interval[] = [];
 
   get isEmpty(): boolean {
@@ -24,20 +29,20 @@ export class KeyIntervals {
   }
 
   add(range: KeyRange): void {
-    // An open end is entered literally, as [key, 0x00), by etcd: it covers nothing.
+    // etcd's check treats an open-ended range literally as [key, "\0"), which contains no key. We match that behaviour.
     if (range.type === 'from' || range.type === 'all') return;
     const start = range.type === 'single' ? range.key : range.start;
     const end = range.type === 'single' ? `${range.key}\0` : range.end;
     if (start < end) this.#unsorted.push({ start, end });
   }
 
-  /** `other` must not be used afterwards. */
+  /** Moves all intervals of `other` into this set. `other` must not be used afterwards. */
   takeAll(other: KeyIntervals): void {
     for (const run of other.#runs) this.#addRun(run);
     let smaller = other.#unsorted;
     if (smaller.length > this.#unsorted.length)
       [smaller, this.#unsorted] = [this.#unsorted, smaller];
-    // Not `push(...smaller)`: that puts every interval on the stack.
+    // `push(...smaller)` would pass every interval as an argument, which can overflow the stack.
     for (const interval of smaller) this.#unsorted.push(interval);
   }
 
@@ -62,7 +67,7 @@ export class KeyIntervals {
   }
 }
 
-/** Sorts `intervals` in place. */
+/** Builds a run by sorting the intervals and merging those that overlap. The argument is sorted in place. */
 function runOf(intervals: Interval[]): Run {
   const run: Interval[] = [];
   for (const interval of intervals.sort((a, b) => (a.start < b.start ? -1 : 1))) {

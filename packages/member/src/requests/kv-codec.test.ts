@@ -1,6 +1,7 @@
 /**
- * Goal: a transaction means what Go's decoder makes of its bytes. Method: random ones, written by the generated encoder, then cut
- * into members that come twice, with fields in between that no message has; read by both (SEED repeats a run).
+ * Goal: our decoder reads a Txn exactly as Go's decoder does. Method: random Txns are written with the generated
+ * encoder, with repeated oneof fields and unknown fields mixed in, and are read by our decoder and the generated one.
+ * Set SEED to repeat a run.
  */
 import type { Key, LeaseId } from '@kv/mvcc';
 import { Compare, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from '@kv/proto';
@@ -12,7 +13,7 @@ import { bufferOver } from '../ports/buffer.js';
 import type { Compare as CompareCommand, CompareOperand, TxnCommand, TxnOp } from './command.js';
 import { decodeTxn, keyRangeOf } from './kv-codec.js';
 
-const seed = Number(process.env['SEED'] ?? Date.now() % 1e9);
+const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
 console.log(`transactions: SEED=${seed}`);
 const runs = { seed, numRuns: 500 };
 
@@ -69,7 +70,10 @@ const field = (number: number, message: Uint8Array): Buffer => {
   return Buffer.concat([Buffer.from([(number << 3) | 2, ...prefix]), message]);
 };
 
-/** Of each wire type one that no message has, and one that a message has by another type. */
+/**
+ * Fields that a decoder must skip: unknown field numbers with various wire types, and known numbers with the wrong wire
+ * type.
+ */
 const strange = fc
   .array(
     fc.constantFrom(
@@ -87,7 +91,10 @@ const strange = fc
 const afterStrange = (part: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Buffer> =>
   fc.tuple(strange, part, strange).map((parts) => Buffer.concat(parts));
 
-/** Members of one operation, as often as they come: the bytes of TxnRequest and RequestOp at all levels. */
+/**
+ * Generates the bytes of nested TxnRequests and RequestOps, in which the fields of a oneof can occur any number of
+ * times.
+ */
 const { txn } = fc.letrec<{ readonly txn: Buffer; readonly op: Buffer }>((tie) => {
   const member = fc.oneof(
     { depthSize: 'small' },
@@ -100,7 +107,7 @@ const { txn } = fc.letrec<{ readonly txn: Buffer; readonly op: Buffer }>((tie) =
   const part = fc.oneof(
     { depthSize: 'small' },
     compare.map((message) => field(1, Compare.encode(message).finish())),
-    // An operand by a number that is none.
+    // A compare whose `value` operand has the wrong wire type.
     compare.map((message) =>
       field(1, Buffer.concat([Compare.encode(message).finish(), Buffer.from([0x38, 0x05])])),
     ),
@@ -193,7 +200,7 @@ function expectedTxn(message: TxnRequest): TxnCommand {
   };
 }
 
-/** Views and buffers as plain bytes, which compare by content. */
+/** Converts a decoded value to plain data, so that views and buffers are compared by their contents. */
 const plain = (value: unknown): unknown =>
   JSON.parse(
     JSON.stringify(value, (_, part: unknown) => {

@@ -1,8 +1,8 @@
 /**
- * Requests of the KV service from their bytes to commands, in one pass and without the objects between.
+ * Decodes the requests of the KV service directly into commands, in one pass and without intermediate protobuf objects.
  *
- * Lenient on purpose: everything that is protobuf becomes a command, and `requests/validate.ts` says afterwards what is not
- * allowed. So an entry that another version accepted can always be applied.
+ * The decoder is deliberately lenient: any valid protobuf becomes a command, and `requests/validate.ts` rejects invalid
+ * requests separately. An entry that another version accepted and committed can therefore always be applied.
  */
 import type { Key, KeyRange, LeaseId, SortOrder, SortTarget } from '@kv/mvcc';
 import { messagesNestedMax, WireError, WireReader, WireType } from '@kv/wire';
@@ -24,10 +24,16 @@ const NO_KEY = '' as Key;
 const NO_LEASE = 0n as LeaseId;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-/** Flat messages need no more than one reader for ever: reading is synchronous and does not nest. */
+/**
+ * One reader is shared by all messages that contain no nested messages. That is safe because decoding is synchronous
+ * and such decoders do not call each other.
+ */
 const flatReader: WireReader<Buffer> = new WireReader(Buffer.alloc(0));
 
-/** `toString('latin1')` without its checks. The types of Node do not mention it. */
+/**
+ * A Buffer with `latin1Slice`, which is `toString('latin1')` without the argument checks. Node's type declarations omit
+ * the method.
+ */
 interface SliceableBuffer extends Buffer {
   latin1Slice(start: number, end: number): string;
 }
@@ -44,19 +50,25 @@ function leaseAt(reader: WireReader): LeaseId {
   return signedFromHalves(reader.low, reader.high) as LeaseId;
 }
 
-/** Go reads a bool as "any bit set". */
+/** Reads a boolean as Go does: any non-zero varint is true. */
 function boolAt(reader: WireReader): boolean {
   return reader.low !== 0 || reader.high !== 0;
 }
 
-/** `end` as on the wire: empty for one key, one zero byte for "and all that follow". */
+/**
+ * Converts a request's `key` and `range_end` to a range. An empty `end` selects a single key, and a single zero byte
+ * selects all keys from `key` on.
+ */
 export function keyRangeOf(key: Key, end: Key): KeyRange {
   if (end === '') return { type: 'single', key };
   if (end === '\0') return key === '\0' ? { type: 'all' } : { type: 'from', start: key };
   return { type: 'range', start: key, end };
 }
 
-/** etcdserverpb.PutRequest. `start` inclusive, `end` exclusive. The value is a view of `bytes`. */
+/**
+ * Decodes an etcdserverpb.PutRequest from the bytes between `start` (inclusive) and `end` (exclusive). The value is a
+ * view into `bytes`.
+ */
 export function decodePut(bytes: Buffer, start: number, end: number): PutCommand {
   const reader = flatReader.reset(bytes, start, end);
   let key = NO_KEY;
@@ -76,7 +88,7 @@ export function decodePut(bytes: Buffer, start: number, end: number): PutCommand
   return { type: 'put', key, value, lease, prevKv, ignoreValue, ignoreLease };
 }
 
-/** etcdserverpb.DeleteRangeRequest. */
+/** Decodes an etcdserverpb.DeleteRangeRequest. */
 export function decodeDeleteRange(bytes: Buffer, start: number, end: number): DeleteRangeCommand {
   const reader = flatReader.reset(bytes, start, end);
   let key = NO_KEY;
@@ -90,15 +102,15 @@ export function decodeDeleteRange(bytes: Buffer, start: number, end: number): De
   return { type: 'deleteRange', range: keyRangeOf(key, rangeEnd), prevKv };
 }
 
-const sortOrders: readonly SortOrder[] = ['none', 'ascend', 'descend'];
-const sortTargets: readonly SortTarget[] = ['key', 'version', 'create', 'mod', 'value'];
+const SORT_ORDERS: readonly SortOrder[] = ['none', 'ascend', 'descend'];
+const SORT_TARGETS: readonly SortTarget[] = ['key', 'version', 'create', 'mod', 'value'];
 
-/** etcdserverpb.RangeRequest. */
+/** Decodes an etcdserverpb.RangeRequest. */
 export function decodeRange(bytes: Buffer, start: number, end: number): RangeCommand {
   const reader = flatReader.reset(bytes, start, end);
   let key = NO_KEY;
   let rangeEnd = NO_KEY;
-  // The varint fields by number: a range has many, and most requests set none of them.
+  // The defaults of the varint fields, in the order of their field numbers. Most requests set none of them.
   let limit = 0;
   let revision = 0;
   let order = 0;
@@ -120,7 +132,7 @@ export function decodeRange(bytes: Buffer, start: number, end: number): RangeCom
     const counter = counterFromHalves(reader.low, reader.high);
     if (reader.field === 3) limit = counter;
     else if (reader.field === 4) revision = counter;
-    // An enum is read as 32 bits.
+    // Protobuf enums are 32 bits wide, so the upper half of the varint is ignored.
     else if (reader.field === 5) order = reader.low | 0;
     else if (reader.field === 6) target = reader.low | 0;
     else if (reader.field === 7) serializable = boolAt(reader);
@@ -131,8 +143,8 @@ export function decodeRange(bytes: Buffer, start: number, end: number): RangeCom
     else if (reader.field === 12) minCreateRevision = counter;
     else if (reader.field === 13) maxCreateRevision = counter;
   }
-  const sortOrder = sortOrders[order];
-  const sortTarget = sortTargets[target];
+  const sortOrder = SORT_ORDERS[order];
+  const sortTarget = SORT_TARGETS[target];
   return {
     type: 'range',
     query: {
@@ -153,26 +165,29 @@ export function decodeRange(bytes: Buffer, start: number, end: number): RangeCom
   };
 }
 
-/** A transaction that is being read. */
+/** A Txn that is still being decoded, so that its lists are mutable. */
 interface TxnDraft extends TxnCommand {
   readonly compares: Compare[];
   readonly success: TxnOp[];
   readonly failure: TxnOp[];
 }
 
-/** etcdserverpb.TxnRequest, nested ones included. Throws a WireError for nesting beyond reason. */
+/** Decodes an etcdserverpb.TxnRequest, including nested Txns. Throws a WireError if they are nested too deeply. */
 export function decodeTxn(bytes: Buffer, start: number, end: number): TxnCommand {
   return readTxn(bytes, start, end, 1, { type: 'txn', compares: [], success: [], failure: [] });
 }
 
-/** A request of 2 MiB can nest 100,000 transactions, and a stack is finite. `level` counts messages, this one included. */
+/**
+ * Limits the nesting depth, because a 2 MiB request can nest 100,000 Txns and would overflow the stack. `level` is the
+ * number of enclosing protobuf messages, including the current one.
+ */
 function checkNesting(level: number): void {
   if (level > messagesNestedMax) {
     throw new WireError('malformed', `more than ${messagesNestedMax} messages nested`);
   }
 }
 
-/** Appends to `into`. */
+/** Decodes a TxnRequest and appends its compares and operations to `into`. */
 function readTxn(
   bytes: Buffer,
   start: number,
@@ -191,12 +206,15 @@ function readTxn(
   return into;
 }
 
-/** Numbers of the members of the union `RequestOp.request`. */
+/** The field numbers of the alternatives in the oneof `RequestOp.request`. */
 const Member = { range: 1, put: 2, deleteRange: 3, txn: 4 } as const;
 
 /**
- * etcdserverpb.RequestOp: of several members of the union the last one counts, and parts of one that follow each other are
- * one message, as in Go. A transaction is merged by reading on into it: reading it again would double the work at each level.
+ * Decodes an etcdserverpb.RequestOp with the semantics of Go's protobuf library. If several alternatives of the oneof
+ * are present, the last one wins, and consecutive occurrences of the same alternative are merged into one message.
+ *
+ * Occurrences of a Txn are merged by appending to the Txn decoded so far. Concatenating the bytes and decoding them
+ * again would double the work at each level of nesting.
  */
 function decodeOp(bytes: Buffer, start: number, end: number, level: number): TxnOp {
   checkNesting(level);
@@ -242,12 +260,12 @@ function decodeFlat(member: number, bytes: Buffer, start: number, end: number): 
   }
 }
 
-const compareResults: readonly CompareResult[] = ['equal', 'greater', 'less', 'notEqual'];
+const COMPARE_RESULTS: readonly CompareResult[] = ['equal', 'greater', 'less', 'notEqual'];
 
-/** Numbers of the operands: which field of the union holds the operand of which target. */
+/** The field numbers in the oneof `Compare.target_union`, which holds the operand for each compare target. */
 const Operand = { none: 0, version: 4, create: 5, mod: 6, value: 7, lease: 8 } as const;
 
-/** etcdserverpb.Compare. */
+/** Decodes an etcdserverpb.Compare. */
 function decodeCompare(bytes: Buffer, start: number, end: number, level: number): Compare {
   checkNesting(level);
   const reader = flatReader.reset(bytes, start, end);
@@ -279,7 +297,7 @@ function decodeCompare(bytes: Buffer, start: number, end: number, level: number)
   }
   return {
     range: keyRangeOf(key, rangeEnd),
-    result: compareResults[result] ?? 'unknown',
+    result: COMPARE_RESULTS[result] ?? 'unknown',
     operand: operandOf(target, operandField, counter, lease, value),
   };
 }

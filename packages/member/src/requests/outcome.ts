@@ -1,11 +1,17 @@
-/** What applying a command gave: the answer for whoever waits for it, still in our own types. */
+/**
+ * The result of applying a command. The services later convert it into the protobuf response for the waiting client.
+ */
 import type { FixedView, RangeQuery, Revision, StoredKeyValue } from '@kv/mvcc';
 import type { LeaseId } from '@kv/lease';
 import type { LogIndex } from '@kv/raft';
 import type { AuthProblem } from '@kv/auth';
 import type { StoredAlarm } from './command.js';
 
-/** Why a command changed nothing. The same on every member, as it follows from the state alone. */
+/**
+ * The reason why a command was rejected. It follows from the replicated state, so every member reaches the same result.
+ * The exception is `noSpace`, which a member also reports for a command that it executed while its own store was over
+ * the quota.
+ */
 export type Rejection =
   | 'corruptCluster'
   | 'noSpace'
@@ -20,18 +26,19 @@ export type Rejection =
   | 'authNotEnabled'
   | 'authFailed';
 
-/** Why a caller may not do something while access control is on. */
+/** The reason why a request is denied while access control is enabled. */
 export type PermissionProblem =
-  /** Nobody is named. */
+  /** The request names no user. */
   | 'userEmpty'
   | 'userNotFound'
   | 'permissionDenied'
-  /** Users or roles have changed since the caller was recognised. */
+  /** Users or roles have changed since the caller was authenticated. */
   | 'authOldRevision';
 
 /**
- * Pairs that a response needs and that are still in the store: the state that an operation saw, and what to read from it. Applying an entry
- * only records this, so that it depends neither on the size of the response nor on the client.
+ * A read that a response still needs: the view of the store that the operation saw, and the query to run on it.
+ * Applying an entry only records this, so the time to apply depends neither on the size of the response nor on the
+ * speed of the client.
  */
 export interface DeferredRead {
   readonly view: FixedView;
@@ -40,11 +47,11 @@ export interface DeferredRead {
 
 export interface PutOutcome {
   readonly type: 'put';
-  /** The revision that the put made. */
+  /** The revision that the put created. */
   readonly revision: Revision;
-  /** The pair before, if it was asked for and existed. */
+  /** The previous key-value pair, if the request set `prev_kv` and the key existed. */
   readonly previous: StoredKeyValue | undefined;
-  /** If set, `previous` has not been read yet. */
+  /** If set, `previous` is not filled in yet and must be read from the store with this deferred read. */
   readonly read?: DeferredRead | undefined;
 }
 
@@ -52,38 +59,58 @@ export interface DeleteRangeOutcome {
   readonly type: 'deleteRange';
   readonly revision: Revision;
   readonly deleted: number;
-  /** In key order; empty if not asked for. */
+  /** The deleted key-value pairs in key order. Empty unless the request set `prev_kv`. */
   readonly previous: readonly StoredKeyValue[];
-  /** If set, `previous` has not been read yet. */
+  /** If set, `previous` is not filled in yet and must be read from the store with this deferred read. */
   readonly read?: DeferredRead | undefined;
 }
 
-/** A range, inside of a transaction or alone. The pairs are as they go out: without values if only keys were asked for. */
+/**
+ * The result of a range, on its own or inside a Txn. The pairs are ready to be sent, so they have no values if the
+ * request set `keys_only`.
+ */
 export interface RangeOutcome {
   readonly type: 'range';
   readonly revision: Revision;
   readonly kvs: readonly StoredKeyValue[];
   readonly count: number;
   readonly more: boolean;
-  /** If set, `kvs`, `count` and `more` have not been read yet. */
+  /**
+   * If set, `kvs`, `count` and `more` are not filled in yet and must be read from the store with this deferred read.
+   */
   readonly read?: DeferredRead | undefined;
 }
 
 export interface TxnOutcome {
   readonly type: 'txn';
-  /** Of the whole request; 0 in a nested transaction, whose header stays empty. */
+  /** The store's revision after the whole Txn. It is 0 for a nested Txn, whose response header stays empty. */
   readonly revision: number;
   readonly succeeded: boolean;
   readonly responses: readonly TxnOpOutcome[];
 }
 
-/** That a user has logged in, as all members know it. */
+/** A successful login, which every member learns of by applying its log entry. */
 export interface Login {
   readonly user: string;
   readonly authRevision: number;
   readonly tokenPrefix: string;
-  /** Of the log entry. */
+  /** The index of the login's log entry. */
   readonly index: LogIndex;
+}
+
+/**
+ * Why an attempt of a write with an idempotency key got neither executed nor a kept response. `applied` means that an earlier attempt was
+ * applied, and that its response was too large to keep. `@kv/proto/idempotency` has the texts of the others.
+ */
+export type NotExecutedReason = 'off' | 'expired' | 'unproven' | 'reused' | 'applied';
+
+export interface NotExecutedOutcome {
+  readonly type: 'notExecuted';
+  readonly reason: NotExecutedReason;
+  /** The revision of the earlier attempt if the reason is `applied` and that attempt changed a key, otherwise 0. */
+  readonly revision: number;
+  /** Whether the comparison of the earlier attempt succeeded, if the reason is `applied` and the write is a transaction. */
+  readonly succeeded?: boolean;
 }
 
 export type TxnOpOutcome =
@@ -107,15 +134,24 @@ export type Outcome =
       readonly revision: Revision;
       readonly login: Login;
     }
-  /** Users or roles are as was asked. */
+  /** The requested change to users, roles or access control was applied. */
   | { readonly type: 'auth'; readonly revision: Revision }
-  /** Applied, and there is nothing to tell. */
+  /** A feature's entry was applied. `result` is what its `apply` function returned. */
+  | {
+      readonly type: 'featureEntry';
+      readonly revision: Revision;
+      readonly result: Uint8Array | undefined;
+    }
+  /** A feature's entry had no effect, because the feature was off when the entry was proposed or applied. */
+  | { readonly type: 'featureOff' }
+  | NotExecutedOutcome
+  /** The command was applied and has no result. */
   | { readonly type: 'done' }
   | { readonly type: 'rejected'; readonly reason: Rejection };
 
-export const done: Outcome = Object.freeze({ type: 'done' });
+export const DONE: Outcome = Object.freeze({ type: 'done' });
 
-/** Made once each. */
+/** Caches one outcome object per rejection reason, so that rejecting a command allocates nothing. */
 const rejections = new Map<Rejection, Outcome>();
 
 export function rejected(reason: Rejection): Outcome {

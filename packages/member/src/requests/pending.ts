@@ -1,6 +1,6 @@
 /**
- * Proposals of this member whose outcome is not known yet, by request id. One entry of a table per request, no timer and no
- * promise: a tick looks at all of them.
+ * Tracks this member's proposals that have no outcome yet, by request id. To keep a request cheap, it has only a table
+ * entry and no timer or promise of its own. Timeouts are found by scanning the table on each tick.
  */
 import { NumberTable } from '@kv/rpc';
 import type { Term } from '@kv/raft';
@@ -14,12 +14,12 @@ export class Pending {
   #bytes = 0;
   #changed: () => void = () => undefined;
 
-  /** `changed` is called after a proposal was added or has ended. */
+  /** Registers a callback that runs whenever a proposal is added or ends. */
   onChange(changed: () => void): void {
     this.#changed = changed;
   }
 
-  /** The size of their entries. */
+  /** The total size in bytes of the log entries of all pending proposals. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -37,7 +37,7 @@ export class Pending {
     this.#changed();
   }
 
-  /** The proposal with this id, if its caller still waits. */
+  /** Returns the proposal with this request id, or undefined if no caller is waiting for it. */
   find(sequence: RequestSequence): Proposal | undefined {
     return this.#proposals.get(sequence);
   }
@@ -50,7 +50,10 @@ export class Pending {
     if (this.#end(proposal)) proposal.waiter.failed(failure);
   }
 
-  /** Fails what was begun at or before `startedMs`, oldest first; `why` tells the reason for each. */
+  /**
+   * Fails all proposals that started at or before `startedMs`, oldest first. `why` returns the failure to report for
+   * each one.
+   */
   expire(startedMs: number, why: (proposal: Proposal) => ProposalFailure): void {
     if (this.#proposals.size === 0) return;
     const expired = this.#proposals.values().filter((proposal) => proposal.startedMs <= startedMs);
@@ -58,8 +61,12 @@ export class Pending {
   }
 
   /**
-   * An entry of `term` was applied, and those behind it are of no earlier one: what was proposed in an earlier term, and was not
-   * applied, has been lost with its leader, unless that one hands it on as a follower.
+   * Called when the first entry of a new `term` has been applied. Fails the proposals that were given to Raft in an
+   * earlier term, instead of letting them time out.
+   *
+   * Terms never decrease along the log, so no entry of an earlier term can follow. A proposal that has not been applied
+   * by now was therefore lost with its leader. The outcome is still reported as unknown: a proposal that was in transit
+   * can reach the old leader after it has stepped down, and be forwarded to the new one.
    */
   termBegan(term: Term): void {
     const lost = this.#proposals.values().filter(({ proposedIn = term }) => proposedIn < term);
@@ -70,7 +77,10 @@ export class Pending {
     for (const proposal of this.#proposals.values().sort(byAge)) this.fail(proposal, failure);
   }
 
-  /** False when it had ended already: a caller hears once. */
+  /**
+   * Marks a proposal as ended and removes it. Returns false if it had already ended, which ensures that its caller is
+   * notified only once.
+   */
   #end(proposal: Proposal): boolean {
     if (proposal.state === 'ended') return false;
     proposal.state = 'ended';
@@ -81,7 +91,7 @@ export class Pending {
   }
 }
 
-/** Oldest first. */
+/** Orders proposals from oldest to newest. */
 function byAge(a: Proposal, b: Proposal): number {
   return a.startedMs - b.startedMs || a.sequence - b.sequence;
 }

@@ -1,4 +1,4 @@
-/** One request on its way through the log, and how its caller learns what became of it. */
+/** A request on its way through the Raft log, and the callbacks through which its caller learns the result. */
 import type { Term } from '@kv/raft';
 import { offerSpecimen } from '@kv/wire';
 import type { Caller } from './caller.js';
@@ -6,44 +6,52 @@ import type { Command } from './command.js';
 import type { Outcome } from './outcome.js';
 import type { RequestSequence } from '../ports/ids.js';
 
-/** Why there is no outcome. */
+/** The reason why a proposal ended without an outcome. */
 export type ProposalFailure =
   | 'tooManyRequests'
   | 'requestTooLarge'
-  /** No leader took it before the request timeout: nothing happened. */
+  /**
+   * The request timed out before it was given to Raft, for example because there was no leader. It has had no effect.
+   */
   | 'notHandedOver'
-  /** Raft refused it: nothing happened. */
+  /** The proposal was dropped before it entered the log. It has had no effect. */
   | 'dropped'
-  /** Handed over, and no result in time: it may still happen. */
+  /** The request timed out after it was given to Raft. It may still be committed, as with the next two variants. */
   | 'timedOut'
   | 'timedOutLeaderFailed'
   | 'timedOutConnectionLost'
-  /** The member stops: it may still happen. */
+  /** The member is stopping. The request may still be committed. */
   | 'stopped';
 
-/** Hears exactly one of the two, once, in a turn of the loop. Must not throw. */
+/** Receives the result of a proposal. Exactly one of the two methods is called, once, and it must not throw. */
 export interface Waiter {
   /** The address of the client, for the log. Absent if the member itself made the proposal. */
   readonly remote?: string;
-  /** `entry`: the payload that was proposed. */
+  /** Called when the proposal's entry has been applied. `entry` is the payload that was proposed. */
   applied(outcome: Outcome, entry: Buffer): void;
   failed(failure: ProposalFailure): void;
 }
 
 export type ProposalState = 'queued' | 'proposed' | 'ended';
 
-/** Mutable only in how far it has come. */
+/**
+ * A request that this member proposes. Only its state, and the term in which Raft accepted it, change after
+ * construction.
+ */
 export class Proposal {
   readonly sequence: RequestSequence;
-  /** As decoded from `data`, so that applying need not decode it again. */
+  /** The command decoded from `data`. It is kept so that the applier does not have to decode the entry again. */
   readonly command: Command;
-  /** The entry's payload. Never changes. */
+  /** The payload of the log entry. It is never modified. */
   readonly data: Buffer;
   readonly waiter: Waiter;
   readonly startedMs: number;
-  /** Proposed by this member as leader of this term, or not at all: never queued over a change, never forwarded. */
+  /**
+   * If set, the proposal is valid only while this member is the leader of this term. Otherwise it is dropped: it is
+   * neither forwarded to another leader nor proposed in a later term.
+   */
   readonly onlyInTerm: Term | undefined;
-  /** As in the header of `data`. */
+  /** The authenticated user, as encoded in the header of `data`. */
   readonly caller: Caller | undefined;
   state: ProposalState = 'queued';
   #proposedIn: Term | undefined;
@@ -67,13 +75,15 @@ export class Proposal {
     offerSpecimen(this);
   }
 
-  /** Raft has taken it, for the leader of this term. */
+  /**
+   * Records that Raft has accepted the proposal in this term, either by appending it or by forwarding it to the leader.
+   */
   handedOver(term: Term): void {
     this.state = 'proposed';
     this.#proposedIn = term;
   }
 
-  /** Undefined until it was handed over. */
+  /** The term in which Raft accepted the proposal, or undefined while the proposal is still queued. */
   get proposedIn(): Term | undefined {
     return this.#proposedIn;
   }

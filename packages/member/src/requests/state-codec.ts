@@ -1,4 +1,7 @@
-/** Requests other than those of the KV service, from their bytes to commands: rare ones, by the generated decoders. */
+/**
+ * Encodes and decodes the requests for compaction, leases, alarms and cluster settings. They are less frequent than
+ * key-value requests, so the generated protobuf code is fast enough.
+ */
 import {
   AlarmRequest,
   AlarmRequest_AlarmAction,
@@ -61,33 +64,36 @@ export function decodeLeaseCheckpoint(bytes: Uint8Array): LeaseCheckpointCommand
   };
 }
 
-const alarmActions: ReadonlyMap<number, AlarmCommand['action']> = new Map([
+const ALARM_ACTIONS: ReadonlyMap<number, AlarmCommand['action']> = new Map([
   [AlarmRequest_AlarmAction.GET, 'get'],
   [AlarmRequest_AlarmAction.ACTIVATE, 'activate'],
   [AlarmRequest_AlarmAction.DEACTIVATE, 'deactivate'],
 ]);
 
-const alarmTypes: ReadonlyMap<number, StoredAlarmType | 'none'> = new Map([
+const ALARM_TYPES: ReadonlyMap<number, StoredAlarmType | 'none'> = new Map([
   [WireAlarmType.NONE, 'none'],
   [WireAlarmType.NOSPACE, 'nospace'],
   [WireAlarmType.CORRUPT, 'corrupt'],
 ]);
 
-/** The number of an alarm on the wire. */
+/** Converts an alarm type to its protobuf enum value. */
 export function wireAlarmOf(type: StoredAlarmType): WireAlarmType {
   if (typeof type === 'number') return type;
   return type === 'nospace' ? WireAlarmType.NOSPACE : WireAlarmType.CORRUPT;
 }
 
-/** The alarm with this number. */
+/** Converts a protobuf enum value to an alarm type. An unknown value is kept as a number. */
 export function alarmOfWire(type: number): StoredAlarmType | 'none' {
-  return alarmTypes.get(type) ?? type;
+  return ALARM_TYPES.get(type) ?? type;
 }
 
-/** An action that does not exist gives a command without effect: the service refuses it before. */
+/**
+ * Decodes an AlarmRequest. An unknown action becomes a command without effect; the service rejects such a request
+ * before proposing it.
+ */
 export function decodeAlarm(bytes: Uint8Array): AlarmCommand {
   const request = AlarmRequest.decode(bytes);
-  const action = alarmActions.get(request.action);
+  const action = ALARM_ACTIONS.get(request.action);
   return {
     type: 'alarm',
     action: action ?? 'ignored',
@@ -115,7 +121,7 @@ export function decodeDowngradeSet(bytes: Uint8Array): DowngradeSetCommand {
   return { type: 'downgradeSet', enabled: request.enabled, targetVersion: request.ver };
 }
 
-// The member's own requests, the other way round.
+// The following functions encode the requests that the member proposes on its own behalf.
 
 export function encodeCompact(revision: number): Uint8Array {
   return CompactionRequest.encode(

@@ -9,20 +9,23 @@ import type { MemberId } from '../ports/ids.js';
 import { memberFromJsonParts } from '../ports/member-record.js';
 import type { Command } from './command.js';
 
-/** Fields of `Request`. `InternalRaftRequest` can wrap a `Request` in a field that has the same number as `method`. */
+/**
+ * The field numbers of etcd's v2 `Request`. An `InternalRaftRequest` can also wrap a `Request`, in a field that has the
+ * same number as `method`.
+ */
 const Field = { method: 2, path: 3, value: 4 } as const;
 
 const WRITES: ReadonlySet<string> = new Set(['PUT', 'POST', 'DELETE']);
 /**
- * A quorum read and the expiry of v2 keys. etcd 3.6 panics on them too, but they change nothing that we store, and a 3.5 member with
- * `--enable-v2` proposes a quorum read for every health check.
+ * The v2 methods for a quorum read and for expiring v2 keys. etcd 3.6 panics on them, but we skip them: they change
+ * nothing that we store, and a 3.5 member with `--enable-v2` proposes a quorum read for every health check.
  */
 const WITHOUT_EFFECT: ReadonlySet<string> = new Set(['QGET', 'SYNC']);
 
 const ATTRIBUTES_PATH = /^\/0\/members\/([\da-fA-F]{1,16})\/attributes$/;
 const VERSION_PATH = '/0/version';
 
-/** The command of a v2 entry. Returns undefined for any other entry. */
+/** Decodes the command in a log entry of the v2 API. Returns undefined for any other entry. */
 export function decodeV2Command(entry: Buffer): Command | undefined {
   const outer = lengthFieldsOf(entry);
   const wrapped = outer.get(Field.method);
@@ -30,7 +33,10 @@ export function decodeV2Command(entry: Buffer): Command | undefined {
   return commandOf(outer) ?? commandOf(lengthFieldsOf(wrapped));
 }
 
-/** Empty for bytes that are not a message. The caller's own decoder reports those. */
+/**
+ * Returns the length-delimited fields of a protobuf message by number. The map is empty for malformed bytes, which the
+ * caller's own decoder then reports.
+ */
 function lengthFieldsOf(message: Buffer): ReadonlyMap<number, Buffer> {
   const fields = new Map<number, Buffer>();
   try {

@@ -1,4 +1,6 @@
-/** The check for clashing keys against the naive reading of its rules, and its cost. */
+/**
+ * Compares the check for conflicting keys in a Txn with a naive implementation of the same rules, and checks its cost.
+ */
 import type { Key, KeyRange, LeaseId } from '@kv/mvcc';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -42,7 +44,7 @@ interface Naive {
   readonly deletes: readonly KeyRange[];
 }
 
-/** The algorithm as it is written down; undefined for a clash. */
+/** A direct, inefficient implementation of the rules. Returns undefined if two operations conflict. */
 function naive(ops: readonly TxnOp[]): Naive | undefined {
   const deletes: KeyRange[] = ops.flatMap((op) => (op.type === 'deleteRange' ? [op.range] : []));
   const puts = new Set<string>();

@@ -1,6 +1,7 @@
 /**
- * What is refused before anything is proposed, in the order in which etcd looks
- * (etcd v3.7.1 server/etcdserver/api/v3rpc/key.go). Pure; `undefined` means allowed.
+ * Validates key-value requests before they are executed or proposed. The checks run in the same order as in etcd, so
+ * that the same error is returned (etcd v3.7.1 server/etcdserver/api/v3rpc/key.go). Each function is pure, and returns
+ * `undefined` for a valid request.
  */
 import type { Key, KeyRange } from '@kv/mvcc';
 import { assertNever } from '@kv/wire';
@@ -67,7 +68,10 @@ export function checkDeleteRange(command: DeleteRangeCommand): RequestProblem | 
   return lacksKey(command.range) ? 'emptyKey' : undefined;
 }
 
-/** `opsMax`: the budget of the longest list; what it leaves is the budget of nested transactions. */
+/**
+ * Validates a Txn. `opsMax` limits the longest of its three lists (compares, success and failure). Nested Txns get what
+ * remains of the limit after that length is subtracted.
+ */
 export function checkTxn(txn: TxnCommand, opsMax: number): RequestProblem | undefined {
   return checkTxnTree(txn, opsMax) ?? findClash(txn.success) ?? findClash(txn.failure);
 }
@@ -102,10 +106,13 @@ function checkOp(op: TxnOp, opsMax: number): RequestProblem | undefined {
   }
 }
 
-/** Up to this many puts, comparing each with each costs less than a set of them. */
+/** Up to this many puts, comparing all pairs of keys is cheaper than building a set. */
 const FEW_PUTS = 16;
 
-/** Two changes of one key in one list, nested transactions included. Most lists are a few puts, and need no sets. */
+/**
+ * Finds conflicting changes to the same key in one branch of a Txn, including nested Txns. Most branches hold only a
+ * few puts, and are checked without allocating a set.
+ */
 function findClash(ops: readonly TxnOp[]): RequestProblem | undefined {
   if (ops.length > FEW_PUTS) return findAnyClash(ops);
   for (let n = 0; n < ops.length; n++) {
@@ -124,16 +131,19 @@ function findAnyClash(ops: readonly TxnOp[]): RequestProblem | undefined {
   return changesOf(ops) === undefined ? 'duplicateKey' : undefined;
 }
 
-/** What one list of operations puts and deletes, nested transactions included. */
+/** The keys that one branch of a Txn puts and the ranges that it deletes, including those of nested Txns. */
 interface Changes {
   readonly puts: Set<Key>;
   readonly deletes: KeyIntervals;
 }
 
 /**
- * Puts and deletes of one list, from the leaves up (etcd's checkIntervals); undefined if they clash. Two puts of a key clash, and so does a
- * put inside of a deleted range. The two branches of one nested transaction exclude each other and do not. Runs after the budget check,
- * which bounds the depth but not the number of operations: one request can hold 200,000.
+ * Collects the puts and deletions of one branch of a Txn, innermost Txns first (etcd's checkIntervals). Returns
+ * undefined if they conflict, which means two puts of the same key, or a put inside a deleted range. The two branches
+ * of a nested Txn do not conflict with each other, because only one of them runs.
+ *
+ * This must be efficient: the limit on operations bounds the nesting depth but not the total, and one request can hold
+ * 200,000 operations.
  */
 function changesOf(ops: readonly TxnOp[]): Changes | undefined {
   const deletes = new KeyIntervals();
@@ -160,7 +170,10 @@ function changesOf(ops: readonly TxnOp[]): Changes | undefined {
   return { puts, deletes };
 }
 
-/** Adds the smaller set to the larger one, so that a key is not copied once for each level above it. */
+/**
+ * Returns the union of two sets by adding the smaller one to the larger one. This avoids copying every key once for
+ * each level of nesting above it.
+ */
 function joined(a: Set<Key>, b: Set<Key>): Set<Key> {
   const [smaller, larger] = a.size < b.size ? [a, b] : [b, a];
   for (const key of smaller) larger.add(key);

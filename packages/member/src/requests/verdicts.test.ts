@@ -1,6 +1,6 @@
 /**
- * Goal: requests and log entries are read where Go reads them, and refused where Go refuses them: an entry that one member accepts and
- * another cannot read would stop the cluster. Method: verdicts of Go.
+ * Goal: our decoders accept and reject exactly the same requests and log entries as Go's, because an entry that one
+ * member accepts and another cannot read would stop the cluster. Method: compare with recorded results of Go's decoder.
  */
 import { readFileSync } from 'node:fs';
 import { disagreements, verdictsOf } from '@kv/wire/testing';

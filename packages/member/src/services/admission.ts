@@ -1,8 +1,10 @@
 /**
- * What happens before a handler runs, for every method alike: is this member one that serves the call, does the
- * caller insist on a leader, and while access control is on, who is it. Calls that are refused here never reach a service.
+ * Wraps every handler in the checks that its declaration asks for. A call first waits for the scheduler. It is then
+ * rejected if the member is closing, if this is a learner that does not serve the method, if the client requires a
+ * leader and there is none, or if the caller fails the access rule. A rejected call never reaches its handler.
  */
 import type { AuthState } from '@kv/auth';
+import { IDEMPOTENCY_KEY } from '@kv/proto/idempotency';
 import {
   RpcCode,
   RpcError,
@@ -10,6 +12,7 @@ import {
   type Service,
   type StreamCall,
   type UnaryCall,
+  type UnaryHandler,
 } from '@kv/rpc';
 import { utf8Decoder } from '@kv/wire';
 import type { Clock, Timer } from '../ports/clock.js';
@@ -25,30 +28,25 @@ import type { Access } from './auth/access.js';
 import type { Rule } from './auth/access-rules.js';
 import { identified } from './auth/identified-call.js';
 import { IdentifiedStream } from './auth/identified-stream.js';
+import type { MemberContext } from './context.js';
+import type { BoundRpc, BoundService } from './declare-service.js';
+import type { WorkKind } from './fairness/client-queues.js';
 import { scheduled, type HandlerFailed } from './fairness/scheduled-call.js';
 import { ScheduledStream } from './fairness/scheduled-stream.js';
 import type { Scheduler } from './fairness/scheduler.js';
-import { workKindOf } from './fairness/work-kinds.js';
 import type { GuardedStream } from './guarded-stream.js';
 import { rpcErrorOf } from './status.js';
 
-/** Checks in a row without a leader after which streams that insist on one are ended. */
+/**
+ * Streams whose clients require a leader are aborted after this many consecutive checks find none. There is one check
+ * per election timeout.
+ */
 const LEADERLESS_CHECKS_MAX = 3;
 
 /**
- * Once begun it needs no leader, so that losing one does not end it, whatever its caller asked for (etcd v3.7.1
- * api/v3rpc/maintenance.go looks at its context only before it sends).
+ * Returns whether a header value was valid UTF-8. Most transports pass one character per byte. A transport that decodes
+ * headers itself has replaced each invalid byte with U+FFFD.
  */
-const SNAPSHOT_METHOD = 'etcdserverpb.Maintenance/Snapshot';
-
-/** What a learner serves; Range only when it is serializable, which its handler sees. */
-const LEARNER_METHODS: ReadonlySet<string> = new Set([
-  'etcdserverpb.Maintenance/Status',
-  SNAPSHOT_METHOD,
-  'etcdserverpb.KV/Range',
-]);
-
-/** Header values have one character per byte, but for transports that decode them: there a byte that is no text has left its mark. */
 function isUtf8(value: string): boolean {
   if (value.includes('\ufffd')) return false;
   try {
@@ -59,7 +57,10 @@ function isUtf8(value: string): boolean {
   }
 }
 
-/** What is shown as a label; other texts are not, or clients could fill the memory with labels. */
+/**
+ * The client API versions that may become a metric label. Accepting any text would let clients fill the memory with
+ * label values.
+ */
 const VERSION = /^\d{1,2}\.\d{1,2}$/;
 
 export interface AdmissionParts {
@@ -74,22 +75,58 @@ export interface AdmissionParts {
   readonly audit: AuditLog | undefined;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
-  /** Ends with the member: then nothing is admitted any more. */
+  /** Aborted when the member starts to close. From then on, every call is rejected. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Whose request it is: a client's, or one that the member makes of itself to serve a client's call. Of the latter it is left to find out
- * who calls, and whether that user may do this as well.
+ * Where a call comes from. A `member` call is made in-process to serve a client's call, as Lock calls Txn. The client's
+ * call has already passed the scheduler and the learner and leader checks, so only access control and auditing apply to
+ * the inner call.
  */
 type Origin = 'client' | 'member';
+
+/** Wraps the handler of a method that would apply a retry again. Ignoring the key would let the client believe that a retry is safe. */
+function refusingKeys(handler: UnaryHandler, fullName: string): UnaryHandler {
+  const message = `etcdserver: ${fullName} does not take an idempotency key`;
+  return (call) => {
+    if (call.metadata.get(IDEMPOTENCY_KEY) === undefined) handler(call);
+    else call.fail(new RpcError(RpcCode.invalidArgument, message));
+  };
+}
+
+export function assembleAdmission(
+  context: MemberContext,
+  access: Access,
+  scheduler: Scheduler,
+): Admission {
+  const { config, ports, state } = context;
+  const { leadership } = context.replica;
+  return new Admission({
+    scheduler,
+    logger: ports.logger,
+    clock: ports.clock,
+    metrics: ports.metrics,
+    electionTimeoutMs: config.electionTimeoutMs,
+    hasLeader: () => leadership.leaderId !== 0n,
+    self: context.storage.identity.memberId,
+    membership: state.membership,
+    signal: context.signal,
+    auth: state.auth,
+    access,
+    audit: ports.audit,
+  });
+}
 
 export class Admission {
   readonly #parts: AdmissionParts;
   readonly #requests: Counter;
-  /** Streams that end when the leader is lost, as their callers asked. */
-  readonly #insisting = new Set<GuardedStream>();
-  /** All streams, to be ended with the member. */
+  /**
+   * The open streams whose clients sent the `hasleader` metadata. They are aborted when the member has been without a
+   * leader for too long.
+   */
+  readonly #leaderRequiring = new Set<GuardedStream>();
+  /** All open streams, so that `close` can abort them. */
   readonly #streams = new Set<GuardedStream>();
   #timer: Timer | undefined;
   #leaderlessChecks = 0;
@@ -98,7 +135,7 @@ export class Admission {
     this.#parts = parts;
     this.#requests = parts.metrics.counter(
       'etcd_server_client_requests_total',
-      'Calls of clients, by kind and by the version of the API that they speak.',
+      'Client requests, by type and client API version.',
       ['type', 'client_api_version'],
     );
   }
@@ -106,33 +143,35 @@ export class Admission {
   start(): void {
     const { clock, electionTimeoutMs } = this.#parts;
     this.#timer = clock.every(electionTimeoutMs, () => {
-      this.#lookForLeader();
+      this.#checkLeader();
     });
   }
 
-  /** Ends the streams that are left. */
+  /** Aborts all open streams with `server stopped`. */
   close(): void {
     this.#timer?.cancel();
     for (const stream of [...this.#streams]) stream.abort(rpcErrorOf('stopped'));
   }
 
-  /** The same service, with these checks before each of its methods. */
-  guard(service: Service, origin: Origin = 'client'): Service {
+  /** Returns the service in the form that transports serve, with each handler wrapped in its checks. */
+  guard(service: BoundService, origin: Origin): Service {
     const methods: Record<string, Method> = {};
-    for (const [name, method] of Object.entries(service.methods)) {
-      const rule = this.#parts.access.ruleOf(service.name, name);
+    for (const rpc of service.rpcs) {
+      const { name } = rpc.descriptor;
       const fullName = `${service.name}/${name}`;
-      const guarded = this.#guardMethod(method, fullName, rule, origin);
-      // What the member asks of itself belongs to a client's call, which has had its turn.
-      methods[name] = origin === 'client' ? this.#schedule(guarded, fullName) : guarded;
+      const guarded = this.#guardMethod(rpc, fullName, origin);
+      // An in-process call skips the scheduler, because the client's call that caused it has already been scheduled.
+      methods[name] = origin === 'client' ? this.#schedule(guarded, fullName, rpc.work) : guarded;
     }
     return { name: service.name, methods };
   }
 
-  /** The scheduler comes first, so that the checks see the state of the moment in which the handler runs. */
-  #schedule(method: Method, fullName: string): Method {
+  /**
+   * Puts the scheduler outside the other checks, so that they see the state at the time the handler runs, not at the
+   * time the call was queued.
+   */
+  #schedule(method: Method, fullName: string, kind: WorkKind): Method {
     const { scheduler, logger } = this.#parts;
-    const kind = workKindOf(fullName);
     const failed: HandlerFailed = (call, error) => {
       logger.log('error', 'a handler failed', { method: `/${fullName}`, error: errorOf(error) });
       call.fail(new RpcError(RpcCode.internal, 'internal error'));
@@ -149,19 +188,28 @@ export class Admission {
     };
   }
 
-  #guardMethod(method: Method, fullName: string, rule: Rule, origin: Origin): Method {
-    // Not `access`: while access control is off a call runs nothing of it.
+  #guardMethod(rpc: BoundRpc, fullName: string, origin: Origin): Method {
+    const { method, access: rule, audit: auditRule } = rpc;
+    // The handlers below test `auth.isEnabled` directly, so that a request pays nothing for the `access` checks while
+    // authentication is disabled.
     const { access, audit, auth } = this.#parts;
-    const isClients = origin === 'client';
-    const learnerServes = LEARNER_METHODS.has(fullName);
+    const isFromClient = origin === 'client';
+    const learnerServes = rpc.admission === 'votersAndLearners';
     if (method.type === 'unary') {
-      const { handler } = method;
+      const mayChange = rpc.work === 'write' || auditRule.record === 'all';
+      const handler =
+        mayChange && rpc.takesIdempotencyKey !== true
+          ? refusingKeys(method.handler, fullName)
+          : method.handler;
       const identifiedHandler = identified(access, rule, handler);
       return {
         type: 'unary',
         handler: (arrived) => {
-          const call = audit === undefined ? arrived : new AuditedCall(arrived, fullName, audit);
-          const refusal = isClients ? this.#refusal(call, 'unary', learnerServes) : this.#stopped();
+          const call =
+            audit === undefined ? arrived : new AuditedCall(arrived, fullName, auditRule, audit);
+          const refusal = isFromClient
+            ? this.#refusal(call, 'unary', learnerServes)
+            : this.#stopped();
           if (refusal !== undefined) call.fail(refusal);
           else if (auth.isEnabled) identifiedHandler(call);
           else handler(call);
@@ -169,20 +217,23 @@ export class Admission {
       };
     }
     const { handler, requestStream } = method;
-    const refused = audit && new StreamAudit(fullName, audit);
+    const mayRequireLeader = isFromClient && rpc.survivesLeaderLoss !== true;
+    const streamAudit = audit && new StreamAudit(fullName, auditRule, audit);
     return {
       type: 'stream',
       requestStream,
       handler: (call) => {
-        const refusal = isClients ? this.#refusal(call, 'stream', learnerServes) : this.#stopped();
-        const mayInsist = isClients && fullName !== SNAPSHOT_METHOD;
-        if (refusal === undefined) handler(this.#guardStream(call, mayInsist, rule, refused));
+        const refusal = isFromClient
+          ? this.#refusal(call, 'stream', learnerServes)
+          : this.#stopped();
+        if (refusal === undefined)
+          handler(this.#guardStream(call, mayRequireLeader, rule, streamAudit));
         else call.fail(refusal);
       },
     };
   }
 
-  /** Nothing begins when the member has ended. */
+  /** Returns the error for a call that arrives after the member has started to close, and otherwise undefined. */
   #stopped(): RpcError | undefined {
     return this.#parts.signal.aborted ? rpcErrorOf('stopped') : undefined;
   }
@@ -198,9 +249,9 @@ export class Admission {
       return rpcErrorOf('notSupportedForLearner');
     }
     const version = call.metadata.get('client-api-version');
-    const isUsual = version !== undefined && VERSION.test(version);
-    this.#requests.inc(1, type, isUsual ? version : 'unknown');
-    if (!isUsual && version !== undefined && !isUtf8(version)) {
+    const isWellFormed = version !== undefined && VERSION.test(version);
+    this.#requests.inc(1, type, isWellFormed ? version : 'unknown');
+    if (!isWellFormed && version !== undefined && !isUtf8(version)) {
       return rpcErrorOf('invalidClientApiVersion');
     }
     if (call.metadata.get('hasleader') === 'true' && !hasLeader()) return rpcErrorOf('noLeader');
@@ -209,23 +260,24 @@ export class Admission {
 
   #guardStream(
     call: StreamCall,
-    mayInsist: boolean,
+    mayRequireLeader: boolean,
     rule: Rule,
-    refused: StreamAudit | undefined,
+    streamAudit: StreamAudit | undefined,
   ): StreamCall {
     const ended = (stream: GuardedStream): void => {
       this.#streams.delete(stream);
-      this.#insisting.delete(stream);
+      this.#leaderRequiring.delete(stream);
     };
-    const stream = new IdentifiedStream(call, ended, this.#parts.access, rule, refused);
+    const stream = new IdentifiedStream(call, ended, this.#parts.access, rule, streamAudit);
     this.#streams.add(stream);
-    if (mayInsist && call.metadata.get('hasleader') === 'true') this.#insisting.add(stream);
+    if (mayRequireLeader && call.metadata.get('hasleader') === 'true')
+      this.#leaderRequiring.add(stream);
     return stream;
   }
 
-  #lookForLeader(): void {
+  #checkLeader(): void {
     this.#leaderlessChecks = this.#parts.hasLeader() ? 0 : this.#leaderlessChecks + 1;
     if (this.#leaderlessChecks < LEADERLESS_CHECKS_MAX) return;
-    for (const stream of [...this.#insisting]) stream.abort(rpcErrorOf('noLeader'));
+    for (const stream of [...this.#leaderRequiring]) stream.abort(rpcErrorOf('noLeader'));
   }
 }

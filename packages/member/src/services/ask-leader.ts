@@ -1,43 +1,63 @@
-/** Passes a question on that only the leader can answer: again and again, as leadership may move, until it answers or time is up. */
+/**
+ * Forwards a request that only the leader can serve. It retries, because leadership may move, until it gets a response
+ * or the request times out.
+ */
 import type { Clock, Timer } from '../ports/clock.js';
 import type { MemberId } from '../ports/ids.js';
 import type { PeerAnswer, PeerRequest } from '../ports/peer-transport.js';
+import type { MemberContext } from './context.js';
 
-/** A member without a leader, or whose leader did not answer, tries again after this long. */
+/** The delay before the next attempt, when there is no leader or the leader did not respond. */
 const RETRY_MS = 50;
 
 export interface AskLeaderParts {
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
   readonly self: MemberId;
-  /** 0n when none is known. */
+  /** Returns the ID of the current leader, or 0n if this member knows of none. */
   readonly leaderId: () => MemberId;
   readonly call: (id: MemberId, request: PeerRequest) => Promise<PeerAnswer>;
+}
+
+export function askLeaderParts({ config, ports, storage, replica }: MemberContext): AskLeaderParts {
+  return {
+    clock: ports.clock,
+    requestTimeoutMs: config.requestTimeoutMs,
+    self: storage.identity.memberId,
+    leaderId: () => replica.leadership.leaderId,
+    call: (id, request) => ports.peers.call(id, request),
+  };
 }
 
 export interface LeaderQuestion {
   readonly path: string;
   readonly body: Uint8Array;
-  /** See `PeerRequest`. */
+  /** The client's auth token, which is forwarded to the leader. See `PeerRequest`. */
   readonly token?: string | undefined;
-  /** Answers the question if this member leads, and returns how to stop that; undefined if it does not lead. */
+  /**
+   * If this member is the leader, serves the request locally and returns a function that cancels it. Otherwise returns
+   * undefined.
+   */
   readonly here: () => (() => void) | undefined;
-  /** The leader has said something. False when that is no answer: it is asked again. May throw for what can not be read. */
+  /**
+   * Handles the leader's response. If it returns false, or throws because the response is malformed, the request is
+   * retried.
+   */
   readonly heard: (answer: PeerAnswer) => boolean;
   readonly failed: (why: 'noLeader' | 'timedOut') => void;
 }
 
-/** Returns how to stop: nothing is called back any more. */
+/** Starts the request. Returns a function that cancels it, after which none of its callbacks is called. */
 export function askLeader(parts: AskLeaderParts, question: LeaderQuestion): () => void {
-  return new Asking(parts, question).begin();
+  return new LeaderRequest(parts, question).begin();
 }
 
-class Asking {
+class LeaderRequest {
   readonly #parts: AskLeaderParts;
   readonly #question: LeaderQuestion;
   readonly #deadlineMs: number;
   #stop: () => void = () => undefined;
-  #over = false;
+  #isDone = false;
 
   constructor(parts: AskLeaderParts, question: LeaderQuestion) {
     this.#parts = parts;
@@ -48,13 +68,13 @@ class Asking {
   begin(): () => void {
     this.#ask();
     return () => {
-      this.#over = true;
+      this.#isDone = true;
       this.#stop();
     };
   }
 
   #ask(): void {
-    if (this.#over) return;
+    if (this.#isDone) return;
     const stop = this.#question.here();
     if (stop !== undefined) {
       this.#stop = stop;
@@ -64,13 +84,13 @@ class Asking {
     const leader = leaderId();
     const leftMs = this.#deadlineMs - clock.monotonicMs();
     if (leftMs <= 0) {
-      this.#over = true;
+      this.#isDone = true;
       this.#question.failed(leader === 0n ? 'noLeader' : 'timedOut');
-    } else if (leader === 0n || leader === self) this.#again();
-    else this.#passOn(leader, leftMs);
+    } else if (leader === 0n || leader === self) this.#retry();
+    else this.#forward(leader, leftMs);
   }
 
-  #passOn(leader: MemberId, timeoutMs: number): void {
+  #forward(leader: MemberId, timeoutMs: number): void {
     const { path, body, token, heard } = this.#question;
     this.#parts
       .call(leader, {
@@ -81,18 +101,19 @@ class Asking {
         ...(token === undefined ? {} : { token }),
       })
       .then((answer) => {
-        if (this.#over) return;
-        if (heard(answer)) this.#over = true;
-        else this.#again();
+        if (this.#isDone) return;
+        if (heard(answer)) this.#isDone = true;
+        else this.#retry();
       })
       .catch(() => {
-        // Not reached, or no answer to this question: leadership may be elsewhere by now.
-        this.#again();
+        // The leader was unreachable or its response was malformed. Retry, because another member may be the leader by
+        // now.
+        this.#retry();
       });
   }
 
-  #again(): void {
-    if (this.#over) return;
+  #retry(): void {
+    if (this.#isDone) return;
     const retry: Timer = this.#parts.clock.after(RETRY_MS, () => {
       this.#ask();
     });

@@ -1,6 +1,6 @@
 /**
- * Bad input: every method with messages that no client should send. Goal: a status or an answer, no crash, no
- * change that was not asked for. Method: all methods of all services, edge values first, then bytes from a seed.
+ * Sends invalid messages to every method. Goal: each gets an error or a response, without a crash or an unrequested
+ * change. Method: boundary values first, then seeded random bytes.
  */
 import {
   clusterService,
@@ -37,7 +37,7 @@ afterAll(async () => {
   await m.stop();
 });
 
-/** The member goes on as if nothing had happened. */
+/** Asserts that the member still serves requests normally. */
 async function expectAlive(): Promise<void> {
   await m.call(kvService.put, put('alive', '1'));
   expect((await m.call(kvService.range, range('alive'))).count).toBe(1n);
@@ -46,7 +46,7 @@ async function expectAlive(): Promise<void> {
 async function callWith(method: MethodDescriptor, bytes: Uint8Array): Promise<void> {
   const call = m.begin(method, bytes);
   await m.clock.settle();
-  // Physical compactions wait for a pause of theirs.
+  // A physical compaction pauses between its steps, so it responds only after the clock has advanced.
   if (call.end === undefined) await m.clock.advance(200);
   expect(call.end, `${method.path} with ${Buffer.from(bytes).toString('hex')}`).toBeDefined();
 }

@@ -1,5 +1,8 @@
-/** Joins a unary call to what it waits for inside: one object per call, no closures. */
-import type { UnaryCall } from '@kv/rpc';
+/**
+ * Objects that represent a unary call while it waits for its proposal or its read index. They are classes so that each
+ * call allocates one object and no closures.
+ */
+import type { StreamCall, UnaryCall } from '@kv/rpc';
 import { offerSpecimen } from '@kv/wire';
 import type { Outcome } from '../requests/outcome.js';
 import type { ProposalFailure, Waiter } from '../requests/proposal.js';
@@ -8,28 +11,34 @@ import type { Reader, ReadFailure } from '../replication/read-index-rounds.js';
 import type { Work } from './fairness/client-queues.js';
 import { QUEUED_BYTES } from './fairness/scheduled-call.js';
 import type { Scheduler } from './fairness/scheduler.js';
-import { rpcErrorOf } from './status.js';
+import { notExecutedError, rpcErrorOf } from './status.js';
 
-/** Makes the answer to an outcome that is no rejection. Throws an RpcError if there is none. */
+/**
+ * Sends the response for a proposal that was applied and not rejected. It throws an RpcError if no response can be
+ * built.
+ */
 export type AnswerOutcome = (
   call: UnaryCall,
-  outcome: Exclude<Outcome, { type: 'rejected' }>,
+  outcome: Exclude<Outcome, { type: 'rejected' | 'notExecuted' }>,
 ) => void;
 
-/** Changes of users that one call survives. */
+/** The most times that one request is proposed again because users or roles changed while it was in flight. */
 const RENEWALS_MAX = 5;
 
-/** Answers a call by the outcome of its proposal. */
+/** Waits for the outcome of a call's proposal, then responds to the call or fails it. */
 export class CallWaiter implements Waiter {
   readonly #call: UnaryCall;
-  readonly #answer: AnswerOutcome;
+  readonly #respond: AnswerOutcome;
   readonly #renewal: ProposalRenewal | undefined;
   #renewals = 0;
 
-  /** `renewal`: for what is refused by the keys that it needs. */
-  constructor(call: UnaryCall, answer: AnswerOutcome, renewal?: ProposalRenewal) {
+  /**
+   * Pass `renewal` for a request whose permissions are checked when it is applied. The request is then proposed again
+   * if it is rejected with `authOldRevision`.
+   */
+  constructor(call: UnaryCall, respond: AnswerOutcome, renewal?: ProposalRenewal) {
     this.#call = call;
-    this.#answer = answer;
+    this.#respond = respond;
     this.#renewal = renewal;
   }
 
@@ -38,7 +47,8 @@ export class CallWaiter implements Waiter {
   }
 
   applied(outcome: Outcome, entry: Buffer): void {
-    if (outcome.type !== 'rejected') this.#answer(this.#call, outcome);
+    if (outcome.type === 'notExecuted') this.#call.fail(notExecutedError(outcome));
+    else if (outcome.type !== 'rejected') this.#respond(this.#call, outcome);
     else if (
       outcome.reason === 'authOldRevision' &&
       this.#renewal !== undefined &&
@@ -54,29 +64,38 @@ export class CallWaiter implements Waiter {
   }
 }
 
-/** Answers a call by a read; does not throw. For metrics: `arrivedMs` is when the call came, and `nowMs` is the present time, if known. */
-export type AnswerRead<T> = (
-  call: UnaryCall,
+/**
+ * Performs a read and responds to the call. It must not throw. The times are for metrics: `arrivedMs` is when the call
+ * arrived, and `nowMs` is the current time if the caller has it at hand. It returns the time at which it finished, if it has
+ * read the clock then.
+ */
+export type AnswerRead<T, Call = UnaryCall> = (
+  call: Call,
   request: T,
   arrivedMs: number,
   nowMs?: number,
-) => void;
+) => number | undefined;
 
-/** Runs a read once it is linearizable and it is the client's turn. One round can confirm thousands of reads at once. */
-export class CallReader<T> implements Reader, Work {
+/**
+ * Runs a read after its read index has been applied. The read goes through the scheduler again at that point, because
+ * one ReadIndex round can release thousands of reads at once.
+ */
+export class CallReader<T, Call extends UnaryCall | StreamCall = UnaryCall>
+  implements Reader, Work
+{
   readonly bytes: number = QUEUED_BYTES;
   readonly #scheduler: Scheduler;
-  readonly #call: UnaryCall;
+  readonly #call: Call;
   readonly #request: T;
   readonly #arrivedMs: number;
-  readonly #read: AnswerRead<T>;
+  readonly #read: AnswerRead<T, Call>;
 
   constructor(
     scheduler: Scheduler,
-    call: UnaryCall,
+    call: Call,
     request: T,
     arrivedMs: number,
-    read: AnswerRead<T>,
+    read: AnswerRead<T, Call>,
   ) {
     this.#scheduler = scheduler;
     this.#call = call;
@@ -87,21 +106,21 @@ export class CallReader<T> implements Reader, Work {
   }
 
   ready(nowMs?: number): number | undefined {
-    const startedMs = this.#scheduler.begin('short', nowMs);
+    const startedMs = this.#scheduler.begin('short', this.#call.peer, nowMs);
     if (startedMs === undefined) {
       this.#scheduler.enqueue(this.#call, 'short', this);
       return undefined;
     }
-    this.run(startedMs);
-    return this.#scheduler.finish('short', startedMs);
+    return this.#scheduler.finish('short', startedMs, this.run());
   }
 
   refuse(): void {
     this.failed('tooManyRequests');
   }
 
-  run(nowMs?: number): void {
-    if (!this.#call.cancelled) this.#read(this.#call, this.#request, this.#arrivedMs, nowMs);
+  run(): number | undefined {
+    if (this.#call.cancelled) return undefined;
+    return this.#read(this.#call, this.#request, this.#arrivedMs, this.#scheduler.startedMs);
   }
 
   failed(failure: ReadFailure): void {

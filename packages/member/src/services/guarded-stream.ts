@@ -1,6 +1,6 @@
 /**
- * A stream that the member itself may end: by this, both the handler and whoever guards the stream hear of its end, where the
- * transport tells one callback only.
+ * Wraps a stream so that the member can abort it. A transport supports only one cancellation callback per stream; this
+ * wrapper notifies both the handler and the code that tracks open streams.
  */
 import type { Metadata, Peer, RpcError, StreamCall } from '@kv/rpc';
 
@@ -10,7 +10,7 @@ export class GuardedStream implements StreamCall {
   #handlerCancel: () => void = () => undefined;
   #ended = false;
 
-  /** `onEnd` is called once, however the call ends. */
+  /** `onEnd` is called exactly once, whether the stream ends, fails, is aborted or is cancelled by the client. */
   constructor(inner: StreamCall, onEnd: (stream: GuardedStream) => void) {
     this.#inner = inner;
     this.#onEnd = onEnd;
@@ -20,7 +20,7 @@ export class GuardedStream implements StreamCall {
     });
   }
 
-  /** Ends the call from outside: the handler hears a cancellation, the client this error. */
+  /** Aborts the stream. The handler sees a cancellation, and the client receives `error`. */
   abort(error: RpcError): void {
     if (!this.#finish()) return;
     this.#handlerCancel();
@@ -89,7 +89,7 @@ export class GuardedStream implements StreamCall {
     if (this.#finish()) this.#inner.fail(error);
   }
 
-  /** False when it had ended already. */
+  /** Marks the stream as ended and calls `onEnd`. Returns false if the stream had already ended. */
   #finish(): boolean {
     if (this.#ended) return false;
     this.#ended = true;

@@ -1,6 +1,6 @@
 /**
- * `etcdserverpb.ResponseHeader`: who answers, at which revision and term. The first two never change, so
- * their bytes are made once.
+ * Encodes `etcdserverpb.ResponseHeader`: the cluster ID, member ID, revision and Raft term. The two IDs never change,
+ * so they are encoded only once.
  */
 import type { ResponseHeader } from '@kv/proto';
 import {
@@ -16,7 +16,7 @@ import type { ClusterId, MemberId } from '../ports/ids.js';
 import { allocate, finished } from '../ports/buffer.js';
 import { int64FromCounter } from '../ports/int64.js';
 
-/** Number of the header in every response that has one. */
+/** The protobuf field number of the header, which is the same in every response that has one. */
 const HEADER_FIELD = 1;
 const TAG_CLUSTER_ID = 0x08;
 const TAG_MEMBER_ID = 0x10;
@@ -36,7 +36,10 @@ export class ResponseHeaders {
     this.#identity = identityBytes(clusterId, memberId);
   }
 
-  /** For the generated encoders. `revision`: 0 where a method shows none. */
+  /**
+   * Returns the header as an object, for the generated encoders. Pass 0 as `revision` for a method whose header has no
+   * revision.
+   */
   message(revision: number): ResponseHeader {
     return {
       clusterId: this.clusterId,
@@ -46,12 +49,15 @@ export class ResponseHeaders {
     };
   }
 
-  /** Size of the header as field 1 of a response. */
+  /** Returns the encoded size of the header, including its tag and length prefix. */
   fieldSize(revision: number): number {
     return lengthFieldSize(HEADER_FIELD, this.#bodySize(revision));
   }
 
-  /** Writes the header as field 1; returns the offset after it. Same turn as `fieldSize`. */
+  /**
+   * Writes the header with its tag and length prefix, and returns the offset after it. Call it in the same event-loop
+   * iteration as `fieldSize`, because the size depends on the current term.
+   */
   writeField(into: Buffer, at: number, revision: number): number {
     let end = writeLengthPrefix(into, at, HEADER_FIELD, this.#bodySize(revision));
     into.set(this.#identity, end);
@@ -78,7 +84,10 @@ export class ResponseHeaders {
   }
 }
 
-/** A header that shows a revision and nothing else, as inside of a transaction; empty for revision 0. As field 1. */
+/**
+ * Returns the encoded size, with tag and length prefix, of a header that holds only a revision. The responses inside a
+ * transaction have such headers. For revision 0 the header is empty.
+ */
 export function bareHeaderSize(revision: number): number {
   return lengthFieldSize(HEADER_FIELD, revision === 0 ? 0 : 1 + varintSize(revision));
 }

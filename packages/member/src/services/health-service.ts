@@ -1,12 +1,17 @@
-/** `grpc.health.v1.Health`: only the empty name is known, and it serves for as long as the process does. */
+/**
+ * Implements and declares `grpc.health.v1.Health`. It knows only the empty service name, which stands for the whole
+ * server, and always reports it as SERVING.
+ */
 import {
   HealthCheckRequest,
   HealthCheckResponse,
   HealthCheckResponse_ServingStatus as ServingStatus,
   HealthListRequest,
   HealthListResponse,
+  healthService,
 } from '@kv/proto';
-import type { Service, StreamCall, UnaryCall } from '@kv/rpc';
+import type { StreamCall, UnaryCall } from '@kv/rpc';
+import { declareService, type DeclaredService } from './declare-service.js';
 import { readRequest } from './request-bytes.js';
 import { rpcErrorOf } from './status.js';
 
@@ -26,7 +31,7 @@ function list(call: UnaryCall): void {
   call.reply(HealthListResponse.encode({ statuses }).finish());
 }
 
-/** Says the status once. It does not change, so the stream then stays open and silent. */
+/** Sends the status once. The status never changes, so the stream then stays open without further messages. */
 function watch(call: StreamCall): void {
   call.onMessage((message) => {
     const request = readRequest(call, () => HealthCheckRequest.decode(message));
@@ -37,11 +42,34 @@ function watch(call: StreamCall): void {
   });
 }
 
-export const healthService: Service = {
-  name: 'grpc.health.v1.Health',
-  methods: {
-    Check: { type: 'unary', handler: check },
-    List: { type: 'unary', handler: list },
-    Watch: { type: 'stream', requestStream: false, handler: watch },
+export const HEALTH_SERVICE: DeclaredService<unknown> = declareService({
+  methods: healthService,
+  create: () => undefined,
+  rpcs: {
+    check: {
+      handler: () => check,
+      access: 'nothing',
+      admission: 'voters',
+      // Health checks are urgent because orchestrators restart a member that responds to them late.
+      work: 'urgent',
+      audit: { record: 'refusals', subjects: 'none' },
+      routes: [],
+    },
+    list: {
+      handler: () => list,
+      access: 'nothing',
+      admission: 'voters',
+      work: 'short',
+      audit: { record: 'refusals', subjects: 'none' },
+      routes: [],
+    },
+    watch: {
+      handler: () => watch,
+      access: 'nothing',
+      admission: 'voters',
+      work: 'short',
+      audit: { record: 'refusals', subjects: 'none' },
+      routes: [],
+    },
   },
-};
+});

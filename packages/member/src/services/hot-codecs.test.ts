@@ -33,7 +33,7 @@ import {
 } from './kv/kv-encode.js';
 import { encodeWatchResponse } from './watch/watch-codec.js';
 
-const seed = Number(process.env['SEED'] ?? Date.now() % 1e9);
+const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
 console.log(`hot codecs: SEED=${seed}`);
 const runs = { seed, numRuns: 300 };
 
@@ -50,7 +50,7 @@ const counter = fc.oneof(
 );
 const bytes = fc.uint8Array({ maxLength: 300 });
 
-/** A stored pair: its bytes are what counts, here written by the generated encoder. */
+/** Generates a stored key-value pair. Only its encoded bytes matter, and the generated encoder writes them. */
 const pair: fc.Arbitrary<StoredKeyValue> = fc
   .record({
     key: bytes,
@@ -116,7 +116,7 @@ interface Codec<T> {
   decode(bytes: Uint8Array): T;
 }
 
-/** Reads `written` by the generated decoder; what that writes must be the same bytes. */
+/** Decodes `written` with the generated codec, and asserts that encoding the result gives the same bytes. */
 function same<T>(codec: Codec<T>, written: Uint8Array): T {
   const message = codec.decode(Uint8Array.from(written));
   expect(Buffer.from(codec.encode(message).finish()).equals(written)).toBe(true);
@@ -275,14 +275,15 @@ const unknown = fc
       [0xf9, 0x3f, 1, 2, 3, 4, 5, 6, 7, 8],
       [0xfa, 0x3f, 0x03, 0x0a, 0x01, 0x6b],
       [0xfd, 0x3f, 1, 2, 3, 4],
-      // A group with a field and a group in it: no message of ours has one, and Go skips it.
+      // A protobuf group that contains a field and a nested group. None of our messages has a group, and Go's decoder
+      // skips it.
       [0xfb, 0x3f, 0x0a, 0x01, 0x6b, 0x13, 0x08, 0x01, 0x14, 0xfc, 0x3f],
     ),
     { maxLength: 3 },
   )
   .map((fields) => Buffer.from(fields.flat()));
 
-/** Two messages behind one another are one message: what comes later counts. */
+/** In protobuf, two concatenated messages decode as one, and later fields override earlier ones. */
 const between = <T>(message: fc.Arbitrary<T>, codec: Codec<T>): fc.Arbitrary<Buffer> =>
   fc
     .tuple(unknown, message, unknown, message, unknown)

@@ -1,9 +1,15 @@
-/** A linearizable read without a request, for callers inside of the member and for health checks. */
+/**
+ * A promise-based wait for the read index, for health checks and other callers inside the member that have no gRPC
+ * call.
+ */
 import { errorOf } from '../ports/errors.js';
 import type { ReadIndexRounds } from '../replication/read-index-rounds.js';
 import { rpcErrorOf } from './status.js';
 
-/** Resolves when such a read would be served now; rejects with an `RpcError` as it would fail, or with the signal's reason. */
+/**
+ * Resolves once a linearizable read could be served. Rejects with the `RpcError` with which such a read would fail, or
+ * with the signal's reason.
+ */
 export function linearizableRead(
   readIndex: Pick<ReadIndexRounds, 'join'>,
   signal: AbortSignal,

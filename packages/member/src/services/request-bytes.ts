@@ -1,27 +1,31 @@
-/** From the bytes of a request to what it says, or the status of a call whose bytes say nothing. */
+/** Helpers that decode a request, and fail the call with gRPC's usual error if the request is malformed. */
 import type { RpcError } from '@kv/rpc';
 import type { RequestField } from '../requests/entry-codec.js';
 import type { Draft, Proposer } from '../replication/proposer.js';
 import type { Identifiable } from './auth/caller.js';
 import { malformedRequest } from './status.js';
 
-/** Any call, seen as something that can fail. */
+/** A unary or streaming call. Only its `fail` method is needed here. */
 interface FailableCall {
   fail(error: RpcError): void;
 }
 
-/** Reads a request; fails the call and gives undefined for bytes that are no message. */
+/** Returns the result of `decode`. If `decode` throws, fails the call as malformed and returns undefined. */
 export function readRequest<T>(call: FailableCall, decode: () => T): T | undefined {
   try {
     return decode();
   } catch (error) {
-    // Decoders throw for bytes only: a WireError, or the generated ones an error of their own.
+    // A decoder throws only for malformed input, so every error is reported as that. Ours throw a WireError; the
+    // generated ones have their own errors.
     call.fail(malformedRequest(error));
     return undefined;
   }
 }
 
-/** The entry around a request, with the command read from it; as {@link readRequest} for what is no request. */
+/**
+ * Wraps the call's request in a log entry and decodes the command from that entry. If the request is malformed, fails
+ * the call and returns undefined.
+ */
 export function draftRequest(
   call: FailableCall & Identifiable & { readonly request: Uint8Array },
   proposer: Proposer,

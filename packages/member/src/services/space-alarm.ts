@@ -1,4 +1,7 @@
-/** Raises the NOSPACE alarm of this member through the log, once at a time, however many requests find the store full. */
+/**
+ * Raises this member's NOSPACE alarm by proposing a log entry. Only one such proposal is in flight at a time, however
+ * many requests find the store full.
+ */
 import { RequestField } from '../requests/entry-codec.js';
 import { encodeAlarmActivation } from '../requests/state-codec.js';
 import type { MemberId } from '../ports/ids.js';
@@ -25,7 +28,10 @@ export class SpaceAlarm {
     this.#quota = quota;
   }
 
-  /** `then` is called when the alarm is in force, or could not be raised. */
+  /**
+   * Proposes the alarm unless a proposal is already in flight. `then` is called when that proposal has been applied or
+   * has failed.
+   */
   raise(then?: () => void): void {
     if (this.#waiting !== undefined) {
       if (then !== undefined) this.#waiting.push(then);

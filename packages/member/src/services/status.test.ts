@@ -1,4 +1,4 @@
-/** What a client hears about bytes that are no message: recorded from etcd 3.7.1. */
+/** Tests the errors for malformed requests against those recorded from etcd 3.7.1. */
 import { AuthUserAddRequest } from '@kv/proto/auth';
 import { expect, it } from 'vitest';
 import { malformedRequest } from './status.js';

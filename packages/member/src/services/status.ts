@@ -1,19 +1,23 @@
-/** How a failure inside of the member looks on the wire: one row for each of our codes, from the one table of texts. */
+/**
+ * Maps the member's internal failure codes to the gRPC errors that clients receive. The texts of etcd's errors come
+ * from the table in `@kv/proto`.
+ */
 import { MvccError } from '@kv/mvcc';
 import { WireError } from '@kv/wire';
 import { MEMORY_FULL_MESSAGE, wireErrorOf, type WireErrorKey } from '@kv/proto/errors';
+import { appliedError, idempotencyErrors } from '@kv/proto/idempotency';
 import { RpcCode, RpcError } from '@kv/rpc';
 import { hexOf } from '../ports/int64.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import { releaseWith, type Feature } from '../requests/features.js';
-import type { Rejection } from '../requests/outcome.js';
+import type { NotExecutedOutcome, Rejection } from '../requests/outcome.js';
 import type { PromotionFailure } from './cluster/promotion.js';
 import type { ReadFailure } from '../replication/read-index-rounds.js';
 import type { ProposalFailure } from '../requests/proposal.js';
 import type { RequestProblem } from '../requests/validate.js';
 import type { Quota } from '../state/quota.js';
 
-/** What only services decide. */
+/** The failures that the services detect themselves, as opposed to those from validation, Raft or the applier. */
 export type ServiceProblem =
   | 'noLeader'
   | 'invalidAuthToken'
@@ -37,8 +41,8 @@ export type ServiceProblem =
 export type CallProblem =
   Rejection | RequestProblem | ProposalFailure | ReadFailure | PromotionFailure | ServiceProblem;
 
-const wireKeys = {
-  // Rejected when applied.
+const WIRE_KEYS = {
+  // Rejections by the applier.
   corruptCluster: 'corrupt',
   noSpace: 'noSpace',
   compacted: 'compacted',
@@ -47,7 +51,7 @@ const wireKeys = {
   leaseNotFound: 'leaseNotFound',
   leaseExists: 'leaseExists',
   leaseTtlTooLarge: 'leaseTtlTooLarge',
-  // Users and roles.
+  // Errors about users, roles and authentication.
   rootUserNotExist: 'rootUserNotExist',
   rootRoleNotGranted: 'rootRoleNotGranted',
   userEmpty: 'userEmpty',
@@ -67,7 +71,7 @@ const wireKeys = {
   authFailed: 'authFailed',
   invalidAuthToken: 'invalidAuthToken',
   passwordTooLong: 'passwordTooLong',
-  // Refused by validation.
+  // Errors from request validation.
   emptyKey: 'emptyKey',
   valueProvided: 'valueProvided',
   leaseProvided: 'leaseProvided',
@@ -76,7 +80,7 @@ const wireKeys = {
   invalidSortOption: 'invalidSortOption',
   streamSort: 'streamSortUnsupported',
   streamFilters: 'streamFilterUnsupported',
-  // Proposals and reads without a result.
+  // Proposals and reads that ended without a result.
   tooManyRequests: 'tooManyRequests',
   requestTooLarge: 'requestTooLarge',
   notHandedOver: 'contextDeadlineExceeded',
@@ -86,7 +90,7 @@ const wireKeys = {
   timedOutConnectionLost: 'timeoutConnectionLost',
   leaderChanged: 'leaderChanged',
   stopped: 'stopped',
-  // Membership.
+  // Refused membership changes.
   memberNotFound: 'memberNotFound',
   memberExists: 'memberExists',
   peerUrlExists: 'peerUrlExists',
@@ -96,7 +100,7 @@ const wireKeys = {
   notEnoughStarted: 'memberNotEnoughStarted',
   unhealthy: 'unhealthy',
   learnerNotReady: 'learnerNotReady',
-  // Services.
+  // Errors that the services detect themselves.
   noLeader: 'noLeader',
   notLeader: 'notLeader',
   notSupportedForLearner: 'notSupportedForLearner',
@@ -114,35 +118,51 @@ const wireKeys = {
   downgradeInProcess: 'downgradeInProcess',
 } as const satisfies Record<CallProblem, WireErrorKey>;
 
-/** Made once each: an error costs a stack trace, and some of these are sent by the thousand when a member is overloaded. */
-const made = new Map<CallProblem, RpcError>();
+/**
+ * Caches one error object per problem. Creating an error captures a stack trace, and an overloaded member sends some of
+ * these errors thousands of times.
+ */
+const cachedErrors = new Map<CallProblem, RpcError>();
 
-/** The error that a client sees for a problem of ours. Shared: nothing is ever added to it. */
+/**
+ * Returns the gRPC error for an internal failure code. The object is shared between calls, so callers must not modify
+ * it.
+ */
 export function rpcErrorOf(problem: CallProblem): RpcError {
-  const known = made.get(problem);
+  const known = cachedErrors.get(problem);
   if (known !== undefined) return known;
-  const { code, message } = wireErrorOf(wireKeys[problem]);
+  const { code, message } = wireErrorOf(WIRE_KEYS[problem]);
   const error = new RpcError(code, message);
-  made.set(problem, error);
+  cachedErrors.set(problem, error);
   return error;
+}
+
+/** Returns the error for an attempt of a write with an idempotency key that was neither executed nor given a kept response. */
+export function notExecutedError({ reason, revision, succeeded }: NotExecutedOutcome): RpcError {
+  const { code, message } =
+    reason === 'applied' ? appliedError(revision, succeeded) : idempotencyErrors[reason];
+  return new RpcError(code, message);
 }
 
 const memoryFull = new RpcError(RpcCode.resourceExhausted, MEMORY_FULL_MESSAGE);
 
-/** The error for a request that the quota refused. It names memory if that is what ran out. */
+/**
+ * Returns the error for a request that the quota refused. The error mentions memory if memory, not the store's quota,
+ * ran out.
+ */
 export function quotaError({ fullMemory }: Pick<Quota, 'fullMemory'>): RpcError {
   return fullMemory === undefined ? rpcErrorOf('noSpace') : memoryFull;
 }
 
 /**
- * Whether a read was cut because a snapshot of the leader took the place of the store. It is no failure of the member: clients
- * hear `leader changed`, on which they try again.
+ * Returns whether a read failed because a snapshot from the leader replaced the store. That is not fatal for the
+ * member. The client receives `leader changed`, which makes it retry.
  */
 export function isReplaced(error: unknown): boolean {
   return error instanceof MvccError && error.code === 'replaced';
 }
 
-/** Bytes that are no message (observed 9): what grpc-go says before the handler runs. */
+/** Returns the error for a request that is not valid protobuf, with the text that grpc-go uses in etcd. */
 export function malformedRequest(cause: unknown): RpcError {
   const isText = cause instanceof WireError && cause.message.endsWith('not UTF-8');
   const reason = isText
@@ -151,7 +171,10 @@ export function malformedRequest(cause: unknown): RpcError {
   return new RpcError(RpcCode.internal, `grpc: error unmarshalling request: ${reason}`, { cause });
 }
 
-/** A response that is built in memory and would not fit (ours; etcd has only gRPC's 2 GiB). */
+/**
+ * Returns the error for a response that is too large to build in memory. etcd has no such error; its only limit is
+ * gRPC's 2 GiB.
+ */
 export function responseTooLarge(bytes: number, bytesMax: number): RpcError {
   return new RpcError(
     RpcCode.resourceExhausted,
@@ -159,7 +182,10 @@ export function responseTooLarge(bytes: number, bytesMax: number): RpcError {
   );
 }
 
-/** A transaction that would hold up all other writes for too long (ours; etcd applies it). */
+/**
+ * Returns the error for a transaction whose compares would block all other writes for too long. etcd has no such error
+ * and applies the transaction.
+ */
 export function tooManyComparedKeys(keys: number): RpcError {
   return new RpcError(
     RpcCode.resourceExhausted,
@@ -167,7 +193,10 @@ export function tooManyComparedKeys(keys: number): RpcError {
   );
 }
 
-/** A name of a user or role that cannot be stored (ours; etcd accepts it and then exits). */
+/**
+ * Returns the error for a user or role name that is too long to store. etcd has no such error: it accepts the name and
+ * then exits.
+ */
 export function nameTooLong(bytes: number, bytesMax: number): RpcError {
   return new RpcError(
     RpcCode.invalidArgument,
@@ -175,23 +204,23 @@ export function nameTooLong(bytes: number, bytesMax: number): RpcError {
   );
 }
 
-/** A method that this version does not have yet, in the words of gRPC. */
+/** Returns gRPC's standard error for a method that this version does not implement. */
 export function unimplemented(method: string): RpcError {
   return new RpcError(RpcCode.unimplemented, `method ${method} not implemented`);
 }
 
-/** What a port could not do, such as hashing a password. */
+/** Converts an error from an injected dependency, such as the password hasher, into a gRPC error. */
 export function failedWith(cause: Error): RpcError {
   return cause instanceof RpcError
     ? cause
     : new RpcError(RpcCode.unknown, `etcdserver: ${cause.message}`, { cause });
 }
 
-/** A feature that these members do not know, or have not said that they know. */
+/** Returns the error for a request that needs a feature for which the given members have not reported support. */
 export function membersLack({ name }: Feature, members: readonly MemberRecord[]): RpcError {
   const named = members.map((member) => `${member.name} (${hexOf(member.id)})`).join(', ');
   return new RpcError(
     RpcCode.failedPrecondition,
-    `etcdserver: the feature ${name} can not be used until all members know it: start ${named} with ${releaseWith([name])}`,
+    `etcdserver: the feature ${name} cannot be used until all members know it: start ${named} with ${releaseWith([name])}`,
   );
 }

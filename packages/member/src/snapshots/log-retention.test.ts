@@ -1,4 +1,7 @@
-/** How much of the log is kept for others, and where it is cut. Goal: no member that can not take a snapshot is stranded below the bounds. */
+/**
+ * Checks how much of the log is kept for other members, and where it is cut. Goal: within the size limits, a member
+ * that cannot receive a snapshot can always catch up from the log.
+ */
 import { toIndex, toTerm, type ProgressStatus } from '@kv/raft';
 import { describe, expect, it } from 'vitest';
 import type { MemberId } from '../ports/ids.js';
@@ -27,12 +30,12 @@ const at = (match: number): ProgressStatus => ({
   inflightFull: false,
 });
 
-/** Batches of ten entries, of which twenty entries are kept for all. */
+/** A `LogRetention` that keeps twenty catch-up entries and is fed batches of ten entries. */
 class Fixture {
   others: readonly MemberId[] = [a, b];
   connected = new Set<MemberId>([a, b]);
   progress = new Map<MemberId, ProgressStatus>();
-  /** Members that take snapshots. */
+  /** The members that can receive snapshots. */
   ours = new Set<MemberId>();
   heldFrom: number | undefined;
   last = 0;
@@ -49,7 +52,7 @@ class Fixture {
     { index: toIndex(0), term: toTerm(1) },
   );
 
-  /** Applies a batch; returns what memory can forget. */
+  /** Applies a batch, and returns the index up to which the in-memory log can be discarded. */
   apply(bytes = 1): number | undefined {
     this.last += 10;
     return this.retention.applied({ index: toIndex(this.last), term: toTerm(1) }, 10, bytes);

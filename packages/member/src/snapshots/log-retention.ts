@@ -1,32 +1,47 @@
 /**
- * Decides how much of the log is kept, in memory and on disk: entries that a follower may still lack, and no more than a bound.
+ * Decides how much of the log is kept, in memory and on disk: the entries that a follower may still need, up to a limit.
  *
  * ```
- *   forgotten | kept for followers that are behind | kept for all (`catchupEntries`) | applied | not applied yet
- *             ^ a point that was marked, with the configuration of then: the log on disk is cut only there
+ *   discarded | kept for lagging members and backups | normally kept (`catchupEntries`) | not applied yet
+ *             ^ a snapshot mark
  * ```
  *
- * A follower that takes snapshots needs no old entry: it comes back by a snapshot, and by the entries since. For one that may take none
- * entries are kept, up to a higher bound. So they are for a backup that is still to be written.
+ * The WAL is cut only at a mark, because a snapshot record needs the Raft configuration as of its index.
+ *
+ * A follower that can receive snapshots needs no old entries, since it can catch up from a snapshot and the entries
+ * after it. For a follower that may be unable to, and for a backup that has not saved them yet, entries are kept up to
+ * a higher limit.
  */
 import { toIndex, type ConfState, type LogIndex, type ProgressStatus, type Term } from '@kv/raft';
 import type { MemberId } from '../ports/ids.js';
 
-/** Bytes of applied entries kept in memory. etcd counts entries only: 5000 of 1.5 MiB would be 7.5 GB. */
+/**
+ * The maximum size of the applied entries that are normally kept in memory. etcd limits only their number, but 5,000
+ * entries of 1.5 MiB would take 7.5 GB.
+ */
 const KEPT_BYTES_MAX: number = 64 * 1024 * 1024;
-/** The same where another member may need them. */
+/**
+ * The higher limits on applied entries in memory, which hold while another member or a backup still needs those
+ * entries.
+ */
 const HELD_BYTES_MAX: number = 256 * 1024 * 1024;
 const HELD_ENTRIES_MAX = 1_000_000;
 
-/** Entries between two marks. */
+/** The minimum number of entries between two snapshot marks, the remembered points at which the log can be cut. */
 const MARK_ENTRIES = 500;
-/** More than any log that is kept has: the oldest is forgotten then. */
+/**
+ * The maximum number of snapshot marks (points at which the log can be cut) that are remembered; beyond it, the oldest
+ * is dropped. This many marks span more entries than are ever retained.
+ */
 const MARKS_MAX = 4096;
 
 const NO_ENTRY: LogIndex = toIndex(Number.MAX_SAFE_INTEGER);
 const EVERY_ENTRY: LogIndex = toIndex(0);
 
-/** A point at which the log can be cut: index, term and configuration, as they were when it was applied. */
+/**
+ * A point at which the log can be cut: an entry's index and term, and the Raft configuration at the time when that
+ * entry was applied.
+ */
 export interface SnapshotMark {
   readonly index: LogIndex;
   readonly term: Term;
@@ -34,25 +49,34 @@ export interface SnapshotMark {
 }
 
 export interface LogRetentionParts {
-  /** Entries that are kept for followers that are a little behind. */
+  /**
+   * The number of applied entries that are normally kept, so that a follower that is slightly behind does not need a
+   * snapshot.
+   */
   readonly catchupEntries: number;
-  /** The size of the memory budget for clients, which shows how much memory the process has. A small process keeps less. */
+  /**
+   * The size of the memory budget for client requests, used as a measure of how much memory the process has. A small
+   * process keeps fewer entries.
+   */
   readonly budgetBytes?: number | undefined;
-  /** Ids of the members but this one. */
+  /** Returns the ids of all other members. */
   readonly others: () => readonly MemberId[];
   readonly isConnected: (id: MemberId) => boolean;
-  /** Undefined until the member was heard. */
+  /** Returns whether a member can be caught up with a snapshot, or undefined if it has never connected. */
   readonly takesSnapshots: (id: MemberId) => boolean | undefined;
-  /** Of all members while this one leads, else empty. */
+  /** Returns the replication progress of all members if this member is the leader, otherwise an empty map. */
   readonly progress: () => ReadonlyMap<MemberId, ProgressStatus>;
-  /** The first entry behind the snapshots that are on their way; undefined when none is. */
+  /**
+   * Returns the first entry that the receiver of a current or recent snapshot will need next, or undefined if there is
+   * no such snapshot.
+   */
   readonly heldFrom: () => LogIndex | undefined;
   readonly confState: () => ConfState;
 }
 
-/** A batch that is still in memory. */
-interface AppliedStretch {
-  /** Inclusive. */
+/** A batch of applied entries that is still in the in-memory log. */
+interface RetainedBatch {
+  /** The index of the batch's last entry. */
   readonly lastIndex: LogIndex;
   readonly entries: number;
   readonly bytes: number;
@@ -63,15 +87,18 @@ type AppliedPoint = Pick<SnapshotMark, 'index' | 'term'>;
 export class LogRetention {
   readonly #parts: LogRetentionParts;
   #applied: AppliedPoint;
-  /** As of the last tick. */
+  /**
+   * Whether there was neither another member nor a continuous backup at the last tick, so that the log need not be kept
+   * for anyone else.
+   */
   #isAlone = false;
-  /** The oldest entry that another member may lack, as of the last tick. */
+  /** The oldest entry that may be needed by a member that cannot receive a snapshot, as of the last tick. */
   #laggingFrom: LogIndex = NO_ENTRY;
-  /** Ascending by index. */
+  /** The points at which the log can be cut, in ascending order of index. */
   #marks: SnapshotMark[] = [];
   #backupFrom: LogIndex | undefined;
-  /** What is in memory, oldest first from `#head` on. */
-  #stretches: AppliedStretch[] = [];
+  /** The applied batches that are still in memory, oldest first. Elements before `#head` have been discarded. */
+  #batches: RetainedBatch[] = [];
   #head = 0;
   #entries = 0;
   #bytes = 0;
@@ -81,17 +108,20 @@ export class LogRetention {
     this.#applied = applied;
   }
 
-  /** A backup still lacks the entries from here on; undefined while there is none. */
+  /**
+   * Keeps the entries from this index on, because the continuous backup has not saved them yet. Undefined releases
+   * them.
+   */
   keepForBackup(from: LogIndex | undefined): void {
     this.#backupFrom = from;
   }
 
-  /** What `keepForBackup` was given last. */
+  /** The first entry that the continuous backup still needs, as last passed to `keepForBackup`. */
   get backupFrom(): LogIndex | undefined {
     return this.#backupFrom;
   }
 
-  /** A heartbeat interval has passed: looks at how far the others are. */
+  /** Recomputes which entries lagging members still need. Called once per heartbeat interval. */
   tick(): void {
     const { others, takesSnapshots, isConnected } = this.#parts;
     const ids = others();
@@ -102,7 +132,8 @@ export class LogRetention {
     for (const id of ids) {
       if (takesSnapshots(id) === true) continue;
       const match = progress.get(id)?.match;
-      // Only a leader knows how far others are: one that is out of reach may lack anything.
+      // Only the leader knows the progress of other members. Without that knowledge, assume that a connected member is
+      // up to date and that a disconnected one may need any entry.
       const unknown = isConnected(id) ? NO_ENTRY : EVERY_ENTRY;
       const from = match === undefined ? unknown : toIndex(match + 1);
       if (from < this.#laggingFrom) this.#laggingFrom = from;
@@ -110,8 +141,8 @@ export class LogRetention {
   }
 
   /**
-   * A batch was applied that ends with this entry. Returns the index up to which (inclusive) memory can forget the log, if that has
-   * moved.
+   * Records an applied batch that ends at `last`. Returns the index up to which (inclusive) the in-memory log can now
+   * be discarded, or undefined if nothing more can be.
    */
   applied(last: AppliedPoint, entries: number, bytes: number): LogIndex | undefined {
     this.#applied = last;
@@ -119,21 +150,22 @@ export class LogRetention {
       if (this.#marks.length === MARKS_MAX) this.#marks.shift();
       this.#marks.push({ ...last, confState: this.#parts.confState() });
     }
-    this.#stretches.push({ lastIndex: last.index, entries, bytes });
+    this.#batches.push({ lastIndex: last.index, entries, bytes });
     this.#entries += entries;
     this.#bytes += bytes;
     return this.#isOverBound() ? this.#trim(this.#neededFrom()) : undefined;
   }
 
-  /** The log was replaced by a snapshot of the leader, which ends here. */
+  /** Records that a snapshot from the leader, whose last entry is `last`, has replaced the log. */
   restored(last: AppliedPoint): void {
     this.#applied = last;
     this.cut(last.index);
   }
 
   /**
-   * Where the log on disk may be cut now; undefined when nowhere. `isFull`: it has outgrown what is kept for members that are behind,
-   * which need a snapshot then.
+   * Returns the newest point (snapshot mark) up to which the WAL may be discarded now, or undefined if there is none.
+   * `isFull` means that the WAL has outgrown its limit. Entries are then no longer kept for lagging members, which will
+   * need a snapshot.
    */
   findCut(isFull: boolean): SnapshotMark | undefined {
     const { index } = this.#applied;
@@ -143,12 +175,15 @@ export class LogRetention {
     return this.#marks.findLast((mark) => mark.index < keepFrom);
   }
 
-  /** The log on disk was cut here: marks up to here (inclusive) are of no use. */
+  /** Records that the WAL was discarded up to this index, and forgets the snapshot marks up to and including it. */
   cut(index: LogIndex): void {
     this.#marks = this.#marks.filter((mark) => mark.index > index);
   }
 
-  /** The oldest entry that another member may lack, as of the last tick, and as of now for snapshots and backups. */
+  /**
+   * Returns the oldest entry that a lagging member, the receiver of a snapshot or the continuous backup may still need.
+   * The value for lagging members is from the last tick.
+   */
   #neededFrom(): LogIndex {
     const heldFrom = this.#parts.heldFrom() ?? NO_ENTRY;
     const from = this.#laggingFrom < heldFrom ? this.#laggingFrom : heldFrom;
@@ -165,21 +200,21 @@ export class LogRetention {
 
   #trim(neededFrom: LogIndex): LogIndex | undefined {
     const heldBytesMax = Math.min(HELD_BYTES_MAX, this.#parts.budgetBytes ?? Infinity);
-    let forget: LogIndex | undefined;
+    let discardTo: LogIndex | undefined;
     while (this.#isOverBound()) {
-      const oldest = this.#stretches[this.#head];
+      const oldest = this.#batches[this.#head];
       if (oldest === undefined) break;
       const fits = this.#bytes <= heldBytesMax && this.#entries <= HELD_ENTRIES_MAX;
       if (fits && oldest.lastIndex >= neededFrom) break;
       this.#head += 1;
       this.#entries -= oldest.entries;
       this.#bytes -= oldest.bytes;
-      forget = oldest.lastIndex;
+      discardTo = oldest.lastIndex;
     }
     if (this.#head > 1024) {
-      this.#stretches = this.#stretches.slice(this.#head);
+      this.#batches = this.#batches.slice(this.#head);
       this.#head = 0;
     }
-    return forget;
+    return discardTo;
   }
 }

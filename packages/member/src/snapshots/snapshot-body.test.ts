@@ -1,6 +1,6 @@
 /**
- * Goal: what is damaged on its way is taken for nothing: neither the database nor the message before it, which says who the
- * members are. Method: every single bit of a small body arrives as another.
+ * Goal: a snapshot that is damaged in transit is rejected, whether the damage is in the database or in the Raft message
+ * that lists the members. Method: flip each bit of a small snapshot body in turn.
  * Promise: detected
  */
 import { EMPTY_CONF_STATE, toIndex, toTerm, type MsgSnap, type NodeId } from '@kv/raft';
@@ -40,7 +40,7 @@ async function encoded(isDatabase = false): Promise<Buffer> {
   return bytes;
 }
 
-/** Rejects as soon as something is wrong. */
+/** Decodes a whole snapshot body. Rejects if any part of it is invalid. */
 async function read(
   body: Buffer,
   isDatabase = false,

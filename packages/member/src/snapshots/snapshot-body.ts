@@ -1,12 +1,13 @@
 /**
- * The body of a snapshot on its way to another member: etcd's frame (length, message, database), and behind it the
- * SHA-256 of all that, without which a torn or flipped copy would be noticed late, and a flipped configuration not at all.
+ * Encodes and decodes the HTTP body that carries a snapshot to another member. It is etcd's format followed by a
+ * SHA-256. Without the digest, a truncated or corrupted database would be noticed late, and a corrupted Raft
+ * configuration in the message would not be noticed at all.
  *
  * ```
- *   length of message (8, big endian) | raftpb.Message | database | SHA-256 of what comes before (32)
+ *   message length (8 bytes, big endian) | raftpb.Message | database | SHA-256 of all preceding bytes (32 bytes)
  * ```
  *
- * To and from members of etcd there is no digest.
+ * Snapshots to and from etcd members have no digest.
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { MsgSnap } from '@kv/raft';
@@ -15,7 +16,10 @@ import { PeerError } from '../ports/peer-errors.js';
 import { readMessage } from '../ports/read-message.js';
 import type { SnapshotImage } from '../ports/peer-transport.js';
 
-/** The message before the copy of a store: it holds no state. */
+/**
+ * The size limit for the Raft message at the start of a snapshot body. The message holds only metadata; the copy of the
+ * store follows it.
+ */
 const SNAPSHOT_MESSAGE_BYTES_MAX: number = 64 * 1024 * 1024;
 const LENGTH_BYTES = 8;
 const DIGEST_BYTES = 32;
@@ -45,8 +49,9 @@ async function* chunksOf(head: Buffer, image: SnapshotImage): AsyncGenerator<Uin
 }
 
 /**
- * Reads the message; the database is then taken from `chunks`, which fails at its end if it, or the message, is not what was sent:
- * nothing is to be done with either before that. From a member of etcd (`isDatabase`) there is nothing to compare. Throws
+ * Reads the Raft message at the start of a snapshot body, and returns it with the remaining `chunks`, which hold the
+ * database. The SHA-256 covers both and is checked when the chunks end, so the caller must not act on either until it
+ * has read all chunks without an error. A snapshot from etcd (`isDatabase`) has no digest to check. Throws
  * `PeerError('malformed')`.
  */
 export async function decodeSnapshotBody(
@@ -64,14 +69,14 @@ export async function decodeSnapshotBody(
 }
 
 function malformed(what: string): PeerError {
-  return new PeerError('malformed', `a snapshot can not be read: ${what}`);
+  return new PeerError('malformed', `a snapshot cannot be read: ${what}`);
 }
 
-/** Takes bytes out of a body in pieces. */
+/** Reads a streamed snapshot body piece by piece, and hashes the bytes as it goes. */
 class BodyReader {
   readonly #body: AsyncIterator<unknown>;
   readonly #hash: Hash = createHash('sha256');
-  /** Came in and was not taken yet. */
+  /** The bytes that have been received but not consumed yet. */
   #held: Buffer = Buffer.alloc(0);
 
   constructor(body: AsyncIterable<unknown>) {
@@ -96,7 +101,10 @@ class BodyReader {
       yield chunk;
   }
 
-  /** All but the digest at the end, which is compared. The last bytes are held back, as they may be part of it. */
+  /**
+   * Yields the rest of the body without its trailing SHA-256, and throws at the end if the digest does not match. The
+   * last 32 bytes received are always held back, because they may turn out to be the digest.
+   */
   async *verifiedRest(): AsyncGenerator<Uint8Array> {
     const hash = this.#hash;
     for (;;) {
@@ -111,7 +119,7 @@ class BodyReader {
     }
     if (this.#held.length < DIGEST_BYTES) throw malformed('it ends too early');
     if (!hash.digest().equals(this.#held)) {
-      throw malformed('its SHA-256 is not the one that was computed where it came from');
+      throw malformed('its SHA-256 differs from the one that the sender computed');
     }
   }
 

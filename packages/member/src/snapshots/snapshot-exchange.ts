@@ -1,12 +1,15 @@
 /**
- * Snapshots between this member and others, both ways: what Raft wants sent goes out with a copy of the store, what comes in takes
- * the place of log and store together.
+ * Sends snapshots to other members and installs those that arrive. An outgoing snapshot is sent with a copy of the
+ * store. An incoming one replaces both the log and the store.
  *
- * Installing, each step durable before the next:
+ * Installation has three steps, and each is durable before the next begins:
  *
- * 1. the copy is in `<index>.snap.db`, verified (`snapshot-inbox.ts`);
- * 2. the snapshot file, then its record in the log, then the hard state that covers it: from here on a start finishes the rest;
- * 3. the copy becomes the database (`MvccStore.install`), and what is in memory is read from it anew.
+ * 1. The received store is saved as `<index>.snap.db` and verified (`snapshot-inbox.ts`).
+ * 2. The snapshot file is written, then the snapshot record in the WAL, then the hard state that commits it.
+ * 3. The received store becomes the database (`MvccStore.install`), and the in-memory state is reloaded from it.
+ *
+ * After a crash before the end of step 2, the member restarts with its old log and store. After a later crash, the WAL
+ * starts at the snapshot, and startup completes step 3 from the saved file (`startup/storage.ts`).
  */
 import type { MvccStore } from '@kv/mvcc';
 import type { Message, MsgSnap, Snapshot } from '@kv/raft';
@@ -25,7 +28,10 @@ export interface SnapshotExchangeParts extends SnapshotSenderParts, SnapshotInbo
   readonly fileSystem: FileSystem;
   readonly snapDir: string;
   readonly peers: SnapshotSenderParts['peers'] & Pick<PeerTransport, 'send'>;
-  /** Runs this while this member makes no snapshot of its own: log and store change together. */
+  /**
+   * Runs `work` while this member is taking no snapshot of its own, because the log and the store must be replaced
+   * together.
+   */
   readonly exclusively: (work: () => Promise<SnapshotMark>) => Promise<void>;
 }
 
@@ -42,7 +48,10 @@ export class SnapshotExchange {
     this.inbox = new SnapshotInbox(parts);
   }
 
-  /** As `PeerTransport.send`: snapshots go their own way. */
+  /**
+   * Sends Raft messages like `PeerTransport.send`, except that each MsgSnap goes to the snapshot sender, which attaches
+   * a copy of the store.
+   */
   send(messages: readonly Message[]): void {
     const snapshots = messages.filter(isSnapshot);
     if (snapshots.length === 0) {
@@ -54,8 +63,9 @@ export class SnapshotExchange {
   }
 
   /**
-   * Replaces log and store by what Raft has accepted, after `logSynced`; `batch` is what comes behind it in the log. Resolves when
-   * all of it is durable, and the state in memory is that of the new store.
+   * Replaces the log and the store with a snapshot that Raft has accepted. It waits for `logSynced` first. `batch`
+   * holds the hard state and entries that follow the snapshot in the WAL. Resolves when everything is durable and the
+   * in-memory state has been reloaded from the new store.
    */
   install(snapshot: Snapshot, batch: WalBatch, logSynced: Promise<void>): Promise<void> {
     const { metrics, exclusively, store, state, wal, fileSystem, snapDir } = this.#parts;

@@ -1,4 +1,7 @@
-/** Snapshots that come in. Goal: one that does not fit is refused before it is written, and what can not be used leaves no file. */
+/**
+ * Goal: an incoming snapshot that does not fit on the disk is refused before it is written, and an unusable snapshot
+ * leaves no files behind.
+ */
 import { MvccError, type PreparedStore } from '@kv/mvcc';
 import { EMPTY_CONF_STATE, toIndex, toTerm, type MsgSnap } from '@kv/raft';
 import { FaultyDisk } from '@kv/wal/testing';
@@ -12,7 +15,10 @@ import { snapshotMetrics } from './snapshot-metrics.js';
 
 const MIB = 1024 * 1024;
 const message: MsgSnap = {
-  ...{ type: 'MsgSnap', from: 1n as MemberId, to: 2n as MemberId, term: toTerm(1) },
+  type: 'MsgSnap',
+  from: 1n as MemberId,
+  to: 2n as MemberId,
+  term: toTerm(1),
   snapshot: {
     meta: { index: toIndex(5), term: toTerm(1), confState: EMPTY_CONF_STATE },
     data: new Uint8Array(0),
@@ -33,7 +39,10 @@ beforeEach(() => {
   converted = [];
   isWhole = false;
   inbox = new SnapshotInbox({
-    ...{ fileSystem: disk, snapDir: '/snap', clock: new FakeClock(), logger: silentLogger },
+    fileSystem: disk,
+    snapDir: '/snap',
+    clock: new FakeClock(),
+    logger: silentLogger,
     metrics: snapshotMetrics(noMetrics, () => 0),
     convert: (path) => {
       converted.push(path);
@@ -47,7 +56,7 @@ beforeEach(() => {
       bytes <= freeBytes
         ? Promise.resolve()
         : Promise.reject(new MvccError('disk-full', 'no space left on device')),
-    // As when Raft's inbox is full.
+    // Drop the MsgSnap immediately, as happens when the Raft loop's inbox is full.
     deliver: () => {
       inbox.settle();
     },
@@ -97,7 +106,9 @@ it('makes a store of a database of etcd first, and leaves nothing of one that is
   expect([converted, disk.list('/snap')]).toEqual([['/snap/db.receiving'], []]);
 });
 
-/** Resolves, once a file is to be removed off this thread, with what lets that end. */
+/**
+ * Blocks the next asynchronous file removal. Resolves, when that removal starts, with a function that lets it finish.
+ */
 function holdRemoval(): Promise<() => void> {
   return new Promise((resolve) => {
     const removeLarge = async (path: string): Promise<void> => {

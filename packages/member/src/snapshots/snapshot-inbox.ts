@@ -1,14 +1,16 @@
 /**
- * Takes snapshots of a leader: receives the copy of its store into a file, verifies and indexes it beside the running store, and
- * only then lets Raft hear of it. What Raft accepts is thus as good as installed.
+ * Receives snapshots from the leader. The copy of the leader's store is written to a file, then verified and indexed
+ * while the member's own store keeps running. Only then does Raft get the MsgSnap. Raft cannot undo accepting a
+ * snapshot, so the slow steps that can fail must come first.
  *
  * ```
- *   chunks ─▶ db.receiving ─▶ synced, renamed to <index>.snap.db ─▶ verified, indexed ─▶ MsgSnap to Raft ─▶ take(index)
+ *   chunks ─▶ db.receiving ─▶ sync, rename to <index>.snap.db ─▶ verify, index ─▶ MsgSnap to Raft ─▶ install(index)
  * ```
  *
- * Of a database of etcd a store is made first, in `db.converted`.
+ * A database in etcd's format is first converted into a store of ours, in the file `db.converted`.
  *
- * A crash on the way leaves a file that the next start removes, unless the log has recorded the snapshot (see `storage.ts`).
+ * A crash can leave these files behind. The next start removes them, unless the WAL has recorded the snapshot (see
+ * `startup/storage.ts`).
  */
 import { join } from 'node:path';
 import { describeDamage, isDiskFullError, MvccError, type PreparedStore } from '@kv/mvcc';
@@ -28,33 +30,39 @@ import type { SnapshotMetrics } from './snapshot-metrics.js';
 export interface SnapshotInboxParts {
   readonly fileSystem: FileSystem;
   readonly snapDir: string;
-  /** Verifies and indexes the database in this file. */
+  /** Verifies the received database file and builds its key index, without affecting the running store. */
   readonly prepare: (path: string) => Promise<PreparedStore>;
-  /** Makes a store out of a database of etcd, durable in the new file `target`. */
+  /** Converts a database in etcd's format into a store of ours, and syncs it to the new file `target`. */
   readonly convert: typeof importDatabase;
-  /** MvccError `disk-full` if the store itself needs the space that a file of this size would take. */
+  /** Rejects with MvccError `disk-full` if a file of this size would take disk space that the running store needs. */
   readonly assertRoom: (bytes: number) => Promise<void>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: SnapshotMetrics;
-  /** Raft hears of the snapshot. */
+  /** Passes the MsgSnap to Raft, once its store has been received and verified. */
   readonly deliver: (message: MsgSnap) => void;
 }
 
 const RECEIVING = 'db.receiving';
 const CONVERTED = 'db.converted';
-/** What is received before it is synced, as all at once would hold up the syncs of the log, and before the space is looked at again. */
+/**
+ * While a snapshot is received, its file is synced and the free space is checked after this many bytes. Syncing the
+ * whole file at once would delay the WAL's syncs.
+ */
 const PART_BYTES: number = 4 * 1024 * 1024;
-/** etcd's name for it. */
+/** Matches the file name of a received snapshot database, which is the same as in etcd. */
 const RECEIVED = /^[0-9a-f]{16}\.snap\.db/;
 
 export function receivedName(index: LogIndex): string {
   return `${index.toString(16).padStart(16, '0')}.snap.db`;
 }
 
-/** Removes copies that were received, but that of this index, and what SQLite has put beside them. */
-export function removeReceived(fileSystem: FileSystem, snapDir: string, but?: LogIndex): void {
-  const kept = but === undefined ? undefined : receivedName(but);
+/**
+ * Removes all received snapshot databases and SQLite's side files for them. Only the database file for the index
+ * `except` is kept.
+ */
+export function removeReceived(fileSystem: FileSystem, snapDir: string, except?: LogIndex): void {
+  const kept = except === undefined ? undefined : receivedName(except);
   for (const name of fileSystem.list(snapDir).filter(isReceived)) {
     if (name !== kept) fileSystem.remove(join(snapDir, name));
   }
@@ -64,7 +72,10 @@ function isReceived(name: string): boolean {
   return name === RECEIVING || name.startsWith(CONVERTED) || RECEIVED.test(name);
 }
 
-/** The store's advice is to rebuild "this member". Here that would be the healthy one, so the advice is replaced. */
+/**
+ * Rewrites the error for a damaged snapshot. The store's own error advises rebuilding "this member", but the damage is
+ * in the sender's data, not in the receiver's.
+ */
 function damagedSnapshot(cause: MvccError): MvccError {
   return new MvccError(
     'corrupt',
@@ -76,33 +87,44 @@ function damagedSnapshot(cause: MvccError): MvccError {
 
 export class SnapshotInbox {
   readonly #parts: SnapshotInboxParts;
-  /** From when Raft hears of it until it has decided. */
+  /**
+   * The verified store of the snapshot that was passed to Raft. It is held until Raft accepts or ignores the snapshot.
+   */
   #ready: PreparedStore | undefined;
-  /** Something is received or installed: there is room for one. */
+  /**
+   * The incoming snapshot transfer, installation or cleanup that is in progress. Only one snapshot is handled at a
+   * time.
+   */
   #running: Promise<void> | undefined;
-  readonly #ending = new AbortController();
+  readonly #closing = new AbortController();
 
   constructor(parts: SnapshotInboxParts) {
     this.#parts = parts;
   }
 
-  /** As `PeerReceiver.receiveSnapshot`. One at a time: the second is refused, and sent again. */
+  /**
+   * Receives a snapshot; see `PeerReceiver.receiveSnapshot`. A snapshot that arrives while another is being handled is
+   * refused, and the leader sends it again later.
+   */
   receive(
     message: MsgSnap,
     chunks: AsyncIterable<Uint8Array>,
     bytes?: number,
     isDatabase = false,
   ): Promise<void> {
-    if (this.#running !== undefined || this.#ready !== undefined || this.#ending.signal.aborted) {
-      const what = this.#ending.signal.aborted
+    if (this.#running !== undefined || this.#ready !== undefined || this.#closing.signal.aborted) {
+      const what = this.#closing.signal.aborted
         ? 'the member is closing'
-        : 'another snapshot is on its way in';
+        : 'another snapshot is being received';
       return Promise.reject(new PeerError('refused', what));
     }
     return this.#run(this.#receive(message, chunks, bytes, isDatabase));
   }
 
-  /** Raft has accepted the snapshot with this index: `install` puts its store in place. Nothing is received meanwhile. */
+  /**
+   * Installs the snapshot with this index, which Raft has accepted, by calling `install` with its verified store. No
+   * other snapshot is received in the meantime.
+   */
   install(index: LogIndex, install: (prepared: PreparedStore) => Promise<void>): Promise<void> {
     const ready = this.#ready;
     invariant(
@@ -114,11 +136,13 @@ export class SnapshotInbox {
     return this.#run(install(ready).then(() => this.#removeAll()));
   }
 
-  /** Raft has looked at what was delivered: what it did not accept by now is of no use. */
+  /**
+   * Called after Raft has processed the MsgSnap. If Raft has not accepted the snapshot by now, its store is discarded.
+   */
   settle(): void {
     if (this.#ready === undefined) return;
     this.#ready = undefined;
-    // `close` waits for it.
+    // The promise need not be awaited here, because `close` waits for it.
     void this.#run(this.#discard());
   }
 
@@ -126,16 +150,20 @@ export class SnapshotInbox {
     const running = work
       .catch(() => undefined)
       .finally(() => {
-        // A copy that Raft drops at once is discarded before its reception has ended.
+        // Clear `#running` only if no newer work has replaced it. If a MsgSnap is dropped immediately, the cleanup
+        // starts before the promise of the incoming transfer has settled.
         if (this.#running === running) this.#running = undefined;
       });
     this.#running = running;
     return work;
   }
 
-  /** Waits for what is under way, which ends with its connection. */
+  /**
+   * Refuses further snapshots and waits for the work in progress. An incoming snapshot transfer is aborted when its
+   * next chunk arrives, or when its connection closes.
+   */
   async close(): Promise<void> {
-    this.#ending.abort(new PeerError('closed', 'the member is closing'));
+    this.#closing.abort(new PeerError('closed', 'the member is closing'));
     while (this.#running !== undefined) await this.#running;
   }
 
@@ -175,12 +203,12 @@ export class SnapshotInbox {
     this.#parts.deliver(message);
   }
 
-  /** What is left of a copy that can not be used takes space that the store may need. */
+  /** Removes the files of a snapshot that cannot be used, because the store may need the disk space. */
   async #discard(): Promise<void> {
     try {
       await this.#removeAll();
     } catch {
-      // The next copy, or the next start, removes it.
+      // The error can be ignored: the next snapshot or the next startup removes the files.
     }
   }
 
@@ -189,7 +217,10 @@ export class SnapshotInbox {
     for (const name of fileSystem.list(snapDir).filter(isReceived)) await this.#remove(name);
   }
 
-  /** Off this thread where the file system can: to free a gigabyte takes most of an election timeout. */
+  /**
+   * Removes a file, off the main thread if the file system supports that. Freeing a gigabyte can take most of an
+   * election timeout.
+   */
   async #remove(name: string): Promise<void> {
     const { fileSystem, snapDir } = this.#parts;
     if (fileSystem.removeLarge === undefined) fileSystem.remove(join(snapDir, name));
@@ -203,14 +234,14 @@ export class SnapshotInbox {
     const path = join(snapDir, RECEIVING);
     const file = fileSystem.open(path, 'create');
     let size = 0;
-    let lookAt = PART_BYTES;
+    let nextSyncAt = PART_BYTES;
     try {
       for await (const chunk of chunks) {
-        this.#ending.signal.throwIfAborted();
+        this.#closing.signal.throwIfAborted();
         for (let at = 0; at < chunk.length;) at += file.write(chunk.subarray(at), size + at);
         size += chunk.length;
-        if (size < lookAt) continue;
-        lookAt = size + PART_BYTES;
+        if (size < nextSyncAt) continue;
+        nextSyncAt = size + PART_BYTES;
         await file.sync();
         await assertRoom(0);
       }
@@ -223,14 +254,20 @@ export class SnapshotInbox {
     return size;
   }
 
-  /** What is in this file, and durable, is the store of that entry from now on. */
+  /**
+   * Renames a synced file to `<index>.snap.db`, the name under which startup looks for the store of that snapshot, and
+   * makes the rename durable.
+   */
   async #keep(name: string, index: LogIndex): Promise<void> {
     const { fileSystem, snapDir } = this.#parts;
     fileSystem.rename(join(snapDir, name), join(snapDir, receivedName(index)));
     await fileSystem.syncDirectory(snapDir);
   }
 
-  /** Where etcd's database stands, its message says: entries without effects need not have reached it. */
+  /**
+   * Converts a database received from etcd. The index and term are taken from the Raft message, because etcd's stored
+   * consistent index can lag behind when the last entries changed nothing.
+   */
   async #convert({ snapshot: { meta, data } }: MsgSnap, bytes: number): Promise<string> {
     const { snapDir, assertRoom, convert } = this.#parts;
     await assertRoom(bytes);
@@ -243,7 +280,7 @@ export class SnapshotInbox {
         term: meta.term,
         confState: utf8(confStateToJson(meta.confState)),
       },
-      this.#ending.signal,
+      this.#closing.signal,
     );
     await this.#remove(RECEIVING);
     return CONVERTED;

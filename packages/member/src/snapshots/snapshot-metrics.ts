@@ -1,10 +1,10 @@
-/** What goes on with snapshots between members, under etcd's names. */
+/** The metrics for snapshots that are sent to and received from other members, under etcd's names. */
 import { hexOf } from '../ports/int64.js';
 import type { MemberId } from '../ports/ids.js';
 import { doublingBuckets } from '../ports/metric-buckets.js';
 import type { Metrics } from '../ports/metrics.js';
 
-/** One transfer, from here on. */
+/** Tracks one snapshot transfer that has just started. Call `ended` when it finishes. */
 export interface TransferWatch {
   readonly ended: (outcome: 'success' | 'failure') => void;
 }
@@ -12,14 +12,14 @@ export interface TransferWatch {
 export interface SnapshotMetrics {
   sending(to: MemberId): TransferWatch;
   receiving(from: MemberId): TransferWatch;
-  /** Of a received database file. */
+  /** Records the time that it took to sync a received database file. */
   synced(durationMs: number): void;
   saved(durationMs: number): void;
   installing(isUnderWay: boolean): void;
 }
 
-const SECONDS_B1 = doublingBuckets(0.001, 14);
-const SECONDS_B4 = doublingBuckets(0.1, 10);
+const SYNC_BUCKETS = doublingBuckets(0.001, 14);
+const TRANSFER_BUCKETS = doublingBuckets(0.1, 10);
 
 export function snapshotMetrics(metrics: Metrics, nowMs: () => number): SnapshotMetrics {
   const send = transfers(metrics, 'send', 'To', nowMs);
@@ -27,16 +27,16 @@ export function snapshotMetrics(metrics: Metrics, nowMs: () => number): Snapshot
   const synced = metrics.histogram(
     'etcd_snap_db_fsync_duration_seconds',
     'Time to sync a received database file.',
-    SECONDS_B1,
+    SYNC_BUCKETS,
   );
   const saved = metrics.histogram(
     'etcd_snap_db_save_total_duration_seconds',
     'Time to receive and store a database file.',
-    SECONDS_B4,
+    TRANSFER_BUCKETS,
   );
   const installing = metrics.gauge(
     'etcd_server_snapshot_apply_in_progress_total',
-    'Whether a snapshot of another member is being installed.',
+    'Whether a snapshot from another member is being installed.',
   );
   installing.set(0);
   return {
@@ -54,7 +54,10 @@ export function snapshotMetrics(metrics: Metrics, nowMs: () => number): Snapshot
   };
 }
 
-/** The four instruments of one direction. */
+/**
+ * Creates the four metrics for one direction of snapshot transfer: successes, failures, transfers in flight, and
+ * duration.
+ */
 function transfers(
   metrics: Metrics,
   verb: 'send' | 'receive',
@@ -62,24 +65,34 @@ function transfers(
   nowMs: () => number,
 ): (peer: MemberId) => TransferWatch {
   const name = `etcd_network_snapshot_${verb}`;
-  const success = metrics.counter(`${name}_success`, `Snapshots: ${verb} succeeded.`, [label]);
-  const failures = metrics.counter(`${name}_failures`, `Snapshots: ${verb} failed.`, [label]);
-  const underWay = metrics.gauge(`${name}_inflights_total`, `Snapshots under way: ${verb}.`, [
-    label,
-  ]);
+  const success = metrics.counter(
+    `${name}_success`,
+    `Snapshot transfers (${verb}) that succeeded.`,
+    [label],
+  );
+  const failures = metrics.counter(
+    `${name}_failures`,
+    `Snapshot transfers (${verb}) that failed.`,
+    [label],
+  );
+  const inFlight = metrics.gauge(
+    `${name}_inflights_total`,
+    `Snapshot transfers (${verb}) in progress.`,
+    [label],
+  );
   const duration = metrics.histogram(
     `${name}_total_duration_seconds`,
-    `Time of a whole ${verb} that succeeded.`,
-    SECONDS_B4,
+    `Duration of successful snapshot transfers (${verb}).`,
+    TRANSFER_BUCKETS,
     [label],
   );
   return (peer) => {
     const id = hexOf(peer);
     const startedMs = nowMs();
-    underWay.set(1, id);
+    inFlight.set(1, id);
     return {
       ended: (outcome) => {
-        underWay.set(0, id);
+        inFlight.set(0, id);
         if (outcome === 'failure') failures.inc(1, id);
         else {
           success.inc(1, id);

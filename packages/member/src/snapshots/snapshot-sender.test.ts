@@ -1,4 +1,6 @@
-/** Snapshots for members that are behind. Goal: a full disk, here or there, is no reason to copy the store at every heartbeat. */
+/**
+ * Goal: when the sender's or the receiver's disk is full, the leader does not copy the store again at every heartbeat.
+ */
 import { Readable } from 'node:stream';
 import { MvccError, type StoreImage } from '@kv/mvcc';
 import { EMPTY_CONF_STATE, toIndex, toTerm, type MsgSnap } from '@kv/raft';
@@ -13,7 +15,10 @@ import { SnapshotSender } from './snapshot-sender.js';
 
 const to = 2n as MemberId;
 const message: MsgSnap = {
-  ...{ type: 'MsgSnap', from: 1n as MemberId, to, term: toTerm(1) },
+  type: 'MsgSnap',
+  from: 1n as MemberId,
+  to,
+  term: toTerm(1),
   snapshot: {
     meta: { index: toIndex(5), term: toTerm(1), confState: EMPTY_CONF_STATE },
     data: new Uint8Array(0),
@@ -24,14 +29,17 @@ let clock: FakeClock;
 let lines: string[];
 let reports: string[];
 let copies: number;
-/** What is wrong with the disk here, and with the other member's. */
+/** The errors to inject: `here` when the sender copies its store, and `there` when the receiver stores the copy. */
 let here: Error | undefined;
 let there: Error | undefined;
 let sender: SnapshotSender;
 
 function image(): StoreImage {
   return {
-    ...{ bytes: 0, rows: [], revision: 1, consistentIndex: { index: 5, term: 1 } },
+    bytes: 0,
+    rows: [],
+    revision: 1,
+    consistentIndex: { index: 5, term: 1 },
     confState: Buffer.from('{"voters":[1,2],"auto_leave":false}'),
     chunks: Readable.from([]),
     close: () => Promise.resolve(),
@@ -50,7 +58,9 @@ beforeEach(() => {
     log: (_, text) => lines.push(text),
   };
   sender = new SnapshotSender({
-    ...{ clock, logger, metrics: snapshotMetrics(noMetrics, () => 0) },
+    clock,
+    logger,
+    metrics: snapshotMetrics(noMetrics, () => 0),
     store: {
       format: 1,
       exportImage: () => {
@@ -68,7 +78,7 @@ beforeEach(() => {
   });
 });
 
-/** As Raft does: at each heartbeat. */
+/** Requests a snapshot once per heartbeat, as Raft does. */
 async function heartbeats(count: number): Promise<void> {
   for (let n = 0; n < count; n++) {
     sender.send(message);

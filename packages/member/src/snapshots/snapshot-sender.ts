@@ -1,9 +1,11 @@
 /**
- * Sends snapshots to members that are too far behind the log: a copy of the store, made and read beside the work of this thread. Members of
- * etcd get it as a database of their own kind.
+ * Sends a snapshot to a member that is too far behind to catch up from the log. The snapshot is a copy of the store,
+ * which is made and read without blocking the main thread. An etcd member gets it in etcd's database format.
  *
- * Raft decides when, and asks again until one has arrived: at each heartbeat, unless a disk was full. One transfer at
- * a time; the log from the copy on is kept until the member had time to go on from it, or the snapshot would be out of date when it is there.
+ * Raft decides when a snapshot is needed, and after a failure asks again at each heartbeat. After a full disk, those
+ * requests are refused for a while. Only one transfer runs at a time. The entries that follow the snapshot are kept
+ * until the receiver has had time to fetch them; otherwise it would need another snapshot as soon as this one is
+ * installed.
  */
 import { isDiskFullError, type MvccStore } from '@kv/mvcc';
 import { toIndex, toTerm, type LogIndex, type MsgSnap } from '@kv/raft';
@@ -19,9 +21,15 @@ import type { PeerTransport } from '../ports/peer-transport.js';
 import { textOf } from '../ports/buffer.js';
 import type { SnapshotMetrics } from './snapshot-metrics.js';
 
-/** How long the log is kept from a snapshot on after it has arrived (etcd's releaseDelayAfterSnapshot). */
+/**
+ * How long the entries that follow a snapshot are kept after the snapshot was delivered (etcd's
+ * releaseDelayAfterSnapshot).
+ */
 const HELD_AFTER_MS = 30_000;
-/** A disk that had no space for the copy, here or there, has none at the next heartbeat either, and each attempt copies the store. */
+/**
+ * How long to wait before retrying after the sender's or the receiver's disk was full. The disk would still be full at
+ * the next heartbeat, and every attempt copies the whole store.
+ */
 const RETRY_FULL_MS = 30_000;
 
 export interface SnapshotSenderParts {
@@ -31,24 +39,27 @@ export interface SnapshotSenderParts {
   readonly logger: Logger;
   readonly metrics: SnapshotMetrics;
   readonly appliedIndex: () => LogIndex;
-  /** The applied membership as etcd's v2 store, which members of etcd expect as the data of a snapshot. */
+  /** Returns the applied membership encoded as etcd's v2 store, which etcd members expect as the data of a snapshot. */
   readonly v2Store: () => Uint8Array;
-  /** Tells Raft what became of it. Without that it waits for ever. */
+  /** Reports the result of a transfer to Raft, which pauses replication to that member until it gets the report. */
   readonly report: (id: MemberId, outcome: 'finished' | 'failed') => void;
 }
 
-/** The log is needed from here on, by the member that a snapshot goes to. */
+/** Keeps the log from index `from` on, because the receiver of a snapshot will need those entries next. */
 interface Hold {
   readonly from: LogIndex;
-  /** Ends it, once the snapshot has arrived. */
+  /** The timer after which these log entries are no longer kept. It is started when the snapshot has been delivered. */
   timer: Timer | undefined;
 }
 
 export class SnapshotSender {
   readonly #parts: SnapshotSenderParts;
-  readonly #ending = new AbortController();
+  readonly #closing = new AbortController();
   readonly #holds = new Set<Hold>();
-  /** When to try again for members whose snapshot found no space; until one arrives or fails for another reason. */
+  /**
+   * The earliest retry time for each member whose last snapshot failed because a disk was full. An entry is removed
+   * when a snapshot succeeds or fails for another reason.
+   */
   readonly #fullUntilMs = new Map<MemberId, number>();
   #running: Promise<void> | undefined;
 
@@ -56,19 +67,24 @@ export class SnapshotSender {
     this.#parts = parts;
   }
 
-  /** The first entry that members to whom snapshots went may still need; undefined when there is none. */
+  /**
+   * The first entry that the receivers of current and recent snapshots may still need, or undefined if there are none.
+   */
   get heldFrom(): LogIndex | undefined {
     let first: LogIndex | undefined;
     for (const { from } of this.#holds) if (first === undefined || from < first) first = from;
     return first;
   }
 
-  /** Begins a transfer, unless one is under way: then it has failed, and Raft asks again at the next heartbeat. */
+  /**
+   * Starts a transfer. If that is not possible now, for example because another transfer is running, it reports a
+   * failure, and Raft asks again at the next heartbeat.
+   */
   send(message: MsgSnap): void {
     const { peers, report, clock } = this.#parts;
-    const takes = peers.takesSnapshots(message.to) === true || this.#isOfEtcd(message.to);
+    const takes = peers.takesSnapshots(message.to) === true || this.#isEtcdMember(message.to);
     const isFull = (this.#fullUntilMs.get(message.to) ?? -Infinity) > clock.monotonicMs();
-    if (!takes || isFull || this.#running !== undefined || this.#ending.signal.aborted) {
+    if (!takes || isFull || this.#running !== undefined || this.#closing.signal.aborted) {
       report(message.to, 'failed');
       return;
     }
@@ -77,23 +93,23 @@ export class SnapshotSender {
     });
   }
 
-  #isOfEtcd(id: MemberId): boolean {
+  #isEtcdMember(id: MemberId): boolean {
     return this.#parts.peers.takesDatabases?.(id) === true;
   }
 
-  /** Gives up what is under way, and waits until nothing is left of it. */
+  /** Aborts the transfer in progress and waits until it has been cleaned up. */
   async close(): Promise<void> {
-    this.#ending.abort(new Error('the member is closing'));
+    this.#closing.abort(new Error('the member is closing'));
     await this.#running;
     for (const { timer } of this.#holds) timer?.cancel();
   }
 
-  /** Never rejects. */
+  /** Runs one snapshot transfer and reports its result to Raft. The promise never rejects. */
   async #transfer(message: MsgSnap): Promise<void> {
     const { clock, logger, metrics, appliedIndex, report } = this.#parts;
     const watch = metrics.sending(message.to);
     const startedMs = clock.monotonicMs();
-    // The copy is of this entry or a later one.
+    // The copy of the store will contain at least the entries applied so far, so the receiver needs only later ones.
     const hold: Hold = { from: toIndex(appliedIndex() + 1), timer: undefined };
     this.#holds.add(hold);
     const fields = { 'remote-peer-id': message.to };
@@ -119,7 +135,7 @@ export class SnapshotSender {
     }
   }
 
-  /** A disk that stays full is logged once. */
+  /** Logs a failed transfer. Repeated failures because of a full disk are logged only once. */
   #logFailure(to: MemberId, error: unknown): void {
     const { clock, logger } = this.#parts;
     const fields = { 'remote-peer-id': to, error: errorOf(error).message };
@@ -138,16 +154,17 @@ export class SnapshotSender {
 
   async #sendCopy(message: MsgSnap): Promise<{ readonly index: LogIndex; readonly bytes: number }> {
     const { store, peers, v2Store } = this.#parts;
-    const { signal } = this.#ending;
+    const { signal } = this.#closing;
     const { format } = store;
-    const isDatabase = this.#isOfEtcd(message.to);
+    const isDatabase = this.#isEtcdMember(message.to);
     const data = isDatabase ? v2Store() : message.snapshot.data;
     const image = await store.exportImage(signal, isDatabase ? databaseImage : undefined);
     try {
       if (store.format !== format) {
         throw new PeerError('refused', 'the data format of the store has risen meanwhile');
       }
-      // The copy is of some entry between the two calls, and the v2 store must describe the members as of that entry.
+      // The store was copied at some point between the two calls of `v2Store`, which encodes the membership for etcd.
+      // The snapshot must describe the membership at that point, so give up if the two results differ.
       if (isDatabase && Buffer.compare(data, v2Store()) !== 0) {
         throw new PeerError('refused', 'the membership changed while the store was copied');
       }
@@ -170,7 +187,7 @@ export class SnapshotSender {
   }
 }
 
-/** Here, or where it was sent. */
+/** Returns whether a transfer failed because the sender's or the receiver's disk is full. */
 function isSpaceProblem(error: unknown): boolean {
   return isDiskFullError(error) || (error instanceof PeerError && error.reason === 'diskFull');
 }

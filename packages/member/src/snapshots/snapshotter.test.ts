@@ -1,6 +1,6 @@
 /**
- * Checkpoints between snapshots. Goal: the database file stays current, and a member that is idle asks nothing of the disk, whatever it
- * wrote before. Method: a real store, of which the checkpoints are counted; nothing else here syncs.
+ * Checks the checkpoints between snapshots. Goal: the database file stays current, and an idle member does no disk I/O,
+ * however much it wrote before. Method: count the checkpoints of a real store; nothing else in this test syncs.
  * Promise: current
  */
 import { copyFileSync, mkdtempSync, rmSync, statSync } from 'node:fs';
@@ -45,9 +45,14 @@ beforeEach(async () => {
         },
       },
       wal,
-      ...{ fileSystem: nodeFileSystem, snapDir: folder, snapshotCount: 10_000 },
-      ...{ maxSnapshots: 5, maxWals: 5, clock },
-      ...{ logger: silentLogger, metrics: noMetrics },
+      fileSystem: nodeFileSystem,
+      snapDir: folder,
+      snapshotCount: 10_000,
+      maxSnapshots: 5,
+      maxWals: 5,
+      clock,
+      logger: silentLogger,
+      metrics: noMetrics,
       retention: { findCut: unused, cut: unused },
       onError: (error) => {
         throw error;
@@ -72,7 +77,7 @@ function write(mebibytes: number): void {
   }
 }
 
-/** Ticks, each after what the one before has started. */
+/** Runs `count` ticks, and after each waits for the checkpoint that it may have started. */
 async function ticks(count: number): Promise<void> {
   for (let n = 0; n < count; n++) {
     snapshotter.tick();
@@ -85,9 +90,9 @@ it('is moved once after a burst of writes, and then left alone', async () => {
   write(30);
   await ticks(100);
   expect(checkpoints).toHaveLength(1);
-  // The file keeps its size.
+  // SQLite's write-ahead log file keeps its size after a checkpoint.
   expect(statSync(join(folder, 'db-wal')).size).toBeGreaterThan(24 * MIB);
-  // A few writes ask for nothing either.
+  // A few small writes do not trigger a checkpoint either.
   write(0.25);
   await ticks(20);
   expect(checkpoints).toHaveLength(1);
@@ -107,7 +112,7 @@ it('is not asked for again and again while a reader keeps it from being moved', 
   logOf(70);
   await ticks(20);
   expect(checkpoints).toHaveLength(2);
-  // The reader has gone, and the log has started over.
+  // Imitate that a reader of an older database state has finished, so that SQLite has restarted its write-ahead log.
   logOf(1);
   await ticks(1);
   logOf(30);
@@ -128,7 +133,7 @@ it('is moved between two ticks as well, as soon as entries have brought enough',
   expect(checkpoints).toHaveLength(2);
 });
 
-/** Lets time pass without ticks, as with a long heartbeat interval. */
+/** Advances the clock without any ticks, as with a long heartbeat interval. */
 async function pass(ms: number): Promise<void> {
   for (let passed = 0; passed < ms; passed += 250) {
     await clock.advance(250);
@@ -137,7 +142,7 @@ async function pass(ms: number): Promise<void> {
   }
 }
 
-/** The revision that a copy of the database file holds, without SQLite's log. */
+/** Returns the revision in a copy of the database file alone, without SQLite's write-ahead log. */
 async function revisionInFile(): Promise<number> {
   const copy = join(folder, 'copy');
   copyFileSync(join(folder, 'db'), copy);

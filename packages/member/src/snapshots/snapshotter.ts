@@ -1,16 +1,19 @@
 /**
- * Makes the store durable from time to time, and lets go of the log below that. The order is what
- * matters (invariant I5):
+ * Periodically makes the store durable and then discards the part of the WAL that is no longer needed. The store's
+ * commits are not synced, so until a checkpoint the WAL holds the only durable copy of a write. The steps must
+ * therefore run in this order (invariant I5):
  *
- * 1. remember index, term and configuration as of now, or (where others may need entries below) as of some time ago;
- * 2. checkpoint the store: everything up to there is synced in the database;
- * 3. write the snapshot file, synced;
- * 4. write the snapshot record into the log, synced: from here on a restart begins at this index;
- * 5. release and delete segments and files that nobody needs any more.
+ * 1. Choose the index, term and configuration to cut at: the current ones, or older ones if others may still need
+ *    entries.
+ * 2. Checkpoint the store, which syncs all applied entries into the database file.
+ * 3. Write and sync the snapshot file.
+ * 4. Write and sync the snapshot record in the WAL. From now on, a restart replays the log from this index.
+ * 5. Delete the WAL segments and snapshot files that are no longer needed.
  *
- * A crash between any two of these leaves a start that replays more than it needs to, and nothing else.
+ * A crash between any two steps only makes the next start replay more entries than necessary.
  *
- * Between snapshots it checkpoints the store, both to keep the store's own log short and to keep its database file current.
+ * Between snapshots the store is also checkpointed, to keep SQLite's own write-ahead log short and the database file
+ * current.
  */
 import { MvccError, type MvccStore } from '@kv/mvcc';
 import type { LogIndex } from '@kv/raft';
@@ -22,25 +25,42 @@ import { doublingBuckets } from '../ports/metric-buckets.js';
 import type { Histogram, Metrics } from '../ports/metrics.js';
 import type { LogRetention, SnapshotMark } from './log-retention.js';
 
-/** Between two snapshots, unless the log has grown by {@link LOG_BYTES_MAX}: each costs a sync or four. */
+/**
+ * The minimum time between two snapshots, unless the WAL has grown by {@link LOG_BYTES_MAX}. Each snapshot costs up to
+ * four syncs.
+ */
 const INTERVAL_MIN_MS = 2000;
-/** Bytes of the log that a restart may have to replay. */
+/**
+ * Once the WAL has grown by this many bytes, the next snapshot does not wait for the minimum interval. This limits how
+ * much a restart has to replay.
+ */
 const LOG_BYTES_MAX: number = 256 * 1024 * 1024;
-/** Bytes of the log that are kept for members that are behind. Beyond that they are left behind (see `log-retention.ts`). */
+/**
+ * The number of WAL bytes that may be kept for lagging members. Beyond it the WAL is cut anyway, and those members need
+ * a snapshot (see `log-retention.ts`).
+ */
 const HELD_LOG_BYTES_MAX: number = 512 * 1024 * 1024;
 /**
- * Bytes of committed changes in the store that no checkpoint has moved into the database yet. Puts wait while the disk writes them: with
- * four times as many, their p99 is a quarter higher, and no more get through.
+ * A checkpoint starts when SQLite's write-ahead log holds this many bytes that are not in the database file yet. Puts
+ * wait while a checkpoint writes to the disk. With four times this limit, their p99 latency was 25 % higher and
+ * throughput was no better.
  */
 const STORE_LOG_BYTES_MAX: number = 1024 * 1024;
-/** Bytes that the log grows by before somebody looks at that, besides at every tick: the more there are, the longer puts wait. */
-const LOOK_BYTES: number = 1024 * 1024;
 /**
- * While the store changes, a checkpoint begins at least this often. Recovery runbooks copy `member/snap/db` alone, and we promise that it
- * holds every write older than five seconds. The rest of that time is for the timer and for the checkpoint itself.
+ * The size of SQLite's write-ahead log is checked on every tick, and also whenever the Raft WAL has grown by this many
+ * bytes. Checking less often would make checkpoints larger, and puts would wait longer.
+ */
+const STORE_LOG_CHECK_BYTES: number = 1024 * 1024;
+/**
+ * While the store is changing, a checkpoint starts at least this often. Recovery runbooks copy only `member/snap/db`,
+ * and we guarantee that this file holds every write older than five seconds. The rest of those five seconds is left for
+ * the timer and for the checkpoint itself.
  */
 const FILE_LAG_MS = 2000;
-/** How often that is checked. It has its own timer, because an operator may set the heartbeat interval to several seconds. */
+/**
+ * How often to check whether the database file lags behind. The check has its own timer, because an operator may set
+ * the heartbeat interval to several seconds.
+ */
 const FILE_CHECK_MS = 500;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -51,37 +71,43 @@ export interface SnapshotterParts {
   readonly fileSystem: FileSystem;
   readonly snapDir: string;
   readonly snapshotCount: number;
-  /** 0 keeps all. */
+  /** The number of snapshot files to keep. 0 keeps all of them. */
   readonly maxSnapshots: number;
   readonly maxWals: number;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly retention: Pick<LogRetention, 'findCut' | 'cut'>;
-  /** The disk failed: the member must stop. */
+  /** Called when a disk operation has failed. The member must then stop. */
   readonly onError: (error: Error) => void;
 }
 
 export class Snapshotter {
   readonly #parts: SnapshotterParts;
-  /** The newest snapshot recorded in the log. */
+  /** The index of the newest snapshot that is recorded in the WAL. */
   #recorded: LogIndex;
-  /** The applied index from which on a snapshot may be due. A field, as each batch is compared with it. */
+  /**
+   * The applied index at which the next snapshot may be due. This is a plain field because it is compared after every
+   * batch.
+   */
   dueFrom: number;
-  /** Bytes of the log from which on the store's own is looked at. */
+  /** When the Raft WAL's `bytesWritten` reaches this value, the size of SQLite's write-ahead log is checked again. */
   lookFrom = 0;
   #recordedBytes = 0;
   #lastMs: number;
   readonly #fileTime: Histogram;
-  /** What the last checkpoint could not move: it waits for whoever reads an older state, a copy that is being made. */
+  /**
+   * The size of SQLite's write-ahead log after the last checkpoint. A checkpoint cannot empty that log while a reader,
+   * such as a copy of the store, still uses an older state.
+   */
   #storeLogBytes = 0;
-  /** When the last checkpoint began. */
+  /** The monotonic time at which the last checkpoint began. */
   #checkpointMs: number;
   #fileTimer: Timer | undefined;
   #running: Promise<void> | undefined;
   #closed = false;
 
-  /** `recorded`: where the log began when it was opened. */
+  /** `recorded` is the index of the snapshot at which the WAL began when it was opened. */
   constructor(parts: SnapshotterParts, recorded: LogIndex) {
     this.#parts = parts;
     this.#recorded = recorded;
@@ -101,25 +127,31 @@ export class Snapshotter {
     });
   }
 
-  /** Entries were applied up to `dueFrom`, or the log has grown to `lookFrom`. Starts what is due; never more than one at a time. */
+  /**
+   * Starts a checkpoint or a snapshot if one is due and none is running. Called when the applied index has reached
+   * `dueFrom` or the WAL has grown to `lookFrom`.
+   */
   applied(last: LogIndex): void {
     const { bytesWritten } = this.#parts.wal;
     if (bytesWritten >= this.lookFrom) {
-      this.lookFrom = bytesWritten + LOOK_BYTES;
-      this.#keepShort();
+      this.lookFrom = bytesWritten + STORE_LOG_CHECK_BYTES;
+      this.#keepStoreLogShort();
     }
     if (last < this.dueFrom || !this.#isIdle() || !this.#snapshotIsDue()) return;
     const at = this.#findCut();
     if (at !== undefined) this.#start(() => this.#snapshot(at));
   }
 
-  /** A tick has passed. */
+  /** Starts a checkpoint if one is due. Called once per heartbeat interval. */
   tick(): void {
-    this.#keepShort();
+    this.#keepStoreLogShort();
   }
 
-  /** Between snapshots the store's own log is moved into the database in small parts. */
-  #keepShort(): void {
+  /**
+   * Starts a checkpoint if SQLite's write-ahead log has grown enough, so that it is moved into the database file in
+   * small portions.
+   */
+  #keepStoreLogShort(): void {
     const { store } = this.#parts;
     if (!this.#isIdle()) return;
     const { logBytes } = store.size();
@@ -128,7 +160,10 @@ export class Snapshotter {
     this.#start(() => this.#checkpoint());
   }
 
-  /** An idle member has nothing to checkpoint, and a busy one checkpoints more often anyway, so neither pays for this. */
+  /**
+   * Starts a checkpoint if the database file has lagged behind for too long. This costs an idle member nothing, since
+   * it has no changes, and a busy member checkpoints more often anyway.
+   */
   #keepFileCurrent(): void {
     const { store, clock } = this.#parts;
     if (!this.#isIdle() || clock.monotonicMs() - this.#checkpointMs < FILE_LAG_MS) return;
@@ -143,8 +178,8 @@ export class Snapshotter {
   }
 
   /**
-   * Runs this while nothing of ours is under way. It replaces log and store by a snapshot of another member, and says which:
-   * the log begins there.
+   * Runs `work` while no local snapshot or checkpoint is in progress. `work` replaces the log and the store with a
+   * snapshot from another member, and returns the point at which the log now begins.
    */
   async exclusively(work: () => Promise<SnapshotMark>): Promise<void> {
     while (this.#running !== undefined) await this.#running;
@@ -166,8 +201,9 @@ export class Snapshotter {
   }
 
   /**
-   * Takes a snapshot at this mark although none is due. Without a mark, or if a snapshot covers it already, only checkpoints the store.
-   * Resolves to false if the member is closing or the disk has failed.
+   * Takes a snapshot at the given log position (`mark`) even if none is due. If `mark` is undefined, or an existing
+   * snapshot already covers it, this only checkpoints the store. Resolves to false if the member is closing or the disk
+   * has failed.
    */
   async snapshotAt(mark: SnapshotMark | undefined): Promise<boolean> {
     while (this.#running !== undefined) await this.#running;
@@ -195,7 +231,7 @@ export class Snapshotter {
     return this.#running === undefined && !this.#closed;
   }
 
-  /** Waits for what runs; nothing is started any more. */
+  /** Waits for the running snapshot or checkpoint, and prevents new ones from starting. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#fileTimer?.cancel();
@@ -208,7 +244,10 @@ export class Snapshotter {
     return clock.monotonicMs() - this.#lastMs >= INTERVAL_MIN_MS || grown >= LOG_BYTES_MAX;
   }
 
-  /** Where the log may be cut, if it is worth it. */
+  /**
+   * Returns the log position up to which to discard the WAL, or undefined if that would discard fewer than
+   * `snapshotCount` entries.
+   */
   #findCut(): SnapshotMark | undefined {
     const { wal, retention, snapshotCount } = this.#parts;
     const grown = wal.bytesWritten - this.#recordedBytes;
@@ -256,7 +295,10 @@ export class Snapshotter {
   }
 }
 
-/** The member is closing underneath: no failure. */
+/**
+ * Returns whether an error only means that the store or the WAL was closed during shutdown, which is not a disk
+ * failure.
+ */
 function isClosed(error: unknown): boolean {
   return (error instanceof MvccError || error instanceof WalError) && error.code === 'closed';
 }

@@ -1,6 +1,6 @@
 /**
- * What a member without a log may begin with. Goal: it founds or joins what the others agree on, or says in
- * etcd's words why not. Method: a network of answers by URL, and a clock that the test turns.
+ * Goal: a member without a WAL founds or joins the cluster that its peers agree on, or fails with etcd's error message.
+ * Method: a fake network with a fixed response for each URL, and a fake clock.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { MemberId } from '../ports/ids.js';
@@ -17,7 +17,7 @@ let answers: Map<string, string>;
 let hosts: Map<string, string>;
 let clock: FakeClock;
 let asked: string[];
-/** Addresses that never answer. */
+/** The URLs whose requests never get a response. */
 let silent: Set<string>;
 
 const network: BootstrapNetwork = {
@@ -46,7 +46,7 @@ const record = (id: bigint, url: string, rest: Partial<MemberRecord> = {}): Memb
   ...rest,
 });
 
-/** What the member at this address says. */
+/** Sets the member list and the version that the member at this URL reports. */
 function says(url: string, members: readonly MemberRecord[], version = '3.7.0'): void {
   answers.set(`${url}/members`, `[${members.map(memberToJson).join(',')}]\n`);
   answers.set(`${url}/version`, JSON.stringify({ etcdserver: '3.7.1', etcdcluster: version }));
@@ -75,7 +75,7 @@ function configOf(state: 'new' | 'existing', rest: Partial<MemberConfig> = {}): 
 async function begin(config: MemberConfig): Promise<Bootstrap> {
   const running = bootstrap(config, { network, clock, logger: silentLogger });
   running.catch(() => undefined);
-  // Longer than names are tried to be resolved.
+  // Advance the clock beyond the time for which DNS lookups are retried.
   for (let n = 0; n < 80; n++) await clock.advance(500);
   return running;
 }
@@ -104,7 +104,8 @@ describe('a founder', () => {
 
   it('that was added to a running cluster is told to join it', async () => {
     const config = configOf('new');
-    // Another cluster that has run there is no such case: as with etcd, its members do not talk to this one.
+    // A member with this URL that has already run belongs to some other cluster, so it is not an added member. As with
+    // etcd, founding is allowed.
     says(B, [record(2n, B), record(5n, C, { name: 'c' })]);
     expect(await refusal(config)).toBe('none');
     says(B, [record(2n, B), record(5n, C)]);
@@ -180,6 +181,14 @@ describe('a member that joins', () => {
         others: members.slice(0, 2),
       },
     });
+  });
+
+  it('is refused if it has voted before and has lost its disk', async () => {
+    const started = { name: 'c', clientUrls: ['http://10.0.0.3:2379'] };
+    says(B, [...members.slice(0, 2), record(3n, C, started)]);
+    expect(await refusal(configOf('existing'))).toBe('member 3 has already been bootstrapped');
+    says(B, [...members.slice(0, 2), record(3n, C, { ...started, isLearner: true })]);
+    expect(await refusal(configOf('existing'))).toBe('none');
   });
 
   it('is matched by address, whatever the others are called, and through names of hosts', async () => {

@@ -1,6 +1,6 @@
 /**
- * What a member without a log begins with: it founds a cluster, or joins one (etcd v3.7.1
- * etcdserver/bootstrap.go). Asked once in the life of a data directory.
+ * Decides how a member without a WAL starts: it either founds a new cluster or joins an existing one (etcd v3.7.1
+ * etcdserver/bootstrap.go). This runs only once for a data directory.
  */
 import type { Clock } from '../ports/clock.js';
 import { bootstrapProblem } from './initial-cluster.js';
@@ -25,10 +25,16 @@ export type Bootstrap =
   | { readonly type: 'founding'; readonly founding: Founding }
   | { readonly type: 'joining'; readonly joining: Joining };
 
-/** etcd's default for one address; here they are asked at the same time. */
+/**
+ * The timeout for asking a peer whether this member was bootstrapped before. It is etcd's default for one address, but
+ * we ask all addresses in parallel.
+ */
 const PROBE_MS_MAX = 1000;
 
-/** Throws `bootstrap_failed` or `config_mismatch` with the reason why this member can not begin. */
+/**
+ * Returns the identity and initial state of a new member. Throws MemberError `bootstrap_failed` or `config_mismatch`
+ * with the reason if the member cannot start.
+ */
 export async function bootstrap(config: MemberConfig, ports: BootstrapPorts): Promise<Bootstrap> {
   if (config.initialClusterState === 'existing') {
     return { type: 'joining', joining: await joinCluster(config, ports) };
@@ -44,8 +50,10 @@ export async function bootstrap(config: MemberConfig, ports: BootstrapPorts): Pr
 }
 
 /**
- * A founder that has lost its disk has forgotten its votes: were it to found again, a quorum could forget what it has
- * acknowledged. The others know it by the client URLs that it has published.
+ * Refuses to found the cluster if this member has run before. A founder that has lost its disk has forgotten its votes
+ * and the entries that it acknowledged. If it came back under the same id, it could vote twice in a term or help elect
+ * a leader that lacks committed entries. The other members reveal that it has run by listing the client URLs that it
+ * published.
  */
 async function refuseSecondFounding(
   { initialCluster, name, initialAdvertisePeerUrls }: MemberConfig,
@@ -70,8 +78,9 @@ async function refuseSecondFounding(
 }
 
 /**
- * The commonest mistake: a member was added to a running cluster, and is started as a founder. etcd founds another cluster then, whose
- * members never get to talk to those of the first, and leaves a data directory that has to be removed.
+ * Catches a common mistake: a member was added to a running cluster, but is started with `--initial-cluster-state=new`.
+ * etcd would then found a second cluster that can never talk to the first, and leave a data directory that must be
+ * deleted.
  */
 function refuseAdded(
   ownUrls: readonly string[],
@@ -80,7 +89,7 @@ function refuseAdded(
 ): void {
   const own = ownUrls.toSorted().join();
   for (const { clusterId, members } of clusters) {
-    // Who was added and has never run has no name yet.
+    // A member that was added but has never started has an empty name.
     const added = members.find(
       ({ id, name, peerUrls }) =>
         name === '' && id !== foundingId && peerUrls.toSorted().join() === own,

@@ -1,4 +1,6 @@
-/** Goal: no part of a compaction holds requests up for long, and all of it takes as long as it was set to. */
+/**
+ * Goal: no batch of a compaction blocks requests for long, and the compaction as a whole runs at the configured speed.
+ */
 import { expect, it } from 'vitest';
 import { compactionPace } from './compaction-pace.js';
 

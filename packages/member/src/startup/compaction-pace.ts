@@ -1,13 +1,19 @@
-/** How removal of compacted revisions takes turns with requests: in smaller parts than its settings say, at the same speed. */
+/**
+ * Computes how a compaction alternates with requests. Compacted revisions are removed in smaller batches than
+ * configured, with proportionally shorter pauses, so requests wait less and the overall speed is the same.
+ */
 import type { MemberConfig } from '../ports/member-config.js';
 
-/** About a millisecond, which puts that arrive meanwhile wait for. */
-const RECORDS_PER_TURN_MAX = 250;
+/**
+ * The most records that a compaction examines in one event-loop iteration. That takes about a millisecond, during which
+ * puts have to wait.
+ */
+const RECORDS_PER_ITERATION_MAX = 250;
 
 export interface CompactionPace {
-  /** Examined in one turn of the event loop. */
+  /** The number of records that a compaction examines in one event-loop iteration. */
   readonly recordsMax: number;
-  /** Between two of them. */
+  /** The pause between two batches of a compaction, in milliseconds. */
   readonly pauseMs: number;
 }
 
@@ -15,7 +21,7 @@ export function compactionPace({
   compactionBatchLimit,
   compactionSleepIntervalMs,
 }: Pick<MemberConfig, 'compactionBatchLimit' | 'compactionSleepIntervalMs'>): CompactionPace {
-  const parts = Math.max(1, Math.ceil(compactionBatchLimit / RECORDS_PER_TURN_MAX));
+  const parts = Math.max(1, Math.ceil(compactionBatchLimit / RECORDS_PER_ITERATION_MAX));
   return {
     recordsMax: Math.ceil(compactionBatchLimit / parts),
     pauseMs: Math.floor(compactionSleepIntervalMs / parts),

@@ -1,11 +1,11 @@
 /**
- * `--force-new-cluster`: a member whose cluster has lost its quorum for ever goes on alone. The others are
- * removed by entries of the log, so that it is a log like any other (etcd v3.7.1 etcdserver/bootstrap.go,
- * server/storage/util.go `CreateConfigChangeEnts`).
+ * Implements `--force-new-cluster`, with which a member continues alone after its cluster has permanently lost its
+ * quorum. The other members are removed by appending ordinary configuration changes to the log, so the rest of startup
+ * needs no special case (etcd v3.7.1 etcdserver/bootstrap.go, server/storage/util.go `CreateConfigChangeEnts`).
  *
- * etcd drops the entries of which this member does not know that they were committed. Here they are kept, up to a change of
- * membership: the last ones that were acknowledged may be among them, as a raised commit index alone is not made durable, and
- * nobody was told of the others that they failed.
+ * etcd drops the entries after the member's commit index. We keep them, up to the first membership change. The commit
+ * index is not synced on its own, so those entries may include the last acknowledged writes. Keeping the others is also
+ * correct, because no client was told that they had failed.
  */
 import { EMPTY_HARD_STATE, toIndex } from '@kv/raft';
 import type { ConfChange, Entry, HardState, LogIndex } from '@kv/raft';
@@ -15,25 +15,28 @@ import type { MemberId } from '../ports/ids.js';
 import { utf8 } from '../ports/buffer.js';
 import { memberToJson, promotionToJson, type MemberRecord } from '../ports/member-record.js';
 
-/** Where a member is reached of which no address is known (etcd's choice). */
+/** The peer URL that this member gets if it must be added to its own cluster. etcd uses the same value. */
 const UNKNOWN_PEER_URL = 'http://localhost:2380';
 const NO_CONTEXT: Uint8Array = new Uint8Array(0);
 
 export interface ForcedStart {
-  /** The log with what is appended. */
+  /** The recovered log, including the appended configuration changes. */
   readonly recovered: Recovered;
-  /** To be made durable before anything else: they replace what is not kept. */
+  /**
+   * The configuration changes to append. They overwrite any dropped entries, and must be synced before the member
+   * starts.
+   */
   readonly appended: readonly Entry[];
   readonly hardState: HardState;
 }
 
-/** What the store says: as of `applied`, whose effects it holds. */
+/** The members in the store, and the index of the last entry that the store has applied. */
 export interface StoredMembers {
   readonly members: readonly MemberRecord[];
   readonly applied: LogIndex;
 }
 
-/** The start of `self` as the only member. */
+/** Returns the log and hard state with which the member `self` starts as the only member of its cluster. */
 export function forceNewCluster(
   self: MemberId,
   recovered: Recovered,
@@ -59,7 +62,10 @@ export function forceNewCluster(
   };
 }
 
-/** Itself first, where need be: a cluster is never without a voter. */
+/**
+ * Returns the configuration changes that leave `self` as the only member. If `self` is not a voter, it is added or
+ * promoted first, because Raft never allows a configuration without voters.
+ */
 function changesTo(
   self: MemberId,
   { members, applied }: StoredMembers,

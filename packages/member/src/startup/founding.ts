@@ -1,7 +1,7 @@
 /**
- * How a cluster begins: every founder computes the same identifiers and writes the same first entries, one addition per
- * founder (etcd v3.7.1 server/etcdserver/bootstrap.go). What is written here is a log like any other; after that every
- * start is a restart.
+ * Computes the initial state of a new cluster. Every founding member derives the same ids and the same first log
+ * entries from its flags: one configuration change that adds each founder (etcd v3.7.1 server/etcdserver/bootstrap.go).
+ * The result is an ordinary log, so the member then starts exactly as it would after a restart.
  */
 import { Metadata } from '@kv/proto/internal';
 import { toIndex, toTerm, NONE } from '@kv/raft';
@@ -20,11 +20,11 @@ export interface Identity {
   readonly clusterId: ClusterId;
 }
 
-/** What the founders of a cluster have in common, and which of them this member is. */
+/** The settings that all founding members share, plus the name that says which of them this member is. */
 export type FounderConfig = Pick<MemberConfig, 'name' | 'initialCluster' | 'initialClusterToken'>;
 
 export interface Founding extends Identity {
-  /** Ascending by id. */
+  /** The founding members, in ascending order of id. */
   readonly founders: readonly MemberRecord[];
   readonly entries: readonly Entry[];
   readonly hardState: HardState;
@@ -32,7 +32,10 @@ export interface Founding extends Identity {
 
 const FIRST_TERM = toTerm(1);
 
-/** Ids and first entries from the configuration. Throws `config_mismatch` when it contradicts itself. */
+/**
+ * Computes the member id, the cluster id and the first log entries from the configuration. Throws MemberError
+ * `config_mismatch` if the configuration is inconsistent.
+ */
 export function foundingOf(config: FounderConfig): Founding {
   const { initialCluster, initialClusterToken: token } = config;
   const own = initialCluster.find((member) => member.name === config.name);
@@ -78,7 +81,9 @@ export function foundingOf(config: FounderConfig): Founding {
   };
 }
 
-/** What each segment of the log begins with: whose log this is. */
+/**
+ * Encodes the metadata at the start of each WAL segment: the ids of the member and the cluster that the WAL belongs to.
+ */
 export function encodeIdentity({ memberId, clusterId }: Identity): Uint8Array {
   return Metadata.encode({ NodeID: memberId, ClusterID: clusterId }).finish();
 }
@@ -88,7 +93,7 @@ export function decodeIdentity(metadata: Uint8Array): Identity {
   return { memberId: (NodeID ?? 0n) as MemberId, clusterId: (ClusterID ?? 0n) as ClusterId };
 }
 
-/** The log may be older than a change of configuration: what is on disk wins, and a difference is worth a line. */
+/** Formats a member id and a cluster id for a message. */
 export function describeIdentity({ memberId, clusterId }: Identity): string {
   return `member ${hexOf(memberId)} of cluster ${hexOf(clusterId)}`;
 }

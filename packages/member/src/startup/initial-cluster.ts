@@ -1,10 +1,13 @@
-/** The founding members: how `--initial-cluster` is written, and what must hold before a member founds anything. */
+/** Parses and prints the `--initial-cluster` flag, and checks it before a new member founds or joins a cluster. */
 import type { InitialMember, MemberConfig } from '../ports/member-config.js';
 import { parsed, refused } from '../ports/go-values.js';
 import type { Parsed } from '../ports/go-values.js';
 import { parseEtcdUrl } from '../ports/url-list.js';
 
-/** `name=url` pairs; a name may come several times. Empty items are skipped, and so are items without `=` but for their error. */
+/**
+ * Parses a comma-separated list of `name=url` pairs. A name may occur several times. Empty items are skipped, and an
+ * item without `=` is rejected as having an empty URL.
+ */
 export function parseInitialCluster(text: string): Parsed<readonly InitialMember[]> {
   const members = new Map<string, string[]>();
   for (const item of text.split(',').map((part) => part.trim())) {
@@ -18,7 +21,7 @@ export function parseInitialCluster(text: string): Parsed<readonly InitialMember
   return parsed(Array.from(members, ([name, peerUrls]) => ({ name, peerUrls: peerUrls.sort() })));
 }
 
-/** `name=url,name=url`, as etcd prints a cluster. */
+/** Formats one member's URLs as `name=url,name=url`, the way etcd prints a cluster. */
 export const initialClusterText = (name: string, urls: readonly string[]): string =>
   urls.map((url) => `${name}=${url}`).join(',');
 
@@ -29,9 +32,11 @@ const clusterText = (members: readonly InitialMember[]): string =>
     .join(',');
 
 /**
- * Why this member can not begin. To be asked only when there is no log yet; later these settings are ignored. `difference`: how
- * the addresses that the member advertises differ from those that the cluster lists for it; undefined when they are the same, or
- * when that does not matter, as for a member that joins.
+ * Returns the reason why the initial cluster settings are invalid for this member, or undefined if they are valid. Call
+ * it only when there is no WAL yet, because the settings are ignored afterwards.
+ *
+ * `difference` describes how the member's advertised peer URLs differ from its URLs in `--initial-cluster`. It is
+ * undefined if they match, or if they need not be compared, as for a joining member.
  */
 export function bootstrapProblem(
   config: MemberConfig,

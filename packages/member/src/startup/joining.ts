@@ -1,6 +1,6 @@
 /**
- * How a member that was added joins a running cluster: it learns from the others who it is, and begins with an empty log
- * (etcd v3.7.1 etcdserver/bootstrap.go `bootstrapExistingClusterNoWAL`).
+ * Joins a running cluster to which this member has been added. The member gets its own id and the cluster id from the
+ * other members, and starts with an empty log (etcd v3.7.1 etcdserver/bootstrap.go `bootstrapExistingClusterNoWAL`).
  */
 import { bootstrapProblem } from './initial-cluster.js';
 import { MemberError } from '../ports/errors.js';
@@ -13,15 +13,21 @@ import { describeCluster, findCluster, type RemoteCluster } from './remote-clust
 import { findDifference } from './same-urls.js';
 import { isCompatible } from './version-window.js';
 
-/** etcd's bound for one address. */
+/** The timeout for requesting the member list from one peer URL. etcd uses the same value. */
 const ASK_MS_MAX = 10_000;
 
 export interface Joining extends Identity {
-  /** The members that there are, this one left out: they are listened to before the log says who they are. */
+  /**
+   * The other members of the cluster. The joining member accepts messages from them until it has learned the membership
+   * from the log.
+   */
   readonly others: readonly MemberRecord[];
 }
 
-/** Throws `bootstrap_failed` with the reason why this member can not join. */
+/**
+ * Asks the running cluster for this member's identity. Throws MemberError `bootstrap_failed` with the reason if the
+ * member cannot join.
+ */
 export async function joinCluster(config: MemberConfig, ports: BootstrapPorts): Promise<Joining> {
   const problem = bootstrapProblem(config, undefined);
   if (problem !== undefined) throw failed(problem);
@@ -36,6 +42,11 @@ export async function joinCluster(config: MemberConfig, ports: BootstrapPorts): 
     );
   }
   const own = await findOwn(config, cluster, ports);
+  // A voter that has published its client URLs has run before, and has forgotten its votes and the entries that it acknowledged. Under its
+  // old id it could help to elect a leader that lacks committed entries. etcd lets it join.
+  if (!own.isLearner && own.clientUrls.length > 0) {
+    throw failed(`member ${hexOf(own.id)} has already been bootstrapped`);
+  }
   const others = cluster.members.filter(({ id }) => id !== own.id);
   if (!(await isCompatible(others, requestTimeoutMs, ports))) {
     throw failed('incompatible with current running cluster');
@@ -50,7 +61,10 @@ export async function joinCluster(config: MemberConfig, ports: BootstrapPorts): 
   return { memberId: own.id, clusterId: cluster.clusterId, others };
 }
 
-/** This member, among those of the cluster. The members must be those of the configuration, one to one, by their addresses. */
+/**
+ * Finds this member in the running cluster's member list. Throws unless that list and `--initial-cluster` match one to
+ * one by peer URLs.
+ */
 async function findOwn(
   { initialCluster, name }: MemberConfig,
   cluster: RemoteCluster,
@@ -70,12 +84,16 @@ async function findOwn(
     }
     if (found.name === name) own = member;
   }
-  // Two members would have to match one and the same entry.
+  // The two lists have the same length, so this happens only if two members matched the same item of
+  // `--initial-cluster`.
   if (own === undefined) throw fail(`no member has the peer URLs of "${name}"`);
   return own;
 }
 
-/** The entry of the configuration with the addresses of this member; else how the last one differs. */
+/**
+ * Returns the item of `--initial-cluster` that has the given member's peer URLs. If none does, returns a text that says
+ * how the last candidate differs.
+ */
 async function match(
   { peerUrls }: MemberRecord,
   initialCluster: MemberConfig['initialCluster'],

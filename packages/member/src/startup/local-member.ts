@@ -1,4 +1,6 @@
-/** What a member says of itself to the others. */
+/**
+ * Builds the description that this member sends to its peers: its ids, its peer URLs and the features that it supports.
+ */
 import type { LocalMember } from '../ports/peer-transport.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import { featuresUpTo } from '../requests/features.js';

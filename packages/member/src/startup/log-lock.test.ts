@@ -1,5 +1,6 @@
-// Goal: one member at a time has a log. Method: two members in this process with data directories of their own and one log folder,
-// on the disk of this machine: the lock does not ask which process comes second.
+// Goal: only one member at a time can use a WAL directory. Method: two members with separate data directories share one
+// WAL directory on the real disk. Both run in this process, because the lock works the same within a process as between
+// processes.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,20 +1,21 @@
-/** Keeps a second member away from a folder that holds a log: two would write over each other's acknowledged entries. */
+/** Locks the WAL directory. Two members that shared a directory would overwrite each other's acknowledged entries. */
 import { join } from 'node:path';
 import { LockFile, MvccError } from '@kv/mvcc';
 import { MemberError } from '../ports/errors.js';
 
-/** Held until it is released or the process ends, however it ends. */
+/** A lock that is held until it is released or the process exits, even by a crash. */
 export interface Lock {
   release(): void;
 }
 
 /**
- * Stands in the folder itself, for only there do all paths to it (links, mounts) meet. `ls` does not show it, and etcd's programs
- * pass over `.tmp` files where they would warn of any other.
+ * The name of the lock file. It is inside the WAL directory, so that all paths to the directory (symbolic links,
+ * mounts) reach the same lock. The dot hides it from `ls`, and etcd's tools ignore `.tmp` files but would warn about
+ * any other unknown file.
  */
 export const LOCK_NAME = '.lock.tmp';
 
-/** Throws MemberError `config_mismatch` while another member has its log in `directory`. */
+/** Locks a WAL directory. Throws MemberError `config_mismatch` if another member is using it. */
 export function lockLog(directory: string): Lock {
   try {
     return LockFile.acquire(join(directory, LOCK_NAME));
@@ -22,10 +23,10 @@ export function lockLog(directory: string): Lock {
     if (!(error instanceof MvccError) || error.code !== 'in-use') throw error;
     throw new MemberError(
       'config_mismatch',
-      `the log in ${directory} is already locked: another member keeps its own there. Give each a --wal-dir of its own`,
+      `the log in ${directory} is already locked: another member is using it. Give each member its own --wal-dir`,
     );
   }
 }
 
-/** For logs on a disk that no other process sees. */
+/** A lock that does nothing, for a WAL on a disk that no other process can see. */
 export const noLock: Lock = Object.freeze({ release: () => undefined });

@@ -1,11 +1,11 @@
-// Goal: a member finds out that its log is elsewhere, or refuses to begin a new one. Method: a member on a disk in memory that is
-// started with other places for the log.
+// Goal: a member that is started with the wrong WAL directory says where its WAL is, and never starts a new one.
+// Method: restart a member on an in-memory disk with different WAL directories.
 import { expect, it } from 'vitest';
 import { kvService } from '@kv/proto';
 import { MemoryMember } from '../testing/index.js';
 import { pairs, put, range } from '../testing/requests.js';
 
-/** A member that has acknowledged a write, and whose store had nothing of it yet when it was killed. */
+/** Returns a member that was killed after it acknowledged a write, but before the write reached its store. */
 async function killedMember(walDir: string): Promise<MemoryMember> {
   const m = await MemoryMember.open({ config: { walDir } });
   await m.call(kvService.put, put('a', '1'));

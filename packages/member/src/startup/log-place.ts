@@ -1,6 +1,7 @@
 /**
- * Where a member keeps its log. A log apart from the data directory (`--wal-dir`) leaves no trace there, and a start without the
- * flag would take the member for a new one. So a file beside the store says where the log is.
+ * Records where a member's WAL is. A WAL outside the data directory (`--wal-dir`) would otherwise leave no trace there,
+ * and a start without the flag would treat the member as new. So the WAL's path is written to the file
+ * `member/wal-dir`.
  */
 import { join, resolve } from 'node:path';
 import { logExists, type FileSystem } from '@kv/wal';
@@ -8,12 +9,14 @@ import { textOf, utf8 } from '../ports/buffer.js';
 import type { DataDir } from './data-dir.js';
 
 const RECORD_NAME = 'wal-dir';
-/** Longer than any path that a system takes. */
+/**
+ * The most bytes that are read from the `wal-dir` file. This is longer than any path that an operating system accepts.
+ */
 const RECORD_BYTES_MAX = 65_536;
 
 const usualPlace = ({ memberDir }: DataDir): string => resolve(memberDir, 'wal');
 
-/** Where the last start had its log, if that was not the usual place. */
+/** Returns the WAL directory that the last start used, or undefined if it used the default one. */
 export function recordedPlace(fileSystem: FileSystem, { memberDir }: DataDir): string | undefined {
   if (!fileSystem.list(memberDir).includes(RECORD_NAME)) return undefined;
   const file = fileSystem.open(join(memberDir, RECORD_NAME), 'read');
@@ -25,14 +28,17 @@ export function recordedPlace(fileSystem: FileSystem, { memberDir }: DataDir): s
   }
 }
 
-/** The folder that holds this member's log, when the configured one holds none. */
+/**
+ * Looks for this member's WAL in the recorded and the default directory, and returns the one that has it. Used when the
+ * configured directory has no WAL.
+ */
 export function otherPlace(fileSystem: FileSystem, dirs: DataDir): string | undefined {
   return [recordedPlace(fileSystem, dirs), usualPlace(dirs)].find(
     (place) => place !== undefined && logExists(place, fileSystem),
   );
 }
 
-/** Writes down where the log is; durable when this resolves. To be called before anything in the log is acknowledged. */
+/** Durably records the location of the WAL. This must be called before any entry in that WAL is acknowledged. */
 export async function recordPlace(fileSystem: FileSystem, dirs: DataDir): Promise<void> {
   const place = resolve(dirs.walDir);
   const recorded = recordedPlace(fileSystem, dirs);

@@ -1,16 +1,22 @@
-/** Reads the file of the snapshot at which a recovered log begins. The log's own record of it lacks the data, which etcd fills. */
+/**
+ * Reads the snapshot file at which a recovered log begins. The file is needed because the WAL's snapshot record lacks
+ * the snapshot's data, where etcd keeps its v2 store.
+ */
 import { join } from 'node:path';
 import type { Entry, Snapshot } from '@kv/raft';
 import { readSnapshotFile, snapshotFileName, type FileSystem, type Recovered } from '@kv/wal';
 
 export interface LogStart {
-  /** Undefined if the log begins with its first entry. */
+  /** The snapshot at which the log begins, or undefined if the log begins with entry 1. */
   readonly snapshot: Snapshot | undefined;
-  /** The entries after it. */
+  /** The log entries after the snapshot. */
   readonly entries: readonly Entry[];
 }
 
-/** Throws WalError. */
+/**
+ * Returns the snapshot at which the recovered log begins, and the entries after it. Throws WalError if the snapshot
+ * file cannot be read.
+ */
 export function logStartOf(
   { snapshot, entries }: Recovered,
   snapDir: string,

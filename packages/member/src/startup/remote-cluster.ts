@@ -1,4 +1,7 @@
-/** What running members say of their cluster, asked by addresses (etcd v3.7.1 etcdserver/cluster_util.go). */
+/**
+ * Asks running members, by their peer URLs, for the cluster id and the member list (etcd v3.7.1
+ * etcdserver/cluster_util.go).
+ */
 import { errorOf } from '../ports/errors.js';
 import { hexOf } from '../ports/int64.js';
 import type { ClusterId } from '../ports/ids.js';
@@ -8,11 +11,14 @@ import { membersFromJson, type MemberRecord } from '../ports/member-record.js';
 
 export interface RemoteCluster {
   readonly clusterId: ClusterId;
-  /** Ascending by id; not empty. */
+  /** The cluster's members in ascending order of id. The list is never empty. */
   readonly members: readonly MemberRecord[];
 }
 
-/** The cluster as the member at this address sees it. Throws with the reason when it does not say. */
+/**
+ * Returns the cluster as the member at this URL sees it. Throws with the reason if that member gives no usable
+ * response.
+ */
 export async function askCluster(
   network: Pick<BootstrapNetwork, 'get'>,
   url: string,
@@ -20,8 +26,9 @@ export async function askCluster(
 ): Promise<RemoteCluster> {
   const { status, clusterId, body } = await network.get(`${url}/members`, timeoutMs);
   const members = membersFromJson(body.toString('utf8'));
-  if (status !== 200 || members === undefined) throw new Error(`${url} gives no list of members`);
-  if (!/^[0-9a-f]{1,16}$/i.test(clusterId)) throw new Error(`${url} gives no id of its cluster`);
+  if (status !== 200 || members === undefined)
+    throw new Error(`${url} did not return a list of members`);
+  if (!/^[0-9a-f]{1,16}$/i.test(clusterId)) throw new Error(`${url} did not return a cluster ID`);
   if (members.length === 0) throw new Error(`${url} knows no members yet`);
   return {
     clusterId: BigInt(`0x${clusterId}`) as ClusterId,
@@ -30,8 +37,11 @@ export async function askCluster(
 }
 
 /**
- * Of the first member that knows of so many members; else of the first that says anything; undefined when none does. Others may lag
- * behind, and the change that they lack may be the very one that they wait for.
+ * Asks the URLs one after another, and returns the first response that lists exactly `memberCount` members. Failing
+ * that, it returns the first valid response, or undefined if there is none.
+ *
+ * Taking the first response would not be enough. A lagging member may not have applied this member's addition yet, and
+ * may be unable to catch up until this member has joined.
  */
 export async function findCluster(
   network: Pick<BootstrapNetwork, 'get'>,
@@ -54,7 +64,7 @@ export async function findCluster(
   return first;
 }
 
-/** As etcd prints a cluster in errors. */
+/** Formats a cluster as etcd does in its error messages. */
 export function describeCluster({ clusterId, members }: RemoteCluster): string {
   const each = members.map(
     ({ id, peerUrls, isLearner, name, clientUrls }) =>

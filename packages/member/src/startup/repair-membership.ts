@@ -55,7 +55,8 @@ export function repairMembership(store: MvccStore, log: LogStart, logger: Logger
 }
 
 function rebuild({ snapshot, entries }: LogStart, stored: Membership, recorded: ConfState): Roster {
-  // With a limit of 0, the replay reports every new learner as one too many, and `replay` decides by what was stored.
+  // With a limit of 0 learners, `check` reports every added learner as one too many. `replay` then decides from the
+  // stored membership whether that addition succeeded.
   const replayed = new Membership(0);
   if (snapshot !== undefined) {
     const { confState } = snapshot.meta;
@@ -77,8 +78,10 @@ function rebuild({ snapshot, entries }: LogStart, stored: Membership, recorded: 
 }
 
 /**
- * A snapshot without a v2 store is one of ours, so the bucket has been in use. Release 0.2.0 took it over from etcd without a repair,
- * though. A voter never becomes a learner again, so a member that was a voter in an earlier configuration is one now.
+ * Repairs the membership when the log begins at one of our own snapshots, which has no v2 store to rebuild from. The
+ * `members` bucket is then the base, but it can lack promotions, because release 0.2.0 took it over from etcd without a
+ * repair. A voter never becomes a learner again, so any member that was a voter in an earlier configuration is marked
+ * as a voter.
  */
 function withPromotions(stored: Membership, voters: readonly MemberId[]): Roster {
   const members = stored
@@ -92,7 +95,8 @@ function replay(entry: Entry, membership: Membership, wasAdded: (id: MemberId) =
     const change = decodeConfChange(entry.data);
     const context = contextOf(change);
     const problem = membership.check(change.type, change.nodeId, context);
-    // The limit on learners is a flag, which may have had another value when the entry was applied.
+    // The limit on learners is a flag, which may have had another value when the entry was first applied. So accept a
+    // learner if the store shows that it was added.
     if (problem === undefined || (problem === 'tooManyLearners' && wasAdded(change.nodeId))) {
       membership.apply(change.type, change.nodeId, context, UNSTORED);
     }

@@ -1,4 +1,7 @@
-/** Applies entries of a log to a store that no member runs on: to bring a backup to a later moment. The code is that of a member. */
+/**
+ * Applies log entries to a store without running a member, for example to roll a backup forward to a later restore
+ * point. It uses the same applier as a running member.
+ */
 import { MvccStore, usersFormat, type Backend } from '@kv/mvcc';
 import type { Entry } from '@kv/raft';
 import { toIndex } from '@kv/raft';
@@ -12,7 +15,7 @@ import { defaultMemberConfig, type MemberConfig } from '../ports/member-config.j
 import { Pending } from '../requests/pending.js';
 import { RequestIds } from '../requests/request-id.js';
 
-/** Entries in one transaction. */
+/** The maximum number of entries that are applied in one store transaction. */
 const BATCH_ENTRIES_MAX = 500;
 
 const unobserved: ApplyObserver = {
@@ -37,7 +40,10 @@ function applierOf(store: MvccStore, config: MemberConfig): Applier {
   );
 }
 
-/** Throws if a member could not apply these entries, which follow the store's. Nothing is kept, and the store can only be closed afterwards. */
+/**
+ * Applies the entries that follow the store's consistent index as a dry run, and throws if a member could not apply
+ * them. All changes are rolled back, and afterwards the store can only be closed.
+ */
 export function rehearse(store: MvccStore, entries: readonly Entry[], config: MemberConfig): void {
   applierOf(store, config).rehearse(entries);
 }
@@ -51,10 +57,13 @@ export class Replay implements AsyncDisposable {
     this.#applier = applierOf(store, defaultMemberConfig);
   }
 
-  /** Owns the backend from now on. MvccError `corrupt` for what is damaged in it. */
+  /**
+   * Opens a store for replay, and takes ownership of the backend. Throws MvccError `corrupt` if the store is damaged.
+   */
   static async open(backend: Backend): Promise<Replay> {
     const store = await MvccStore.open(backend);
-    // A database of etcd does not say whether revision times were recorded, and entries may record more.
+    // Raise the data format in advance. A backup in etcd's database format does not say whether revision times were
+    // enabled, and the replayed entries may record some.
     const txn = store.begin();
     if (store.format < usersFormat) store.raiseFormat(usersFormat);
     txn.end();
@@ -62,15 +71,16 @@ export class Replay implements AsyncDisposable {
   }
 
   /**
-   * Applies what the store does not have yet of these entries, which follow it, until it has `revision`; true when it has. In long turns.
-   * MemberError `unsupported_data`.
+   * Applies those of the given consecutive entries that the store has not applied yet, and stops when the store reaches
+   * `revision`. Returns whether it has reached that revision. This blocks the event loop until it is done. Throws
+   * MemberError `unsupported_data` for an entry that cannot be applied.
    */
   apply(entries: readonly Entry[], revision: number = Infinity): boolean {
     const fresh = entries.filter(({ index }) => index > this.store.consistentIndex.index);
     for (let at = 0; at < fresh.length;) {
       const missing = revision - this.store.revision;
       if (missing <= 0) break;
-      // An entry makes one revision at most, so this many do not go beyond it.
+      // An entry creates at most one revision, so a batch of this size cannot overshoot the target revision.
       const count = Math.min(missing, BATCH_ENTRIES_MAX);
       this.#applier.apply(fresh.slice(at, at + count));
       at += count;

@@ -1,54 +1,86 @@
 /**
- * A member out of a backup: its data directory as if it had founded a cluster whose first state is the backup (etcd v3.7.1
- * etcdutl/snapshot/v3_snapshot.go). Run for each founder with the same backup and the same cluster; they then agree from the first entry on.
+ * Creates a member's data directory from a backup, as if the member had founded a new cluster whose initial state is
+ * the backup (etcd v3.7.1 etcdutl/snapshot/v3_snapshot.go). Run it for each founding member with the same backup and
+ * the same cluster settings, so that all start from the same state.
  */
-import { SqliteBackend, type KvHashBuilder } from '@kv/mvcc';
+import { SqliteBackend, type Backend, type KvHashBuilder } from '@kv/mvcc';
 import { readDatabase, type ByteSource, type Row } from '@kv/snapshot';
-import { nodeFileSystem, saveSnapshotFile, Wal } from '@kv/wal';
+import { nodeFileSystem, saveSnapshotFile, Wal, type FileSystem, type WalOptions } from '@kv/wal';
+import { MemberError } from '../ports/errors.js';
 import { hexOf } from '../ports/int64.js';
 import { utf8 } from '../ports/buffer.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import { memberToJson, type MemberRecord } from '../ports/member-record.js';
+import { switchableFeatures } from '../requests/features.js';
+import { FEATURES } from '../requests/features/list.js';
 import { confStateOf, confStateToJson } from '../state/conf-state.js';
 import { dataDirOf } from './data-dir.js';
 import { encodeIdentity, foundingOf, type FounderConfig, type Identity } from './founding.js';
 import { recordPlace } from './log-place.js';
+import { featuresOf } from './store-features.js';
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 export interface RestoreOptions {
-  /** `dataDir` and `walDir` hold nothing yet. */
+  /** The settings of the new member. Its `dataDir` and `walDir` must not contain anything yet. */
   readonly config: FounderConfig & Pick<MemberConfig, 'dataDir' | 'walDir'>;
-  /** Where the log will be moved afterwards, if that is not `member/wal`. Default: it stays in `walDir`. */
+  /**
+   * The directory that the WAL will be in when the member starts, if the caller moves it after the restore. By default
+   * it stays in `walDir`.
+   */
   readonly finalWalDir?: string | undefined;
-  /** Revisions that are skipped, so that none that was given since the backup gets another meaning. Default 0. */
+  /**
+   * The number of revisions to skip, so that revisions that clients saw after the backup was taken are not reused for
+   * other changes. Default 0.
+   */
   readonly bumpRevision?: number;
-  /** Has the KV hash of the new store afterwards. */
+  /** If given, the restore feeds this builder, so that afterwards it holds the KV hash of the restored store. */
   readonly hash?: KvHashBuilder;
-  /** Waited for once the database is read, and before there is a log, without which nothing takes the result for a member. */
+  /**
+   * Called and awaited after the database has been read and before the WAL is created. If it rejects, the directory has
+   * no WAL and so cannot be started as a member.
+   */
   readonly whenRead?: () => Promise<void>;
   /** Called for each member of the new cluster. */
   readonly onMember?: (member: MemberRecord, identity: Identity) => void;
 }
 
 /**
- * Durable when it resolves; what is left after a failure is to be removed. `database`: one of etcd. MemberError `config_mismatch`, BoltError,
- * MvccError, WalError. In long turns: for commands.
+ * Restores a member from `database`, a backup in etcd's database format. The data directory is durable when the promise
+ * resolves. After a failure, the caller must remove what was written.
+ *
+ * This blocks the event loop for long periods, so it is meant for command-line tools. Throws MemberError
+ * `config_mismatch` or `unsupported_data`, BoltError, MvccError or WalError.
  */
-export async function restoreMember(
+export function restoreMember(database: ByteSource, options: RestoreOptions): Promise<void> {
+  const openBackend = (path: string): Promise<Backend> =>
+    SqliteBackend.open(path, { isDraft: true });
+  return restoreOn({ fileSystem: nodeFileSystem, openBackend }, database, options);
+}
+
+interface RestorePorts extends Pick<WalOptions, 'segmentBytes'> {
+  readonly fileSystem: FileSystem;
+  /** Creates the empty store at this path. */
+  readonly openBackend: (path: string) => Promise<Backend>;
+}
+
+/** Like `restoreMember`, on any file system and backend, such as those of the simulator. */
+export async function restoreOn(
+  { openBackend, ...walOptions }: RestorePorts,
   database: ByteSource,
   { config, finalWalDir, bumpRevision = 0, hash, whenRead, onMember }: RestoreOptions,
 ): Promise<void> {
+  const { fileSystem } = walOptions;
   const founding = foundingOf(config);
   const { founders, entries, hardState } = founding;
   const dirs = dataDirOf(config.dataDir, config.walDir);
   for (const directory of [dirs.memberDir, dirs.snapDir, dirs.walDir]) {
-    nodeFileSystem.makeDirectory(directory);
+    fileSystem.makeDirectory(directory);
   }
   for (const member of founders) onMember?.(member, founding);
   const last = { index: hardState.commit, term: hardState.term };
   const confState = confStateOf(founders);
-  const backend = await SqliteBackend.open(dirs.databasePath, { isDraft: true });
+  const backend = await openBackend(dirs.databasePath);
   try {
     await readDatabase(
       database,
@@ -60,24 +92,40 @@ export async function restoreMember(
         term: last.term,
         bumpRevision,
         isStartingState: true,
+        keepsTables: true,
+        omittedTables: switchableFeatures.flatMap(
+          ({ tablesNotRestored = [] }) => tablesNotRestored,
+        ),
       },
       hash,
     );
+    refuseUnknownFeatures(backend);
   } finally {
     await backend.close();
   }
   await whenRead?.();
-  const wal = await Wal.create(dirs.walDir, encodeIdentity(founding));
+  const wal = await Wal.create(dirs.walDir, encodeIdentity(founding), walOptions);
   try {
     wal.append({ entries, hardState });
     await wal.sync();
     const meta = { ...last, confState };
-    await saveSnapshotFile(dirs.snapDir, { meta, data: NO_BYTES });
+    await saveSnapshotFile(dirs.snapDir, { meta, data: NO_BYTES }, fileSystem);
     await wal.saveSnapshot(meta);
   } finally {
     await wal.close();
   }
-  await recordPlace(nodeFileSystem, { ...dirs, walDir: finalWalDir ?? dirs.walDir });
+  await recordPlace(fileSystem, { ...dirs, walDir: finalWalDir ?? dirs.walDir });
+}
+
+/** The restored member would refuse to start, and the operator would learn that only after all members have been restored. */
+function refuseUnknownFeatures(store: Backend): void {
+  const known = new Set(FEATURES.map(({ name }) => name));
+  const unknown = featuresOf(store).enabled.filter((name) => !known.has(name));
+  if (unknown.length === 0) return;
+  throw new MemberError(
+    'unsupported_data',
+    `the backup uses the feature ${unknown.join(', ')}, which this release does not know: restore it with the release that wrote it`,
+  );
 }
 
 const rowOf = (member: MemberRecord): Row => [utf8(hexOf(member.id)), utf8(memberToJson(member))];

@@ -1,4 +1,7 @@
-/** Whether two lists of URLs mean the same addresses: as written, else with their hosts resolved (etcd v3.7.1 pkg/netutil). */
+/**
+ * Checks whether two lists of URLs denote the same addresses, first as written and then with their host names resolved
+ * (etcd v3.7.1 pkg/netutil).
+ */
 import { isIP, isIPv6 } from 'node:net';
 import type { Clock } from '../ports/clock.js';
 import { errorOf } from '../ports/errors.js';
@@ -11,11 +14,14 @@ export interface ResolvingPorts {
   readonly logger: Logger;
 }
 
-/** A name that can not be resolved is tried again after this long, and given up after the other. */
+/** A host name that cannot be resolved is retried every `RETRY_MS`, for at most `RESOLVE_MS_MAX`. */
 const RETRY_MS = 1000;
 const RESOLVE_MS_MAX = 30_000;
 
-/** Undefined when they are the same; else why not, in etcd's words. */
+/**
+ * Returns undefined if the two URL lists denote the same addresses. Otherwise returns the difference, in etcd's
+ * wording.
+ */
 export async function findDifference(
   a: readonly string[],
   b: readonly string[],
@@ -49,7 +55,7 @@ function pairsThatDiffer(
 const quoted = (urls: readonly string[]): string =>
   urls.map((url) => JSON.stringify(url)).join(' ');
 
-/** One of the ways to write the same address and port: `[0::1]:02380` is `[::1]:2380`. */
+/** Normalizes the spelling of a URL's IP address and port. For example, `[0::1]:02380` becomes `[::1]:2380`. */
 function withPlainAddress(url: string): string {
   const [, head = '', host = '', port = ''] = /^(https?:\/\/)(.*):(\d+)$/i.exec(url) ?? [];
   if (head === '') return url;
@@ -65,7 +71,10 @@ function plainHost(host: string): string {
   return words.flatMap((word) => [word >> 8, word & 0xff]).join('.');
 }
 
-/** The URL with an address in the place of its host; as it is for localhost, for addresses, and for sockets. */
+/**
+ * Replaces the host name in a URL with its IP address. URLs for localhost, for IP addresses and for Unix sockets are
+ * returned unchanged.
+ */
 async function resolveUrl(url: string, deadlineMs: number, ports: ResolvingPorts): Promise<string> {
   const host = /^https?:\/\/(?:[^/@]*@)?([^/:[\]]+):\d+/i.exec(url)?.[1];
   if (host === undefined || host === 'localhost' || isIP(host) !== 0) return url;

@@ -1,6 +1,9 @@
 /**
- * Opens what a member has on disk, in the order that keeps a second process out: the store first (which is locked), then the log (its
- * folder is locked, too, for it may be another member's). Says what both together mean. A new member writes its first entries here.
+ * Opens a member's store and WAL, completes any interrupted operation, and checks that the two are consistent. For a
+ * new member, it also creates the WAL with its first entries.
+ *
+ * The store is opened first, and its lock keeps a second process out of the data directory. The WAL directory has a
+ * lock of its own, because `--wal-dir` could name the directory of another member.
  */
 import { join } from 'node:path';
 import { defaultMvccLimits, MvccStore, type Backend } from '@kv/mvcc';
@@ -40,18 +43,24 @@ export interface StoragePorts {
   readonly logger: Logger;
   readonly walSegmentBytes: number;
   readonly commitBatchesMax: number;
-  /** Its size shows how much memory the process has. A small process has a smaller cache. */
+  /**
+   * The memory budget for client requests, used as a measure of how much memory the process has. A small process gets a
+   * smaller record cache.
+   */
   readonly budget: { readonly limitBytes: number };
-  /** Keeps other members away from the folder of the log. */
+  /** Locks the WAL directory against use by other members. */
   lockLog(directory: string): Lock;
-  /** Opens the database; refuses when another process has it. */
+  /** Opens the database file. Fails if another process has it open. */
   openBackend(path: string): Backend | Promise<Backend>;
-  /** Opens the copy of another member's store, beside the open store. */
+  /** Opens a snapshot database that was received from another member, while this member's own store stays open. */
   openImage(path: string): Backend | Promise<Backend>;
 }
 
-/** How far the log was when it was opened. Its entries are in `log` alone: here they would stay in memory for good. */
-export interface RecoveredPlace extends Pick<Recovered, 'hardState' | 'snapshot'> {
+/**
+ * A summary of the WAL as it was recovered at startup. The entries themselves are only in `Storage.log`, because a
+ * reference here would keep them in memory for the life of the process.
+ */
+export interface RecoveredSummary extends Pick<Recovered, 'hardState' | 'snapshot'> {
   readonly entriesCount: number;
 }
 
@@ -60,22 +69,31 @@ export interface Storage {
   readonly identity: Identity;
   readonly store: MvccStore;
   readonly wal: Wal;
-  /** To be released once `wal` is closed. */
+  /** The lock on the WAL directory. Release it after `wal` has been closed. */
   readonly logLock: Lock;
   readonly log: StableLog;
-  readonly recovered: RecoveredPlace;
-  /** Of a member that joins a cluster: the other members, until the log says who they are. Else empty. */
+  readonly recovered: RecoveredSummary;
+  /**
+   * For a member that is joining a cluster, the other members that it learned of during bootstrap. They are its peers
+   * until it has read the membership from the log. Empty in all other cases.
+   */
   readonly introduced: readonly MemberRecord[];
 }
 
-/** The log, and what was known besides when it was made. */
+/**
+ * An opened WAL with its recovered contents and, for a member that is joining, the peers that it learned of during
+ * bootstrap.
+ */
 interface OpenedLog {
   readonly wal: Wal;
   readonly recovered: Recovered;
   readonly introduced: readonly MemberRecord[];
 }
 
-/** Throws MemberError, WalError or MvccError; what was opened is closed again. */
+/**
+ * Opens the store and the WAL of a member. Throws MemberError, WalError or MvccError, after closing whatever it had
+ * opened.
+ */
 export async function openStorage(config: MemberConfig, ports: StoragePorts): Promise<Storage> {
   const dirs = dataDirOf(config.dataDir, config.walDir);
   for (const directory of [dirs.memberDir, dirs.snapDir]) ports.fileSystem.makeDirectory(directory);
@@ -91,23 +109,23 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
   });
   let logLock = noLock;
   try {
-    // Not before: a data directory whose store is refused stays as it is.
+    // Create the WAL directory only now, so that a data directory whose store is refused is left unchanged.
     ports.fileSystem.makeDirectory(dirs.walDir);
     logLock = ports.lockLog(dirs.walDir);
     const { wal, recovered: found, introduced } = await openLog(config, dirs, store, ports);
     try {
       await finishInstall(dirs, store, found, ports);
-      checkTogether(store, wal, found);
+      checkStoreMatchesLog(store, wal, found);
       const identity = decodeIdentity(found.metadata);
       const start = logStartOf(found, dirs.snapDir, ports.fileSystem);
       const stored = repairMembership(store, start, ports.logger);
       const recovered = config.forceNewCluster
-        ? await goOnAlone(identity, found, store, stored, wal, ports)
+        ? await continueAlone(identity, found, store, stored, wal, ports)
         : found;
       const log = StableLog.fromRecovered(recovered, confStateOf(stored.members()));
       const { hardState, snapshot, entries } = recovered;
-      const place = { hardState, snapshot, entriesCount: entries.length };
-      return { dirs, identity, store, wal, logLock, log, recovered: place, introduced };
+      const summary = { hardState, snapshot, entriesCount: entries.length };
+      return { dirs, identity, store, wal, logLock, log, recovered: summary, introduced };
     } catch (error) {
       await wal.close();
       throw error;
@@ -120,8 +138,9 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
 }
 
 /**
- * A crash may have come after the log began to start from a snapshot of another member, and before the copy of its store took the
- * place of ours: it does so now. Copies that the log knows nothing of are removed.
+ * Completes the installation of a snapshot that a crash interrupted. If the WAL already starts at a snapshot from the
+ * leader, but the received database has not replaced the store yet, it does so now. Received databases that the WAL
+ * does not refer to are removed.
  */
 async function finishInstall(
   { snapDir }: DataDir,
@@ -138,7 +157,7 @@ async function finishInstall(
   removeReceived(fileSystem, snapDir, index);
   const path = join(snapDir, name);
   await store.install(await store.prepare(path, await ports.openImage(path)));
-  logger.log('info', 'finished installing a snapshot of another member', {
+  logger.log('info', 'finished installing a snapshot from another member', {
     'snapshot-index': index,
     revision: store.revision,
   });
@@ -156,6 +175,16 @@ async function openLog(
   if (!logExists(dirs.walDir, fileSystem)) {
     checkNoLogIsLost(dirs, store, fileSystem);
     introduced = await createLog(config, dirs, ports, options);
+    // Scripts pass the flag at every start, so it is no error. During a recovery, however, it means that the path is wrong.
+    if (config.forceNewCluster) {
+      logger.log(
+        'warn',
+        '--force-new-cluster found no data, so this member founds a new, empty cluster',
+        {
+          'data-dir': config.dataDir,
+        },
+      );
+    }
   }
   await recordPlace(fileSystem, dirs);
   const { snapshots, rejected } = await loadSnapshots(dirs.snapDir, fileSystem);
@@ -165,12 +194,16 @@ async function openLog(
   const opened = await Wal.open(dirs.walDir, { ...options, snapshots });
   const { repair, entries, snapshot, metadata } = opened.recovered;
   if (repair !== undefined) {
-    logger.log('warn', 'cut off a torn end of the log: nothing in it had been acknowledged', {
-      path: repair.file,
-      offset: repair.offset,
-      reason: repair.reason,
-      copy: repair.copy,
-    });
+    logger.log(
+      'warn',
+      'truncated a torn write at the WAL tail: nothing in it had been acknowledged',
+      {
+        path: repair.file,
+        offset: repair.offset,
+        reason: repair.reason,
+        copy: repair.copy,
+      },
+    );
   }
   const founding =
     entries.length > 0 || snapshot.index > 0
@@ -183,7 +216,10 @@ async function openLog(
   return { ...(await Wal.open(dirs.walDir, { ...options, snapshots })), introduced };
 }
 
-/** A crash came between the creation of a founder's log and its first entries; or a member has joined and got no entry yet. */
+/**
+ * Returns the founding entries that an empty WAL should contain, if a crash came between creating a founder's WAL and
+ * writing them. Returns undefined for a joining member, whose WAL is empty until a leader sends it entries.
+ */
 function interruptedFounding(config: MemberConfig, identity: Identity): Founding | undefined {
   if (config.initialClusterState === 'existing') return undefined;
   const founding = foundingOf(config);
@@ -193,8 +229,9 @@ function interruptedFounding(config: MemberConfig, identity: Identity): Founding
 }
 
 /**
- * A member that has had a log must not begin another: what it has acknowledged is in the first. Most often that is still where the last
- * start had it, and a flag has changed.
+ * Throws if this member has had a WAL before but the configured directory has none. Starting a new WAL would lose the
+ * votes and entries that the member has acknowledged. Usually the old WAL still exists, and only the `--wal-dir` flag
+ * has changed.
  */
 function checkNoLogIsLost(dirs: DataDir, store: MvccStore, fileSystem: FileSystem): void {
   const { walDir, memberDir } = dirs;
@@ -213,12 +250,15 @@ function checkNoLogIsLost(dirs: DataDir, store: MvccStore, fileSystem: FileSyste
       : `the last start had it in ${recorded}, where there is none either`;
   throw new MemberError(
     'damaged_data',
-    `${memberDir} belongs to a member that had a log, but there is no log in ${walDir}: ${last}. Else put the log back, or restore a ` +
-      'backup; with another --data-dir a new member begins',
+    `${memberDir} belongs to a member that had a log, but there is no log in ${walDir}: ${last}. Otherwise put the log back, or restore a ` +
+      'backup; to start a new member, use another --data-dir',
   );
 }
 
-/** Returns the members that a member that joins was told of. */
+/**
+ * Bootstraps a new member and creates its WAL. Returns the other members if it is joining a cluster, and an empty list
+ * if it is founding one.
+ */
 async function createLog(
   config: MemberConfig,
   dirs: DataDir,
@@ -237,8 +277,11 @@ async function createLog(
   return beginning.type === 'joining' ? beginning.joining.others : [];
 }
 
-/** The log of a member that goes on without the others; durable. */
-async function goOnAlone(
+/**
+ * Implements `--force-new-cluster`: appends and syncs the entries that remove all other members, and returns the
+ * resulting log.
+ */
+async function continueAlone(
   identity: Identity,
   recovered: Recovered,
   store: MvccStore,
@@ -258,17 +301,36 @@ async function goOnAlone(
     'wal-commit-index': recovered.hardState?.commit ?? 0,
     'commit-index': forced.hardState.commit,
   });
+  const others = members.filter(({ id }) => id !== identity.memberId);
+  if (others.length > 0) {
+    logger.log('warn', '--force-new-cluster removes the other members', {
+      members: others.map(({ id, name }) => `${hexOf(id)} ${name}`.trimEnd()),
+      hint: 'remove the flag before the next start, or that start removes every member that you add',
+    });
+  }
   return forced.recovered;
 }
 
-/** The store may be behind the log, never ahead of it; and the log must reach back to where the store is. */
-function checkTogether(store: MvccStore, wal: Wal, recovered: Recovered): void {
+/**
+ * Checks that replaying the WAL can bring the store up to date. The store's consistent index must lie between the WAL's
+ * snapshot and its last entry. Otherwise entries are missing, and the member must not start.
+ */
+function checkStoreMatchesLog(store: MvccStore, wal: Wal, recovered: Recovered): void {
   const { index } = store.consistentIndex;
   if (index > wal.lastIndex) {
     throw new MemberError(
       'damaged_data',
       `the store holds the effects of entry ${index}, but the log ends at ${wal.lastIndex}: acknowledged entries ` +
         'are missing from the log. Restore a backup, or rebuild this member from the others',
+    );
+  }
+  // A log that begins at the first entry does not prove that it can rebuild an empty store. After a restore, the first entries only list
+  // the members, and all data came with the store.
+  if (index === 0 && recovered.laterSnapshotIndex !== undefined) {
+    throw new MemberError(
+      'damaged_data',
+      `the store is missing or empty, but the log records a snapshot of it at entry ${recovered.laterSnapshotIndex}. Put the folder ` +
+        'member/snap back, restore a backup, or rebuild this member from the others',
     );
   }
   if (index < recovered.snapshot.index) {

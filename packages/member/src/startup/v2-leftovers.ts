@@ -1,4 +1,7 @@
-/** What etcd 3.5 leaves of its v2 API in a data directory: keys that a takeover would lose, and entries on which etcd 3.7 panics. */
+/**
+ * Handles what etcd 3.5's v2 API leaves in a data directory: v2 keys, which a takeover would lose, and v2 log entries,
+ * on which etcd 3.7 panics.
+ */
 import type { StoreContents } from '@kv/mvcc';
 import { toIndex, toTerm, type Entry } from '@kv/raft';
 import { loadSnapshots, readLog, Wal } from '@kv/wal';
@@ -13,7 +16,10 @@ import type { DataDir } from './data-dir.js';
 import type { LogStart } from './log-start.js';
 import { shortVersion } from './version-text.js';
 
-/** A cluster keeps such a version for as long as it has a member that writes v2 entries. 3.0 only means that it has not decided yet. */
+/**
+ * Matches the cluster versions 3.1 to 3.5, which mean that some member may still write v2 entries. Version 3.0 is
+ * excluded, because it only means that the cluster has not decided on a version yet.
+ */
 const VERSION_WITH_V2 = /^3\.[1-5]\./;
 
 /** Throws MemberError `unsupported_data` if applications have written through the v2 API. etcd 3.6 refuses such a directory too. */
@@ -30,10 +36,11 @@ export function assertNoV2Keys({ snapshot, entries }: LogStart): void {
 }
 
 /**
- * Prepares a copy of a member's log for etcd 3.7, which panics on a v2 entry even if its database has applied it. etcd reads the log from
- * the last snapshot record on, so a record at the store's consistent index hides such entries.
+ * Prepares a copy of a member's WAL for etcd 3.7, which panics on a v2 entry even if its database has already applied
+ * it. etcd reads the WAL from the last snapshot record on, so adding a record at the store's consistent index hides
+ * such entries.
  *
- * Throws MemberError `unsupported_data` if etcd 3.7 could still meet one.
+ * Throws MemberError `unsupported_data` if etcd 3.7 could still encounter a v2 entry.
  */
 export async function hideV2Entries(
   { snapDir, walDir }: Pick<DataDir, 'snapDir' | 'walDir'>,
@@ -62,7 +69,8 @@ export async function hideV2Entries(
   }
   const { wal } = await Wal.open(walDir, { snapshots });
   try {
-    // etcd ignores a snapshot record above the commit index, and a raised commit index alone is not always written.
+    // etcd ignores a snapshot record that is above the commit index. The commit index in the WAL can lag behind the
+    // store, so raise it first.
     if (hardState.commit < index)
       wal.append({ entries: [], hardState: { ...hardState, commit: index } });
     const term = toTerm(contents.position.term);

@@ -1,27 +1,42 @@
-/** Versions as text: `3.7.0` for a cluster, `3.7` for people, and what people may write. */
+/**
+ * Parses, formats and compares cluster versions. A cluster stores its version as `3.7.0`, and messages show it as
+ * `3.7`.
+ */
 
-/** What may follow a full version and is not looked at: a pre-release, metadata. */
+/**
+ * Matches `major.minor` or a full semantic version. The patch number, pre-release and build metadata are accepted but
+ * ignored.
+ */
 const VERSION = /^(\d+)\.(\d+)(?:\.\d+(?:-[0-9A-Za-z.-]+)?(?:\+[0-9A-Za-z.-]+)?)?$/;
 
-/** `3.6` and `3.6.9` give `3.6.0`; undefined for what is no version (observed 14). */
+/**
+ * Normalizes a version to a cluster version: both `3.6` and `3.6.9` give `3.6.0`. Returns undefined if the text is not
+ * a version.
+ */
 export function parseClusterVersion(text: string): string | undefined {
   const [, major, minor] = VERSION.exec(text) ?? [];
   if (major === undefined || minor === undefined) return undefined;
   return `${Number(major)}.${Number(minor)}.0`;
 }
 
-/** The only version that a cluster may be lowered to: `3.6.0` for `3.7.0`. */
+/**
+ * Returns the only version that a cluster may be downgraded to, which is the previous minor version: `3.6.0` for
+ * `3.7.0`.
+ */
 export function downgradeTargetOf(clusterVersion: string): string {
   const [major, minor] = numbersOf(clusterVersion);
   return `${major}.${minor - 1}.0`;
 }
 
-/** `3.7` for `3.7.0`. */
+/** Drops the patch number from a version, so that `3.7.0` becomes `3.7`. */
 export function shortVersion(clusterVersion: string): string {
   return clusterVersion.split('.').slice(0, 2).join('.');
 }
 
-/** `3.6.0` is below `3.7.0`; the major version never changes by itself. */
+/**
+ * Returns whether `version` has the same major version as `other` and a lower minor version. Different major versions
+ * give false, because a cluster never changes its major version automatically.
+ */
 export function isBelow(version: string, other: string): boolean {
   const [major, minor] = numbersOf(version);
   const [otherMajor, otherMinor] = numbersOf(other);

@@ -1,6 +1,6 @@
 /**
- * Whether this version may join a running cluster: at least one member says which version the cluster has, and none says one
- * that is too low or too high (etcd v3.7.1 etcdserver/cluster_util.go `isCompatibleWithCluster`).
+ * Checks whether this release may join a running cluster. At least one member must report the cluster version, and no
+ * member may report one that is too low or too high (etcd v3.7.1 etcdserver/cluster_util.go `isCompatibleWithCluster`).
  */
 import { errorOf } from '../ports/errors.js';
 import type { Logger } from '../ports/logger.js';
@@ -39,7 +39,10 @@ export async function isCompatible(
   return known.length > 0 && outside === undefined;
 }
 
-/** During a downgrade to this version the cluster is still one minor version higher. */
+/**
+ * Returns the lowest and the highest cluster version that this release may join. During a downgrade to this release,
+ * the cluster version is still one minor version higher.
+ */
 function windowOf(isDowngrading: boolean): readonly [MajorMinor, MajorMinor] {
   const [major, minor] = majorMinorOf(FEATURE_VERSION) ?? LOWEST;
   const next: MajorMinor = [major, minor + 1];
@@ -47,8 +50,9 @@ function windowOf(isDowngrading: boolean): readonly [MajorMinor, MajorMinor] {
 }
 
 /**
- * As the first member says that knows; false when none does. They are asked at the same time: who has no quorum, perhaps until this
- * member has joined, knows nothing for as long as it may take.
+ * Returns whether a downgrade is enabled, according to the first member that can tell, or false if none can. The
+ * members are asked in parallel. A member without a quorum blocks until the timeout, and the quorum may depend on this
+ * member joining.
  */
 async function isDowngrading(
   others: readonly MemberRecord[],
@@ -63,7 +67,10 @@ async function isDowngrading(
   return Promise.any(answers).catch(() => false);
 }
 
-/** The body of the first of a member's addresses that answers; undefined when none does. */
+/**
+ * Sends a GET to each of a member's peer URLs until one succeeds, and returns the response body. Returns undefined if
+ * all fail.
+ */
 async function ask(
   { peerUrls }: MemberRecord,
   path: string,

@@ -1,4 +1,7 @@
-/** The alarms in force: pairs of member and type, replicated, kept in bucket `alarm` until they are deactivated. */
+/**
+ * Tracks the active alarms. An alarm is a pair of a member id and a type. Alarms are replicated state, and stay in the
+ * `alarm` bucket until they are deactivated.
+ */
 import { AlarmMember } from '@kv/proto';
 import type { BucketReader, BucketWriter } from '@kv/mvcc';
 import type { MemberId } from '../ports/ids.js';
@@ -14,12 +17,21 @@ import { alarmOfWire, wireAlarmOf } from '../requests/state-codec.js';
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 export class Alarms {
-  /** Whether any is in force that forbids something. A field, as it is looked at for every entry. */
+  /**
+   * Whether a NOSPACE or CORRUPT alarm is active. This is cached in a field because the applier checks it for every
+   * entry.
+   */
   isAny = false;
-  /** By type, then member: what guards ask is whether a type is in force. */
+  /**
+   * The members that have each alarm. The map is keyed by alarm type because the guards ask whether a type is active on
+   * any member.
+   */
   readonly #members = new Map<StoredAlarmType, Set<MemberId>>();
 
-  /** Replaces everything by what is stored. The value of a row is empty; its key is an encoded `AlarmMember`. */
+  /**
+   * Replaces the alarms in memory with the stored ones. Each row has an encoded `AlarmMember` as its key and an empty
+   * value.
+   */
   load(bucket: BucketReader): void {
     this.#members.clear();
     for (const [key] of bucket.entries()) {
@@ -41,7 +53,9 @@ export class Alarms {
     );
   }
 
-  /** Those that mean something. */
+  /**
+   * Returns the active NOSPACE and CORRUPT alarms. Alarms of unknown types are left out, because they have no effect.
+   */
   known(): readonly Alarm[] {
     const types: readonly AlarmType[] = ['nospace', 'corrupt'];
     return types.flatMap((type) =>
@@ -49,7 +63,10 @@ export class Alarms {
     );
   }
 
-  /** Executes the command and returns the alarms concerned: all asked for, the one set, the one removed, or none. */
+  /**
+   * Executes an alarm command and returns the alarms for the response: the matching alarms for `get`, the alarm itself
+   * for `activate`, and the removed alarm, if it was active, for `deactivate`.
+   */
   apply(command: AlarmCommand, bucket: () => BucketWriter): readonly StoredAlarm[] {
     const { action, memberId, alarm } = command;
     if (action === 'get') return this.list(alarm);

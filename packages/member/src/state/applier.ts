@@ -1,12 +1,20 @@
 /**
- * Applies committed entries, in order, each exactly once: the only writer of the store and of all replicated state.
+ * Applies committed Raft entries to the store and the other replicated state, in order and exactly once. No other code
+ * changes that state while the member runs.
  *
- * A batch is one transaction of the store, which also holds the index and term of its last entry (invariant I2); the store may
- * commit several at once, and lose them at once: the log has them all. Outcomes are handed out only after the transaction has ended (I1). Given the same state and entries, every member does the
- * same (I3): no clock, no randomness, no configuration is looked at. The one exception is etcd's: whether the store is over its
- * quota changes the answer, but never what is done.
+ * Each batch of entries is one store transaction, which also records the index and term of the batch's last entry, the
+ * consistent index (invariant I2). After a crash the store therefore holds the effects of exactly the entries up to
+ * that index. The store may group several batches into one commit and lose them together. That is safe, because the WAL
+ * still has the entries and they are applied again. Outcomes are returned only after the transaction has ended (I1), so
+ * no client sees a change that is then rolled back.
  *
- * An entry that may take long is a batch of its own and is applied in steps. Where the steps end has no effect on what it does.
+ * All members must compute the same state from the same entries (I3), so the applier uses no clock and no randomness.
+ * The size of the store differs between members, so exceeding the quota changes only the response, never the state, as
+ * in etcd. Two settings do reach the state and must be equal on all members: the limit on learners, and the minimum
+ * lease TTL, which is derived from the election timeout.
+ *
+ * An entry that may take long forms a batch of its own and is applied in steps. The result does not depend on where the
+ * steps end.
  */
 import type { AuthOperation, AuthState } from '@kv/auth';
 import type { Lessor } from '@kv/lease';
@@ -27,11 +35,24 @@ import { bufferOver, utf8 } from '../ports/buffer.js';
 import type { Alarms } from './alarms.js';
 import { applyAuth, applyAuthenticate } from './auth.js';
 import type { ApplyObserver } from './apply-observer.js';
-import type { AuthCommand, AuthenticateCommand, Command, PutCommand } from '../requests/command.js';
-import { decodeCommand, ownSequence } from '../requests/entry-codec.js';
+import type {
+  AuthCommand,
+  AuthenticateCommand,
+  Command,
+  KeyedWriteCommand,
+  PutCommand,
+} from '../requests/command.js';
+import { callerOf, decodeCommand, ownSequence } from '../requests/entry-codec.js';
 import { usersAndRoles } from '../requests/features.js';
-import { applyFeatureCommand, raiseFormat, type FeatureEffect } from './features.js';
+import {
+  applyFeatureCommand,
+  ignoreCommand,
+  raiseFormat,
+  type FeatureEffect,
+  type FeatureScope,
+} from './features.js';
 import { guard } from './guards.js';
+import { notExecuted, type KeptResults } from './kept-results.js';
 import { checkPut, executeDeleteRange, executePut, type KvState } from './kv.js';
 import {
   applyLeaseCheckpoint,
@@ -40,18 +61,20 @@ import {
   endLease,
   followLeases,
 } from './lease.js';
-import { done, rejected, type Login, type Outcome } from '../requests/outcome.js';
+import { DONE, rejected, type Login, type Outcome } from '../requests/outcome.js';
 import type { Quota } from './quota.js';
-import { mayTakeLong, type OpenEndedCommand } from './short-commands.js';
+import { lacksPairs, loadPairs } from './result-pairs.js';
+import { mayTakeLong, mayTakeLongWithKey, type OpenEndedCommand } from './short-commands.js';
 import { executeTxn, planTxn, type TxnPlan } from './txn.js';
 
-/** Everything replicated that an entry can change. */
+/** All the replicated state that a log entry can change. */
 export interface ReplicatedState {
   readonly store: MvccStore;
   readonly lessor: Lessor;
   readonly alarms: Alarms;
   readonly auth: AuthState;
   readonly membership: Membership;
+  readonly results: KeptResults;
 }
 
 export interface ApplierPorts {
@@ -59,54 +82,63 @@ export interface ApplierPorts {
   readonly pending: Pending;
   readonly quota: Quota;
   readonly observer: ApplyObserver;
-  /** Tells Raft of a change of configuration as it is applied. */
+  /** Passes a configuration change to Raft when its entry is applied, and returns the resulting configuration. */
   readonly applyConfChange: (change: ConfChange) => ConfState;
 }
 
-/** What a batch did, in order; to be told once its transaction has ended. */
+/**
+ * The results of applying a batch of entries, in log order. They may be acted on because the batch's transaction has
+ * ended.
+ */
 export interface AppliedBatch {
-  /** Requests that changed keys: one for each new revision, ascending. */
+  /** The requests that changed keys: one element for each new revision, in ascending order. */
   readonly changes: readonly RequestResult[];
-  readonly answers: readonly Answer[];
-  /** Executed while the store was over its quota: the alarm is raised before their callers hear of it. */
-  readonly overQuota: readonly Answer[];
+  readonly answers: readonly ProposalOutcome[];
+  /**
+   * The proposals that were executed while the store was over its quota. The NOSPACE alarm is raised before their
+   * clients get the error.
+   */
+  readonly overQuota: readonly ProposalOutcome[];
   readonly last: { readonly index: LogIndex; readonly term: Term };
-  /** What is not of the store and happens after a batch. */
+  /** The side effects outside the store, which the member carries out after the batch. */
   readonly effects: readonly Effect[];
 }
 
-/** How far {@link Applier.applySome} got. */
+/** The result of {@link Applier.applySome}: which entries it applied, and where to continue. */
 export interface AppliedPart {
-  /** Undefined if it applied no entry. */
+  /** The batch that was applied, or undefined if no entry was applied. */
   readonly batch: AppliedBatch | undefined;
-  /** The position of the first entry that it did not get past. */
+  /** The array position of the first entry that has not been applied yet. */
   readonly next: number;
-  /** Set if that entry may take long. These steps apply it, and nothing else may be applied before they end. */
+  /**
+   * Set if the entry at `next` may take several event-loop iterations. Running these steps applies that entry, and no
+   * other entry may be applied until they finish.
+   */
   readonly long: Steps<AppliedBatch> | undefined;
 }
 
-/** The outcome of an entry that somebody here waits for. */
-export interface Answer {
+/** The outcome of an entry that this member proposed and that a caller is still waiting for. */
+export interface ProposalOutcome {
   readonly proposal: Proposal;
   readonly outcome: Outcome;
 }
 
 export type Effect =
-  /** The first entry of a leader's term. */
+  /** The empty entry that a new leader appends at the start of its term was applied. */
   | { readonly type: 'termBegan'; readonly term: Term }
   | { readonly type: 'compacted' }
-  /** Leases were granted, or their remaining times recorded. */
+  /** A lease was granted, or the remaining TTLs of leases were checkpointed. */
   | { readonly type: 'leasesChanged' }
-  /** A request was executed though the store is over its quota. */
+  /** A request was executed although the store is over its quota. */
   | { readonly type: 'overQuota' }
   | {
       readonly type: 'clusterVersionSet';
       readonly version: string;
-      /** The version before; undefined when this is the first. */
+      /** The previous cluster version, or undefined if the version is set for the first time. */
       readonly before: string | undefined;
     }
   | { readonly type: 'alarmsChanged' }
-  /** Users, roles or permissions are others, or are looked at or not. */
+  /** Users, roles or permissions changed, or access control was enabled or disabled. */
   | { readonly type: 'authChanged'; readonly operation: AuthOperation }
   | { readonly type: 'loggedIn'; readonly login: Login }
   | FeatureEffect
@@ -115,34 +147,40 @@ export type Effect =
       readonly changeId: bigint;
       readonly change: MembershipChange;
       readonly memberId: MemberId;
-      /** Why it changed nothing. */
+      /** The reason why the membership change was rejected, or undefined if it took effect. */
       readonly problem: MembershipProblem | undefined;
     };
 
 export type MembershipChange = 'added' | 'promoted' | 'removed' | 'updated';
 
-/** Never spent, so it can be shared. */
+/** A work meter (a time budget for one step) without a limit. It never runs out, so all callers can share it. */
 const UNLIMITED = new WorkMeter();
 
 export class Applier {
   readonly #state: ReplicatedState;
   readonly #ports: ApplierPorts;
   readonly #kv: KvState;
-  /** Entries up to here have taken effect in the store. */
+  /** The index of the last entry that has been applied to the store. */
   #applied: LogIndex;
 
-  // Of the running batch.
+  // The following fields collect the results of the batch that is being applied.
   #changes: RequestResult[] = [];
-  #answers: Answer[] = [];
-  #overQuota: Answer[] = [];
+  #answers: ProposalOutcome[] = [];
+  #overQuota: ProposalOutcome[] = [];
   #effects: Effect[] = [];
   #confState: ConfState | undefined;
-  /** The transaction of a long entry, from its first write to its last. */
+  /**
+   * The open store transaction of a long entry, which stays open across steps. Undefined when no long entry is being
+   * written.
+   */
   #longTxn: PausableTxn | undefined;
-  /** The lowest and highest key of the events that the running request dropped when it paused. */
+  /**
+   * The lowest and the highest key among the watch events that the current request discarded to save memory, when it
+   * paused between steps.
+   */
   #omitted: { first: Key; last: Key } | undefined;
 
-  /** `applied`: the store's consistent index. */
+  /** `applied` is the store's consistent index: the index of the last entry whose effects the store contains. */
   constructor(state: ReplicatedState, ports: ApplierPorts, applied: LogIndex) {
     this.#state = state;
     this.#ports = ports;
@@ -156,8 +194,9 @@ export class Applier {
   }
 
   /**
-   * Applies entries that follow each other. Those at or below the store's index were applied before a restart, and the
-   * configuration that Raft was started with holds what they did. Throws what ends the member.
+   * Applies consecutive entries as one batch. Entries at or below the store's consistent index were applied before a
+   * restart and are skipped. That includes configuration changes, because Raft was started with the configuration that
+   * they produced. Any error thrown here is fatal to the member.
    */
   apply(entries: readonly Entry[]): AppliedBatch | undefined {
     const fresh = entries.filter((entry) => entry.index > this.#applied);
@@ -173,7 +212,10 @@ export class Applier {
     return this.#endBatch(txn, last);
   }
 
-  /** Like `apply` from position `from` on, but stops when the meter is spent or before an entry that may take long. */
+  /**
+   * Applies entries like `apply`, starting at array position `from`. It stops early when the work meter runs out, or
+   * before an entry that may take long.
+   */
   applySome(entries: readonly Entry[], from: number, meter: WorkMeter): AppliedPart {
     let txn: PausableTxn | undefined;
     let last: Entry | undefined;
@@ -193,7 +235,18 @@ export class Applier {
             long = this.#applyLong(entry, proposal, command, meter);
             break;
           }
-          this.#enter((txn ??= this.#beginBatch()), entry);
+          if (command.type === 'keyedWrite') {
+            const { write } = command;
+            if (
+              write.type !== 'put' &&
+              this.#state.results.isOn &&
+              mayTakeLongWithKey(write, this.#state.lessor)
+            ) {
+              long = this.#applyLongKeyed(entry, proposal, command, write, meter);
+              break;
+            }
+          }
+          this.#advanceTo((txn ??= this.#beginBatch()), entry);
           this.#applyRequest(txn, data, proposal, command, meter);
         }
         last = entry;
@@ -205,18 +258,23 @@ export class Applier {
     return { batch: txn && last && this.#endBatch(txn, last), next, long };
   }
 
-  /** Whether a long entry is half written. */
+  /** Whether an entry that is applied in steps is only partly applied, so that its store transaction is still open. */
   get isWriting(): boolean {
     return this.#longTxn !== undefined;
   }
 
-  /** Rolls back a long entry that is half written. The store can then only be closed. */
+  /**
+   * Rolls back an entry that is applied in steps and is only partly applied. Afterwards the store can only be closed.
+   */
   abandon(): void {
     this.#longTxn?.abort(new Error('the member stopped in the middle of an entry'));
     this.#longTxn = undefined;
   }
 
-  /** Throws what `apply` would throw for these entries, and keeps none of their effects. Afterwards the store can only be closed. */
+  /**
+   * Applies the entries as a dry run: throws whatever `apply` would throw, and always rolls the transaction back.
+   * Afterwards the store can only be closed.
+   */
   rehearse(entries: readonly Entry[]): void {
     const txn = this.#state.store.begin();
     try {
@@ -226,7 +284,10 @@ export class Applier {
     }
   }
 
-  /** The store was replaced by one that holds the effects of all entries up to here. */
+  /**
+   * Notifies the applier that a snapshot has replaced the store. The new store contains the effects of all entries up
+   * to `index`.
+   */
   restored(index: LogIndex): void {
     invariant(index > this.#applied, 'a snapshot moves the store forward', {
       index,
@@ -235,7 +296,10 @@ export class Applier {
     this.#applied = index;
   }
 
-  /** The caller must abort the transaction if anything is thrown before `#endBatch`: the store keeps all of a batch or nothing. */
+  /**
+   * Opens the store transaction of a batch. If anything throws before `#endBatch`, the caller must abort the
+   * transaction, so that the store never keeps part of a batch.
+   */
   #beginBatch(): PausableTxn {
     this.#changes = [];
     this.#answers = [];
@@ -245,9 +309,10 @@ export class Applier {
     return this.#state.store.begin();
   }
 
-  #endBatch(txn: WriteTxn, { index, term }: Entry): AppliedBatch {
+  #endBatch(txn: PausableTxn, { index, term }: Entry): AppliedBatch {
     const last = { index, term };
     try {
+      this.#state.results.flush(txn);
       txn.setConsistentIndex(
         last,
         this.#confState === undefined ? undefined : utf8(confStateToJson(this.#confState)),
@@ -268,18 +333,19 @@ export class Applier {
     };
   }
 
-  #enter(txn: WriteTxn, entry: Entry): void {
+  #advanceTo(txn: WriteTxn, entry: Entry): void {
     invariant(entry.index === this.#applied + 1, 'entries apply in order, none left out', {
       index: entry.index,
       applied: this.#applied,
     });
     this.#applied = entry.index;
-    // A restored store stands behind the founding entries, so only a store that began empty applies the first one.
+    // Only a store that started empty ever applies entry 1, because a restored store has a consistent index past the
+    // bootstrap entries. So this is the place to record the fingerprint of the empty starting state.
     if (entry.index === 1) recordFingerprint(txn, emptyFingerprint);
   }
 
   #applyEntry(txn: PausableTxn, entry: Entry, meter: WorkMeter): void {
-    this.#enter(txn, entry);
+    this.#advanceTo(txn, entry);
     if (entry.type !== 'normal') this.#applyConfChange(txn, entry);
     else if (entry.data.length === 0) this.#effects.push({ type: 'termBegan', term: entry.term });
     else {
@@ -297,16 +363,82 @@ export class Applier {
     meter: WorkMeter,
   ): void {
     this.#ports.observer.started();
+    if (command.type === 'keyedWrite') {
+      this.#applyKeyed(txn, data, proposal, command, meter);
+      return;
+    }
     const rejection = guard(command, this.#state, data, proposal);
     const fits = this.#ports.quota.fits(command);
     const outcome =
       rejection === undefined
         ? this.#execute(txn, command, proposal !== undefined, meter)
         : rejected(rejection);
-    this.#conclude(command, proposal, outcome, fits);
+    this.#recordOutcome(command, proposal, outcome, fits);
   }
 
-  /** Compares come before the store's transaction is opened, because checkpoints, copies and compaction wait while that is paused. */
+  #applyKeyed(
+    txn: PausableTxn,
+    data: Buffer,
+    proposal: Proposal | undefined,
+    command: KeyedWriteCommand,
+    meter: WorkMeter,
+  ): void {
+    const { results } = this.#state;
+    const { write } = command;
+    if (!results.isOn) {
+      ignoreCommand(this.#featureScope(txn));
+      this.#recordSkipped(write, proposal, notExecuted(command.isRetry ? 'unproven' : 'off'));
+      return;
+    }
+    const user = this.#userOf(data, proposal);
+    const skipped = this.#checkKeyed(command, user, data, proposal);
+    if (skipped !== undefined) {
+      this.#recordSkipped(write, proposal, skipped);
+      return;
+    }
+    const fits = this.#ports.quota.fits(write);
+    const outcome = this.#execute(txn, write, true, meter);
+    if (outcome.type !== 'rejected') {
+      const loaded = lacksPairs(outcome) ? finishSteps(loadPairs(outcome, meter)) : outcome;
+      results.keep(txn, command, user, outcome, loaded);
+    }
+    this.#recordOutcome(write, proposal, outcome, fits);
+  }
+
+  /** Returns the user in whose scope the key of a write is, which is empty while access control is disabled. */
+  #userOf(data: Buffer, proposal: Proposal | undefined): string {
+    if (!this.#state.auth.isEnabled) return '';
+    return (proposal === undefined ? callerOf(data) : proposal.caller)?.user ?? '';
+  }
+
+  /**
+   * Returns the outcome of an attempt that must not be executed, and otherwise undefined. The guards come first, so a kept response goes
+   * only to a user who may still make the request.
+   */
+  #checkKeyed(
+    command: KeyedWriteCommand,
+    user: string,
+    data: Buffer,
+    proposal: Proposal | undefined,
+  ): Outcome | undefined {
+    const rejection = guard(command.write, this.#state, data, proposal);
+    if (rejection !== undefined) return rejected(rejection);
+    // The guards let a lease grant pass that was proposed just before access control was enabled. Its retry would have a user, and
+    // would not find the result.
+    if (user === '' && this.#state.auth.isEnabled) return rejected('userEmpty');
+    return this.#state.results.check(command, user);
+  }
+
+  /** Records the outcome of a write that was not executed. The metrics must not count the operations in a kept response again. */
+  #recordSkipped(write: Command, proposal: Proposal | undefined, outcome: Outcome): void {
+    this.#ports.observer.applied(write, outcome.type === 'rejected' ? outcome : DONE);
+    this.#addOutcome(this.#answers, proposal, outcome);
+  }
+
+  /**
+   * Applies one long entry in steps. The compares of a Txn are evaluated before the store transaction is opened,
+   * because a paused store transaction blocks checkpoints, copies of the store and compaction.
+   */
   *#applyLong(
     entry: Entry,
     proposal: Proposal | undefined,
@@ -319,18 +451,72 @@ export class Applier {
     const fits = this.#ports.quota.fits(command);
     let plan: TxnPlan | undefined = rejection && { rejection };
     if (command.type === 'txn') plan ??= yield* planTxn(command, store, this.#kv, meter);
+    return yield* this.#longBatch(
+      entry,
+      (txn) => this.#write(txn, command, plan, proposal !== undefined, meter),
+      (_, outcome) => {
+        this.#recordOutcome(command, proposal, outcome, fits);
+      },
+    );
+  }
+
+  /** Like `#applyLong`, for a write with an idempotency key while that feature is on. */
+  *#applyLongKeyed(
+    entry: Entry,
+    proposal: Proposal | undefined,
+    command: KeyedWriteCommand,
+    write: OpenEndedCommand,
+    meter: WorkMeter,
+  ): Steps<AppliedBatch> {
+    const { store, results } = this.#state;
+    this.#ports.observer.started();
+    const data = bufferOver(entry.data);
+    const user = this.#userOf(data, proposal);
+    const skipped = this.#checkKeyed(command, user, data, proposal);
+    if (skipped !== undefined) {
+      const txn = this.#beginBatch();
+      this.#advanceTo(txn, entry);
+      this.#recordSkipped(write, proposal, skipped);
+      return this.#endBatch(txn, entry);
+    }
+    const fits = this.#ports.quota.fits(write);
+    const plan = write.type === 'txn' ? yield* planTxn(write, store, this.#kv, meter) : undefined;
+    let loaded: Outcome | undefined;
+    // The pairs are loaded before the request ends, because only then can the transaction pause without showing the write to readers.
+    function* load(outcome: Outcome): Steps<void> {
+      loaded = yield* loadPairs(outcome, meter);
+    }
+    return yield* this.#longBatch(
+      entry,
+      (txn) => this.#write(txn, write, plan, true, meter, load),
+      (txn, outcome) => {
+        if (outcome.type !== 'rejected') {
+          results.keep(txn, command, user, outcome, lacksPairs(outcome) ? loaded : outcome);
+        }
+        this.#recordOutcome(write, proposal, outcome, fits);
+      },
+    );
+  }
+
+  /** Runs `write` as a batch of its own, whose transaction pauses between the steps, and passes its outcome to `record`. */
+  *#longBatch(
+    entry: Entry,
+    write: (txn: PausableTxn) => Steps<Outcome>,
+    record: (txn: PausableTxn, outcome: Outcome) => void,
+  ): Steps<AppliedBatch> {
     const txn = (this.#longTxn = this.#beginBatch());
     try {
-      this.#enter(txn, entry);
-      const steps = this.#write(txn, command, plan, proposal !== undefined, meter);
+      this.#advanceTo(txn, entry);
+      const steps = write(txn);
       let step = steps.next();
       for (; step.done !== true; step = steps.next()) {
-        // A million events would not fit into the heap, so watchers read those of a request that pauses from the store.
+        // A million watch events would not fit into the heap. A request that pauses therefore discards its events, and
+        // watchers read them back from the store.
         this.#omit(txn.pause());
         yield;
         txn.resume();
       }
-      this.#conclude(command, proposal, step.value, fits);
+      record(txn, step.value);
     } catch (error) {
       txn.abort(error);
       throw error;
@@ -350,7 +536,7 @@ export class Applier {
     }
   }
 
-  #conclude(
+  #recordOutcome(
     command: Command,
     proposal: Proposal | undefined,
     outcome: Outcome,
@@ -358,17 +544,21 @@ export class Applier {
   ): void {
     this.#ports.observer.applied(command, outcome);
     if (fits || outcome.type === 'rejected') {
-      this.#answer(this.#answers, proposal, outcome);
+      this.#addOutcome(this.#answers, proposal, outcome);
       return;
     }
-    // It was executed all the same, as all members must do the same; only the answer says so.
-    this.#answer(this.#overQuota, proposal, rejected('noSpace'));
+    // The request was executed although the store is over its quota. Another member's store may be smaller, and
+    // skipping the request only here would make the members diverge. Only the response reports the problem.
+    this.#addOutcome(this.#overQuota, proposal, rejected('noSpace'));
     this.#effects.push({ type: 'overQuota' });
   }
 
   /**
-   * The proposal that this entry is, if one of this process is waiting for it. The same id is not enough: a machine whose wall clock
-   * says the same at two starts gives ids twice, and an entry of its former life may be committed in this one.
+   * Returns the pending proposal that produced this entry, or undefined if no caller in this process is waiting for it.
+   *
+   * Matching the request id is not enough. Ids are derived from the wall clock, so a process that restarts with the
+   * same clock reading can reuse them. An entry from before the restart could then commit, and its outcome would go to
+   * an unrelated request. The entry's bytes are therefore compared as well.
    */
   #proposalOf(data: Buffer): Proposal | undefined {
     const sequence = ownSequence(this.#ports.ids, data);
@@ -376,12 +566,21 @@ export class Applier {
     return proposal?.data.equals(data) === true ? proposal : undefined;
   }
 
-  #answer(answers: Answer[], proposal: Proposal | undefined, outcome: Outcome): void {
+  #addOutcome(answers: ProposalOutcome[], proposal: Proposal | undefined, outcome: Outcome): void {
     if (proposal !== undefined) answers.push({ proposal, outcome });
   }
 
-  #execute(txn: PausableTxn, command: Command, withReads: boolean, meter: WorkMeter): Outcome {
-    const { store, lessor, alarms, membership } = this.#state;
+  #featureScope(txn: PausableTxn): FeatureScope {
+    return { store: this.#state.store, txn, index: this.#applied, effects: this.#effects };
+  }
+
+  #execute(
+    txn: PausableTxn,
+    command: Exclude<Command, KeyedWriteCommand>,
+    withReads: boolean,
+    meter: WorkMeter,
+  ): Outcome {
+    const { store, lessor, alarms, membership, results } = this.#state;
     switch (command.type) {
       case 'put':
         return this.#put(txn, command, withReads, meter);
@@ -410,7 +609,7 @@ export class Applier {
         membership.setClusterVersion(command.version, bucketsOf(txn));
         setStorageVersion(command.version, bucketsOf(txn));
         this.#effects.push({ type: 'clusterVersionSet', version: command.version, before });
-        return done;
+        return DONE;
       }
       case 'memberAttributesSet':
         membership.setAttributes(
@@ -419,26 +618,32 @@ export class Applier {
           command.clientUrls,
           bucketsOf(txn),
         );
-        return done;
+        return DONE;
       case 'downgradeSet':
         membership.setDowngrade(command, bucketsOf(txn));
-        return done;
-      case 'storeFormatSet':
-      case 'revisionMark':
+        return DONE;
+      case 'featureOn':
+      case 'featureEntry':
       case 'featureSwitch':
-      case 'featuresPurged':
-        this.#effects.push(...applyFeatureCommand(this.#state.store, txn, command, this.#applied));
-        return done;
+      case 'featuresPurged': {
+        const outcome = applyFeatureCommand(this.#featureScope(txn), command);
+        results.featuresChanged();
+        return outcome;
+      }
+      case 'resultsTick':
+        if (results.isOn) results.tick(txn, command);
+        else ignoreCommand(this.#featureScope(txn));
+        return DONE;
       case 'auth':
       case 'authenticate':
         return this.#applyAuth(txn, command);
       case 'noEffect':
-        return done;
+        return DONE;
       case 'unsupported':
         throw new MemberError(
           'unsupported_data',
           command.v2Write === undefined
-            ? `entry ${this.#applied} of the log holds request ${command.field}, which this version can not apply`
+            ? `entry ${this.#applied} of the log holds request ${command.field}, which this version cannot apply`
             : `entry ${this.#applied} of the log is a write through etcd's v2 API (${command.v2Write}), which is not supported`,
         );
       default:
@@ -455,13 +660,18 @@ export class Applier {
     return outcome;
   }
 
-  /** Yields only inside the store's request. `plan` is that of a transaction, or the rejection of any command. */
+  /**
+   * Executes a DeleteRange, Txn or LeaseRevoke in steps. It yields only between `beginRequest` and `endRequest` of the
+   * store. `plan` holds the chosen branches of a Txn, or the reason why a command of any type is rejected.
+   * `beforeEnd` runs after a DeleteRange or Txn has made its changes, and may yield too.
+   */
   *#write(
     txn: PausableTxn,
     command: OpenEndedCommand,
     plan: TxnPlan | undefined,
     withReads: boolean,
     meter: WorkMeter,
+    beforeEnd?: (outcome: Outcome) => Steps<void>,
   ): Steps<Outcome> {
     const { lessor } = this.#state;
     if (plan !== undefined && 'rejection' in plan) return rejected(plan.rejection);
@@ -480,16 +690,19 @@ export class Applier {
       invariant(plan !== undefined, 'a transaction is planned before it runs');
       outcome = yield* executeTxn(txn, plan, withReads, meter);
     }
+    if (beforeEnd !== undefined) yield* beforeEnd(outcome);
     this.#endRequest(txn);
     return outcome;
   }
 
-  #applyAuth(txn: WriteTxn, command: AuthCommand | AuthenticateCommand): Outcome {
+  #applyAuth(txn: PausableTxn, command: AuthCommand | AuthenticateCommand): Outcome {
     const { auth } = this.#state;
     if (command.type === 'auth') {
-      const { revision } = auth;
+      const { revision, isEnabled } = auth;
       const outcome = applyAuth(txn, auth, command);
-      // An older release would serve to anybody what only some may read.
+      if (auth.isEnabled !== isEnabled) this.#state.results.scopesChanged(txn);
+      // Raise the data format so that older releases refuse this store. They do not know access control, and would
+      // serve protected keys to any client.
       if (auth.revision !== revision) {
         this.#effects.push(...raiseFormat(this.#state.store, usersAndRoles.storeFormat));
       }
@@ -505,7 +718,10 @@ export class Applier {
     return outcome;
   }
 
-  /** Ends one request of the store: what it has changed shares one revision. */
+  /**
+   * Ends the current request in the store transaction, updates which keys belong to which leases, and records the
+   * changes for watchers. All changes of one request share one revision.
+   */
   #endRequest(txn: WriteTxn): void {
     const result = txn.endRequest();
     const { lessor } = this.#state;
@@ -537,7 +753,10 @@ export class Applier {
     }
   }
 
-  /** Refused changes become empty ones, so that Raft counts them and changes nothing. */
+  /**
+   * Applies a membership change. If the change is rejected, Raft is given a change with node id 0 instead, which it
+   * treats as applied but which leaves the configuration as it is.
+   */
   #applyConfChange(txn: WriteTxn, entry: Entry): void {
     const { membership } = this.#state;
     const change = confChangeOf(entry);
@@ -580,10 +799,10 @@ function membershipChangeOf(type: ConfChange['type'], isPromotion: boolean): Mem
 
 function confChangeOf(entry: Entry): ConfChange {
   if (entry.type === 'confChangeV2') {
-    // etcd never writes these: it changes one member at a time.
+    // etcd never writes joint configuration changes, because it changes one member at a time.
     throw new MemberError(
       'unsupported_data',
-      `entry ${entry.index} of the log is a joint configuration change, which this version can not apply`,
+      `entry ${entry.index} of the log is a joint configuration change, which this version cannot apply`,
     );
   }
   return decodeConfChange(entry.data);

@@ -1,27 +1,30 @@
 /**
- * Watches the applier work: durations and counts under etcd's names. It has the clock, so that
- * the applier needs none; nothing that it sees changes what is applied.
+ * Measures the applier and reports durations and counts under etcd's metric names. The observer reads the clock so that
+ * the applier does not have to, and it has no influence on what is applied.
  */
 import type { Clock } from '../ports/clock.js';
 import type { Logger } from '../ports/logger.js';
 import { doublingBuckets } from '../ports/metric-buckets.js';
-import { OutcomeLines } from '../ports/metrics.js';
+import { SeriesByOutcome } from '../ports/metrics.js';
 import type { Counter, Histogram, Metrics } from '../ports/metrics.js';
-import { commandNames, type Command } from '../requests/command.js';
+import { nameOfCommand, type Command } from '../requests/command.js';
 import { describeCommand } from '../requests/describe-command.js';
 import type { Outcome, TxnOpOutcome, TxnOutcome } from '../requests/outcome.js';
 
 export interface ApplyObserver {
-  /** A request begins to be applied. */
+  /** Called before a request is applied. */
   started(): void;
-  /** It ended so. */
+  /** Called with the outcome after a request has been applied. */
   applied(command: Command, outcome: Outcome): void;
-  /** The transaction of a batch begins to be committed, and has been. */
+  /** Called just before the store transaction of a batch ends. `committed` is called just after. */
   committing(): void;
   committed(): void;
 }
 
-/** Operations on the store, those of the log and those that only read. Plain numbers, which are asked for when somebody looks. */
+/**
+ * Counts operations on the store, both writes from the log and reads. The counts are plain fields that are read only
+ * when metrics are scraped.
+ */
 export class StoreOperations {
   #puts = 0;
   #deletes = 0;
@@ -32,7 +35,7 @@ export class StoreOperations {
     metrics.counterOf('etcd_mvcc_put_total', 'Put operations.', () => this.#puts);
     metrics.counterOf('etcd_mvcc_delete_total', 'Delete-range operations.', () => this.#deletes);
     metrics.counterOf('etcd_mvcc_range_total', 'Range operations.', () => this.#ranges);
-    const help = 'Requests of more than one operation.';
+    const help = 'Transactions with more than one operation.';
     metrics.counterOf('etcd_mvcc_txn_total', help, () => this.#txns);
   }
 
@@ -60,7 +63,7 @@ export class ApplyMetrics implements ApplyObserver {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #slowMs: number;
-  readonly #duration: OutcomeLines;
+  readonly #duration: SeriesByOutcome;
   readonly #slow: Counter;
   readonly #commit: Histogram;
   readonly #granted: Counter;
@@ -68,7 +71,7 @@ export class ApplyMetrics implements ApplyObserver {
   readonly #ttl: Histogram;
   #startedMs = 0;
 
-  /** `slowMs`: what takes longer is counted and logged. */
+  /** A request that takes longer than `slowMs` to apply is counted as slow and logged. */
   constructor(clock: Clock, logger: Logger, metrics: Metrics, slowMs: number) {
     this.#clock = clock;
     this.#logger = logger;
@@ -79,7 +82,7 @@ export class ApplyMetrics implements ApplyObserver {
       doublingBuckets(0.0001, 20),
       ['version', 'op', 'success'],
     );
-    this.#duration = new OutcomeLines((op, success) => duration.of('v3', op, success));
+    this.#duration = new SeriesByOutcome((op, success) => duration.of('v3', op, success));
     this.#slow = metrics.counter(
       'etcd_server_slow_apply_total',
       'Requests that took longer to apply than the warning duration.',
@@ -93,7 +96,7 @@ export class ApplyMetrics implements ApplyObserver {
     this.#granted = metrics.counter('etcd_debugging_lease_granted_total', 'Leases granted.');
     this.#revoked = metrics.counter(
       'etcd_debugging_lease_revoked_total',
-      'Leases revoked, also because they ran out.',
+      'Leases revoked, including expired ones.',
     );
     this.#ttl = metrics.histogram(
       'etcd_debugging_lease_ttl_total',
@@ -109,9 +112,9 @@ export class ApplyMetrics implements ApplyObserver {
   applied(command: Command, outcome: Outcome): void {
     const tookMs = this.#clock.monotonicMs() - this.#startedMs;
     const success = outcome.type !== 'rejected' || outcome.reason === 'compacted';
-    const op = command.type === 'auth' ? command.name : commandNames[command.type];
+    const op = nameOfCommand(command);
     this.#duration.get(op, success).observe(tookMs / 1000);
-    if (tookMs > this.#slowMs) this.#tellSlow(op, command, tookMs);
+    if (tookMs > this.#slowMs) this.#logSlow(op, command, tookMs);
     this.#count(outcome);
   }
 
@@ -123,7 +126,7 @@ export class ApplyMetrics implements ApplyObserver {
     this.#commit.observe((this.#clock.monotonicMs() - this.#startedMs) / 1000);
   }
 
-  #tellSlow(op: string, command: Command, tookMs: number): void {
+  #logSlow(op: string, command: Command, tookMs: number): void {
     this.#slow.inc();
     this.#logger.log('warn', 'apply request took too long', {
       took: `${tookMs.toFixed(3)}ms`,
@@ -153,6 +156,9 @@ export class ApplyMetrics implements ApplyObserver {
       case 'alarm':
       case 'auth':
       case 'authenticate':
+      case 'featureEntry':
+      case 'featureOff':
+      case 'notExecuted':
       case 'done':
       case 'rejected':
         return;

@@ -1,4 +1,4 @@
-/** Changes of users and roles, and logins, as entries are applied. */
+/** Applies the log entries that change users and roles, and those that record a login. */
 import type { AuthState } from '@kv/auth';
 import type { WriteTxn } from '@kv/mvcc';
 import type { LogIndex } from '@kv/raft';
@@ -10,7 +10,10 @@ export function applyAuth(txn: WriteTxn, auth: AuthState, { operation }: AuthCom
   return problem === undefined ? { type: 'auth', revision: txn.revision } : rejected(problem);
 }
 
-/** The password was checked before; what the user is now is looked at again. `index`: of the entry. */
+/**
+ * Applies a login. The proposing member has already verified the password. The user is looked up again here, because an
+ * earlier entry may have deleted the user since. `index` is the index of the login's log entry.
+ */
 export function applyAuthenticate(
   txn: WriteTxn,
   auth: AuthState,

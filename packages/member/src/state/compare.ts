@@ -1,4 +1,7 @@
-/** Guards of a transaction (etcd v3.7.1 server/etcdserver/txn/txn.go, applyCompare). Pure but for reading the view. */
+/**
+ * Evaluates the compares of a Txn request (etcd v3.7.1 server/etcdserver/txn/txn.go, applyCompare). It only reads from
+ * the store and has no side effects.
+ */
 import { RangeReader, valueOf } from '@kv/mvcc';
 import type { FixedView, Key, ReaderMemory, Steps, StoredKeyValue, WorkMeter } from '@kv/mvcc';
 import { assertNever } from '@kv/wire';
@@ -11,18 +14,24 @@ import type {
 } from '../requests/command.js';
 import { wholeRange } from './kv.js';
 
-/** A compare reads in key order and keeps nothing. */
+/**
+ * A memory allowance that grants nothing. A compare reads its range in key order and retains no key-value pairs, so it
+ * needs none.
+ */
 const NO_MEMORY: ReaderMemory = { reserve: () => false, keep: () => false, drop: () => undefined };
 
-/** The branch that a transaction takes, and those that its nested transactions in that branch take, by position. */
+/** The branch (success or failure) that a Txn takes, together with the branches of the Txns nested in it. */
 export interface TxnPath {
   readonly succeeded: boolean;
   readonly ops: readonly TxnOp[];
-  /** One per op; undefined for an op that is no transaction. */
+  /** For each element of `ops`, the branches that this nested Txn takes, or undefined if the operation is not a Txn. */
   readonly nested: readonly (TxnPath | undefined)[];
 }
 
-/** Decides all branches of the tree against one state: the one before the transaction. */
+/**
+ * Chooses the branch of a Txn and of the Txns nested in it. All compares, including nested ones, see the state from
+ * before the outermost Txn.
+ */
 export function* choosePath(view: FixedView, txn: TxnCommand, meter: WorkMeter): Steps<TxnPath> {
   let succeeded = true;
   for (const compare of txn.compares) {
@@ -41,7 +50,10 @@ export function* choosePath(view: FixedView, txn: TxnCommand, meter: WorkMeter):
   return { succeeded, ops, nested };
 }
 
-/** Versions and revisions are in the index. Only values and leases need the record. */
+/**
+ * Evaluates a compare on a single key. Versions and revisions come from the in-memory index. Only a compare of a value
+ * or a lease reads the stored record.
+ */
 function holdsForKey(
   view: FixedView,
   key: Key,
@@ -53,7 +65,10 @@ function holdsForKey(
     : holdsFor(view.get(key, meter), operand, result);
 }
 
-/** Whether every key of the range satisfies the relation. An empty range counts as one missing key. */
+/**
+ * Returns whether the compare holds for every key in the range. A range without keys is treated like one key that does
+ * not exist.
+ */
 function* holdsForRange(view: FixedView, compare: Compare, meter: WorkMeter): Steps<boolean> {
   const { range, operand, result } = compare;
   if (operand.target === 'unknown') return holdsFor(undefined, operand, result);
@@ -78,12 +93,15 @@ function holdsFor(
   operand: CompareOperand,
   result: CompareResult,
 ): boolean {
-  // There is no way to name a missing value, so comparing with one always fails.
+  // A request cannot express "no value", so comparing the value of a missing key always fails, whatever the operator.
   if (operand.target === 'value' && kv === undefined) return false;
   return relationHolds(order(kv, operand), result);
 }
 
-/** Negative, zero or positive: stored below, equal to, above given. */
+/**
+ * Returns a negative number, zero or a positive number if the stored field is less than, equal to or greater than the
+ * operand.
+ */
 function order(kv: StoredKeyValue | undefined, operand: CompareOperand): number {
   switch (operand.target) {
     case 'version':

@@ -1,9 +1,15 @@
-/** The configuration of Raft: as the JSON that etcd keeps beside the consistent index, and as what the members make it. */
+/**
+ * Builds Raft's configuration (`ConfState`) from a list of members, and converts it to and from the JSON that etcd
+ * stores next to the consistent index.
+ */
 import type { ConfState, NodeId } from '@kv/raft';
 import { EMPTY_CONF_STATE } from '@kv/raft';
 import type { MemberRecord } from '../ports/member-record.js';
 
-/** The configuration that these members are (etcd v3.7.1 bootstrap.go `buildConfStateFromV3store`). Ascending by id. */
+/**
+ * Returns the Raft configuration that consists of these members (etcd v3.7.1 bootstrap.go `buildConfStateFromV3store`).
+ * The members must be in ascending order of id.
+ */
 export function confStateOf(members: readonly MemberRecord[]): ConfState {
   return {
     ...EMPTY_CONF_STATE,
@@ -19,7 +25,7 @@ const MEMBER_LISTS = {
   learnersNext: 'learners_next',
 } as const;
 
-/** Reads what {@link confStateToJson} wrote. Not by `JSON.parse`: ids have 64 bits. */
+/** Parses the output of {@link confStateToJson}. `JSON.parse` cannot be used, because it would round the 64-bit ids. */
 export function confStateFromJson(text: string): ConfState {
   const list = (name: string): readonly NodeId[] => {
     const [, ids = ''] = new RegExp(`"${name}":\\[([0-9, ]*)\\]`).exec(text) ?? [];
@@ -34,7 +40,7 @@ export function confStateFromJson(text: string): ConfState {
   };
 }
 
-/** Kept in bucket `meta`, key `confState`. */
+/** Encodes a Raft configuration as the JSON that is stored under the key `confState` in the `meta` bucket. */
 
 export function confStateToJson(state: ConfState): string {
   const lists: readonly (readonly [string, readonly NodeId[]])[] = [

@@ -14,8 +14,9 @@ import { rowsOf, type Roster } from './membership.js';
 import { decodeV2Store } from './v2-store.js';
 
 /**
- * Raft's configuration decides who is a member and who votes. `described` only supplies names and URLs; the first record of an id counts.
- * A member that is not described has no peer URLs.
+ * Builds the member list from Raft's configuration, which decides who is a member and who votes. `described` only
+ * supplies names and URLs; if it has several records for one id, the first is used. A member without a record gets no
+ * peer URLs.
  */
 export function rosterOf({ voters, learners }: ConfState, described: Roster): Roster {
   const ids = [...voters, ...learners];
@@ -27,7 +28,10 @@ export function rosterOf({ voters, learners }: ConfState, described: Roster): Ro
   return { members, removed: described.removed.filter((id) => !ids.includes(id)) };
 }
 
-/** Throws MemberError `damaged_data` if Raft counts a member that could never be reached. */
+/**
+ * Throws MemberError `damaged_data` if a member of Raft's configuration has no peer URLs, and so could never be
+ * reached.
+ */
 export function assertReachable({ members }: Roster): void {
   const lost = members.find(({ peerUrls }) => peerUrls.length === 0);
   if (lost === undefined) return;
@@ -38,7 +42,10 @@ export function assertReachable({ members }: Roster): void {
   );
 }
 
-/** The membership rows for the database that an etcd leader sends with this snapshot. Throws MemberError `damaged_data`. */
+/**
+ * Returns the membership rows to write into the database that an etcd leader sends with a Raft snapshot. Throws
+ * MemberError `damaged_data`.
+ */
 export function membershipBucketsOf(
   confState: ConfState,
   data: Uint8Array,

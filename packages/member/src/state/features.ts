@@ -1,113 +1,218 @@
 /**
- * Applies the log entries that concern features. Before the first `feature disable`, they only raise the data format, exactly as in
- * release 0.2.0, so that a cluster can still go back to that release. From then on they maintain the stored set.
+ * Applies the log entries that turn on, use or disable features that etcd lacks. What a feature's own entries do is declared in its
+ * module, in `requests/features/`.
+ *
+ * The store keeps a set of its enabled and disabled features from the first `feature disable` on, or from when a feature with tables is
+ * turned on. Until then, turning on revision times only raises the data format, exactly as in release 0.2.0, so that a cluster can
+ * still go back to that release.
  */
 import {
   encodeFeatureSet,
   featureSetKey,
   type FeatureSet,
   type MvccStore,
-  type WriteTxn,
+  type PausableTxn,
 } from '@kv/mvcc';
 import type { LogIndex } from '@kv/raft';
-import { assertNever } from '@kv/wire';
+import { assertNever, invariant } from '@kv/wire';
 import { MemberError } from '../ports/errors.js';
-import type { FeatureCommand, FeatureSwitchCommand } from '../requests/command.js';
+import type {
+  FeatureCommand,
+  FeatureEntryCommand,
+  FeatureOnCommand,
+  FeatureSwitchCommand,
+} from '../requests/command.js';
 import {
   featureSet,
   featuresUsedIn,
-  revisionTimes,
   storedFeatures,
   switchableFeatures,
 } from '../requests/features.js';
+import type {
+  ApplyContext,
+  FeatureEntry,
+  SwitchableFeature,
+} from '../requests/features/feature.js';
+import { DONE, type Outcome } from '../requests/outcome.js';
 
 export type FeatureEffect =
-  /** The store has a newer data format. Members that do not know it are excluded from now on. */
+  /** The store's data format was raised. Members that do not support the new format are excluded from the cluster from now on. */
   | { readonly type: 'formatRaised'; readonly format: number }
-  | { readonly type: 'revisionMarked' }
-  /** The stored set was `before`, or did not exist, and is `after` now. */
+  /** One of a feature's own log entries, of the kind `entry`, has taken effect. */
+  | { readonly type: 'featureEntryApplied'; readonly entry: FeatureEntry }
+  /** The stored set of features changed from `before` to `after`. `before` is undefined if no set was stored yet. */
   | {
       readonly type: 'featuresChanged';
       readonly before: FeatureSet | undefined;
       readonly after: FeatureSet;
     };
 
-/** `index` is the index of the command's entry. Throws if this release does not know what the entry names. */
-export function applyFeatureCommand(
-  store: MvccStore,
-  txn: WriteTxn,
-  command: FeatureCommand,
-  index: LogIndex,
-): readonly FeatureEffect[] {
-  const before = storedFeatures(store);
-  const save = (after: FeatureSet): FeatureEffect => {
-    txn.bucket('meta').put(featureSetKey, encodeFeatureSet(after));
-    return { type: 'featuresChanged', before, after };
-  };
-  // A leader can propose a feature's entry before it has applied the entry that disables the feature. Such an entry has no effect,
-  // but etcd could not apply it, so the logs must be cut after it.
-  const ignore = (set: FeatureSet): readonly FeatureEffect[] => [
-    save({ ...set, purgeIndex: index }),
-  ];
+/** The store, transaction and log index with which a feature command is applied. */
+export interface FeatureScope {
+  readonly store: MvccStore;
+  readonly txn: PausableTxn;
+  /** The index of the log entry. */
+  readonly index: LogIndex;
+  /** The list to which the entry's effects are added. */
+  readonly effects: { push(...effects: readonly FeatureEffect[]): unknown };
+}
 
+/** Applies a feature command. Throws if it names a feature or a data format that this release does not know. */
+export function applyFeatureCommand(scope: FeatureScope, command: FeatureCommand): Outcome {
   switch (command.type) {
-    case 'storeFormatSet': {
-      const feature = switchableFeatures.find(({ storeFormat }) => storeFormat === command.format);
-      if (before === undefined || feature === undefined) return raiseFormat(store, command.format);
-      if (before.disabled.includes(feature.name)) return ignore(before);
-      return [save({ ...before, enabled: including(before.enabled, feature.name) })];
+    case 'featureEntry':
+      return applyEntry(scope, command);
+    case 'featureOn':
+      turnOn(scope, command);
+      return DONE;
+    case 'featureSwitch':
+      applySwitch(scope, command);
+      return DONE;
+    case 'featuresPurged': {
+      // The log purge is complete only if `purgeIndex` is unchanged. If a later entry has advanced it, members must
+      // discard their logs up to the new index first.
+      const set = storedFeatures(scope.store);
+      if (set?.purgeIndex === command.index) save(scope, { ...set, purgeIndex: 0 });
+      return DONE;
     }
-    case 'revisionMark':
-      if (before?.enabled.includes(revisionTimes.name) === false) return ignore(before);
-      store.revisionTimes.record(txn.revision, command.timeMs);
-      return [{ type: 'revisionMarked' }];
-    case 'featureSwitch': {
-      const after = applySwitch(store, before ?? impliedSet(store), command, index);
-      // The row comes first, because a store of this format always has one.
-      return [save(after), ...raiseFormat(store, featureSet.storeFormat)];
-    }
-    case 'featuresPurged':
-      // If a later entry has moved the index on, the logs have to be cut again.
-      return before?.purgeIndex === command.index ? [save({ ...before, purgeIndex: 0 })] : [];
     default:
       return assertNever(command, 'a command about features has a known type');
   }
 }
 
-/** Does nothing if the store has the format already: two leaders may have asked for it, one after the other. */
+/** Raises the store's data format. It does nothing if the store already has that format, as when two successive leaders propose it. */
 export function raiseFormat(store: MvccStore, format: number): readonly FeatureEffect[] {
   if (format <= store.format) return [];
   store.raiseFormat(format);
   return [{ type: 'formatRaised', format }];
 }
 
-/** The set that a store of data format 1 to 3 stands for. */
-function impliedSet(store: MvccStore): FeatureSet {
-  const used = featuresUsedIn(store);
-  const enabled = switchableFeatures.map(({ name }) => name).filter((name) => used.includes(name));
-  return { enabled, disabled: [], purgeIndex: 0 };
+/**
+ * Throws if the store uses a feature of a newer release. Such a feature needs no new data format, so the store opens; but this member
+ * would neither maintain the feature's tables nor be able to apply its entries.
+ */
+export function refuseUnknownFeatures(store: MvccStore): void {
+  const unknown = storedFeatures(store)?.enabled.filter((name) => findFeature(name) === undefined);
+  if (unknown === undefined || unknown.length === 0) return;
+  throw new MemberError(
+    'unsupported_data',
+    `the store uses the feature ${unknown.join(', ')}, which this release does not know: start the release that wrote it`,
+  );
 }
 
-function applySwitch(
-  store: MvccStore,
-  { enabled, disabled }: FeatureSet,
-  { name, isAllowed }: FeatureSwitchCommand,
-  index: LogIndex,
-): FeatureSet {
-  const feature = switchableFeatures.find((each) => each.name === name);
+function applyEntry(
+  scope: FeatureScope,
+  { feature, entry, request }: FeatureEntryCommand,
+): Outcome {
+  const set = setGoverning(feature, scope.store);
+  if (set?.enabled.includes(feature.name) === false) {
+    ignoreEntry(scope, set);
+    return { type: 'featureOff' };
+  }
+  const result = entry.apply(request, contextOf(scope, feature));
+  scope.effects.push({ type: 'featureEntryApplied', entry });
+  return { type: 'featureEntry', revision: scope.txn.revision, result };
+}
+
+function turnOn(scope: FeatureScope, { feature, format }: FeatureOnCommand): void {
+  const set = setGoverning(feature, scope.store);
+  // An entry that names a different data format than this release has for the feature comes from a newer release.
+  // Raising the format then fails with an error that names that release.
+  if (set === undefined || format !== feature.storeFormat) {
+    scope.effects.push(...raiseFormat(scope.store, format));
+  } else if (set.disabled.includes(feature.name)) ignoreEntry(scope, set);
+  else save(scope, { ...set, enabled: including(set.enabled, feature.name) });
+}
+
+function applySwitch(scope: FeatureScope, { name, isAllowed }: FeatureSwitchCommand): void {
+  const { store, txn, index } = scope;
+  const feature = findFeature(name);
   if (feature === undefined) {
     throw new MemberError(
       'unsupported_data',
       `entry ${index} of the log switches the feature ${name}, which this release does not know: start the release that the other members run`,
     );
   }
-  if (isAllowed) return { enabled, disabled: excluding(disabled, name), purgeIndex: index };
-  feature.turnOff(store);
-  return {
+  const { enabled, disabled } = storedFeatures(store) ?? impliedSet(store);
+  if (isAllowed) {
+    save(scope, { enabled, disabled: excluding(disabled, name), purgeIndex: index });
+    return;
+  }
+  save(scope, {
     enabled: excluding(enabled, name),
     disabled: including(disabled, name),
     purgeIndex: index,
+  });
+  feature.turnOff?.(contextOf(scope, feature));
+  for (const table of feature.tables.map((each) => txn.table(each))) {
+    for (const [key] of table.entries()) table.delete(key);
+  }
+}
+
+/**
+ * Handles an entry of a feature that is off. A leader can propose such an entry before it has applied the entry that
+ * disables the feature. The entry has no effect, but etcd could not apply it, so all members must discard their logs up
+ * to and including it.
+ */
+function ignoreEntry(scope: FeatureScope, set: FeatureSet): void {
+  save(scope, { ...set, purgeIndex: scope.index });
+}
+
+/** Like `ignoreEntry`, for a feature whose entries the applier handles itself. */
+export function ignoreCommand(scope: FeatureScope): void {
+  ignoreEntry(scope, storedFeatures(scope.store) ?? impliedSet(scope.store));
+}
+
+/**
+ * Stores the set of enabled and disabled features, and raises the store's data format to the first one that has such a
+ * set.
+ */
+function save({ store, txn, effects }: FeatureScope, after: FeatureSet): void {
+  const before = storedFeatures(store);
+  // Write the row with the feature set before raising the data format, because a store of that format must always
+  // contain the row.
+  txn.bucket('meta').put(featureSetKey, encodeFeatureSet(after));
+  effects.push(
+    { type: 'featuresChanged', before, after },
+    ...raiseFormat(store, featureSet.storeFormat),
+  );
+}
+
+/**
+ * Returns the set of enabled and disabled features that decides whether this feature is on. Returns undefined if the
+ * store's data format alone decides that, as in release 0.2.0.
+ */
+function setGoverning(
+  { storeFormat }: SwitchableFeature,
+  store: MvccStore,
+): FeatureSet | undefined {
+  const needsSet = storeFormat >= featureSet.storeFormat;
+  return storedFeatures(store) ?? (needsSet ? impliedSet(store) : undefined);
+}
+
+/** Returns the feature set that a store of data format 1 to 3 implies. Those formats do not store the set. */
+function impliedSet(store: MvccStore): FeatureSet {
+  const enabled = featuresUsedIn(store).filter((name) => findFeature(name) !== undefined);
+  return { enabled, disabled: [], purgeIndex: 0 };
+}
+
+function contextOf({ store, txn, index }: FeatureScope, feature: SwitchableFeature): ApplyContext {
+  return {
+    index,
+    revision: txn.revision,
+    store,
+    table(name) {
+      // Allow only declared tables, because `feature disable` would not delete the rows of any other.
+      invariant(feature.tables.includes(name), 'a feature declares the tables that it uses', {
+        name,
+      });
+      return txn.table(name);
+    },
   };
+}
+
+function findFeature(name: string): SwitchableFeature | undefined {
+  return switchableFeatures.find((feature) => feature.name === name);
 }
 
 function excluding(names: readonly string[], name: string): readonly string[] {

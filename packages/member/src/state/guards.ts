@@ -1,6 +1,7 @@
 /**
- * What stands between a committed command and its execution: one ordered list. The first guard that objects decides, the
- * same way on every member. A caller without permission is told of alarms first, as in etcd.
+ * The checks that a committed command must pass before it is executed: the CORRUPT alarm, the NOSPACE alarm, then
+ * permissions. The first check that fails gives the error. The checks read only replicated state, so all members decide
+ * alike. As in etcd, a caller without permission gets the alarm's error if an alarm is active.
  */
 import type { AuthState } from '@kv/auth';
 import type { Command } from '../requests/command.js';
@@ -11,13 +12,16 @@ import { callerOf } from '../requests/entry-codec.js';
 import { commandProblem, type PermissionView } from './permissions.js';
 import { costBytesOf } from './quota-cost.js';
 
-/** What guards look at. */
+/** The part of the replicated state that the guards read. */
 export interface GuardView extends PermissionView {
   readonly alarms: Pick<Alarms, 'isAny' | 'inForce'>;
   readonly auth: PermissionView['auth'] & Pick<AuthState, 'isEnabled'>;
 }
 
-/** `entry`: the log entry that holds the command. `own`: that it is, if this member has proposed it. */
+/**
+ * Returns the reason to reject a command, or undefined to allow it. `entry` is the payload of the command's log entry.
+ * `own` is the pending proposal if this member proposed the entry, which saves decoding the caller from `entry`.
+ */
 type Guard = (
   command: Command,
   view: GuardView,
@@ -50,7 +54,7 @@ const refuseWithoutPermission: Guard = (command, view, entry, own) =>
 const guards: readonly Guard[] = [refuseWhenCorrupt, refuseWhenFull, refuseWithoutPermission];
 
 export const guard: Guard = (command, view, entry, own) => {
-  // Nearly always there is nothing to look at.
+  // Fast path: with no active alarm and access control disabled, no guard can reject the command.
   if (!view.alarms.isAny && !view.auth.isEnabled) return undefined;
   for (const each of guards) {
     const rejection = each(command, view, entry, own);

@@ -1,8 +1,8 @@
 /**
- * Put and DeleteRange against the open write transaction (etcd v3.7.1 server/etcdserver/txn/put.go, delete.go).
+ * Executes Put and DeleteRange in an open write transaction (etcd v3.7.1 server/etcdserver/txn/put.go, delete.go).
  *
- * Pairs that only the response needs are not read here. With `withReads`, which is true on the member that has the caller, the outcome
- * records the state from which they can be read later.
+ * Key-value pairs that only the response needs, such as `prev_kv`, are not read here. On the member where the client is
+ * waiting, `withReads` is true, and the outcome records a view of the store from which they can be read later.
  */
 import { COST_US, valueOf } from '@kv/mvcc';
 import type {
@@ -22,24 +22,24 @@ import type {
   Rejection,
 } from '../requests/outcome.js';
 
-/** What a change of keys needs to know beside the store. */
+/** The state, other than the keys themselves, that is needed to check a key-value request. */
 export interface KvState {
-  /** Whether the lease exists, as of the entries before this one. */
+  /** Returns whether the lease exists after all earlier entries have been applied. */
   hasLease(id: bigint): boolean;
-  /** Lowest revision that can be read; -1 before any compaction. */
+  /** The lowest revision that can still be read, or -1 if the store has never been compacted. */
   readonly compactRevision: Revision;
 }
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-/** Why the put cannot be done, looking at the state before it. */
+/** Returns the reason to reject a put, or undefined if it can be executed. `view` is the state before the put. */
 export function checkPut(put: PutCommand, view: ReadView, state: KvState): Rejection | undefined {
   if (put.lease !== 0n && !state.hasLease(put.lease)) return 'leaseNotFound';
   if ((put.ignoreValue || put.ignoreLease) && !view.has(put.key)) return 'keyNotFound';
   return undefined;
 }
 
-/** Inside of a request. `put` has passed {@link checkPut}. */
+/** Executes a put that has passed {@link checkPut}. The caller must have called `txn.beginRequest`. */
 export function executePut(
   txn: PausableTxn,
   put: PutCommand,
@@ -50,7 +50,7 @@ export function executePut(
   const read = withReads && put.prevKv ? pairsIn(txn, { type: 'single', key }) : undefined;
   let { value, lease } = put;
   if (put.ignoreValue || put.ignoreLease) {
-    // Absent only where an earlier operation of the same transaction deleted it.
+    // `checkPut` has found the key, so it can be missing here only if an earlier operation of the same Txn deleted it.
     const previous = txn.fixView().get(key, meter);
     if (put.ignoreValue) value = previous ? valueOf(previous) : NO_BYTES;
     if (put.ignoreLease) lease = previous?.lease ?? put.lease;
@@ -63,7 +63,7 @@ export function executePut(
   };
 }
 
-/** Inside of a request. */
+/** Executes a DeleteRange in steps. The caller must have called `txn.beginRequest`. */
 export function* executeDeleteRange(
   txn: PausableTxn,
   { range, prevKv }: DeleteRangeCommand,
@@ -88,7 +88,7 @@ function pairsIn(txn: PausableTxn, range: KeyRange): DeferredRead {
   return { view: txn.fixView(), query: wholeRange(range) };
 }
 
-/** The query for all pairs of a range, in key order. */
+/** Returns a query for all key-value pairs of a range, in key order. */
 export function wholeRange(range: KeyRange): RangeQuery {
   return {
     range,

@@ -1,25 +1,31 @@
-/** Grant, revoke and checkpoint of leases, and the links between keys and leases, as entries are applied. */
+/**
+ * Applies the log entries that grant, revoke and checkpoint leases, and keeps track of which keys are attached to which
+ * lease.
+ */
 import { encodeLeaseRecord, leaseRecordKey, LeaseError } from '@kv/lease';
 import type { LeaseErrorCode, LeaseId, Lessor } from '@kv/lease';
 import { COST_US, sortInSteps } from '@kv/mvcc';
 import type { Steps, StoreEvent, WorkMeter, WriteTxn } from '@kv/mvcc';
 import type { LeaseCheckpointCommand, LeaseGrantCommand } from '../requests/command.js';
-import { done, rejected, type Outcome, type Rejection } from '../requests/outcome.js';
+import { DONE, rejected, type Outcome, type Rejection } from '../requests/outcome.js';
 
-const rejections: Readonly<Record<LeaseErrorCode, Rejection | undefined>> = {
+const REJECTIONS: Readonly<Record<LeaseErrorCode, Rejection | undefined>> = {
   not_found: 'leaseNotFound',
   exists: 'leaseExists',
   ttl_too_large: 'leaseTtlTooLarge',
-  // Of stored bytes only: never from a command.
+  // This error comes only from decoding a stored lease record. A command cannot cause it.
   bad_record: undefined,
 };
 
-/** Runs what the lessor may refuse; it refuses before it changes anything. */
+/**
+ * Runs a lessor operation and converts a `LeaseError` into a rejection. That is safe because the lessor throws before
+ * it changes anything.
+ */
 function refusing<T>(operation: () => T): T | Rejection {
   try {
     return operation();
   } catch (error) {
-    const reason = error instanceof LeaseError ? rejections[error.code] : undefined;
+    const reason = error instanceof LeaseError ? REJECTIONS[error.code] : undefined;
     if (reason === undefined) throw error;
     return reason;
   }
@@ -41,7 +47,10 @@ export function applyLeaseGrant(
   };
 }
 
-/** Inside of a request: deletes the keys of a lease that exists, in ascending order so that all members give them the same sub-revisions. */
+/**
+ * Deletes the keys of an existing lease in steps. The keys are deleted in ascending order, so that all members assign
+ * them the same sub-revisions. The caller must have called `txn.beginRequest`.
+ */
 export function* deleteLeasedKeys(
   txn: WriteTxn,
   lessor: Lessor,
@@ -63,7 +72,7 @@ export function* deleteLeasedKeys(
   }
 }
 
-/** Ends a lease whose keys have been deleted. */
+/** Removes a lease from the lessor and from the store. Its keys must have been deleted already. */
 export function endLease(txn: WriteTxn, lessor: Lessor, id: LeaseId): Outcome {
   lessor.revoke(id);
   txn.bucket('lease').delete(leaseRecordKey(id));
@@ -77,16 +86,16 @@ export function applyLeaseCheckpoint(
 ): Outcome {
   for (const checkpoint of command.checkpoints) {
     const lease = lessor.checkpoint(checkpoint);
-    // A lease that was revoked meanwhile has nothing to record.
+    // The lease was revoked after the checkpoint was proposed, so there is nothing to store.
     if (lease === undefined) continue;
     txn.bucket('lease').put(leaseRecordKey(lease.id), encodeLeaseRecord(lease));
   }
-  return done;
+  return DONE;
 }
 
 /**
- * Follows the changes of one request: a put attaches its key to the lease it names, or frees it; a deletion frees it.
- * In order, so that the last change of a key counts.
+ * Updates the lessor from the events of one request. A put attaches its key to the lease that it names, or detaches the
+ * key if it names none. A deletion detaches the key. Events are processed in order, so the last change to a key wins.
  */
 export function followLeases(lessor: Lessor, events: readonly StoreEvent[]): void {
   for (const { type, kv } of events) {

@@ -1,5 +1,6 @@
 /**
- * Members as replicated state: the rules at apply, what is stored, and the JSON that etcd keeps.
+ * Checks the replicated membership: the rules for applying a change, the stored rows, and compatibility with etcd's
+ * JSON.
  * Promise: reconfigurable
  */
 import { MvccStore } from '@kv/mvcc';
@@ -29,7 +30,7 @@ beforeEach(async () => {
   members = new Membership(1);
 });
 
-/** Applies changes as entries do, in one transaction. */
+/** Runs a change in one store transaction, as the applier does. */
 function apply(change: (txn: ReturnType<MvccStore['begin']>) => void): void {
   const txn = store.begin();
   change(txn);

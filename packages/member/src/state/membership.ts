@@ -1,8 +1,9 @@
 /**
- * Who is in the cluster, as of the applied index: the members, those removed for ever, the cluster's version.
+ * The cluster's membership as of the applied index: the current members, the ids of removed members, and the cluster
+ * version.
  *
- * Replicated state: changed by entries only, and stored in the same transaction (buckets `members`, `members_removed`,
- * `cluster`, under etcd's names).
+ * This is replicated state. Log entries change it, and it is stored in the same transaction as their other effects, in
+ * etcd's buckets `members`, `members_removed` and `cluster`.
  */
 import type { BucketName, BucketReader, BucketWriter } from '@kv/mvcc';
 import type { ConfChange, ConfChangeType } from '@kv/raft';
@@ -21,11 +22,14 @@ import {
 
 export interface Downgrade {
   readonly enabled: boolean;
-  /** `3.6.0`; empty while not enabled. */
+  /** The version to downgrade to, such as `3.6.0`. Empty while no downgrade is enabled. */
   readonly targetVersion: string;
 }
 
-/** Why a change of membership is refused at apply; it then changes nothing, on every member alike. */
+/**
+ * The reason why a membership change is rejected when its entry is applied. A rejected change has no effect on any
+ * member.
+ */
 export type MembershipProblem =
   'memberNotFound' | 'memberExists' | 'peerUrlExists' | 'notLearner' | 'tooManyLearners';
 
@@ -49,14 +53,20 @@ export class Membership {
   readonly #removed = new Set<MemberId>();
   #clusterVersion: string | undefined;
   #downgrade: Downgrade = NO_DOWNGRADE;
-  /** Whether any member is a learner. A field, as every call asks whether this member is one. */
+  /**
+   * Whether any member is a learner. This is cached in a field because every request checks whether the local member is
+   * a learner.
+   */
   hasLearners = false;
 
   constructor(maxLearners: number) {
     this.#maxLearners = maxLearners;
   }
 
-  /** Replaces everything by what is stored. Throws `unsupported_data` for what it can not read. */
+  /**
+   * Replaces the membership in memory with the stored one. Throws MemberError `unsupported_data` if a member's row
+   * cannot be parsed.
+   */
   load(bucket: ReadBuckets): void {
     this.#members.clear();
     this.#removed.clear();
@@ -64,7 +74,7 @@ export class Membership {
       const read = memberFromJson(textOf(value));
       if (read === undefined) {
         const what = `member ${textOf(key)} is stored as ${textOf(value)}`;
-        throw new MemberError('unsupported_data', `${what}, which this version can not read`);
+        throw new MemberError('unsupported_data', `${what}, which this version cannot read`);
       }
       this.#members.set(read.member.id, read.member);
     }
@@ -100,17 +110,17 @@ export class Membership {
     return [...this.#removed];
   }
 
-  /** Ascending by id. */
+  /** Returns all members in ascending order of id. */
   members(): readonly MemberRecord[] {
     return [...this.#members.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
-  /** All but this one, ascending by id. */
+  /** Returns all members except the one with the given id, in ascending order of id. */
   others(id: MemberId): readonly MemberRecord[] {
     return this.members().filter((member) => member.id !== id);
   }
 
-  /** Whether there is at most one member. */
+  /** Whether the cluster has at most one member. */
   get isAlone(): boolean {
     return this.#members.size <= 1;
   }
@@ -131,7 +141,7 @@ export class Membership {
     return this.members().filter((member) => !member.isLearner).length;
   }
 
-  /** `3.7.0`; undefined until one was decided. */
+  /** The cluster version, such as `3.7.0`, or undefined until a leader has set one. */
   get clusterVersion(): string | undefined {
     return this.#clusterVersion;
   }
@@ -140,7 +150,10 @@ export class Membership {
     return this.#downgrade;
   }
 
-  /** The rules that hold at apply, whatever was checked before proposing. */
+  /**
+   * Returns the reason to reject a membership change, or undefined if it is valid. This runs when the entry is applied,
+   * even if the change was checked before it was proposed, because another change may have been committed in between.
+   */
   check(type: ConfChangeType, id: MemberId, context: MemberContext): MembershipProblem | undefined {
     if (this.#removed.has(id)) return 'memberNotFound';
     switch (type) {
@@ -178,7 +191,7 @@ export class Membership {
     return false;
   }
 
-  /** Executes a change that has passed {@link check}. */
+  /** Executes a membership change that has passed {@link check}. */
   apply(type: ConfChangeType, id: MemberId, context: MemberContext, bucket: WriteBuckets): void {
     const before = this.#members.get(id);
     switch (type) {
@@ -208,7 +221,10 @@ export class Membership {
     }
   }
 
-  /** A member publishes its name and client URLs. Of a member that is not (any more) here it is ignored, as in etcd. */
+  /**
+   * Stores the name and client URLs that a member has published. As in etcd, the update is ignored if the member is not
+   * in the cluster.
+   */
   setAttributes(
     id: MemberId,
     name: string,
@@ -245,7 +261,10 @@ export class Membership {
   }
 }
 
-/** The member that a configuration change describes. A removal describes none, and gets an empty record. */
+/**
+ * Decodes the member record that a configuration change carries in its context. A removal carries none, so an empty
+ * record is returned for it.
+ */
 export function contextOf({ nodeId: id, context }: ConfChange): MemberContext {
   return (
     memberFromJson(textOf(context)) ?? {
@@ -255,7 +274,10 @@ export function contextOf({ nodeId: id, context }: ConfChange): MemberContext {
   );
 }
 
-/** The rows in which a store keeps this roster. */
+/**
+ * Returns the rows that represent these current and removed members in the store's `members` and `members_removed`
+ * buckets.
+ */
 export function rowsOf(roster: Roster): Record<'members' | 'members_removed', readonly Row[]> {
   return {
     members: roster.members.map((member) => [rowKey(member.id), utf8(memberToJson(member))]),

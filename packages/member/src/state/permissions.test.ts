@@ -1,6 +1,6 @@
 /**
- * Goal: an entry is applied only for a caller who may do all that it says. Method: entries of every kind in the name of users with and
- * without permission, on replicated state that is applied directly.
+ * Goal: an entry is applied only if its caller has permission for every operation in it. Method: entries of every kind,
+ * from users with and without permission, are applied directly to the replicated state.
  * Promise: private
  */
 import {

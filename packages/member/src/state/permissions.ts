@@ -1,6 +1,6 @@
 /**
- * What a caller may do while access control is on: one place for entries of the log, for reads, and for whatever else asks
- * (etcd v3.7.1 server/etcdserver/apply/auth.go, server/auth/store.go).
+ * Decides whether a caller may make a request while access control is enabled. Log entries, reads and all other
+ * requests use these same checks (etcd v3.7.1 server/etcdserver/apply/auth.go, server/auth/store.go).
  */
 import type { Access, AuthState, KeyRange } from '@kv/auth';
 import type { LeaseId, Lessor } from '@kv/lease';
@@ -21,7 +21,11 @@ export interface PermissionView {
 
 type Problem = PermissionProblem | undefined;
 
-/** Why an entry of this caller is not applied. Everything that changes no keys and no users was decided before it was proposed. */
+/**
+ * Returns the reason why the caller may not execute this command, or undefined if it is allowed. Only writes of keys,
+ * lease revocations and changes to users and roles are checked here. Other commands were authorized before they were
+ * proposed.
+ */
 export function commandProblem(
   command: Command,
   caller: Caller | undefined,
@@ -43,7 +47,10 @@ export function commandProblem(
   }
 }
 
-/** Whether the caller may do this with all keys of the range, and was recognised after the last change of users and roles. */
+/**
+ * Checks that the caller has the given access to every key in the range. The check also fails if users or roles have
+ * changed since the caller was authenticated.
+ */
 export function rangeProblem(
   range: KeyRange,
   access: Access,
@@ -55,7 +62,10 @@ export function rangeProblem(
   return auth.may(caller.user, access, range) ? undefined : 'permissionDenied';
 }
 
-/** Whether the caller may do everything. Only the roles of now count: it does not matter when the caller was recognised. */
+/**
+ * Checks that the caller is an administrator. Only the user's current roles count, so it does not matter whether users
+ * or roles have changed since the caller was authenticated.
+ */
 export function adminProblem(
   caller: Caller | undefined,
   { auth }: Pick<PermissionView, 'auth'>,
@@ -65,7 +75,10 @@ export function adminProblem(
   return auth.findUser(caller.user) === undefined ? 'userNotFound' : 'permissionDenied';
 }
 
-/** Whether the caller may do this with each key that the lease has now. A lease that does not exist has none. */
+/**
+ * Checks that the caller has the given access to every key that is attached to the lease. The check passes if the lease
+ * does not exist.
+ */
 export function leaseProblem(
   id: LeaseId,
   access: Access,
@@ -81,7 +94,11 @@ export function leaseProblem(
   return undefined;
 }
 
-/** Both branches and what is nested in them, whichever would run: the answer must not tell what the caller may not read. */
+/**
+ * Checks the compares and both branches of a Txn, including nested Txns, regardless of which branch would run.
+ * Otherwise, whether the request is denied would depend on the stored data, and could reveal data that the caller may
+ * not read.
+ */
 export function txnProblem(
   { compares, success, failure }: TxnCommand,
   caller: Caller | undefined,
@@ -115,7 +132,10 @@ function opProblem(op: TxnOp, caller: Caller | undefined, view: PermissionView):
   }
 }
 
-/** Who attaches a key to a lease decides when the lease's other keys go with it, so that these count, too. */
+/**
+ * Checks the permissions for a put. A put with a lease also needs write access to the keys that are already attached to
+ * the lease, because all keys of a lease are deleted together.
+ */
 function putProblem(
   { key, lease, prevKv }: PutCommand,
   caller: Caller | undefined,

@@ -1,11 +1,11 @@
-/** What a command costs against the quota (etcd v3.7.1 server/storage/quota.go): an estimate of what it adds to the store. */
+/** Estimates how many bytes a command adds to the store, for the quota check (etcd v3.7.1 server/storage/quota.go). */
 import { assertNever } from '@kv/wire';
 import type { Command, TxnCommand, TxnOp } from '../requests/command.js';
 
 const PUT_OVERHEAD_BYTES = 256;
 const LEASE_BYTES = 64;
 
-/** Bytes; 0 for everything that is always allowed. */
+/** Returns the estimated cost of a command in bytes. Commands that are allowed even when the store is full cost 0. */
 export function costBytesOf(command: Command): number {
   switch (command.type) {
     case 'put':
@@ -14,6 +14,11 @@ export function costBytesOf(command: Command): number {
       return txnCostBytes(command);
     case 'leaseGrant':
       return LEASE_BYTES;
+    case 'keyedWrite':
+      // The results have a limit of their own, so a deletion with a key is allowed when the store is full.
+      return costBytesOf(command.write);
+    case 'featureEntry':
+      return command.entry.costBytes?.(command.request) ?? 0;
     case 'deleteRange':
     case 'compact':
     case 'leaseRevoke':
@@ -22,10 +27,10 @@ export function costBytesOf(command: Command): number {
     case 'clusterVersionSet':
     case 'memberAttributesSet':
     case 'downgradeSet':
-    case 'storeFormatSet':
-    case 'revisionMark':
+    case 'featureOn':
     case 'featureSwitch':
     case 'featuresPurged':
+    case 'resultsTick':
     case 'auth':
     case 'authenticate':
     case 'noEffect':
@@ -36,7 +41,7 @@ export function costBytesOf(command: Command): number {
   }
 }
 
-/** The larger of the two branches; only puts cost, nested ones included. */
+/** The cost of a Txn is that of its more expensive branch. Only puts count, including those in nested Txns. */
 function txnCostBytes(txn: TxnCommand): number {
   return Math.max(opsCostBytes(txn.success), opsCostBytes(txn.failure));
 }

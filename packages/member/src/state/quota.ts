@@ -1,68 +1,79 @@
-/** The bounds on the size of the store, on disk and in memory: asked before proposing and again after applying. */
+/**
+ * Limits the size of the store, both on disk and in memory. The quota is checked before a request is proposed, and
+ * again when its entry is applied.
+ */
 import type { MemoryGauge, MemoryUse } from '../ports/memory.js';
 import type { Command } from '../requests/command.js';
 import { costBytesOf } from './quota-cost.js';
 
 /**
- * Within this distance of the bound the size is asked for at every batch; further away a tick is often enough, as no tick
- * brings that much. Asking costs system calls.
+ * When the store is within this many bytes of its quota, its size is measured after every batch. Otherwise it is
+ * measured once per tick, because measuring costs system calls and the store cannot grow this much in one tick.
  */
 const NEAR_BYTES: number = 256 * 1024 * 1024;
 
-/** What a quota of 0 in the configuration means. */
+/** The quota that applies when the configured value is 0. */
 export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 * 1024 * 1024;
 
-/** The part of the memory above which nothing is added. What is left is for deletions, compactions and reads. */
+/**
+ * The fraction of the memory limit above which the member refuses new data. The remainder is reserved for deletions,
+ * compactions and reads.
+ */
 const MEMORY_PART_MAX = 0.8;
 
 export class Quota {
-  /** The bound in bytes; Infinity when there is none. */
+  /** The quota in bytes, or Infinity if there is no quota. */
   readonly limitBytes: number;
-  /** As Status shows it: the bound, or the negative number that stands for none. */
+  /**
+   * The quota as the Status RPC reports it: a number of bytes, or the configured negative number if there is no quota.
+   */
   readonly configuredBytes: number;
-  readonly #askSize: () => number;
-  readonly #askMemory: MemoryGauge | undefined;
+  readonly #measureSize: () => number;
+  readonly #measureMemory: MemoryGauge | undefined;
   #sizeBytes: number;
   #fullMemory: MemoryUse | undefined;
 
-  /** `configuredBytes`: 0 for the default, negative for none. `askSize`: the allocated size of the database, in bytes. */
-  constructor(configuredBytes: number, askSize: () => number, askMemory?: MemoryGauge) {
+  /**
+   * `configuredBytes` is the quota, with 0 for the default and a negative number for no quota. `measureSize` returns the
+   * allocated size of the database in bytes.
+   */
+  constructor(configuredBytes: number, measureSize: () => number, measureMemory?: MemoryGauge) {
     if (configuredBytes === 0) this.limitBytes = DEFAULT_QUOTA_BYTES;
     else this.limitBytes = configuredBytes < 0 ? Infinity : configuredBytes;
     this.configuredBytes = configuredBytes === 0 ? DEFAULT_QUOTA_BYTES : configuredBytes;
-    this.#askSize = askSize;
-    this.#askMemory = askMemory;
-    this.#sizeBytes = askSize();
+    this.#measureSize = measureSize;
+    this.#measureMemory = measureMemory;
+    this.#sizeBytes = measureSize();
   }
 
-  /** The memory that is too full for more data, as of the last tick. */
+  /** The memory usage at the last tick if it was too high to accept more data, otherwise undefined. */
   get fullMemory(): MemoryUse | undefined {
     return this.#fullMemory;
   }
 
-  /** A tick has passed: the sizes may be others. */
+  /** Measures the size of the store and the memory usage again. Called once per tick. */
   tick(): void {
     this.#updateSize();
-    const use = this.#askMemory?.();
+    const use = this.#measureMemory?.();
     const isFull = use !== undefined && use.usedBytes > MEMORY_PART_MAX * use.limitBytes;
     this.#fullMemory = isFull ? use : undefined;
   }
 
-  /** A batch was applied. */
+  /** Called after each applied batch. Measures the size of the store again if it is close to the quota. */
   batchApplied(): void {
     if (this.#sizeBytes + NEAR_BYTES >= this.limitBytes) this.#updateSize();
   }
 
-  /** A command without cost always fits. */
+  /** Returns whether there is room for the command. A command that adds no data always fits. */
   fits(command: Command): boolean {
     if (this.#fullMemory !== undefined && costBytesOf(command) > 0) return false;
-    // Far from the bound no request costs as much as is left.
+    // Fast path: the store is so far below the quota that no single request could exceed it.
     if (this.#sizeBytes + NEAR_BYTES < this.limitBytes) return true;
     const cost = costBytesOf(command);
     return cost === 0 || this.#sizeBytes + cost < this.limitBytes;
   }
 
   #updateSize(): void {
-    if (this.limitBytes !== Infinity) this.#sizeBytes = this.#askSize();
+    if (this.limitBytes !== Infinity) this.#sizeBytes = this.#measureSize();
   }
 }

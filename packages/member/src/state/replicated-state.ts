@@ -1,18 +1,28 @@
-/** Loads what entries have made of the member so far, from the store: leases, alarms, users and roles, membership. */
+/**
+ * Loads the in-memory part of the replicated state from the store: leases, alarms, users and roles, the membership,
+ * and the index of kept results.
+ */
 import { AuthState } from '@kv/auth';
 import { decodeLeaseRecord, Lessor, minTtlSeconds } from '@kv/lease';
 import type { MvccStore } from '@kv/mvcc';
 import { Alarms } from './alarms.js';
 import type { ReplicatedState } from './applier.js';
+import { refuseUnknownFeatures } from './features.js';
+import { KeptResults } from './kept-results.js';
 import { Membership } from './membership.js';
 import type { MemberConfig } from '../ports/member-config.js';
 
-/** Ticks of an election; etcd computes them the same way. */
+/** Returns the election timeout as a number of heartbeat ticks, rounded down as in etcd. */
 export function electionTicksOf(config: MemberConfig): number {
   return Math.floor(config.electionTimeoutMs / config.heartbeatIntervalMs);
 }
 
-export function loadReplicatedState(store: MvccStore, config: MemberConfig): ReplicatedState {
+/** `hashSeed` is a random number for the index of kept results. A store that serves no clients needs none. */
+export function loadReplicatedState(
+  store: MvccStore,
+  config: MemberConfig,
+  hashSeed = 0,
+): ReplicatedState {
   const lessor = new Lessor({
     minTtlSeconds: minTtlSeconds({
       electionTicks: electionTicksOf(config),
@@ -20,30 +30,37 @@ export function loadReplicatedState(store: MvccStore, config: MemberConfig): Rep
     }),
   });
   const membership = new Membership(config.maxLearners);
-  const state = { store, lessor, membership, alarms: new Alarms(), auth: new AuthState() };
+  const results = new KeptResults(store, hashSeed);
+  const state = { store, lessor, membership, results, alarms: new Alarms(), auth: new AuthState() };
   reloadReplicatedState(state);
   return state;
 }
 
-/** Replaces what is in memory by what the store holds: at the start, and after the store was replaced. */
+/**
+ * Replaces the in-memory state with the contents of the store. Called at startup, and after a snapshot has replaced the
+ * store.
+ */
 export function reloadReplicatedState({
   store,
   lessor,
   alarms,
   auth,
   membership,
+  results,
 }: ReplicatedState): void {
+  refuseUnknownFeatures(store);
   loadLeases(store, lessor);
   alarms.load(store.bucket('alarm'));
   auth.load((name) => store.bucket(name));
   membership.load((name) => store.bucket(name));
+  results.load();
 }
 
 function loadLeases(store: MvccStore, lessor: Lessor): void {
   const records = [...store.bucket('lease').entries()].map(([, value]) => decodeLeaseRecord(value));
   lessor.restore(records);
   for (const [key, lease] of store.takeRecoveredLeases()) {
-    // A key whose lease is gone stays, without an owner.
+    // If a stored key names a lease that no longer exists, the key is kept and is not attached to any lease.
     if (lessor.has(lease)) lessor.attach(lease, key);
   }
 }

@@ -1,4 +1,7 @@
-/** Tells the commands that are applied at once, together with others, from those that may need several event-loop iterations. */
+/**
+ * Distinguishes short commands, which are applied in a batch with others, from long ones, which may need several
+ * event-loop iterations.
+ */
 import type { Lessor } from '@kv/lease';
 import type {
   Command,
@@ -8,12 +11,27 @@ import type {
   TxnOp,
 } from '../requests/command.js';
 
-/** The commands whose work is not bounded by their size. */
+/**
+ * The commands whose cost is not bounded by the size of the request, because they can touch any number of stored keys.
+ */
 export type OpenEndedCommand = DeleteRangeCommand | TxnCommand | LeaseRevokeCommand;
 
 const SHORT_REVOKE_KEYS_MAX = 64;
-/** A stored record can be as large as a request, so each one that is read can take a millisecond. */
+/**
+ * The number of stored records that a Txn may read and still count as short. A record can be as large as a request, so
+ * reading one can take a millisecond.
+ */
 const SHORT_TXN_RECORDS_MAX = 4;
+
+/** Like `mayTakeLong` for a write with an idempotency key. Applying it also reads the ranges of its response. */
+export function mayTakeLongWithKey(command: Command, lessor: Lessor): command is OpenEndedCommand {
+  if (command.type === 'txn' && [command.success, command.failure].some(readsRange)) return true;
+  return mayTakeLong(command, lessor);
+}
+
+function readsRange(ops: readonly TxnOp[]): boolean {
+  return ops.some((op) => op.type === 'range' && op.query.range.type !== 'single');
+}
 
 export function mayTakeLong(command: Command, lessor: Lessor): command is OpenEndedCommand {
   switch (command.type) {
@@ -28,7 +46,7 @@ export function mayTakeLong(command: Command, lessor: Lessor): command is OpenEn
   }
 }
 
-/** Infinity if there is no bound. */
+/** Returns the maximum number of stored records that applying the Txn reads, or Infinity if there is no bound. */
 function recordsReadBy({ compares, success, failure }: TxnCommand): number {
   let records = Math.max(recordsReadByOps(success), recordsReadByOps(failure));
   for (const { range, operand } of compares) {

@@ -1,4 +1,7 @@
-/** Transactions: decide all branches, check all that will run, then run it (etcd v3.7.1 server/etcdserver/txn/txn.go). */
+/**
+ * Executes Txn requests in three phases: choose all branches, check every operation that will run, then run the
+ * operations (etcd v3.7.1 server/etcdserver/txn/txn.go).
+ */
 import { COST_US } from '@kv/mvcc';
 import type {
   FixedView,
@@ -24,12 +27,12 @@ import type {
 
 const NO_PAIRS: readonly StoredKeyValue[] = [];
 
-/** The branches that a transaction takes, or why it has no effect. */
+/** The branches that a Txn takes, or the reason why it is rejected. */
 export type TxnPlan = TxnPath | { readonly rejection: Rejection };
 
 /**
- * Decides the branches and checks every operation that will run, before any of them does: a rejection has no effect. Nothing may be written
- * to the store between the steps.
+ * Chooses the branches of a Txn and checks every operation in them before any operation runs, so a rejected Txn changes
+ * nothing. The store must not be written between the steps, or the plan would be based on an outdated state.
  */
 export function* planTxn(
   txn: TxnCommand,
@@ -72,7 +75,10 @@ function checkOp(
   }
 }
 
-/** As etcd checks inside of transactions: a negative revision is a number, so it is compacted, except for -1 before any. */
+/**
+ * Checks the revision of a range inside a Txn. As in etcd, only 0 is special here, so a negative revision is reported
+ * as compacted. The exception is -1 in a store that was never compacted, because its compact revision is also -1.
+ */
 function checkRevision(
   revision: number,
   newest: Revision,
@@ -84,8 +90,9 @@ function checkRevision(
 }
 
 /**
- * Runs what was planned, in order and depth first, inside of a request. Ranges change no state, so they only record what they saw, and only
- * with `withReads`.
+ * Runs the planned operations of a Txn in order, depth first. The caller must have called `txn.beginRequest`. Ranges
+ * are not read here: if `withReads` is true they record a view of the store to read later, and otherwise they do
+ * nothing.
  */
 export function* executeTxn(
   txn: PausableTxn,
@@ -120,12 +127,17 @@ function recordRange(txn: PausableTxn, range: RangeCommand, withReads: boolean):
   return deferredRange(revision, { view, query: range.query });
 }
 
-/** The outcome of a range that has not been read yet. `revision` is the one that its header shows. */
+/**
+ * Returns the outcome of a range whose keys have not been read yet. `revision` is the revision for the response header.
+ */
 export function deferredRange(revision: Revision, read: DeferredRead | undefined): RangeOutcome {
   return { type: 'range', revision, kvs: NO_PAIRS, count: 0, more: false, read };
 }
 
-/** Nothing but "the pair of this key": what most reads are. */
+/**
+ * Returns whether a range request has no `keys_only`, no `count_only` and no revision filters. Most reads are of this
+ * kind.
+ */
 export function isPlain({ query }: RangeCommand): boolean {
   return (
     !query.keysOnly &&
@@ -137,7 +149,10 @@ export function isPlain({ query }: RangeCommand): boolean {
   );
 }
 
-/** A transaction that only reads does not go through the log. `view` must be pinned, and so must the views of the outcome, in the same step. */
+/**
+ * Evaluates a read-only Txn, which does not go through the Raft log. The caller must have pinned `view` against
+ * compaction, and must pin the views in the outcome in the same step in which it receives them.
+ */
 export function* readTxn(
   txn: TxnCommand,
   view: FixedView,
@@ -158,12 +173,18 @@ export function* readTxn(
   return { type: 'txn', revision: view.revision, succeeded, responses };
 }
 
-/** Whether all operations of both branches are ranges; a nested transaction counts as none, as in etcd. */
+/**
+ * Returns whether both branches of a Txn contain only ranges. As in etcd, a Txn that contains a nested Txn is never
+ * read-only.
+ */
 export function isReadOnly(txn: TxnCommand): boolean {
   return onlyRanges(txn.success) && onlyRanges(txn.failure);
 }
 
-/** Whether a transaction that only reads may be answered without asking for leadership. True when it has no operation. */
+/**
+ * Returns whether all ranges of a read-only Txn are serializable, so that it can be served without a read index from
+ * the leader. This is also true for a Txn without operations.
+ */
 export function isSerializable(txn: TxnCommand): boolean {
   const serializable = (op: TxnOp): boolean => op.type === 'range' && op.serializable;
   return txn.success.every(serializable) && txn.failure.every(serializable);

@@ -22,13 +22,13 @@ export interface V2Store extends Roster {
   readonly keyCount: number;
 }
 
-/** A value, or a directory. */
+/** A node of the v2 store: a string is a value, and an object is a directory. */
 type Tree = string | { readonly [name: string]: Tree };
 
 /** Go's zero time, which means that a node does not expire. */
 const PERMANENT = '0001-01-01T00:00:00Z';
 
-/** What the v2 store of an etcd member would hold in a cluster with this membership. */
+/** Returns the v2 store that an etcd member would have in a cluster with this membership, encoded as JSON. */
 export function encodeV2Store(
   membership: Pick<Membership, 'members' | 'removedIds' | 'clusterVersion'>,
 ): Uint8Array {
@@ -38,7 +38,8 @@ export function encodeV2Store(
     removed_members: Object.fromEntries(membership.removedIds().map((id) => [hexOf(id), ''])),
     ...(clusterVersion === undefined ? {} : { version: clusterVersion }),
   };
-  // etcd decodes this over its running store, so the watcher hub and the statistics that we leave out keep their values.
+  // etcd decodes this JSON into its existing v2 store, so the fields that we leave out (the watcher hub and the
+  // statistics) keep their values.
   const store = { Root: nodeOf('/', { 0: cluster, 1: {} }), CurrentIndex: 1, CurrentVersion: 2 };
   return utf8(JSON.stringify(store));
 }
@@ -60,7 +61,10 @@ function nodeOf(path: string, tree: Tree): unknown {
   return { ...node, Value: '', Children: Object.fromEntries(children) };
 }
 
-/** Returns undefined for a snapshot without data, as ours are. Throws MemberError `damaged_data`. */
+/**
+ * Decodes the v2 store in a Raft snapshot's data. Returns undefined if the data is empty, as it is in our own
+ * snapshots. Throws MemberError `damaged_data`.
+ */
 export function decodeV2Store(data: Uint8Array): V2Store | undefined {
   if (data.length === 0) return undefined;
   try {
@@ -97,7 +101,7 @@ function countKeys(node: unknown): number {
   return [...children.values()].reduce((sum: number, child) => sum + countKeys(child), 0);
 }
 
-/** Undefined for a node that is not a directory. */
+/** Returns the children of a v2 directory node by name, or undefined if the node is not a directory. */
 function childrenOf(node: unknown): ReadonlyMap<string, unknown> | undefined {
   const children = fieldOf(node, 'Children');
   return isObject(children) ? new Map(Object.entries(children)) : undefined;

@@ -1,4 +1,7 @@
-/** What a member in this process answers over its peer port, for networks of memory: no socket, the same answers. */
+/**
+ * Answers requests to a member's peer API for the in-memory networks. The responses are the same as over HTTP, but no
+ * socket is involved.
+ */
 import type { MemberHandle } from '../member-handle.js';
 import { answerPeer } from '../peer-api/answer-peer.js';
 import { reply, type PeerReply } from '../peer-api/peer-reply.js';
@@ -7,20 +10,20 @@ import { utf8 } from '../ports/buffer.js';
 import type { PeerAnswer, PeerRequest } from '../ports/peer-transport.js';
 import { SERVER_VERSION } from '../ports/version.js';
 
-/** A member that has opened. */
+/** The parts of an open member that answer peer requests. */
 export type AskedMember = Pick<MemberHandle, 'peerApi' | 'view'>;
 type Asked = Pick<PeerRequest, 'method' | 'path' | 'body' | 'token'>;
 
-/** Whoever asks in memory waits until it is answered. */
+/** A signal that never aborts, because in-memory callers always wait for the response. */
 const NEVER: AbortSignal = new AbortController().signal;
 
-/** A question of another member. */
+/** Sends `member` a request on behalf of another member of its cluster. */
 export async function askMember(member: AskedMember, request: Asked): Promise<PeerAnswer> {
   const { status, body } = await answerOf(member, request);
   return { status, body: Buffer.from(body) };
 }
 
-/** A question of a member that does not take part yet. */
+/** Sends `member` a GET request on behalf of a member that has not joined the cluster yet. */
 export async function lookUpMember(member: AskedMember, path: string): Promise<LookupAnswer> {
   const question = { method: 'GET', path, body: new Uint8Array(0) } as const;
   const answer = await askMember(member, question);

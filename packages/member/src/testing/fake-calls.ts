@@ -1,4 +1,6 @@
-/** Calls without a transport: a test holds the client's end, a service holds the other. */
+/**
+ * Fake gRPC calls without a transport. The test acts as the client, and the service under test handles the server side.
+ */
 import type { Metadata, Peer, RpcError, StreamCall, UnaryCall } from '@kv/rpc';
 
 export type CallEnd =
@@ -6,7 +8,7 @@ export type CallEnd =
   | { readonly type: 'failed'; readonly error: RpcError }
   | { readonly type: 'cancelled' };
 
-/** Metadata from a plain object. */
+/** Builds gRPC metadata from a plain object. */
 export function metadataOf(entries: Readonly<Record<string, string>> = {}): Metadata {
   return {
     get: (key) => entries[key],
@@ -14,12 +16,12 @@ export function metadataOf(entries: Readonly<Record<string, string>> = {}): Meta
   };
 }
 
-const peer: Peer = { address: 'test' };
+const PEER: Peer = { address: 'test' };
 
-/** One request, at most one response. */
+/** A fake unary call. It records the response or error that the service produces. */
 export class FakeUnaryCall implements UnaryCall {
   readonly metadata: Metadata;
-  readonly peer: Peer = peer;
+  readonly peer: Peer = PEER;
   readonly deadlineMs: number | undefined = undefined;
   readonly request: Uint8Array;
   cancelled = false;
@@ -33,13 +35,13 @@ export class FakeUnaryCall implements UnaryCall {
     this.metadata = metadata;
   }
 
-  /** Resolves when the call has ended, one way or another. */
+  /** Resolves when the call has succeeded, failed or been cancelled. */
   done(): Promise<void> {
     if (this.end !== undefined) return Promise.resolve();
     return new Promise((resolve) => this.#ended.push(resolve));
   }
 
-  /** The client gives up. */
+  /** Cancels the call from the client side. */
   cancel(): void {
     if (!this.#finish({ type: 'cancelled' })) return;
     this.cancelled = true;
@@ -66,18 +68,18 @@ export class FakeUnaryCall implements UnaryCall {
   }
 }
 
-/** Any number of messages both ways. What the service writes is kept until the test takes it. */
+/** A fake bidirectional stream. The responses that the service writes are buffered until the test takes them. */
 export class FakeStreamCall implements StreamCall {
   readonly metadata: Metadata;
-  readonly peer: Peer = peer;
+  readonly peer: Peer = PEER;
   readonly deadlineMs: number | undefined = undefined;
   cancelled = false;
   finished: CallEnd | undefined;
-  /** Written and not taken. */
+  /** The responses that the service has written and the test has not taken yet. */
   received: Uint8Array[] = [];
-  /** Whether the service reads on. */
+  /** Whether the service has paused reading requests. */
   paused = false;
-  /** Responses that wait before `write` says to stop; Infinity for a client that always keeps up. */
+  /** The number of buffered responses at which `write` returns false. Infinity models a client that always keeps up. */
   room: number = Infinity;
   #onMessage: (message: Uint8Array) => void = () => undefined;
   #onHalfClose: () => void = () => undefined;
@@ -92,7 +94,7 @@ export class FakeStreamCall implements StreamCall {
     return this.received.reduce((sum, message) => sum + message.length, 0);
   }
 
-  // The client's end.
+  // The following methods are the client side of the stream.
 
   send(message: Uint8Array): void {
     if (this.finished === undefined) this.#onMessage(message);
@@ -108,7 +110,10 @@ export class FakeStreamCall implements StreamCall {
     this.#onCancel();
   }
 
-  /** Takes what was written, which makes room again. */
+  /**
+   * Removes and returns the buffered responses. If the buffer was full, the service is notified that it may write
+   * again.
+   */
   take(): readonly Uint8Array[] {
     const taken = this.received;
     this.received = [];
@@ -116,7 +121,7 @@ export class FakeStreamCall implements StreamCall {
     return taken;
   }
 
-  // The service's end.
+  // The following methods are the server side of the stream.
 
   onMessage(callback: (message: Uint8Array) => void): void {
     this.#onMessage = callback;

@@ -1,26 +1,29 @@
-/** Puts an entry that another program could have written at the end of a member's log. */
+/** Builds log entries that etcd or another release could have written, and appends them to a member's WAL. */
 import { Wal, type FileSystem } from '@kv/wal';
 import { toIndex, type LogIndex } from '@kv/raft';
 import { tagOf, WireType, writeVarint } from '@kv/wire';
 
-/** `etcdserverpb.InternalRaftRequest` with one empty request of this field number. */
+/** Encodes an `etcdserverpb.InternalRaftRequest` that holds one empty request with this field number. */
 export function emptyRequest(field: number): Uint8Array {
   const bytes = new Uint8Array(8);
   const end = writeVarint(bytes, writeVarint(bytes, 0, tagOf(field, WireType.length)), 0);
   return bytes.slice(0, end);
 }
 
-/** A request of etcd's v2 API, with fields of up to 127 bytes. `isWrapped`: inside of an `InternalRaftRequest`. */
+/**
+ * Encodes a request of etcd's v2 API. Each field may have up to 127 bytes. With `isWrapped`, the request is nested in
+ * an `InternalRaftRequest`.
+ */
 export function v2Request(method: string, path: string, value: string, isWrapped = false): Buffer {
   const field = (number: number, bytes: Buffer): Buffer =>
     Buffer.concat([Uint8Array.of(tagOf(number, WireType.length), bytes.length), bytes]);
   const texts = [method, path, value].map((text, n) => field(2 + n, Buffer.from(text)));
-  // etcd writes the id, and also the fields that are zero.
+  // Surround the text fields with a request id and a field whose value is zero, because etcd writes both.
   const request = Buffer.concat([Uint8Array.of(0x08, 0x07), ...texts, Uint8Array.of(0x28, 0)]);
   return isWrapped ? field(2, request) : request;
 }
 
-/** Appends the entry as committed, to a log that nobody has open. Resolves with its index. */
+/** Appends a committed entry to a WAL, which must not be open, and resolves with the entry's index. */
 export async function appendForeignEntry(
   fileSystem: FileSystem,
   directory: string,

@@ -1,4 +1,7 @@
-/** For tests of this package and of those above it: a member in memory, its clock, and calls without a transport. */
+/**
+ * `@kv/member/testing`: in-memory members and clusters, simulated clocks and networks, and fake gRPC calls, for tests
+ * of this and other packages.
+ */
 export { Actor } from './time/actor.js';
 export { EventQueue } from './time/event-queue.js';
 export type { EventTimer } from './time/event-queue.js';

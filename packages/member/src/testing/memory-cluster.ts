@@ -1,4 +1,7 @@
-/** Several whole members in one process, on one clock and one network of memory. Everything follows from the seed. */
+/**
+ * A cluster of complete members in one process, which share a simulated clock and an in-memory network. The seed
+ * determines its behaviour.
+ */
 import { silentLogger, type Logger } from '../ports/logger.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import type { MemberId } from '../ports/ids.js';
@@ -10,13 +13,19 @@ import { MemoryNetwork } from './network/memory-network.js';
 
 const NAMES = ['a', 'b', 'c', 'd', 'e'] as const;
 
-/** Longer than any election takes, unless votes are split again and again. */
+/**
+ * The most times that `until` advances the clock before it gives up. An election takes fewer steps, unless the vote is
+ * split many times in a row.
+ */
 const ELECTION_STEPS_MAX = 200;
 const STEP_MS = 50;
-/** More than any answer needs that comes. */
+/**
+ * The most times that a joining member's GET request to a peer lets the simulated event loop run before it gives up. A
+ * member that responds at all needs fewer.
+ */
 const LOOKUP_TURNS_MAX = 1000;
 
-/** Ports that all members get. */
+/** The injected dependencies that all members of the cluster share. */
 type SharedPorts = Pick<MemoryMemberOptions, 'signedTokens'>;
 
 export class MemoryCluster {
@@ -47,12 +56,15 @@ export class MemoryCluster {
     return this.#members;
   }
 
-  /** Where the member with this name is reached: what it is added by. */
+  /** Returns the peer URL of the member with this name, for use in a MemberAdd request. */
   static peerUrl(name: string): string {
     return `http://${name}:2380`;
   }
 
-  /** A member that was added, not started yet. `others`: the names of the members that there are. */
+  /**
+   * Creates a member that will join the existing cluster, without starting it. `others` are the names of the current
+   * members.
+   */
   joiner(name: string, others: readonly string[]): MemoryMember {
     return this.#make(name, [...others, name], 'existing');
   }
@@ -80,7 +92,7 @@ export class MemoryCluster {
     return member;
   }
 
-  /** What the member at a URL answers. */
+  /** Sends a GET request to the member that owns the URL, and returns its response. */
   async #lookup(url: string): Promise<LookupAnswer> {
     const { origin, pathname } = new URL(url);
     const asked = this.#members.find(({ config }) =>
@@ -91,7 +103,8 @@ export class MemoryCluster {
     void lookUpMember(asked.member, pathname).then((given) => {
       answer = given;
     });
-    // The member that asks does not turn the clock, and the one that answers may need turns of it.
+    // The joining member does not drive the simulated clock, but the responding member may need event-loop iterations,
+    // so run them here.
     for (let n = 0; n < LOOKUP_TURNS_MAX; n++) {
       await this.clock.settle();
       if (answer !== undefined) return answer;
@@ -99,7 +112,7 @@ export class MemoryCluster {
     throw new Error(`${url} does not answer`);
   }
 
-  /** Founds a cluster and waits for its leader. */
+  /** Bootstraps a new cluster and waits until it has a leader. */
   static async open(
     size: number,
     config: Partial<MemberConfig> = {},
@@ -121,7 +134,7 @@ export class MemoryCluster {
     return member.member.view().memberId as MemberId;
   }
 
-  /** Lets time pass until `holds`; fails when it does not come to that. */
+  /** Advances the clock until `holds` returns true. Throws if that takes more than ten simulated seconds. */
   async until(holds: () => boolean, what: string): Promise<void> {
     for (let n = 0; n < ELECTION_STEPS_MAX; n++) {
       if (holds()) return;
@@ -130,7 +143,10 @@ export class MemoryCluster {
     throw new Error(`it never came to this: ${what}`);
   }
 
-  /** The member that all of these (by default all that run) say leads, once they agree. */
+  /**
+   * Waits until all members in `among` agree that one of them is the leader, and returns that member. The default is
+   * all running members.
+   */
   async leader(
     among: readonly MemoryMember[] = this.members.filter((member) => member.isOpen),
   ): Promise<MemoryMember> {
@@ -143,7 +159,10 @@ export class MemoryCluster {
     return found;
   }
 
-  /** The process ends, its machine goes on: what it has written stays, and the others are told that nobody listens there. */
+  /**
+   * Simulates `kill -9`. Everything that the process has written survives, and the other members see that its port
+   * refuses connections.
+   */
   async kill(member: MemoryMember): Promise<void> {
     const id = MemoryCluster.idOf(member);
     await member.powerOff({ disk: 'all', commitsKept: Infinity });

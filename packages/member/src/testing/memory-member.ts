@@ -1,6 +1,7 @@
 /**
- * A whole member whose disk is memory and whose clock the test turns: the same code as in production, without sockets,
- * files or time. It can lose power at any moment, and comes back with what its disks had promised.
+ * A complete member with an in-memory disk and a clock that the test advances. It runs the production code without
+ * sockets, files or real time. The test can cut its power at any point, and the member then restarts with only the data
+ * that was durable.
  */
 import { MemoryBackend, type BackendOperation } from '@kv/mvcc/testing';
 import type { BidiMethod, MethodDescriptor, ServerStreamMethod, UnaryMethod } from '@kv/proto';
@@ -21,7 +22,10 @@ import { FakeStreamCall, FakeUnaryCall, metadataOf } from './fake-calls.js';
 import { FakeClock, processOn } from './time/fake-clock.js';
 import type { ProcessClock } from './time/process-clock.js';
 
-/** A generator that is the same for the same seed (Steele and Vigna, "splitmix": enough for tests). */
+/**
+ * Returns a seeded generator of integers below `bound`. The algorithm is a SplitMix variant (Steele and Vigna), which
+ * is good enough for tests.
+ */
 export function seededRandom(seed: number): (bound: number) => number {
   let state = seed >>> 0;
   return (bound) => {
@@ -34,7 +38,7 @@ export function seededRandom(seed: number): (bound: number) => number {
   };
 }
 
-/** Small, so that tests see segments come and go, and the memory that plays the disk stays small. */
+/** WAL segments are small, so that tests exercise rotation and purging, and the in-memory disk stays small. */
 const WAL_SEGMENT_BYTES: number = 64 * 1024;
 
 export interface MemoryMemberOptions {
@@ -46,21 +50,21 @@ export interface MemoryMemberOptions {
   readonly budget?: MemoryBudget;
   readonly memory?: MemoryGauge;
   readonly signedTokens?: SignedTokens;
-  /** Its own by default; members of one cluster share one. */
+  /** The simulated clock. Members of one cluster share a clock; by default the member gets its own. */
   readonly clock?: FakeClock;
-  /** Made anew at each start, for the process that starts. Alone by default. */
+  /** Creates the peer transport, once for each start of the member. By default the member has no peers. */
   readonly peers?: (process: ProcessClock) => PeerTransport;
-  /** Whom a member asks before it takes part. Nobody is reached by default. */
+  /** The network that the member uses to query a cluster before joining it. By default every query fails. */
   readonly bootstrap?: BootstrapNetwork;
-  /** Asked before each operation of the store's backend: a returned error is thrown instead. */
+  /** Called before each operation of the storage backend. If it returns an error, the operation throws that error. */
   readonly backendFault?: (operation: BackendOperation) => Error | undefined;
 }
 
-/** What survives a power cut. */
+/** Describes how much unsynced data survives a power cut. */
 export interface PowerCut {
-  /** Of what the log has written and not synced. */
+  /** Which WAL writes survive although they were not synced. The default is none. */
   readonly disk?: CrashPolicy;
-  /** Of the store's commits since its last checkpoint. */
+  /** How many of the store's commits since its last checkpoint survive. The default is 0. */
   readonly commitsKept?: number;
 }
 
@@ -73,7 +77,9 @@ export class MemoryMember {
   #process: ProcessClock | undefined;
   #isOpen = false;
   #changed: Partial<MemberConfig> = {};
-  /** The newest data format that the release knows which is started next; to play an older one. */
+  /**
+   * The newest data format that the member supports from its next start on. Tests set it to imitate an older release.
+   */
   newestFormat: number | undefined;
 
   private constructor(options: MemoryMemberOptions) {
@@ -90,7 +96,7 @@ export class MemoryMember {
     return memory;
   }
 
-  /** A member that was not started yet: for tests of what happens while it starts. */
+  /** Creates a member without starting it, for tests of the start-up itself. */
   static unopened(options: MemoryMemberOptions = {}): MemoryMember {
     return new MemoryMember(options);
   }
@@ -99,12 +105,12 @@ export class MemoryMember {
     return { ...defaultMemberConfig, dataDir: '/data', ...this.#options.config, ...this.#changed };
   }
 
-  /** Other settings from the next start on. */
+  /** Changes the configuration, with effect from the next start. */
   reconfigure(changed: Partial<MemberConfig>): void {
     this.#changed = { ...this.#changed, ...changed };
   }
 
-  /** Whether it was started, and not stopped or switched off since. */
+  /** Whether the member is running: it was started, and has not been stopped or lost power since. */
   get isOpen(): boolean {
     return this.#isOpen;
   }
@@ -139,7 +145,7 @@ export class MemoryMember {
     await this.clock.settle();
   }
 
-  /** Stops as a process does that was asked to, and starts again. */
+  /** Shuts the member down gracefully and starts it again. */
   async restart(): Promise<void> {
     await this.stop();
     await this.start();
@@ -153,29 +159,29 @@ export class MemoryMember {
     this.#process?.actor.end();
   }
 
-  /** Power fails now, and comes back. The member that ran is gone without having been told. */
+  /** Cuts the power, without any shutdown, and starts the member again. */
   async crash(cut: PowerCut = {}): Promise<void> {
     await this.powerOff(cut);
     await this.start();
   }
 
-  /** Power fails now. `start` lets it come back. */
+  /** Cuts the power and lets pending work settle. Call `start` to restart the member. */
   async powerOff(cut: PowerCut = {}): Promise<void> {
     this.cutPower(cut);
     await this.clock.settle();
   }
 
-  /** Power fails in this very turn; nothing goes on in the meantime. */
+  /** Cuts the power synchronously, so that no other code runs first. */
   cutPower(cut: PowerCut = {}): void {
     this.#isOpen = false;
     this.#process?.actor.end();
     this.disk.reboot(cut.disk ?? 'none');
     this.backend = this.backend.crash(cut.commitsKept ?? 0, this.#backendOptions());
-    // What is left of the old process must not go on in memory.
+    // Close the old instance, so that its pending work does not continue after the simulated power cut.
     this.#member?.close().catch(() => undefined);
   }
 
-  /** Calls a unary method and waits for its end. Rejects with the RpcError of a failed call. */
+  /** Calls a unary method and returns its response. Rejects with the RpcError if the call fails. */
   async call<Request, Response>(
     method: UnaryMethod<Request, Response>,
     request: Request,
@@ -186,7 +192,7 @@ export class MemoryMember {
     );
   }
 
-  /** As `call`, for requests that no encoder would make. */
+  /** Like `call`, but with raw bytes, for malformed requests that no encoder would produce. */
   async callBytes(
     method: Pick<MethodDescriptor, 'service' | 'name'>,
     request: Uint8Array,
@@ -197,7 +203,7 @@ export class MemoryMember {
     return responseOf(call);
   }
 
-  /** Begins a unary call; the test looks at it later. */
+  /** Starts a unary call without waiting for it. The test inspects the returned call later. */
   begin(
     method: Pick<MethodDescriptor, 'service' | 'name'>,
     request: Uint8Array,
@@ -246,7 +252,7 @@ function responseOf(call: FakeUnaryCall): Uint8Array {
   return call.response;
 }
 
-/** The client's end of a stream, in messages. */
+/** The client side of a stream, which encodes requests and decodes responses. */
 export class TestStream<Request, Response> {
   readonly call: FakeStreamCall;
   readonly #method: MethodDescriptor<Request, Response>;
@@ -258,13 +264,13 @@ export class TestStream<Request, Response> {
     this.#clock = clock;
   }
 
-  /** Sends one message and lets everything come to rest. */
+  /** Sends one request and waits until the member is idle. */
   async send(request: Request): Promise<void> {
     this.call.send(this.#method.request.encode(request));
     await this.#clock.settle();
   }
 
-  /** What has arrived since the last look. */
+  /** Waits until the member is idle, and returns the responses that have arrived since the previous call. */
   async received(): Promise<readonly Response[]> {
     await this.#clock.settle();
     return this.call.take().map((bytes) => this.#method.response.decode(bytes));

@@ -4,10 +4,10 @@ import { readLog, readSnapshotFile, type FileSystem, type Recovered } from '@kv/
 import { WireReader } from '@kv/wire';
 import type { Member } from '../member.js';
 
-/** The numbers of our own requests begin here. */
+/** The lowest protobuf field number of the requests that we added to etcd's `InternalRaftRequest`. */
 const FIRST_OWN_FIELD = 20_000;
 
-/** What a member would recover from this disk, whose data directory is `/data`. */
+/** Returns the WAL contents that a member would recover from this disk, whose data directory is `/data`. */
 export function recoveredFrom(fileSystem: FileSystem): Recovered {
   const snapshots = fileSystem
     .list('/data/member/snap')
@@ -17,14 +17,17 @@ export function recoveredFrom(fileSystem: FileSystem): Recovered {
   return readLog('/data/member/wal', { fileSystem, snapshots });
 }
 
-/** The indexes of such entries that a restart would replay. */
+/** Returns the indexes of the entries that etcd cannot apply and that a restart would replay. */
 export function ownEntriesOnDisk(fileSystem: FileSystem): readonly number[] {
   return recoveredFrom(fileSystem)
     .entries.filter(isOwn)
     .map(({ index }) => index);
 }
 
-/** The indexes of such entries that the member has applied and could still send to a follower. */
+/**
+ * Returns the indexes of the entries that etcd cannot apply, and that the member has applied and could still send to a
+ * follower.
+ */
 export function ownEntriesInMemory(member: Member): readonly number[] {
   const source = member.backupSource();
   const found: number[] = [];

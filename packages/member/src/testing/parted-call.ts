@@ -1,13 +1,16 @@
-/** A unary call that takes its response in parts, and whose client reads only when the test says so. */
+/**
+ * A fake unary call that receives its response in parts. Its client reads only when the test calls `read`, so tests can
+ * apply backpressure.
+ */
 import type { PartialReply } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import { FakeUnaryCall } from './fake-calls.js';
 
 export class PartedCall extends FakeUnaryCall {
-  /** Unread bytes at which `write` returns false. */
+  /** The number of unread response bytes at which `write` returns false, to signal backpressure. */
   room: number = Infinity;
   readonly parts: Uint8Array[] = [];
-  /** The size that was announced; undefined while no response in parts has begun. */
+  /** The announced size of the response. It is undefined until the service starts to reply in parts. */
   byteLength: number | undefined;
   #written = 0;
   #unread = 0;
@@ -24,7 +27,7 @@ export class PartedCall extends FakeUnaryCall {
     };
   }
 
-  /** The client reads what has been written. */
+  /** Consumes all parts written so far, and lets a blocked service continue. */
   read(): void {
     this.#unread = 0;
     if (!this.#isBlocked || this.end !== undefined) return;

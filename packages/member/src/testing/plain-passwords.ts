@@ -1,4 +1,4 @@
-/** Passwords that cost nothing to hash, for tests. */
+/** A password hasher for tests that takes no CPU time and gives no security. */
 import type { PasswordHasher } from '../ports/passwords.js';
 
 const hashOf = (password: string): Buffer => Buffer.from(`hash of ${password}`);

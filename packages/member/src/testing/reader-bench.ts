@@ -1,4 +1,7 @@
-/** The reading side of the KV service on a store of its own. The test decides when each step of a long read runs. */
+/**
+ * A test fixture for the read path of the KV service, with its own store. The test decides when each step of a long
+ * read runs.
+ */
 import { finishSteps, MvccStore, WorkMeter } from '@kv/mvcc';
 import type { Key, LeaseId, PausableTxn, Revision } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
@@ -28,7 +31,7 @@ export class ReaderBench {
   readonly headers: ResponseHeaders = new ResponseHeaders(1n as ClusterId, 2n as MemberId, {
     term: toTerm(3),
   });
-  /** The steps that wait for the scheduler. */
+  /** The steps of long reads that are waiting to run. This list stands in for the scheduler. */
   readonly steps: (() => void)[] = [];
   readonly reads: LongReads;
   readonly reader: KvReader;
@@ -77,7 +80,10 @@ export class ReaderBench {
     txn.end();
   }
 
-  /** Applies a transaction in the batch `txn`, as the member that has its caller does. */
+  /**
+   * Applies a transaction within the batch `txn`, and builds its responses as the member that received the request
+   * would.
+   */
   execute(txn: PausableTxn, command: TxnCommand): TxnOutcome {
     const meter = new WorkMeter();
     const state = { hasLease: () => true, compactRevision: this.store.compactRevision };
@@ -95,7 +101,10 @@ export class ReaderBench {
     txn.end();
   }
 
-  /** Removes what the last compaction dropped. Returns false if a pin holds that back. */
+  /**
+   * Deletes the records that the last compaction made obsolete. Returns false if a read's pinned revision prevents
+   * that.
+   */
   removeCompacted(): boolean {
     for (;;) {
       const progress = this.store.compactSlice();
@@ -103,7 +112,7 @@ export class ReaderBench {
     }
   }
 
-  /** Runs steps until none waits, and returns how many there were. */
+  /** Runs the queued steps of long reads until none is left, and returns how many ran. */
   runSteps(): number {
     let count = 0;
     for (let step = this.steps.shift(); step !== undefined; step = this.steps.shift()) {
@@ -113,7 +122,7 @@ export class ReaderBench {
     return count;
   }
 
-  /** What reads hold: all zero once they have ended. */
+  /** The resources that reads currently hold. All are zero once every read has finished. */
   get held(): { readonly pins: number; readonly budgetBytes: number; readonly keptBytes: number } {
     const { pins } = this.store.counts;
     return { pins, budgetBytes: this.budget.usedBytes, keptBytes: this.reads.keptBytes };

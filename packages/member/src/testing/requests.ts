@@ -1,4 +1,4 @@
-/** Short names for the requests that tests make most. Keys and values are given as latin1 text, one character per byte. */
+/** Builders for the requests that tests use most. Keys and values are given as latin1 text, one character per byte. */
 import {
   Compare,
   DeleteRangeRequest,
@@ -21,7 +21,10 @@ export function put(key: string, value: string, rest: Partial<PutRequest> = {}):
   return PutRequest.create({ key: bytes(key), value: bytes(value), ...rest });
 }
 
-/** `end`: exclusive; empty for one key, one zero byte for all that follow. */
+/**
+ * Builds a Range request. `end` is exclusive. An empty `end` selects only `key`, and a single zero byte selects all
+ * keys from `key` on.
+ */
 export function range(key: string, end = '', rest: Partial<RangeRequest> = {}): RangeRequest {
   return RangeRequest.create({ key: bytes(key), rangeEnd: bytes(end), ...rest });
 }
@@ -56,7 +59,7 @@ export function compare(key: string, rest: Partial<Compare>): Compare {
   return Compare.create({ key: bytes(key), ...rest });
 }
 
-/** `key=value` of each pair. */
+/** Formats each key-value pair as `key=value`. */
 export function pairs(kvs: readonly KeyValue[]): readonly string[] {
   return kvs.map((kv) => `${text(kv.key)}=${text(kv.value)}`);
 }

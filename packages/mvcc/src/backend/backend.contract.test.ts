@@ -6,8 +6,8 @@ import { formatContract } from '../testing/format-contract.js';
 import type { BackendHarness } from '../testing/backend-harness.js';
 import { MemoryBackend } from '../testing/memory-backend.js';
 import { copyDatabase, inMemory, scratch } from '../../test/scratch.js';
-import { SqliteBackend } from './sqlite-backend.js';
-import type { SqliteBackendOptions } from './sqlite-backend.js';
+import { SqliteBackend } from './sqlite/sqlite-backend.js';
+import type { SqliteBackendOptions } from './sqlite/sqlite-backend.js';
 
 const { path } = scratch();
 

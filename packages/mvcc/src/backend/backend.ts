@@ -1,28 +1,29 @@
 /**
- * The port to what keeps bytes: ordered records by sequence number, small rows in named buckets, and atomic
- * transactions. A backend knows nothing of keys, revisions or checksums. Synchronous, single owner.
+ * The storage port. A backend stores records in order of their sequence numbers and small rows in named buckets, and
+ * changes both in atomic transactions. Replicated tables are buckets too. A backend knows nothing of keys, revisions or
+ * checksums. Reads and writes are synchronous, and a backend has one owner.
  *
- * Contract (proved for each implementation by `backendContract()` of `@kv/mvcc/testing`):
+ * `backendContract` of `@kv/mvcc/testing` tests these guarantees for each implementation:
  * - B1 All changes between `begin` and `commit` appear together or, after `rollback` or a crash, not at all.
- * - B2 After a crash the contents are those after some commit; no older than the last one covered by a resolved
- *   `checkpoint()`.
- * - B3 Reads inside a transaction see its changes.
- * - B4 Bytes given do not change until the transaction ends, and are not kept beyond; bytes returned belong to the
- *   caller and are never reused.
+ * - B2 After a crash the backend holds the state after some commit, which is no older than the last commit that a
+ * resolved `checkpoint()` covered.
+ * - B3 Reads inside a transaction see the changes of that transaction.
+ * - B4 The caller does not change the bytes that it passes until the transaction ends, and the backend keeps no
+ * reference to them afterwards. Returned bytes belong to the caller and are never reused.
  */
 
 import type { BackendFormats } from './format-port.js';
 import type { ImageCheck, ImageForm } from './image-form.js';
 
-/** What is allocated and what of it is used. */
+/** The disk space that a backend has allocated, and how much of it is in use. */
 export interface BackendSize {
-  /** Bytes of the database, with free pages; what a quota is compared with. */
+  /** The size of the database in bytes, including free pages. The storage quota is compared with this number. */
   readonly bytes: number;
   /** `bytes` minus free pages. */
   readonly inUseBytes: number;
   /**
-   * Bytes of committed changes that no checkpoint has moved into the database yet. 0 while nothing happens after a checkpoint,
-   * however large the file is that they were in.
+   * The bytes of committed changes that no checkpoint has moved from SQLite's WAL into the database file yet. The
+   * number is 0 after a checkpoint if nothing was written since, even though the WAL file keeps its size.
    */
   readonly logBytes: number;
 }
@@ -33,115 +34,145 @@ export interface BackendRow {
   readonly value: Uint8Array;
 }
 
-/** Where a row is. */
+/** Identifies a row by its bucket and key. */
 export interface RowAddress {
   readonly bucket: string;
   readonly key: Uint8Array;
 }
 
-/** A consistent copy of the database as a stream. */
+/** A consistent snapshot of the database, to be read as a stream. */
 export interface BackendImage {
   readonly bytes: number;
-  /** The rows asked for, as they are in the copy; undefined where there is none. */
+  /**
+   * The values of the bucket rows that the caller of `exportImage` asked for, as of the snapshot and in the requested
+   * order. A missing row is undefined.
+   */
   readonly rows: readonly (Uint8Array | undefined)[];
-  /** Chunks in order; each belongs to the consumer. Ends after exactly `bytes`, or throws. */
+  /**
+   * The bytes of the snapshot in order. Each chunk belongs to the consumer. The iterator yields exactly `bytes` bytes,
+   * or throws.
+   */
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** Removes what the copy occupied. Idempotent. */
+  /** Frees the disk space of the snapshot. Idempotent. */
   close(): Promise<void>;
 }
 
-/** Takes the records of a new store, without a transaction. */
+/** Loads the records of a new store in bulk, without a transaction. */
 export interface RecordLoader {
-  /** What `place` points into: another one after each call. */
+  /** The buffer that the offset returned by `place` refers to. Each call of `place` may replace it. */
   readonly bytes: Uint8Array;
   /**
-   * Returns where in `bytes` the caller writes head and tail of the next record, one after the other, before it calls anything else. `seq`
-   * rises.
+   * Reserves room for the next record and returns its offset in `bytes`. The caller must write the record's head (key
+   * and revisions) and then its tail (value) there before it calls any other method. `seq` must increase from call to
+   * call.
    */
   place(seq: number, headBytes: number, tailBytes: number): number;
-  /** To be waited for before the next record, as so much is still being written; undefined mostly. */
+  /**
+   * Backpressure: returns a promise to await before the next record if too many writes are pending, and otherwise
+   * undefined.
+   */
   gate(): Promise<void> | undefined;
-  /** All records are there. */
+  /** Completes the load. Call it after the last record. */
   finish(): Promise<void>;
-  /** Releases what it holds. What was loaded without `finish` leaves a store that is worth nothing. */
+  /** Releases the loader's resources. If `finish` was not called, the store is unusable. */
   close(): Promise<void>;
 }
 
 export interface Backend {
-  /** Names the store in messages: a path, or `memory`. */
+  /** The name of the store in error messages: a path, or `memory`. */
   readonly name: string;
-  /** Without it the backend keeps data format 1, and no feature that needs a later one can be used. */
+  /**
+   * Support for data formats above 1. A backend without it stays at format 1, and cannot use features that need a later
+   * format.
+   */
   readonly formats?: BackendFormats;
   begin(): void;
   commit(): void;
   rollback(): void;
 
   /**
-   * Appends a record. `seq` is above every sequence number ever appended, at most 2^53 - 1. `head` and `tail` are
-   * kept as two parts so that {@link Backend.scanHeads} need not touch the tails.
+   * Appends a record, which is one change of a key. `seq` is higher than every sequence number ever appended, and at
+   * most 2^53 - 1. `head` (key and revisions) and `tail` (value) are stored separately so that {@link
+   * Backend.scanHeads} need not read the values.
    */
   appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void;
   /**
-   * Undefined where there is nothing quicker than `appendRecord`. Only for a store without records. Between transactions, and until it is
-   * closed nothing else is called.
+   * Starts a bulk load, or returns undefined if the backend has nothing faster than `appendRecord`. Call it only
+   * between transactions, on a store without records. No other method may be called until the loader is closed.
    */
   loadRecords?(): RecordLoader | undefined;
-  /** `head` followed by `tail`, or undefined. */
+  /**
+   * Returns the record's head (key and revisions) followed by its tail (value), or undefined if there is no such
+   * record.
+   */
   readRecord(seq: number): Uint8Array | undefined;
   /**
-   * The records with these sequence numbers, each head then tail, one after the other in the order given; what does not
-   * exist is left out.
+   * Returns the records with these sequence numbers, concatenated in the given order, each as head followed by tail.
+   * Records that do not exist are left out.
    */
   readRecords(seqs: readonly number[]): Uint8Array;
-  /** Removes the records in `[first, last]`, those that exist. */
+  /** Deletes all records whose sequence numbers are in `[first, last]`. */
   deleteRecords(first: number, last: number): void;
   /**
-   * Heads with `seq >= from`, ascending, one after the other as one run of bytes: heads and tails delimit themselves. At
-   * most `countMax`; at most `bytesMax` bytes, but at least one record. Empty at the end.
+   * Returns the heads (the parts without the value) of the records with `seq >= from` in ascending order, concatenated;
+   * a head encodes its own length. The result has at most `countMax` heads and `bytesMax` bytes, but at least one head
+   * if any is left. It is empty when no records are left.
    */
   scanHeads(from: number, countMax: number, bytesMax: number): Uint8Array;
   /**
-   * All heads from `from` on, in runs as of scanHeads, while a thread reads the next run already. Nothing is changed meanwhile. Absent where
-   * it would be no quicker.
+   * Yields the heads (the parts without the value) of all records from sequence number `from` on, in batches like those
+   * of `scanHeads`, while a worker thread reads ahead. The caller must not write meanwhile. A backend omits this method
+   * if reading ahead would not be faster.
    */
   headsAhead?(from: number, countMax: number, bytesMax: number): AsyncIterable<Uint8Array>;
-  /** As scanHeads, but each head followed by its tail. */
+  /** Like `scanHeads`, but returns whole records: each head is followed by its tail, which holds the value. */
   scanRecords(from: number, countMax: number, bytesMax: number): Uint8Array;
 
-  /** A copy of the row's value, or undefined. */
+  /** Returns a copy of the row's value, or undefined if there is no such row. */
   readRow(bucket: string, key: Uint8Array): Uint8Array | undefined;
   writeRow(bucket: string, key: Uint8Array, value: Uint8Array): void;
   deleteRow(bucket: string, key: Uint8Array): void;
-  /** Up to `countMax` rows of a bucket with `key > after` (all, if undefined), in byte order of keys. */
+  /**
+   * Returns up to `countMax` rows of a bucket in byte order of their keys, starting after the key `after`, or at the
+   * first row if `after` is undefined.
+   */
   scanRows(bucket: string, after: Uint8Array | undefined, countMax: number): BackendRow[];
   /** The names of all buckets that have rows, in byte order. */
   bucketNames(): string[];
 
   /**
-   * Makes everything committed before this call durable. One at a time; rejects with `MvccError` when the disk fails.
-   * Runs beside transactions; `gate` says when it would like to be alone: then `commitOpen` is called first, once or twice,
-   * for an owner that keeps a transaction open over several turns.
+   * Makes everything that was committed before this call durable. Checkpoints run one at a time, concurrently with
+   * transactions. Rejects with `MvccError` if the disk fails.
+   *
+   * If a checkpoint needs writes to pause, it signals that through `gate` and calls `commitOpen` once or twice. A
+   * caller that keeps a transaction open across event-loop iterations should commit it in that callback.
    */
   checkpoint(commitOpen?: () => void): Promise<void>;
   /**
-   * While a promise is returned, the owner should wait for it before the next transaction. Not waiting is safe, but lets
-   * the log of committed changes grow. Never rejects.
+   * Backpressure: if a promise is returned, the caller should await it before the next transaction. Not waiting is
+   * safe, but lets SQLite's WAL grow. The promise never rejects.
    */
   gate(): Promise<void> | undefined;
   size(): BackendSize;
-  /** Gives back up to `pagesMax` free pages to the file system. Returns `done` when none are left. */
+  /** Returns up to `pagesMax` free pages to the file system. The result is `done` when no free pages are left. */
   reclaim(pagesMax: number): 'more' | 'done';
   /**
-   * Rewrites the files without what was removed, beside transactions; long. Absent where `reclaim` does all of it. MvccError `disk-full`: then
-   * the store goes on as it was.
+   * Rewrites the backend's files without deleted data. This takes long and runs concurrently with transactions. A
+   * backend omits this method if `reclaim` frees all space. Rejects with MvccError `disk-full`, after which the store
+   * remains usable and unchanged.
    */
   compact?(): Promise<void>;
   /**
-   * A consistent copy, of some commit not before this call. Transactions go on meanwhile, and it can be read on when this database is
-   * replaced or closed. MvccError `disk-full` if it would take space that the store itself needs: then, or while it is read;
-   * `replaced` if this database was replaced before it was complete. Given up when `signal` is aborted. Without a `form` it is a
-   * database of SQLite, the form in which members exchange stores; of a backend in memory, what that makes of it. Such a copy
-   * must pass `check`, if one is given; a form verifies what it reads by itself. MvccError `corrupt` if the store is damaged.
+   * Takes a consistent snapshot that includes at least every commit made before this call. Transactions continue
+   * meanwhile, and a finished snapshot stays readable after this database is replaced or closed. Aborting `signal`
+   * cancels the work.
+   *
+   * Without a `form`, the snapshot is an SQLite database, which is what members exchange; the in-memory backend uses an
+   * encoding of its own. Such a snapshot must pass `check`, if one is given. A `form` verifies the data itself as it
+   * reads them.
+   *
+   * Errors are MvccError: `disk-full`, now or while the snapshot is read, if it would take disk space that the store
+   * needs; `replaced` if the database was replaced before the snapshot was complete; `corrupt` if the store is damaged.
    */
   exportImage(
     rows?: readonly RowAddress[],
@@ -150,23 +181,26 @@ export interface Backend {
     check?: ImageCheck,
   ): Promise<BackendImage>;
   /**
-   * Asked before a file of this size is written beside the database. Rejects with MvccError `disk-full` if it would take space that the
-   * store itself needs. Absent where there is no disk.
+   * Checks that a file of this size may be written next to the database. Rejects with MvccError `disk-full` if the file
+   * would take space that the store needs. A backend without a disk omits this method.
    */
   assertRoom?(bytes: number): Promise<void>;
   /**
-   * The database in the file `path` (closed, in the form of a copy, in the same directory) is to take the place of this one. Makes
-   * that certain: once this resolves, whoever opens this database finds that one, whatever happens meanwhile. Ends all work
-   * beside transactions; only reads and {@link Backend.replace} may follow.
+   * Commits to replacing this database by the closed snapshot file `path`, which is in the same directory. Once the
+   * promise resolves, the next open finds the new database, even after a crash. All background work is stopped, and
+   * only reads and {@link Backend.replace} may follow.
    */
   prepareReplacement(path: string): Promise<void>;
   /**
-   * Ends this backend, with a transaction that is open, and opens the one that was prepared, under the same name and lock,
-   * within this turn.
+   * Closes this backend, discarding any open transaction, and synchronously opens the database that
+   * `prepareReplacement` staged, under the same name and lock.
    */
   replace(): Backend;
-  /** Checks the structure of the whole database; problems found, at most 100. Long: for tools and start-up options. */
+  /**
+   * Checks the structure of the whole database and returns up to 100 problems. This takes long, so only tools and
+   * start-up options use it.
+   */
   verify(): string[];
-  /** Releases everything. Idempotent. Does not promise durability of what was not checkpointed. */
+  /** Releases all resources. Idempotent. Changes that no checkpoint has covered are not guaranteed to be durable. */
   close(): Promise<void>;
 }

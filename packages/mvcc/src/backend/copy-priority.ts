@@ -1,6 +1,6 @@
 /**
- * By how much the priority of a thread is lowered that copies a store while its member serves: it gets a quarter of a core that others want as
- * well, all of one that they do not, as the store keeps its log for as long as a copy takes. On Linux alone: elsewhere it would be that of the
- * process.
+ * The nice increment of a thread that copies a store while the member serves requests. The thread gets about a quarter
+ * of a contended core and all of an idle one. It must not be starved, because SQLite's WAL grows for as long as the
+ * copy takes. The increment is applied only on Linux: elsewhere it would affect the whole process.
  */
 export const copyNiceness = 5;

@@ -1,14 +1,17 @@
-/** Whether a write failed because the disk, or a quota on it, is full. */
+/** Finds out whether a write failed because the disk is full or a disk quota is exhausted. */
 import { closeSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { constants } from 'node:os';
 import { MvccError } from '../errors.js';
 
-/** More than the engine writes at once: if that did not fit, neither does this. */
-const trialBytes = 1024 * 1024;
+/**
+ * The size of the temporary file that tests whether the disk is full. It exceeds any single write of the storage
+ * engine, so if that write did not fit, the test file does not either.
+ */
+const TRIAL_BYTES = 1024 * 1024;
 
 /**
- * Whether an error says that a disk or a quota is full: MvccError `disk-full`, or one of Node's. libuv has no name for a full quota: only its
- * number comes through.
+ * Whether an error, an `MvccError` or one of Node's, reports a full disk or an exhausted quota. libuv has no name for
+ * EDQUOT, so that case is recognized by its number.
  */
 export function isDiskFullError(error: unknown): boolean {
   if (error instanceof MvccError) return error.code === 'disk-full';
@@ -18,17 +21,17 @@ export function isDiskFullError(error: unknown): boolean {
 }
 
 /**
- * Tries whether `folder` still takes a file. The engine keeps the reason of a failed write to itself, and a file system does not count
- * quotas in its free space.
+ * Tests whether the disk is full by writing a temporary file into `folder`. This is needed because the storage engine
+ * hides why a write failed, and the free space that a file system reports ignores quotas.
  */
 export function isDiskFull(folder: string): boolean {
   const path = `${folder}/.space-${process.pid}`;
   try {
     const file = openSync(path, 'w');
     try {
-      // Without a name, nothing is left of it after a crash.
+      // Unlink the open file at once, so that a crash leaves nothing behind.
       rmSync(path);
-      const bytes = new Uint8Array(trialBytes);
+      const bytes = new Uint8Array(TRIAL_BYTES);
       for (let at = 0; at < bytes.length;) {
         at += writeSync(file, bytes, at, undefined, at);
       }

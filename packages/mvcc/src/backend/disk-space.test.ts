@@ -2,22 +2,22 @@
 import { readdirSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { bytes, key, noLease, request, scratch } from '../../test/scratch.js';
+import { bytes, key, NO_LEASE, request, scratch } from '../../test/scratch.js';
 import type { StoreImage } from '../options.js';
 import { MvccStore } from '../store.js';
-import { SqliteBackend } from './sqlite-backend.js';
+import { SqliteBackend } from './sqlite/sqlite-backend.js';
 
 const MIB = 1024 * 1024;
 const { path } = scratch();
 
 interface Disk {
-  /** Undefined where the file system does not say. */
+  /** The free bytes to report, or undefined to play a file system that reports none. */
   free: number | undefined;
-  /** Called before each answer. */
+  /** Called each time the backend asks for the free space. */
   asked: () => void;
 }
 
-/** A store of `mebibytes` and a little, on a disk of its own. */
+/** Opens a store slightly larger than `mebibytes`, with a fake report of free space. */
 async function storeOf(
   mebibytes: number,
 ): Promise<{ readonly disk: Disk; readonly store: MvccStore; readonly copies: () => string[] }> {
@@ -38,7 +38,7 @@ async function storeOf(
 
 function put(store: MvccStore, name: string, value = 'v'): void {
   const txn = store.begin();
-  request(txn, () => txn.put(key(name), bytes(value), noLease));
+  request(txn, () => txn.put(key(name), bytes(value), NO_LEASE));
   txn.end();
 }
 
@@ -78,7 +78,8 @@ describe('a copy', () => {
 
   it('shares the free space with those that are being made', async () => {
     const { disk, store, copies } = await storeOf(20);
-    // Enough for one of 20 MiB and what stays free beside it (72 MiB), not for two.
+    // This free space is enough for one database copy of 20 MiB and the 72 MiB that must stay free beside it, but not
+    // for two copies.
     disk.free = 100 * MIB;
     const results = await Promise.allSettled([store.exportImage(), store.exportImage()]);
     expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
@@ -96,7 +97,7 @@ describe('a copy', () => {
     const { disk, store, copies } = await storeOf(40);
     let written = 0;
     disk.asked = () => {
-      // The first question is whether it may begin.
+      // The first query for free space comes before the copy's file exists, and is not counted.
       if (copies().length > 0) written++;
       if (written === 2) disk.free = 10 * MIB;
     };

@@ -1,6 +1,7 @@
 /**
- * How much of the disk copies of the database may take. A copy lies on the disk of the member itself, and a member whose disk is
- * full ends: so copies leave room for what the member writes meanwhile, and are given up when that room shrinks.
+ * Limits the disk space that snapshot copies of the database may take. A copy is on the member's own disk, and a member
+ * exits when that disk is full. So a copy must leave a reserve for the member's writes, and is deleted when the free
+ * space falls below that reserve.
  */
 import { statfs } from 'node:fs/promises';
 import { MvccError } from '../errors.js';
@@ -8,17 +9,23 @@ import { MvccError } from '../errors.js';
 const MIB = 1024 * 1024;
 
 /**
- * Left free for the member as long as a copy is there: SQLite's log, which may grow to 64 MiB, and as much again in the database when
- * its frames are moved there. The Raft log grows no faster. Looked at before each checkpoint, thus several times within these bytes.
+ * The most disk space that must stay free (the reserve) while a copy of the database exists: 64 MiB for SQLite's WAL,
+ * and as much again for the database when the WAL is checkpointed. The Raft log grows no faster. The reserve is checked
+ * before each checkpoint, so several times before the member could use it up.
  */
-const keptBytesMax: number = 128 * MIB;
-/** Left free beside the smallest copy: some batches of the largest requests. */
-const keptBytesMin: number = 16 * MIB;
+const KEPT_BYTES_MAX: number = 128 * MIB;
+/**
+ * The least disk space that must stay free while a copy of the database exists. It is enough for a few batches of the
+ * largest requests.
+ */
+const KEPT_BYTES_MIN: number = 16 * MIB;
 
-/** Bytes that this process may still write into the file system of a folder; undefined where it does not say. */
+/**
+ * Returns how many bytes this process may still write to the file system of a folder, or undefined if that is unknown.
+ */
 export type FreeBytes = (folder: string) => Promise<number | undefined>;
 
-/** As the file system counts. Quotas of a user are not in it. */
+/** Returns the free space that the file system reports, which ignores per-user quotas. */
 export async function freeBytesOf(folder: string): Promise<number | undefined> {
   try {
     const { blocks, bavail, bsize } = await statfs(folder);
@@ -28,73 +35,78 @@ export async function freeBytesOf(folder: string): Promise<number | undefined> {
   }
 }
 
-/** Room that a copy was given. */
+/** Disk space that is reserved for one snapshot copy of the database. */
 export interface CopyRoom {
-  /** The copy has this size by now: no more than the rest of it is still to come. */
+  /** Reports the size that the copy has reached, so that only the remainder stays reserved. */
   written(bytes: number): void;
-  /** The copy is complete or given up. Idempotent. */
+  /** Ends the reservation, when the copy is complete or cancelled. Idempotent. */
   release(): void;
 }
 
 export class DiskSpace {
-  private readonly folder: string;
-  private readonly freeBytes: FreeBytes;
-  /** What copies that are being written will still take. */
-  private readonly promised = new Map<CopyRoom, number>();
+  readonly #folder: string;
+  readonly #freeBytes: FreeBytes;
+  /** For each copy of the database that is being written, the number of bytes that are still to be written. */
+  readonly #promised = new Map<CopyRoom, number>();
 
   constructor(folder: string, freeBytes: FreeBytes) {
-    this.folder = folder;
-    this.freeBytes = freeBytes;
+    this.#folder = folder;
+    this.#freeBytes = freeBytes;
   }
 
   /**
-   * Takes room for a copy of this size, beside those that are being written. At the start twice the bytes that are kept have to be free,
-   * so that the copy is not given up as soon as the member has written anything. MvccError `disk-full`.
+   * Reserves space for a database copy of this size, in addition to the copies that are being written. Twice the space
+   * that is kept free for the member's own writes must be available at the start, so that its next writes do not cancel
+   * the copy at once. Rejects with MvccError `disk-full`.
    */
   async take(bytes: number): Promise<CopyRoom> {
-    const free = await this.freeBytes(this.folder);
+    const free = await this.#freeBytes(this.#folder);
     const kept = 2 * keptBytes(bytes);
     let others = 0;
-    for (const rest of this.promised.values()) others += rest;
+    for (const rest of this.#promised.values()) others += rest;
     if (free !== undefined && free < bytes + others + kept) {
       const beside = others === 0 ? '' : `, other copies under way take ${mebibytes(others)}`;
       throw new MvccError(
         'disk-full',
-        `${this.folder}: no space left on device for a copy of the store: it takes ${mebibytes(bytes)}${beside}, ` +
+        `${this.#folder}: no space left on device for a copy of the store: it takes ${mebibytes(bytes)}${beside}, ` +
           `${mebibytes(kept)} must stay free for the member itself, and ${mebibytes(free)} are free`,
       );
     }
     const room: CopyRoom = {
       written: (size) => {
-        this.promised.set(room, Math.max(0, bytes - size));
+        this.#promised.set(room, Math.max(0, bytes - size));
       },
       release: () => {
-        this.promised.delete(room);
+        this.#promised.delete(room);
       },
     };
-    this.promised.set(room, bytes);
+    this.#promised.set(room, bytes);
     return room;
   }
 
-  /** The error for a copy of `bytes` that has to go because the member needs the space; undefined while it may stay. */
+  /**
+   * Returns an error if a copy of this size must be deleted because the member needs the space, and otherwise
+   * undefined.
+   */
   async shortage(bytes: number): Promise<MvccError | undefined> {
-    const free = await this.freeBytes(this.folder);
+    const free = await this.#freeBytes(this.#folder);
     const kept = keptBytes(bytes);
     if (free === undefined || free >= kept) return undefined;
     return new MvccError(
       'disk-full',
-      `${this.folder}: no space left on device for a copy of the store: it was given up, as ${mebibytes(kept)} must stay ` +
+      `${this.#folder}: no space left on device for a copy of the store: the copy was abandoned, because ${mebibytes(kept)} must stay ` +
         `free for the member itself, and ${mebibytes(free)} are free`,
     );
   }
 }
 
 /**
- * The time that a copy is there grows with its size, and so does what the member writes in that time: a small copy on a small disk
- * need not leave as much as a large one.
+ * The disk space that a copy of the database must leave free for the member's writes. It grows with the copy's size,
+ * because a larger copy exists for longer and the member writes more in that time. A small store on a small disk can
+ * therefore still be copied.
  */
 function keptBytes(copyBytes: number): number {
-  return Math.min(keptBytesMax, keptBytesMin + copyBytes);
+  return Math.min(KEPT_BYTES_MAX, KEPT_BYTES_MIN + copyBytes);
 }
 
 function mebibytes(bytes: number): string {

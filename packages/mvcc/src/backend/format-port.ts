@@ -1,33 +1,38 @@
 /**
- * The part of a backend that knows data formats. Contract (proved for each implementation by `formatContract` of
- * `@kv/mvcc/testing`): the format and the rows below are as much part of transactions, crashes, copies and replacements as all
- * else in a backend (B1 to B3).
+ * The part of the backend interface that deals with data formats. The format number and the revision times (when each
+ * revision was written) take part in transactions, crash recovery, snapshots and replacement like all other contents of
+ * a backend (B1 to B3 in `backend.ts`). `formatContract` of `@kv/mvcc/testing` tests that for each implementation.
+ *
+ * Revision times have methods of their own because the released data format 2 stores them in a separate SQL table. Do
+ * not add methods for another table: a replicated table is a bucket (see `../tables.ts`).
  */
 
-/** One row of the table of revision times. The checksum is the store's; a backend only keeps it. */
+/** One row of the table of revision times. The store computes and verifies the checksum; a backend only stores it. */
 export interface RevisionTime {
-  /** Whole milliseconds, at most 2^53 - 1. */
+  /** Whole milliseconds since 1970, at most 2^53 - 1. */
   readonly timeMs: number;
   readonly revision: number;
   readonly checksum: number;
 }
 
 export interface BackendFormats {
-  /** The data format, with what the open transaction has done. */
+  /** The store's data format, including a change made by the open transaction. */
   readonly current: number;
-  /** The newest format that it can be raised to. */
+  /** The newest data format that this backend supports. */
   readonly newest: number;
-  /** Takes the contents to a format in `(current, newest]`. Inside a transaction. */
+  /** Migrates the store to format `to`, which is above `current` and at most `newest`. Call it inside a transaction. */
   raise(to: number): void;
 
-  // The table of revision times: from format 2 on.
+  // The following methods access the table of revision times, which exists from format 2 on.
 
-  /** Writes a row, in the place of the one of the same time if there is one. */
+  /** Writes a row of the table of revision times, replacing any row with the same time. */
   writeTime(row: RevisionTime): void;
-  /** The row with the highest time at or below `timeMs`, which may be infinite. */
+  /**
+   * Returns the row of the table of revision times with the highest time at or below `timeMs`, which may be `Infinity`.
+   */
   findTime(timeMs: number): RevisionTime | undefined;
-  /** Up to `countMax` rows with a time above `after`, ascending. */
+  /** Returns up to `countMax` rows of the table of revision times whose time is above `after`, in ascending order. */
   scanTimes(after: number, countMax: number): RevisionTime[];
-  /** Removes the rows with times in `[first, last]`. */
+  /** Removes the rows of the table of revision times whose time is in `[first, last]`. */
   deleteTimes(first: number, last: number): void;
 }

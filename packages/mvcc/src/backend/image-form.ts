@@ -1,23 +1,29 @@
 /**
- * Copies of a store in another form than that of its database. The form is a port: this package knows what a store holds, and whoever asks
- * for the copy knows how it is written.
+ * The interfaces for writing a snapshot in another file format, such as etcd's, and for verifying a snapshot. This
+ * package knows how to read a store, and the caller that asks for the snapshot supplies the code that writes it.
  */
 import type { Backend } from './backend.js';
 import type { BackendFormats } from './format-port.js';
 
-/** What is read of a store for a copy: a backend, or a connection of its own to the same database. */
+/**
+ * The read operations that copying a store needs. A backend provides them, and so does a separate connection to its
+ * database.
+ */
 export type StoreSource = Pick<
   Backend,
   'name' | 'scanRecords' | 'readRow' | 'scanRows' | 'bucketNames'
 > & {
-  /** Absent if the store can only have the first data format. */
+  /** Reads the data format and the revision times. It is absent if the store can only have data format 1. */
   readonly formats?: Pick<BackendFormats, 'current' | 'scanTimes'>;
 };
 
-/** A source whose records can also be read the way a member reads them. */
+/** A `StoreSource` that can also look records up by sequence number, as a member does when it serves a read. */
 export type VerifiableSource = StoreSource & Pick<Backend, 'scanHeads' | 'readRecords'>;
 
-/** Verifies a copy that has no `ImageForm`. It is a port because a backend knows nothing of checksums. */
+/**
+ * Verifies a snapshot that is in the backend's own format. The store supplies it, because a backend knows nothing of
+ * checksums.
+ */
 export interface ImageCheck {
   /** URL of an ES module that exports `verifyDatabase`, a {@link VerifyDatabase}. A worker thread loads it. */
   readonly module: string;
@@ -25,22 +31,25 @@ export interface ImageCheck {
   readonly verify: (source: VerifiableSource) => void;
 }
 
-/** Verifies a complete copy in short steps. `database` is a connection of better-sqlite3 to it. MvccError `corrupt`. */
+/**
+ * Verifies a complete copy of the database in short steps. `database` is a better-sqlite3 connection to the copy.
+ * Throws MvccError `corrupt` if it is damaged.
+ */
 export type VerifyDatabase = (database: unknown) => Generator<undefined, void>;
 
 export interface ImageForm {
   /**
-   * URL of an ES module that exports `copyDatabase`, a {@link CopyDatabase}: the thread that makes copies loads it, so that nothing of it
-   * runs where requests are served.
+   * The URL of an ES module that exports `copyDatabase`, a {@link CopyDatabase}. The worker thread that writes the
+   * snapshot loads it, so none of its code runs on the main thread.
    */
   readonly module: string;
-  /** For a store that is in memory: the whole copy at once. */
+  /** Returns the whole snapshot of a store that is in memory. */
   readonly copy: (source: StoreSource) => Uint8Array;
 }
 
 /**
- * Writes a copy into the empty file `target`, and yields its size after each few mebibytes. `database` is a connection of better-sqlite3 in a
- * transaction: see `SqliteSource`.
+ * Writes a snapshot into the empty file `target`, and yields the file's size every few mebibytes. `database` is a
+ * better-sqlite3 connection with an open read transaction, to be read with `SqliteSource`.
  */
 export type CopyDatabase = (
   database: unknown,

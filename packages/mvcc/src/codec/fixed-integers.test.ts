@@ -1,4 +1,4 @@
-// Goal: 64-bit numbers survive, at and around every edge. Method: write and read them.
+// Goal: 64-bit numbers survive a round trip, at and around every boundary. Method: write and read them.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readInt64, readUint53, writeInt64, writeUint53 } from './fixed-integers.js';

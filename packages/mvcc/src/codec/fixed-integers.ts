@@ -1,6 +1,9 @@
-/** Integers of a fixed size, big endian, by offset: counters (up to 2^53 - 1) and 64-bit identifiers. */
+/**
+ * Reads and writes fixed-size big-endian integers at an offset: 32-bit numbers, counters up to 2^53 - 1, and 64-bit
+ * identifiers.
+ */
 
-const twoTo32 = 0x1_0000_0000;
+const TWO_TO32 = 0x1_0000_0000;
 
 export function writeUint32(bytes: Uint8Array, offset: number, value: number): void {
   bytes[offset] = value >>> 24;
@@ -21,13 +24,13 @@ export function readUint32(bytes: Uint8Array, offset: number): number {
 
 /** Writes a non-negative safe integer as 8 bytes, big endian. */
 export function writeUint53(bytes: Uint8Array, offset: number, value: number): void {
-  writeUint32(bytes, offset, Math.floor(value / twoTo32));
+  writeUint32(bytes, offset, Math.floor(value / TWO_TO32));
   writeUint32(bytes, offset + 4, value >>> 0);
 }
 
 /** Reads 8 bytes, big endian. Above 2^53 - 1 the result is not exact: check with `Number.isSafeInteger`. */
 export function readUint53(bytes: Uint8Array, offset: number): number {
-  return readUint32(bytes, offset) * twoTo32 + readUint32(bytes, offset + 4);
+  return readUint32(bytes, offset) * TWO_TO32 + readUint32(bytes, offset + 4);
 }
 
 /** Reads 8 bytes, big endian, as a signed identifier. */

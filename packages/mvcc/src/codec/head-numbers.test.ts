@@ -1,4 +1,5 @@
-// Goal: counters come back as they were written, and damaged bytes fail instead of throwing. Method: any counters and the edges.
+// Goal: varints are read back as they were written, and damaged bytes set `failed` instead of throwing. Method: random
+// and boundary values.
 import { varintSize, writeVarint } from '@kv/wire';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';

@@ -1,23 +1,24 @@
 /**
- * The numbers in the head of a record, which every read of a key parses. `WireReader` reads the same ones in 85 ns a head where this
- * takes 70: it keeps both halves of each number, and a head has counters only.
+ * A fast reader for the varints in the head of a record (the part with the key and the revisions), which every read of
+ * a key parses. It takes 70 ns per head where `WireReader` takes 85, because `WireReader` tracks both halves of a
+ * 64-bit number, and a head has only counters that fit into a double.
  */
 
 /**
- * Reads varints one after the other. Running past the end or past 2^53 - 1 sets `failed` instead of throwing, so that
- * the owner can name the place; values read after that mean nothing.
+ * Reads consecutive varints. Reading past the end, or a value above 2^53 - 1, sets `failed` instead of throwing, so
+ * that the caller can report which record is damaged. Values read after a failure are meaningless.
  */
 export class VarintReader {
   offset = 0;
   failed = false;
-  private bytes: Uint8Array = new Uint8Array(0);
-  private end = 0;
+  #bytes: Uint8Array = new Uint8Array(0);
+  #end = 0;
 
-  /** Starts over at `offset` of `bytes`; nothing at `end` or after is read. */
+  /** Starts reading `bytes` at `offset`. The bytes from `end` on are never read. */
   reset(bytes: Uint8Array, offset: number, end: number): void {
-    this.bytes = bytes;
+    this.#bytes = bytes;
     this.offset = offset;
-    this.end = end;
+    this.#end = end;
     this.failed = offset > end;
   }
 
@@ -25,7 +26,7 @@ export class VarintReader {
     let value = 0;
     let scale = 1;
     for (;;) {
-      const byte = this.offset < this.end ? this.bytes[this.offset] : undefined;
+      const byte = this.offset < this.#end ? this.#bytes[this.offset] : undefined;
       if (byte === undefined || scale > 2 ** 49) {
         this.failed = true;
         return 0;
@@ -39,14 +40,14 @@ export class VarintReader {
     return value;
   }
 
-  /** Consumes one byte and notes a failure if it is not `expected`. */
+  /** Consumes one byte, and sets `failed` if it is not `expected`. */
   expect(expected: number): void {
-    if (this.offset >= this.end || this.bytes[this.offset] !== expected) this.failed = true;
+    if (this.offset >= this.#end || this.#bytes[this.offset] !== expected) this.failed = true;
     this.offset++;
   }
 
   skip(count: number): void {
     this.offset += count;
-    if (this.offset > this.end) this.failed = true;
+    if (this.offset > this.#end) this.failed = true;
   }
 }

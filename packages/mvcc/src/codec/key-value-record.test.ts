@@ -1,6 +1,6 @@
 /**
- * Goal: a message of another store becomes the record that this one would have written. Method: both are compared, for messages as they are
- * and for others that mean the same.
+ * Goal: a KeyValue message from another store becomes the same record that this store would have written. Method:
+ * compare the two, for canonical messages and for equivalent ones in another encoding.
  */
 import { Buffer } from 'node:buffer';
 import fc from 'fast-check';
@@ -16,10 +16,10 @@ const seq = 300;
 const main = 7000;
 const sub = 3;
 
-/** What becomes of a message that lies somewhere in a page. */
+/** Converts a message that lies in the middle of a larger buffer into a record. */
 function made(message: Uint8Array, isTombstone: boolean): unknown {
   const bytes = Buffer.concat([Buffer.alloc(5, 0xff), message, Buffer.alloc(5, 0xff)]);
-  record.read(seq, { ...{ main, sub, isTombstone, bytes }, start: 5, end: bytes.length - 5 });
+  record.read(seq, { main, sub, isTombstone, bytes, start: 5, end: bytes.length - 5 });
   const into = new Uint8Array(record.headBytes + record.tailBytes + 9);
   const checksum = record.write(into, 9);
   const head = Buffer.from(into.subarray(9, 9 + record.headBytes)).toString('hex');
@@ -40,12 +40,15 @@ const lease = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n *
 it('a put is the same record, with or without value and lease', () => {
   fc.assert(
     fc.property(
-      ...[name, fc.uint8Array({ maxLength: 300 }), fc.integer({ min: 1, max: main })],
-      ...[fc.integer({ min: 1, max: 2 ** 40 }), lease],
+      name,
+      fc.uint8Array({ maxLength: 300 }),
+      fc.integer({ min: 1, max: main }),
+      fc.integer({ min: 1, max: 2 ** 40 }),
+      lease,
       (of, value, created, version, id) => {
         const put = encoder.put(seq, of, value, main, sub, created, version, id as LeaseId);
         expect(made(put.keyValue, false)).toEqual(expected(put));
-        // The same with a field that is unknown, and with a value before everything.
+        // The result must be the same if the message has an unknown field, or if its value comes first.
         const unknown = Uint8Array.of(0x7a, 1, 9);
         expect(made(Buffer.concat([put.keyValue, unknown]), false)).toEqual(expected(put));
         const early = Buffer.concat([Uint8Array.of(0x2a, 1, 9), put.keyValue]);

@@ -1,8 +1,8 @@
-// Records: the KeyValue inside is what Go writes; every flipped bit is noticed.
+// Tests the encoding of records: the embedded KeyValue has the bytes that Go writes, and every flipped bit is detected.
 import { Buffer } from 'node:buffer';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { bytes, key, noLease } from '../../test/scratch.js';
+import { bytes, key, NO_LEASE } from '../../test/scratch.js';
 import type { LeaseId, Revision, StoredKeyValue } from '../model.js';
 import { deletedKeyValue, encodeKeyOnly, HeadReader, RecordEncoder, valueOf } from './record.js';
 
@@ -13,7 +13,7 @@ const hex = (found: Uint8Array): string => Buffer.from(found).toString('hex');
 
 describe('a put record', () => {
   it('holds the KeyValue as the protobuf of Go writes it', () => {
-    const plain = encoder.put(1, key('foo'), bytes('bar'), 300, 0, 2, 3, noLease);
+    const plain = encoder.put(1, key('foo'), bytes('bar'), 300, 0, 2, 3, NO_LEASE);
     expect(hex(plain.keyValue)).toBe('0a03666f6f100218ac0220032a03626172');
     const leased = encoder.put(2, key('k'), bytes(''), 2, 0, 2, 1, 2n as LeaseId);
     expect(hex(leased.keyValue)).toBe('0a016b1002180220013002');
@@ -64,7 +64,7 @@ describe('a put record', () => {
   });
 
   it('no truncation goes unnoticed', () => {
-    const stored = whole(encoder.put(7, key('key'), bytes('value'), 5, 1, 4, 2, noLease));
+    const stored = whole(encoder.put(7, key('key'), bytes('value'), 5, 1, 4, 2, NO_LEASE));
     const head = new HeadReader();
     for (let length = 0; length < stored.length; length++) {
       expect(head.read(stored, 0, length) && head.readTail(stored, length)).toBe(false);

@@ -1,8 +1,10 @@
 /**
- * The bytes of one record: a short header, then the encoded `mvccpb.KeyValue`. DESIGN.md draws the layout.
+ * Encodes and parses the stored form of one record: a short header followed by the encoded `mvccpb.KeyValue`. The
+ * *head* of a record is the header and the message up to its version. The *tail* is the rest: value and lease.
+ * DESIGN.md shows the layout.
  *
- * The bytes of the KeyValue are those that Go's protobuf writes (fields in ascending order, zero values left out), so
- * that hashes can be compared with etcd's. Source: etcd v3.7.1 api/mvccpb/kv.proto, server/storage/mvcc/kvstore_txn.go.
+ * The KeyValue has the same bytes that Go's protobuf writes (fields in ascending order, zero values omitted), so that
+ * hashes can be compared with etcd's. Source: etcd v3.7.1 api/mvccpb/kv.proto, server/storage/mvcc/kvstore_txn.go.
  */
 import { varintSize, WireReader, WireType, writeVarint, writeVarint64 } from '@kv/wire';
 import type { Key, LeaseId, Revision, StoredKeyValue } from '../model.js';
@@ -10,44 +12,50 @@ import { crc32c, crc32cOfView } from '@kv/wire/crc32c';
 import { VarintReader } from './head-numbers.js';
 import { readInt64, readUint32, writeInt64, writeUint32 } from './fixed-integers.js';
 
-export const tombstoneFlag = 1;
-export const leaseFlag = 2;
-/** Two checksums and the length of the tail. */
-export const prefixBytes = 12;
-/** Everything but key and value is at most this long. */
-const overheadBytesMax = 128;
+export const TOMBSTONE_FLAG = 1;
+export const LEASE_FLAG = 2;
+/**
+ * The size of the fixed part at the start of a record: the checksums of its head (key and revisions) and its tail
+ * (value and lease), and the length of the tail.
+ */
+export const PREFIX_BYTES = 12;
+/** An upper bound on the size of a record without its key and value. */
+const OVERHEAD_BYTES_MAX = 128;
 
 // Tags of mvccpb.KeyValue: field number << 3 | wire type.
-export const keyTag = 0x0a;
-export const createRevisionTag = 0x10;
-export const modRevisionTag = 0x18;
-export const versionTag = 0x20;
-export const valueTag = 0x2a;
-export const leaseTag = 0x30;
+export const KEY_TAG = 0x0a;
+export const CREATE_REVISION_TAG = 0x10;
+export const MOD_REVISION_TAG = 0x18;
+export const VERSION_TAG = 0x20;
+export const VALUE_TAG = 0x2a;
+export const LEASE_TAG = 0x30;
 
-/** Where the parts of an encoded record are. All are views of memory that is never written again. */
+/** The parts of an encoded record. All are views of memory that is never written again. */
 export interface EncodedRecord {
   readonly head: Uint8Array;
   readonly tail: Uint8Array;
-  /** The KeyValue: the end of `head`, then `tail`. */
+  /** The encoded KeyValue message, which spans the end of `head` and all of `tail`. */
   readonly keyValue: Uint8Array;
-  /** Checksum of the head (which holds that of the tail): what the digest of the store sums up. */
+  /**
+   * The checksum of the record's head, which also covers the checksum of its tail. The store keeps the sum of these
+   * checksums over all records, to detect lost ones.
+   */
   readonly checksum: number;
 }
 
 /**
- * Carves records out of small slabs, so that a put costs no allocation of its own. A record that is kept keeps its slab;
- * slabs are small so that this wastes little.
+ * Encodes records into shared buffers (slabs), so that a put needs no allocation of its own. A record that is retained
+ * keeps its whole slab alive, so slabs are small.
  */
 export class RecordEncoder {
-  /** What the last record was written into. */
+  /** The buffer that holds the most recently encoded record. */
   slab: Uint8Array = new Uint8Array(0);
-  /** Where the last record begins. */
+  /** The offset in `slab` at which the most recently encoded record begins. */
   start = 0;
-  private used = 0;
-  private view = new DataView(this.slab.buffer);
+  #used = 0;
+  #view = new DataView(this.slab.buffer);
 
-  /** A put. `value` is copied. */
+  /** Encodes the record of a put. `value` is copied. */
   put(
     seq: number,
     key: Key,
@@ -58,59 +66,54 @@ export class RecordEncoder {
     version: number,
     lease: LeaseId,
   ): EncodedRecord {
-    this.reserve(key.length + value.length + overheadBytesMax);
+    this.#reserve(key.length + value.length + OVERHEAD_BYTES_MAX);
     const bytes = this.slab;
-    const start = this.used;
+    const start = this.#used;
     const keyValueStart = writeHeader(bytes, start, seq, main, sub, false, lease);
     let at = writeKey(bytes, keyValueStart, key);
-    bytes[at++] = createRevisionTag;
+    bytes[at++] = CREATE_REVISION_TAG;
     at = writeVarint(bytes, at, created);
-    bytes[at++] = modRevisionTag;
+    bytes[at++] = MOD_REVISION_TAG;
     at = writeVarint(bytes, at, main);
-    bytes[at++] = versionTag;
+    bytes[at++] = VERSION_TAG;
     at = writeVarint(bytes, at, version);
     const headEnd = at;
     if (value.length > 0) {
-      bytes[at++] = valueTag;
+      bytes[at++] = VALUE_TAG;
       at = writeVarint(bytes, at, value.length);
       bytes.set(value, at);
       at += value.length;
     }
     if (lease !== 0n) {
-      bytes[at++] = leaseTag;
+      bytes[at++] = LEASE_TAG;
       at = writeVarint64(bytes, at, lease);
     }
-    return this.finish(start, keyValueStart, headEnd, at);
+    return this.#finish(start, keyValueStart, headEnd, at);
   }
 
-  /** A tombstone: as in etcd, a KeyValue with only the key. */
+  /** Encodes the record of a deletion (a tombstone). As in etcd, its KeyValue holds only the key. */
   tombstone(seq: number, key: Key, main: number, sub: number): EncodedRecord {
-    this.reserve(key.length + overheadBytesMax);
-    const start = this.used;
+    this.#reserve(key.length + OVERHEAD_BYTES_MAX);
+    const start = this.#used;
     const keyValueStart = writeHeader(this.slab, start, seq, main, sub, true, 0n as LeaseId);
     const end = writeKey(this.slab, keyValueStart, key);
-    return this.finish(start, keyValueStart, end, end);
+    return this.#finish(start, keyValueStart, end, end);
   }
 
-  private reserve(bytes: number): void {
-    if (this.used + bytes <= this.slab.length) return;
-    this.slab = new Uint8Array(Math.max(slabBytes, bytes));
-    this.view = new DataView(this.slab.buffer);
-    this.used = 0;
+  #reserve(bytes: number): void {
+    if (this.#used + bytes <= this.slab.length) return;
+    this.slab = new Uint8Array(Math.max(SLAB_BYTES, bytes));
+    this.#view = new DataView(this.slab.buffer);
+    this.#used = 0;
   }
 
-  private finish(
-    start: number,
-    keyValueStart: number,
-    headEnd: number,
-    end: number,
-  ): EncodedRecord {
+  #finish(start: number, keyValueStart: number, headEnd: number, end: number): EncodedRecord {
     const bytes = this.slab;
-    writeUint32(bytes, start + 4, crc32cOfView(this.view, headEnd, end));
+    writeUint32(bytes, start + 4, crc32cOfView(this.#view, headEnd, end));
     writeUint32(bytes, start + 8, end - headEnd);
-    const checksum = crc32cOfView(this.view, start + 4, headEnd);
+    const checksum = crc32cOfView(this.#view, start + 4, headEnd);
     writeUint32(bytes, start, checksum);
-    this.used = end;
+    this.#used = end;
     this.start = start;
     return {
       head: bytes.subarray(start, headEnd),
@@ -121,9 +124,12 @@ export class RecordEncoder {
   }
 }
 
-const slabBytes = 8192;
+const SLAB_BYTES = 8192;
 
-/** Writes header fields after checksums and length; returns where the KeyValue starts. */
+/**
+ * Writes the header fields that follow the checksums and the tail's length. Returns the offset at which the KeyValue
+ * starts.
+ */
 function writeHeader(
   bytes: Uint8Array,
   start: number,
@@ -133,8 +139,8 @@ function writeHeader(
   tombstone: boolean,
   lease: LeaseId,
 ): number {
-  let at = start + prefixBytes;
-  bytes[at++] = (tombstone ? tombstoneFlag : 0) | (lease === 0n ? 0 : leaseFlag);
+  let at = start + PREFIX_BYTES;
+  bytes[at++] = (tombstone ? TOMBSTONE_FLAG : 0) | (lease === 0n ? 0 : LEASE_FLAG);
   at = writeVarint(bytes, at, seq);
   at = writeVarint(bytes, at, main);
   at = writeVarint(bytes, at, sub);
@@ -146,15 +152,16 @@ function writeHeader(
 }
 
 function writeKey(bytes: Uint8Array, start: number, key: Key): number {
-  bytes[start] = keyTag;
+  bytes[start] = KEY_TAG;
   let at = writeVarint(bytes, start + 1, key.length);
   for (let i = 0; i < key.length; i++) bytes[at++] = key.charCodeAt(i);
   return at;
 }
 
 /**
- * Reads heads without an object per record: `read` fills the fields, which hold until the next `read`. Trusts nothing:
- * `problem` names what is wrong with the bytes.
+ * Parses the heads of records (the parts with the key and the revisions) without allocating an object for each: `read`
+ * fills this object's fields, which stay valid until the next `read`. The input is not trusted. If it is damaged,
+ * `read` returns false and `problem` describes the damage.
  */
 export class HeadReader {
   checksum = 0;
@@ -170,56 +177,65 @@ export class HeadReader {
   keyValueStart = 0;
   keyStart = 0;
   keyEnd = 0;
-  /** Where the head ends and the tail starts. */
+  /** The offset at which the record's head (key and revisions) ends and its tail (value and lease) starts. */
   headEnd = 0;
   problem: string | undefined;
-  private readonly reader = new VarintReader();
+  readonly #reader = new VarintReader();
 
-  /** Parses the head at `bytes[start]` and verifies its checksum; nothing at `end` or after is read. */
+  /**
+   * Parses the head at `bytes[start]` and verifies its checksum. Returns false if it is damaged. The bytes from `end`
+   * on are never read.
+   */
   read(bytes: Uint8Array, start: number, end: number): boolean {
     if (!this.parse(bytes, start, end)) return false;
     if (crc32c(bytes, start + 4, this.headEnd) === this.checksum) return true;
-    return this.fail('the checksum of the header does not match');
+    return this.#fail('the checksum of the header does not match');
   }
 
-  /** As `read`, for bytes that never left this process: without the checksum. */
+  /**
+   * Like `read`, but without verifying the checksum. It is for bytes that never left this process, or whose checksum
+   * the caller verifies in bulk.
+   */
   parse(bytes: Uint8Array, start: number, end: number): boolean {
-    const reader = this.reader;
+    const reader = this.#reader;
     this.problem = undefined;
-    if (end - start <= prefixBytes) return this.fail('the record is cut short');
+    if (end - start <= PREFIX_BYTES) return this.#fail('the record is cut short');
     this.checksum = readUint32(bytes, start);
     this.tailChecksum = readUint32(bytes, start + 4);
     this.tailBytes = readUint32(bytes, start + 8);
-    const flags = bytes[start + prefixBytes] ?? 0;
-    this.isTombstone = (flags & tombstoneFlag) !== 0;
-    reader.reset(bytes, start + prefixBytes + 1, end);
+    const flags = bytes[start + PREFIX_BYTES] ?? 0;
+    this.isTombstone = (flags & TOMBSTONE_FLAG) !== 0;
+    reader.reset(bytes, start + PREFIX_BYTES + 1, end);
     this.seq = reader.read();
     this.main = reader.read();
     this.sub = reader.read();
     this.lease = 0n as LeaseId;
-    if ((flags & leaseFlag) !== 0) {
+    if ((flags & LEASE_FLAG) !== 0) {
       const at = reader.offset;
       reader.skip(8);
       if (!reader.failed) this.lease = readInt64(bytes, at) as LeaseId;
     }
     this.keyValueStart = reader.offset;
-    this.readKeyValue(reader);
+    this.#readKeyValue(reader);
     this.headEnd = reader.offset;
-    return reader.failed ? this.fail('the header of the record does not parse') : true;
+    return reader.failed ? this.#fail('the header of the record does not parse') : true;
   }
 
-  /** Verifies the tail after a head that was read; false with `problem` if it is damaged or passes `end`. */
+  /**
+   * Verifies the tail (value and lease) of the record whose head was just read. Returns false and sets `problem` if the
+   * tail is damaged or extends past `end`.
+   */
   readTail(bytes: Uint8Array, end: number): boolean {
     const tailEnd = this.headEnd + this.tailBytes;
-    if (tailEnd > end) return this.fail('the value is cut short');
+    if (tailEnd > end) return this.#fail('the value is cut short');
     if (crc32c(bytes, this.headEnd, tailEnd) !== this.tailChecksum) {
-      return this.fail('the checksum of the value does not match');
+      return this.#fail('the checksum of the value does not match');
     }
     return true;
   }
 
-  private readKeyValue(reader: VarintReader): void {
-    reader.expect(keyTag);
+  #readKeyValue(reader: VarintReader): void {
+    reader.expect(KEY_TAG);
     const keyLength = reader.read();
     this.keyStart = reader.offset;
     reader.skip(keyLength);
@@ -227,21 +243,21 @@ export class HeadReader {
     this.created = 0;
     this.version = 0;
     if (this.isTombstone) return;
-    reader.expect(createRevisionTag);
+    reader.expect(CREATE_REVISION_TAG);
     this.created = reader.read();
-    reader.expect(modRevisionTag);
+    reader.expect(MOD_REVISION_TAG);
     reader.read();
-    reader.expect(versionTag);
+    reader.expect(VERSION_TAG);
     this.version = reader.read();
   }
 
-  private fail(problem: string): false {
+  #fail(problem: string): false {
     this.problem = problem;
     return false;
   }
 }
 
-/** The KeyValue without value and lease: what reads of keys only return. */
+/** Encodes a KeyValue without its value, for `keys_only` reads. It has a lease only if one is passed. */
 export function encodeKeyOnly(
   key: Key,
   created: number,
@@ -260,24 +276,24 @@ export function encodeKeyOnly(
       (lease === 0n ? 0 : 11),
   );
   let at = writeKey(bytes, 0, key);
-  bytes[at++] = createRevisionTag;
+  bytes[at++] = CREATE_REVISION_TAG;
   at = writeVarint(bytes, at, created);
-  bytes[at++] = modRevisionTag;
+  bytes[at++] = MOD_REVISION_TAG;
   at = writeVarint(bytes, at, main);
-  bytes[at++] = versionTag;
+  bytes[at++] = VERSION_TAG;
   at = writeVarint(bytes, at, version);
   if (lease !== 0n) {
-    bytes[at++] = leaseTag;
+    bytes[at++] = LEASE_TAG;
     at = writeVarint64(bytes, at, lease);
   }
   return at === bytes.length ? bytes : bytes.subarray(0, at);
 }
 
-/** The KeyValue of a DELETE event: key and mod_revision. */
+/** Builds the KeyValue of a DELETE event, which holds only the key and `mod_revision`. */
 export function deletedKeyValue(key: Key, main: number): StoredKeyValue {
   const bytes = new Uint8Array(2 + varintSize(key.length) + key.length + varintSize(main));
   const at = writeKey(bytes, 0, key);
-  bytes[at] = modRevisionTag;
+  bytes[at] = MOD_REVISION_TAG;
   writeVarint(bytes, at + 1, main);
   return {
     key,
@@ -289,7 +305,10 @@ export function deletedKeyValue(key: Key, main: number): StoredKeyValue {
   };
 }
 
-/** The value inside an encoded KeyValue: a view, empty if there is none. For comparisons and sorting by value. */
+/**
+ * Returns a view of the value inside an encoded KeyValue, which is empty if there is no value. Compares and sorts by
+ * value use it.
+ */
 export function valueOf(kv: StoredKeyValue): Uint8Array {
   const reader = new WireReader(kv.encoded);
   while (reader.next()) {

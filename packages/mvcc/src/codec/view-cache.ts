@@ -1,4 +1,7 @@
-/** A DataView makes checksums faster, but costs more to create than one record saves. Many records in a row lie in the same array. */
+/**
+ * Caches the DataView of the most recently used array. A DataView makes checksums faster, but creating one costs more
+ * than it saves on a single record, and consecutive records usually lie in the same array.
+ */
 export class ViewCache {
   #bytes: Uint8Array = new Uint8Array(0);
   #view: DataView = new DataView(this.#bytes.buffer);

@@ -13,20 +13,29 @@ export interface FeatureSet {
   readonly enabled: readonly string[];
   /** Names of the features that an operator has turned off. No flag turns them on. */
   readonly disabled: readonly string[];
-  /** Every member still has to cut its log at this index or later. 0 when all of them have. */
+  /**
+   * Every member must still discard its Raft log up to at least this index, to finish a change of the enabled features.
+   * It is 0 when all have done so.
+   */
   readonly purgeIndex: number;
 }
 
-/** The key of the row in the bucket `meta`. */
+/** The key of the row in the bucket `meta` that holds the set of features. */
 export const featureSetKey: Uint8Array = utf8Encoder.encode('kvFeatures');
 
-/** Equal sets give equal bytes, because the row counts towards the hash of the store. */
+/**
+ * Encodes the set of features as the value of its row in the bucket `meta`. Equal sets give equal bytes, because the
+ * row counts towards the hash of the store.
+ */
 export function encodeFeatureSet({ enabled, disabled, purgeIndex }: FeatureSet): Uint8Array {
   const sorted = { enabled: enabled.toSorted(), disabled: disabled.toSorted(), purgeIndex };
   return utf8Encoder.encode(JSON.stringify(sorted));
 }
 
-/** Throws MvccError `corrupt` if the row is missing or malformed. `where` names the store in that error. */
+/**
+ * Reads the set of features from its row. Throws MvccError `corrupt` if the row is missing or malformed. `where` names
+ * the store in that error.
+ */
 export function decodeFeatureSet(row: Uint8Array | undefined, where: string): FeatureSet {
   const { enabled, disabled, purgeIndex } = fieldsOf(row);
   const isIndex = typeof purgeIndex === 'number' && Number.isSafeInteger(purgeIndex);

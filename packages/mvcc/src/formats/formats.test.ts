@@ -1,13 +1,13 @@
-// The list of data formats is complete: each has a step that leads to it and the release that a refusal is to name.
+// The list of data formats is complete: each format has a migration, and names the oldest release that opens it.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { dataFormats, newestFormat } from './formats.js';
+import { DATA_FORMATS, newestFormat } from './formats.js';
 import { migrations } from './migrations.js';
 
 const numbersOf = (release: string): number[] => release.split('.').map(Number);
 
-/** One number per release, in their order. */
+/** Maps a release to a number that sorts in release order. */
 function rank(release: string): number {
   const [major = NaN, minor = NaN, patch = NaN] = numbersOf(release);
   return (major * 1000 + minor) * 1000 + patch;
@@ -15,7 +15,7 @@ function rank(release: string): number {
 
 describe('data formats', () => {
   it('count from 1, each with the step from the one before', () => {
-    const numbers = dataFormats.map(({ number }) => number);
+    const numbers = DATA_FORMATS.map(({ number }) => number);
     expect(numbers).toEqual(Array.from({ length: newestFormat }, (_, i) => i + 1));
     const steps = migrations.map(({ from, to }) => [from, to]);
     expect(steps).toEqual(numbers.slice(1).map((to) => [to - 1, to]));
@@ -25,7 +25,7 @@ describe('data formats', () => {
     const manifest = readFileSync(join(import.meta.dirname, '../../package.json'), 'utf8');
     const { version } = JSON.parse(manifest) as { readonly version: string };
     const [major, minor = 0] = numbersOf(version);
-    const ranks = dataFormats.map(({ release }) => rank(release));
+    const ranks = DATA_FORMATS.map(({ release }) => rank(release));
     expect(ranks).toEqual([...ranks].sort((a, b) => a - b));
     expect(ranks.at(-1)).toBeLessThanOrEqual(rank(`${major}.${minor + 1}.0`));
   });

@@ -1,18 +1,22 @@
-// A process that is killed while it raises the data format leaves the old store or the new one, complete, and the next one goes on.
+// A process that is killed while it raises the data format leaves either the old store or the new one, complete, and
+// the next process continues from there.
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { contentsOf } from '../../test/database-contents.js';
 import { applyUpTo, lastEntry, raisingEntry } from '../../test/raising-workload.mjs';
 import { scratch } from '../../test/scratch.js';
-import { SqliteBackend } from '../backend/sqlite-backend.js';
+import { SqliteBackend } from '../backend/sqlite/sqlite-backend.js';
 import { MvccStore } from '../store.js';
 import { newestFormat } from './formats.js';
 
 const child = join(import.meta.dirname, '../../test/raising-child.mjs');
 const { path } = scratch();
 
-/** Runs the child, killed before this call or, for 0, behind the last one. Returns what it said. */
+/**
+ * Runs the child process that raises the data format, and returns its output. The child kills itself before its write
+ * call to SQLite number `call`, or after the last one if `call` is 0.
+ */
 function kill(database: string, call: number): string {
   const parameters = [child, database, `${newestFormat}`, `${call}`];
   const { signal, stdout } = spawnSync(process.execPath, parameters, {
@@ -23,7 +27,7 @@ function kill(database: string, call: number): string {
   return stdout;
 }
 
-/** The contents after entry `last`, with nothing in the way. */
+/** Returns the contents of a store that has applied the entries up to `last` without being killed. */
 async function undisturbed(last: number): Promise<string> {
   const database = path();
   const store = await MvccStore.open(await SqliteBackend.open(database));
@@ -33,7 +37,7 @@ async function undisturbed(last: number): Promise<string> {
 }
 
 it('kill -9 at any call of the transaction that raises the data format', async () => {
-  const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e6));
+  const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
   const rounds = Number(process.env['ROUNDS'] ?? 3);
   console.log(`kill -9: SEED=${seed} ROUNDS=${rounds}`);
   const [old, risen, last] = await Promise.all(

@@ -1,7 +1,7 @@
 /**
- * What takes an SQLite database from one data format to the next. Each step runs inside the transaction that also records the
- * new format, beside the effects of the log entry that asks for it: it must take a few milliseconds, whatever the store holds.
- * A format that needs all rows rewritten has to read both forms and rewrite them later, in slices.
+ * Migrates an SQLite database from one data format to the next. A migration runs in the transaction that applies the
+ * log entry which asks for it, so it must take only a few milliseconds however large the store is. A format that
+ * changes all rows has to read both the old and the new form, and rewrite the rows later in small batches.
  */
 import { invariant } from '@kv/wire';
 import type { Database } from 'better-sqlite3';
@@ -40,7 +40,10 @@ export const migrations: readonly Migration[] = [
   },
 ];
 
-/** Runs all steps between the two formats and records the last one. The caller has opened a transaction. */
+/**
+ * Runs all migrations between the two data formats, and records the new format in the database. The caller has opened a
+ * transaction.
+ */
 export function migrate(database: Database, from: number, to: number): void {
   for (let format = from; format < to; format++) {
     const step = migrations.find((migration) => migration.from === format);
@@ -51,8 +54,9 @@ export function migrate(database: Database, from: number, to: number): void {
 }
 
 /**
- * The number is in the header of the file. The oldest release that opens it is the text of a view, because the text of the schema
- * is on the first page of the file: `identity.ts` finds both there without opening the database. Every later format keeps this view.
+ * Records the format number in the file header, and the oldest release that opens the store in the SQL text of a view.
+ * The schema's text is on the first page of the file, so `identity.ts` can read both without opening the database.
+ * Every later format must keep this view.
  */
 function recordFormat(database: Database, format: number): void {
   database.exec(`

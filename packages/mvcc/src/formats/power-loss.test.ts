@@ -1,14 +1,15 @@
 /**
- * Power fails at any disk operation while the data format rises: the next start finds the old store or the new one, complete, and
- * goes on from there.
+ * Goal: if the power fails at any disk operation while the data format is raised, the next start finds either the old
+ * store or the new one, complete, and continues from there.
  *
- * Method: one store rises, and its files are kept before, after the transaction and after the checkpoint. The writes between are
- * put together again in every way that a disk may have kept them:
+ * Method: the test raises the format of one store, and saves its files before the transaction, after it, and after the
+ * checkpoint. It then recombines the writes in between in every way in which a disk may have kept them:
  *
- *   transaction   frames to the log, none synced          any prefix, torn at any sector; any subset
- *   checkpoint    the log synced, then pages of the file  the whole log; any prefix or subset of the pages
+ *   stage         writes                                   what survives
+ *   transaction   frames to the WAL, none synced           any prefix, torn at any sector; any subset
+ *   checkpoint    the WAL synced, then pages of the file   the whole WAL; any prefix or subset of the pages
  *
- * The `-shm` file is lost, as it was, or garbage. A log that starts over writes over the frames of the one before.
+ * The `-shm` file is missing, unchanged, or garbage. A restarted WAL overwrites the frames of the previous one.
  */
 import { Buffer } from 'node:buffer';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -26,9 +27,9 @@ import {
 import type { DiskWrite } from '../../test/disk-writes.js';
 import { applyUpTo, lastEntry, raisingEntry } from '../../test/raising-workload.mjs';
 import { scratch } from '../../test/scratch.js';
-import { SqliteBackend } from '../backend/sqlite-backend.js';
+import { SqliteBackend } from '../backend/sqlite/sqlite-backend.js';
 import { MvccStore } from '../store.js';
-import { dataFormats, newestFormat } from './formats.js';
+import { DATA_FORMATS, newestFormat } from './formats.js';
 
 const { path } = scratch();
 
@@ -56,7 +57,10 @@ interface Rise {
   readonly last: string;
 }
 
-/** Takes one store through all entries and keeps its files on the way. `startsOver`: the raising entry begins the log anew. */
+/**
+ * Applies all entries to one store and saves its files at each stage. With `startsOver`, the entry that raises the
+ * format is the first in a restarted WAL.
+ */
 async function rise(from: number, to: number, startsOver: boolean): Promise<Rise> {
   const database = path();
   const store = await open(database);
@@ -68,7 +72,7 @@ async function rise(from: number, to: number, startsOver: boolean): Promise<Rise
   applyUpTo(store, raisingEntry - (startsOver ? 1 : 2), to);
   await store.checkpoint();
   applyUpTo(store, raisingEntry - 1, to);
-  // An image is taken of what is committed.
+  // Taking a snapshot forces the open transaction to commit.
   await (await store.exportImage()).close();
   const before = filesOf(database);
   const old = contentsOf(database);
@@ -83,7 +87,7 @@ async function rise(from: number, to: number, startsOver: boolean): Promise<Rise
   return { before, committed, checkpointed, old, risen, last: contentsOf(database) };
 }
 
-/** What is left on the disk, and whether the rise must be in it. */
+/** One possible state of the files after a power loss, and whether it must have the new format. */
 interface Left {
   readonly database: Buffer;
   readonly log: Buffer;
@@ -126,7 +130,7 @@ function* leftByCheckpoint(
   const chosen = [...prefixes(sectors), ...subsets(pages), ...someSubsets(sectors, 20, seed)];
   for (const writes of chosen)
     yield { database: after(before.database, writes), log, isRisen: true };
-  // The file is complete: the log may be gone, or started over.
+  // The database file is complete, so the WAL may be missing or restarted.
   const { database } = checkpointed;
   yield { database, log: Buffer.alloc(0), isRisen: true };
   yield { database, log: log.subarray(0, 16), isRisen: true };
@@ -145,7 +149,7 @@ async function judge(rise: Rise, to: number, left: Left, shared: Buffer): Promis
   for (const suffix of ['', '-wal', '-shm', '.lock']) rmSync(database + suffix, { force: true });
 }
 
-const steps = dataFormats.slice(1).map(({ number }) => [number - 1, number] as const);
+const steps = DATA_FORMATS.slice(1).map(({ number }) => [number - 1, number] as const);
 
 describe.each(steps)('power fails while the data format rises from %i to %i', (from, to) => {
   it.each([
@@ -154,7 +158,7 @@ describe.each(steps)('power fails while the data format rises from %i to %i', (f
   ])(
     'and the log %s: the old store or the new one, complete',
     async (_, startsOver) => {
-      const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e6));
+      const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
       console.log(`power loss: SEED=${seed}`);
       const risen = await rise(from, to, startsOver);
       expect(risen.old).not.toBe(risen.risen);

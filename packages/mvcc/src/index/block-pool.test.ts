@@ -1,9 +1,10 @@
-// Blocks never overlap, whatever their sizes and the order in which they are taken and released, and released memory is used again.
+// Tests that blocks never overlap, whatever their sizes and the order of allocations and releases, and that released
+// memory is reused.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BlockPool, byteOf } from './block-pool.js';
 
-/** Fills a block with its own mark. */
+/** Fills a block with a byte that identifies it, so that an overlap can be detected. */
 function fill(pool: BlockPool, address: number, bytes: number, mark: number): void {
   pool.slab(address).bytes.fill(mark, byteOf(address), byteOf(address) + bytes);
 }

@@ -1,47 +1,62 @@
 /**
- * Memory outside of the JavaScript heap, in blocks: what the index of keys is made of. The garbage collector would visit each of
- * tens of millions of objects again and again; of these it sees one buffer per megabyte.
+ * An allocator for blocks of memory outside the JavaScript heap, in which the key index is stored. As objects, the
+ * index would make the garbage collector visit tens of millions of them again and again. With blocks, it sees one
+ * buffer per megabyte.
  *
- * A block is named by its *address*: its place in units of 8 bytes. 0 is no address. Blocks of one size share slabs, so what is
- * released is taken again by the next block of its size, and an empty slab goes back to the system. Growing copies nothing.
+ * A block is identified by its *address*: its position in units of 8 bytes. 0 is the null address. Blocks of one size
+ * share buffers (*slabs*), so a released block is reused for the next block of its size, and an empty slab is returned
+ * to the system. Growing the pool copies nothing.
  */
 import { Buffer } from 'node:buffer';
 import { invariant } from '@kv/wire';
 
-const slabBits = 17;
-/** Addresses of one slab. */
-const slabUnits = 1 << slabBits;
-const unitMask = slabUnits - 1;
-/** A small pool has small slabs: this many units at first. */
-const slabUnitsMin = 2048;
-/** Slabs that an address of 32 bits can name: 32 GiB. */
-const slabsMax = 2 ** (32 - slabBits);
-/** Up to here there is a size for each number of units, above there are four sizes to a doubling. */
-const exactUnitsMax = 64;
-/** A larger block has a slab of its own. */
-const sharedUnitsMax = slabUnits / 8;
+const SLAB_BITS = 17;
+/**
+ * The number of addresses, in units of 8 bytes, that belong to one slab (a buffer that is divided into equal blocks).
+ */
+const SLAB_UNITS = 1 << SLAB_BITS;
+const UNIT_MASK = SLAB_UNITS - 1;
+/**
+ * The size of the smallest slab (a buffer of equal blocks), in units of 8 bytes. Slabs start small and grow with the
+ * pool, so that a small index takes little memory.
+ */
+const SLAB_UNITS_MIN = 2048;
+/** The number of slabs that 32-bit addresses can reach, which is 32 GiB in total. */
+const SLABS_MAX = 2 ** (32 - SLAB_BITS);
+/**
+ * Up to this many 8-byte units, every block size is its own size class. Above it, there are four size classes for each
+ * doubling.
+ */
+const EXACT_UNITS_MAX = 64;
+/** A block of more 8-byte units than this gets a slab (a buffer) of its own. */
+const SHARED_UNITS_MAX = SLAB_UNITS / 8;
 
-/** One buffer, seen as bytes, 32-bit words and doubles. */
+/** One buffer that holds blocks of a single size, with views of it as bytes, 32-bit words and doubles. */
 export class Slab {
   readonly bytes: Buffer;
   readonly words: Uint32Array;
   readonly numbers: Float64Array;
-  /** Units of each block here. */
+  /** The size of each block in this slab, in units of 8 bytes. */
   readonly blockUnits: number;
-  /** Blocks in use. */
+  /** The number of blocks in use. */
   used = 0;
-  /** Units that were taken at least once. */
+  /** The high-water mark: the units from this offset on have never been allocated. */
   top = 0;
-  /** The block released last, plus 1; the first word of each names the one before it. 0: none. */
+  /**
+   * The head of the slab's free list: the offset of the most recently released block plus 1, or 0 if the list is empty.
+   * The first word of each free block links to the next in the same way.
+   */
   released = 0;
-  /** Its place among the slabs of its size that have room, or -1. */
-  place = -1;
+  /**
+   * The slab's position in the pool's list of slabs of this size class that have room, or -1 if it is not in that list.
+   */
+  openPosition = -1;
   readonly index: number;
-  private readonly buffer: ArrayBuffer;
+  readonly #buffer: ArrayBuffer;
 
   constructor(index: number, units: number, blockUnits: number) {
     const buffer = new ArrayBuffer(units * 8);
-    this.buffer = buffer;
+    this.#buffer = buffer;
     this.bytes = Buffer.from(buffer);
     this.words = new Uint32Array(buffer);
     this.numbers = new Float64Array(buffer);
@@ -49,9 +64,9 @@ export class Slab {
     this.index = index;
   }
 
-  /** Gives the memory back now: a collection of garbage may be long in coming. */
+  /** Frees the buffer at once by detaching it, because the next garbage collection may be a long time away. */
   free(): void {
-    this.buffer.transfer(0);
+    this.#buffer.transfer(0);
   }
 
   get isFull(): boolean {
@@ -59,53 +74,53 @@ export class Slab {
   }
 }
 
-/** Where the units, words and bytes of a block begin in its slab. */
-export const unitOf = (address: number): number => address & unitMask;
-export const wordOf = (address: number): number => (address & unitMask) * 2;
-export const byteOf = (address: number): number => (address & unitMask) * 8;
+/** Convert a block's address into its offset within its slab: in 8-byte units, in 32-bit words, or in bytes. */
+export const unitOf = (address: number): number => address & UNIT_MASK;
+export const wordOf = (address: number): number => (address & UNIT_MASK) * 2;
+export const byteOf = (address: number): number => (address & UNIT_MASK) * 8;
 
 export class BlockPool {
-  /** The first has no blocks: so no address is 0. */
-  private readonly slabs: (Slab | undefined)[] = [undefined];
-  /** Places in `slabs` of slabs that were given back. */
-  private readonly vacant: number[] = [];
-  /** Slabs with room, by size of their blocks. */
-  private readonly open: Slab[][] = [];
-  private units = 0;
+  /** All slabs by index. Index 0 stays unused, so that no block has the address 0. */
+  readonly #slabs: (Slab | undefined)[] = [undefined];
+  /** The indexes in `slabs` whose slab has been freed, and which can be reused. */
+  readonly #vacant: number[] = [];
+  /** The slabs that have room for another block, by size class. */
+  readonly #open: Slab[][] = [];
+  #units = 0;
 
-  /** Bytes of all slabs, in use or not. */
+  /** The total size of all slabs in bytes, including their unused space. */
   get byteLength(): number {
-    return this.units * 8;
+    return this.#units * 8;
   }
 
-  /** The slab that a block is in. Its numbers mean nothing once the block is released. */
+  /** Returns the slab that contains a block. The block's contents are meaningless once it has been released. */
   slab(address: number): Slab {
-    const slab = this.slabs[address >>> slabBits];
+    const slab = this.#slabs[address >>> SLAB_BITS];
     if (slab === undefined) invariant(false, 'a block is used before it is released', { address });
     return slab;
   }
 
-  /** A block with room for `bytes`; what it contains is undefined. */
+  /** Allocates a block of at least `bytes` and returns its address. Its contents are not initialized. */
   take(bytes: number): number {
     const units = (bytes + 7) >>> 3;
-    if (units > sharedUnitsMax) return this.takeFrom(this.addSlab(units, units));
+    if (units > SHARED_UNITS_MAX) return this.#takeFrom(this.#addSlab(units, units));
     const size = sizeOf(units);
-    let open = this.open[size];
+    let open = this.#open[size];
     if (open === undefined) {
-      while (this.open.length <= size) this.open.push([]);
-      open = this.open[size] ?? [];
+      while (this.#open.length <= size) this.#open.push([]);
+      open = this.#open[size] ?? [];
     }
     let slab = open[open.length - 1];
     if (slab === undefined) {
-      const wanted = Math.min(slabUnits, Math.max(slabUnitsMin, this.units >> 3));
+      const wanted = Math.min(SLAB_UNITS, Math.max(SLAB_UNITS_MIN, this.#units >> 3));
       const blockUnits = unitsOf(size);
-      slab = this.addSlab(Math.max(wanted, blockUnits), blockUnits);
-      slab.place = open.push(slab) - 1;
+      slab = this.#addSlab(Math.max(wanted, blockUnits), blockUnits);
+      slab.openPosition = open.push(slab) - 1;
     }
-    const address = this.takeFrom(slab);
+    const address = this.#takeFrom(slab);
     if (slab.isFull) {
       open.pop();
-      slab.place = -1;
+      slab.openPosition = -1;
     }
     return address;
   }
@@ -116,23 +131,24 @@ export class BlockPool {
     slab.words[unit * 2] = slab.released;
     slab.released = unit + 1;
     slab.used--;
-    if (slab.blockUnits > sharedUnitsMax) {
-      this.dropSlab(slab);
+    if (slab.blockUnits > SHARED_UNITS_MAX) {
+      this.#dropSlab(slab);
       return;
     }
-    const open = this.open[sizeOf(slab.blockUnits)] ?? [];
-    if (slab.place < 0) slab.place = open.push(slab) - 1;
-    // The last one with room stays: the next block would need it again.
+    const open = this.#open[sizeOf(slab.blockUnits)] ?? [];
+    if (slab.openPosition < 0) slab.openPosition = open.push(slab) - 1;
+    // Keep an empty slab if it is the only one of its size class with room, because the next allocation would need it
+    // again.
     if (slab.used > 0 || open.length === 1) return;
     const last = open.pop();
     if (last !== undefined && last !== slab) {
-      open[slab.place] = last;
-      last.place = slab.place;
+      open[slab.openPosition] = last;
+      last.openPosition = slab.openPosition;
     }
-    this.dropSlab(slab);
+    this.#dropSlab(slab);
   }
 
-  private takeFrom(slab: Slab): number {
+  #takeFrom(slab: Slab): number {
     slab.used++;
     let unit = slab.top;
     if (slab.released === 0) slab.top += slab.blockUnits;
@@ -140,37 +156,37 @@ export class BlockPool {
       unit = slab.released - 1;
       slab.released = slab.words[unit * 2] ?? 0;
     }
-    return slab.index * slabUnits + unit;
+    return slab.index * SLAB_UNITS + unit;
   }
 
-  private addSlab(units: number, blockUnits: number): Slab {
-    const index = this.vacant.pop() ?? this.slabs.length;
-    invariant(index < slabsMax, 'the index of keys fits into 32 GiB');
+  #addSlab(units: number, blockUnits: number): Slab {
+    const index = this.#vacant.pop() ?? this.#slabs.length;
+    invariant(index < SLABS_MAX, 'the index of keys fits into 32 GiB');
     const slab = new Slab(index, units, blockUnits);
-    this.slabs[index] = slab;
-    this.units += slab.numbers.length;
+    this.#slabs[index] = slab;
+    this.#units += slab.numbers.length;
     return slab;
   }
 
-  private dropSlab(slab: Slab): void {
-    this.slabs[slab.index] = undefined;
-    this.vacant.push(slab.index);
-    this.units -= slab.numbers.length;
+  #dropSlab(slab: Slab): void {
+    this.#slabs[slab.index] = undefined;
+    this.#vacant.push(slab.index);
+    this.#units -= slab.numbers.length;
     slab.free();
   }
 }
 
-/** The number of the smallest size that holds `units`. */
+/** Returns the smallest size class whose blocks hold this many 8-byte units. */
 function sizeOf(units: number): number {
-  if (units <= exactUnitsMax) return units;
+  if (units <= EXACT_UNITS_MAX) return units;
   const doubling = 32 - Math.clz32(units - 1);
   const step = 1 << (doubling - 3);
-  return exactUnitsMax + (doubling - 7) * 4 + Math.ceil(units / step) - 4;
+  return EXACT_UNITS_MAX + (doubling - 7) * 4 + Math.ceil(units / step) - 4;
 }
 
-/** The inverse: the units of a size. */
+/** Returns the block size of a size class, in units of 8 bytes. It is the inverse of `sizeOf`. */
 function unitsOf(size: number): number {
-  if (size <= exactUnitsMax) return size;
-  const above = size - exactUnitsMax - 1;
+  if (size <= EXACT_UNITS_MAX) return size;
+  const above = size - EXACT_UNITS_MAX - 1;
   return ((above & 3) + 5) << ((above >> 2) + 4);
 }

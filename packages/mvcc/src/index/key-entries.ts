@@ -1,12 +1,14 @@
 /**
- * What the index holds of each key: one block, whose address (the *entry*) names the key for as long as the index holds it.
+ * The index's data for each key. It is one off-heap block, whose address (the *entry*) identifies the key for as long
+ * as the key is in the index. The layout, with sizes in bytes:
  *
  * ```
- * main revision, sequence number of the newest record (8 each; the latter negative for a tombstone)
- * history (4), length of the newest record's KeyValue (4; 0 if unknown), length of the key (4), key
+ * main revision (8), sequence number (8; negative for a tombstone)     both of the newest record
+ * address of the history (4), length of the newest record's KeyValue (4; 0 if unknown), length of the key (4), key
  * ```
- * Most keys were put once, which is all there is to say of them. Others have a history (`key-history.ts`) of older revisions, which
- * also holds what a second put makes worth knowing: creation revision and version.
+ *
+ * Most keys were put only once, so their version is 1, their create revision is their main revision, and they need
+ * nothing more. Any other key has a history (`key-history.ts`) with its older revisions, create revision and version.
  */
 import type { Key } from '../model.js';
 import { unitOf, wordOf } from './block-pool.js';
@@ -14,48 +16,53 @@ import type { BlockPool } from './block-pool.js';
 import { readKey } from './key-text.js';
 import type { Probe } from './key-text.js';
 
-const historyWord = 4;
-const newestBytesWord = 5;
-/** Word of an entry at which its key begins, as `Probe` reads it. */
-export const entryKeyWord = 6;
-const headBytes = 28;
+const HISTORY_WORD = 4;
+const NEWEST_BYTES_WORD = 5;
+/**
+ * The offset, in 32-bit words, at which an index entry stores the length of its key, followed by the key's bytes.
+ * `Probe` reads that layout.
+ */
+export const ENTRY_KEY_WORD = 6;
+const HEAD_BYTES = 28;
 
 export class KeyEntries {
-  private readonly pool: BlockPool;
+  readonly #pool: BlockPool;
 
   constructor(pool: BlockPool) {
-    this.pool = pool;
+    this.#pool = pool;
   }
 
-  /** An entry for the key of `probe`, without history. */
+  /**
+   * Allocates an index entry, without older revisions, for the search key that `probe` holds, and returns its address.
+   */
   add(probe: Probe, main: number, signedSeq: number): number {
-    const entry = this.pool.take(headBytes + probe.length);
-    const { numbers, words } = this.pool.slab(entry);
+    const entry = this.#pool.take(HEAD_BYTES + probe.length);
+    const { numbers, words } = this.#pool.slab(entry);
     const at = unitOf(entry);
     numbers[at] = main;
     numbers[at + 1] = signedSeq;
-    words[2 * at + historyWord] = 0;
-    words[2 * at + newestBytesWord] = 0;
-    probe.write(entry, entryKeyWord);
+    words[2 * at + HISTORY_WORD] = 0;
+    words[2 * at + NEWEST_BYTES_WORD] = 0;
+    probe.write(entry, ENTRY_KEY_WORD);
     return entry;
   }
 
   release(entry: number): void {
-    this.pool.release(entry);
+    this.#pool.release(entry);
   }
 
   key(entry: number): Key {
-    return readKey(this.pool, entry, entryKeyWord);
+    return readKey(this.#pool, entry, ENTRY_KEY_WORD);
   }
 
-  /** Main revision of the newest record. */
+  /** Returns the main revision of the key's newest record. */
   main(entry: number): number {
-    return this.pool.slab(entry).numbers[unitOf(entry)] ?? 0;
+    return this.#pool.slab(entry).numbers[unitOf(entry)] ?? 0;
   }
 
-  /** Sequence number of the newest record, negative if that is a tombstone. */
+  /** Returns the sequence number of the key's newest record, negated if that record is a tombstone. */
   signedSeq(entry: number): number {
-    return this.pool.slab(entry).numbers[unitOf(entry) + 1] ?? 0;
+    return this.#pool.slab(entry).numbers[unitOf(entry) + 1] ?? 0;
   }
 
   isLive(entry: number): boolean {
@@ -63,27 +70,27 @@ export class KeyEntries {
   }
 
   setNewest(entry: number, main: number, signedSeq: number): void {
-    const { numbers, words } = this.pool.slab(entry);
+    const { numbers, words } = this.#pool.slab(entry);
     const at = unitOf(entry);
     numbers[at] = main;
     numbers[at + 1] = signedSeq;
-    words[2 * at + newestBytesWord] = 0;
+    words[2 * at + NEWEST_BYTES_WORD] = 0;
   }
 
   newestBytes(entry: number): number {
-    return this.pool.slab(entry).words[wordOf(entry) + newestBytesWord] ?? 0;
+    return this.#pool.slab(entry).words[wordOf(entry) + NEWEST_BYTES_WORD] ?? 0;
   }
 
   setNewestBytes(entry: number, bytes: number): void {
-    this.pool.slab(entry).words[wordOf(entry) + newestBytesWord] = bytes;
+    this.#pool.slab(entry).words[wordOf(entry) + NEWEST_BYTES_WORD] = bytes;
   }
 
-  /** Address of its history, or 0. */
+  /** Returns the address of the block with the key's older revisions, or 0 if it has none. */
   history(entry: number): number {
-    return this.pool.slab(entry).words[wordOf(entry) + historyWord] ?? 0;
+    return this.#pool.slab(entry).words[wordOf(entry) + HISTORY_WORD] ?? 0;
   }
 
   setHistory(entry: number, history: number): void {
-    this.pool.slab(entry).words[wordOf(entry) + historyWord] = history;
+    this.#pool.slab(entry).words[wordOf(entry) + HISTORY_WORD] = history;
   }
 }

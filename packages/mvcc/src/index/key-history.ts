@@ -1,97 +1,115 @@
 /**
- * The older revisions of one key, in blocks, and what compaction leaves of them.
+ * Stores the older revisions of each key in off-heap blocks, and decides which of them survive a compaction.
  *
- * Example: put at 1, put at 2, tombstone at 3, put at 4, tombstone at 5. Generations: {1, 2, 3t} and {4, 5t}. The key
- * exists at revisions 1 to 2 and at 4. What compaction leaves of it:
+ * Example: a key is put at revisions 1 and 2, deleted at 3, put at 4, and deleted at 5. In etcd's terms it has the
+ * generations {1, 2, 3t} and {4, 5t}, where `t` marks a tombstone. It exists at revisions 1, 2 and 4. Compactions leave:
+ *
  * ```
  * compact(2)  2, 3t, 4, 5t      the newest put at or below 2 stays
- * compact(3)  3t, 4, 5t         a tombstone at exactly the compaction revision stays, for watchers that start there
+ * compact(3)  3t, 4, 5t         a tombstone at exactly the compact revision stays, for watchers that start there
  * compact(4)  4, 5t
  * compact(5)  5t
  * compact(6)  nothing           the key leaves the index
  * ```
- * The newest revision (5t) is in the entry of the key, the others are here:
+ *
+ * The newest revision (5t) is in the key's entry. The others are in a chain of blocks with this layout, in bytes:
+ *
  * ```
- * created, version (8 each), count of pairs (4), block with still older ones or 0 (4), pairs of main and signed seq, ascending
+ * create revision (8), version (8), number of pairs (4), address of the next older block or 0 (4),
+ * pairs of main revision and signed sequence number (8 each), ascending
  * ```
- * Source: etcd v3.7.1 server/storage/mvcc/key_index.go (the same rules; another representation).
+ *
+ * Source: etcd v3.7.1 server/storage/mvcc/key_index.go, which has the same rules in a different representation.
  */
 import { unitOf, wordOf } from './block-pool.js';
 import type { BlockPool } from './block-pool.js';
 
-const countWord = 4;
-const olderWord = 5;
-const headUnits = 3;
-/** A block grows by one pair up to here, so that the many keys with few revisions carry no slack; then by half. */
-const exactPairsMax = 8;
-/** A longer history goes on in another block of 64 KiB: growing never copies more. */
-const pairsMax = (8192 - headUnits) >> 1;
+const COUNT_WORD = 4;
+const OLDER_WORD = 5;
+const HEAD_UNITS = 3;
+/**
+ * Up to this many revisions, the block with a key's older revisions grows by one at a time, so that the many keys with
+ * few revisions waste no space. Beyond it, a block grows by half.
+ */
+const EXACT_PAIRS_MAX = 8;
+/**
+ * The most revisions of a key in one block, which then has 64 KiB. More revisions are chained over several blocks, so
+ * that growing never copies more than that.
+ */
+const PAIRS_MAX = (8192 - HEAD_UNITS) >> 1;
 
 export class KeyHistories {
-  /** The revision that `find` found. */
+  /** The main revision and the sequence number (negated for a tombstone) that the last successful `find` found. */
   foundMain = 0;
   foundSignedSeq = 0;
-  private readonly pool: BlockPool;
+  readonly #pool: BlockPool;
 
   constructor(pool: BlockPool) {
-    this.pool = pool;
+    this.#pool = pool;
   }
 
-  /** A history without revisions, and with room for so many. */
+  /** Allocates an empty block for a key's older revisions, with room for `pairs` of them, and returns its address. */
   make(created: number, version: number, pairs: number): number {
-    return this.makeBlock(pairs, created, version, 0);
+    return this.#makeBlock(pairs, created, version, 0);
   }
 
-  /** Revision that created the living generation; meaningless for a deleted key. */
+  /** Returns the key's current create revision. It is meaningless for a deleted key. */
   created(history: number): number {
-    return this.pool.slab(history).numbers[unitOf(history)] ?? 0;
+    return this.#pool.slab(history).numbers[unitOf(history)] ?? 0;
   }
 
-  /** Version of the newest record; meaningless for a deleted key. */
+  /** Returns the version of the key's newest record. It is meaningless for a deleted key. */
   version(history: number): number {
-    return this.pool.slab(history).numbers[unitOf(history) + 1] ?? 0;
+    return this.#pool.slab(history).numbers[unitOf(history) + 1] ?? 0;
   }
 
   setNewest(history: number, created: number, version: number): void {
-    const { numbers } = this.pool.slab(history);
+    const { numbers } = this.#pool.slab(history);
     const at = unitOf(history);
     numbers[at] = created;
     numbers[at + 1] = version;
   }
 
-  /** Adds what was the newest revision. Returns the history, which may have moved. */
+  /**
+   * Appends the revision that was the key's newest until now to the key's older revisions. Returns the address of their
+   * block, which changes if the block had to grow.
+   */
   append(history: number, main: number, signedSeq: number): number {
     let block = history;
-    let count = this.count(block);
-    if (headUnits + 2 * count + 2 > this.pool.slab(block).blockUnits) {
+    let count = this.#count(block);
+    if (HEAD_UNITS + 2 * count + 2 > this.#pool.slab(block).blockUnits) {
       const created = this.created(block);
       const version = this.version(block);
-      if (count >= pairsMax) {
-        block = this.makeBlock(exactPairsMax, created, version, block);
+      if (count >= PAIRS_MAX) {
+        block = this.#makeBlock(EXACT_PAIRS_MAX, created, version, block);
         count = 0;
       } else {
-        const pairs = count < exactPairsMax ? count + 1 : Math.min(pairsMax, count + (count >> 1));
-        const grown = this.makeBlock(pairs, created, version, this.older(block));
-        this.movePairs(block, 0, grown, count);
-        this.pool.release(block);
+        const pairs =
+          count < EXACT_PAIRS_MAX ? count + 1 : Math.min(PAIRS_MAX, count + (count >> 1));
+        const grown = this.#makeBlock(pairs, created, version, this.#older(block));
+        this.#movePairs(block, 0, grown, count);
+        this.#pool.release(block);
         block = grown;
       }
     }
-    const slab = this.pool.slab(block);
-    const at = unitOf(block) + headUnits + 2 * count;
+    const slab = this.#pool.slab(block);
+    const at = unitOf(block) + HEAD_UNITS + 2 * count;
     slab.numbers[at] = main;
     slab.numbers[at + 1] = signedSeq;
-    slab.words[wordOf(block) + countWord] = count + 1;
+    slab.words[wordOf(block) + COUNT_WORD] = count + 1;
     return block;
   }
 
-  /** Looks for the newest revision here with main <= `at`, and notes it. */
+  /**
+   * Finds the newest of a key's older revisions that is at or below `at`, and stores it in `foundMain` and
+   * `foundSignedSeq`. Returns false if there is none.
+   */
   find(history: number, at: number): boolean {
-    for (let block = history; block !== 0; block = this.older(block)) {
-      const pair = this.positionOf(block, at);
+    for (let block = history; block !== 0; block = this.#older(block)) {
+      const pair = this.#positionOf(block, at);
       if (pair < 0) continue;
-      const { numbers } = this.pool.slab(block);
-      const unit = unitOf(block) + headUnits + 2 * pair;
+      const { numbers } = this.#pool.slab(block);
+      const unit = unitOf(block) + HEAD_UNITS + 2 * pair;
       this.foundMain = numbers[unit] ?? 0;
       this.foundSignedSeq = numbers[unit + 1] ?? 0;
       return true;
@@ -99,13 +117,16 @@ export class KeyHistories {
     return false;
   }
 
-  /** The signed sequence number of the newest revision here whose record is below `seq`; 0 if there is none. */
+  /**
+   * Among a key's older revisions, finds the newest record below `seq`. Returns its sequence number, negated for a
+   * tombstone, or 0 if there is none.
+   */
   signedSeqBelow(history: number, seq: number): number {
-    for (let block = history; block !== 0; block = this.older(block)) {
-      const { numbers } = this.pool.slab(block);
-      const first = unitOf(block) + headUnits + 1;
+    for (let block = history; block !== 0; block = this.#older(block)) {
+      const { numbers } = this.#pool.slab(block);
+      const first = unitOf(block) + HEAD_UNITS + 1;
       let low = 0;
-      let high = this.count(block);
+      let high = this.#count(block);
       while (low < high) {
         const middle = (low + high) >> 1;
         if (Math.abs(numbers[first + 2 * middle] ?? 0) < seq) low = middle + 1;
@@ -116,115 +137,124 @@ export class KeyHistories {
     return 0;
   }
 
-  /** Sequence number of the oldest revision here; 0 if there is none. */
+  /** Returns the sequence number of the oldest record among a key's older revisions, or 0 if there are none. */
   oldestSeq(history: number): number {
     let signedSeq = 0;
-    for (let block = history; block !== 0; block = this.older(block)) {
-      if (this.count(block) === 0) continue;
-      signedSeq = this.pool.slab(block).numbers[unitOf(block) + headUnits + 1] ?? 0;
+    for (let block = history; block !== 0; block = this.#older(block)) {
+      if (this.#count(block) === 0) continue;
+      signedSeq = this.#pool.slab(block).numbers[unitOf(block) + HEAD_UNITS + 1] ?? 0;
     }
     return Math.abs(signedSeq);
   }
 
-  /** Revisions here. */
+  /** Returns how many older revisions a key has, not counting its newest one. */
   size(history: number): number {
     let size = 0;
-    for (let block = history; block !== 0; block = this.older(block)) size += this.count(block);
+    for (let block = history; block !== 0; block = this.#older(block)) size += this.#count(block);
     return size;
   }
 
-  /** Drops what compaction at `revision` drops, where the newest revision of the key is above that. Returns how many went. */
+  /**
+   * Drops the older revisions of a key that a compaction at `revision` makes obsolete, and returns their number. The
+   * key's newest revision, which is stored in its index entry, must be above `revision`.
+   */
   compact(history: number, revision: number): number {
-    for (let block = history; block !== 0; block = this.older(block)) {
-      const pair = this.positionOf(block, revision);
+    for (let block = history; block !== 0; block = this.#older(block)) {
+      const pair = this.#positionOf(block, revision);
       if (pair < 0) continue;
-      const slab = this.pool.slab(block);
-      const unit = unitOf(block) + headUnits + 2 * pair;
+      const slab = this.#pool.slab(block);
+      const unit = unitOf(block) + HEAD_UNITS + 2 * pair;
       const isTombstone = (slab.numbers[unit + 1] ?? 0) < 0;
       const dropIt = isTombstone && (slab.numbers[unit] ?? 0) < revision;
       const dropped = dropIt ? pair + 1 : pair;
-      const left = this.count(block) - dropped;
-      const older = this.older(block);
-      this.movePairs(block, dropped, block, left);
-      slab.words[wordOf(block) + countWord] = left;
-      slab.words[wordOf(block) + olderWord] = 0;
+      const left = this.#count(block) - dropped;
+      const older = this.#older(block);
+      this.#movePairs(block, dropped, block, left);
+      slab.words[wordOf(block) + COUNT_WORD] = left;
+      slab.words[wordOf(block) + OLDER_WORD] = 0;
       return dropped + this.release(older);
     }
     return 0;
   }
 
-  /** Gives back room that is not used, if it is much. Returns the history, which may have moved. */
+  /**
+   * Moves a key's older revisions to a smaller block if at least half of their block is unused. Returns the block's
+   * address, which may have changed.
+   */
   trim(history: number): number {
-    const count = this.count(history);
-    if (2 * (headUnits + 2 * count) > this.pool.slab(history).blockUnits) return history;
-    const trimmed = this.makeBlock(
+    const count = this.#count(history);
+    if (2 * (HEAD_UNITS + 2 * count) > this.#pool.slab(history).blockUnits) return history;
+    const trimmed = this.#makeBlock(
       count,
       this.created(history),
       this.version(history),
-      this.older(history),
+      this.#older(history),
     );
-    this.movePairs(history, 0, trimmed, count);
-    this.pool.slab(trimmed).words[wordOf(trimmed) + countWord] = count;
-    this.pool.release(history);
+    this.#movePairs(history, 0, trimmed, count);
+    this.#pool.slab(trimmed).words[wordOf(trimmed) + COUNT_WORD] = count;
+    this.#pool.release(history);
     return trimmed;
   }
 
-  /** Forgets a history; returns how many revisions it had. 0 is none. */
+  /**
+   * Frees all blocks with a key's older revisions, and returns the number of revisions that they held. The address 0
+   * means that there are none.
+   */
   release(history: number): number {
     let released = 0;
     for (let block = history; block !== 0;) {
-      const older = this.older(block);
-      released += this.count(block);
-      this.pool.release(block);
+      const older = this.#older(block);
+      released += this.#count(block);
+      this.#pool.release(block);
       block = older;
     }
     return released;
   }
 
-  /** Calls `visit` for each revision, from the newest to the oldest. */
+  /** Calls `visit` for each of a key's older revisions, from the newest to the oldest. */
   forEach(history: number, visit: (main: number, signedSeq: number) => void): void {
-    for (let block = history; block !== 0; block = this.older(block)) {
-      const { numbers } = this.pool.slab(block);
-      for (let pair = this.count(block) - 1; pair >= 0; pair--) {
-        const unit = unitOf(block) + headUnits + 2 * pair;
+    for (let block = history; block !== 0; block = this.#older(block)) {
+      const { numbers } = this.#pool.slab(block);
+      for (let pair = this.#count(block) - 1; pair >= 0; pair--) {
+        const unit = unitOf(block) + HEAD_UNITS + 2 * pair;
         visit(numbers[unit] ?? 0, numbers[unit + 1] ?? 0);
       }
     }
   }
 
-  private count(block: number): number {
-    return this.pool.slab(block).words[wordOf(block) + countWord] ?? 0;
+  #count(block: number): number {
+    return this.#pool.slab(block).words[wordOf(block) + COUNT_WORD] ?? 0;
   }
 
-  private older(block: number): number {
-    return this.pool.slab(block).words[wordOf(block) + olderWord] ?? 0;
+  #older(block: number): number {
+    return this.#pool.slab(block).words[wordOf(block) + OLDER_WORD] ?? 0;
   }
 
-  private makeBlock(pairs: number, created: number, version: number, older: number): number {
-    const block = this.pool.take((headUnits + 2 * pairs) * 8);
+  #makeBlock(pairs: number, created: number, version: number, older: number): number {
+    const block = this.#pool.take((HEAD_UNITS + 2 * pairs) * 8);
     this.setNewest(block, created, version);
-    const { words } = this.pool.slab(block);
-    words[wordOf(block) + countWord] = 0;
-    words[wordOf(block) + olderWord] = older;
+    const { words } = this.#pool.slab(block);
+    words[wordOf(block) + COUNT_WORD] = 0;
+    words[wordOf(block) + OLDER_WORD] = older;
     return block;
   }
 
-  private movePairs(from: number, first: number, to: number, count: number): void {
-    const source = this.pool.slab(from).numbers;
-    const target = this.pool.slab(to).numbers;
-    const start = unitOf(from) + headUnits + 2 * first;
+  #movePairs(from: number, first: number, to: number, count: number): void {
+    const source = this.#pool.slab(from).numbers;
+    const target = this.#pool.slab(to).numbers;
+    const start = unitOf(from) + HEAD_UNITS + 2 * first;
     const end = start + 2 * count;
-    let at = unitOf(to) + headUnits;
-    // Upwards, so that a block can be its own target.
+    let at = unitOf(to) + HEAD_UNITS;
+    // Copy in ascending order, so that revisions can also be shifted towards the start of the same block.
     for (let unit = start; unit < end; unit++) target[at++] = source[unit] ?? 0;
   }
 
-  /** Position of the newest pair of a block with main <= `at`, or -1. */
-  private positionOf(block: number, at: number): number {
-    const { numbers } = this.pool.slab(block);
-    const first = unitOf(block) + headUnits;
+  /** Returns the position in a block of the newest revision at or below `at`, or -1 if there is none. */
+  #positionOf(block: number, at: number): number {
+    const { numbers } = this.#pool.slab(block);
+    const first = unitOf(block) + HEAD_UNITS;
     let low = 0;
-    let high = this.count(block);
+    let high = this.#count(block);
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((numbers[first + 2 * middle] ?? 0) <= at) low = middle + 1;

@@ -1,4 +1,5 @@
-// The index equals a plain list of revisions per key under puts, deletions and compactions, also for a key with very many revisions.
+// Compares the key index with a plain list of revisions per key under puts, deletions and compactions, including a key
+// with very many revisions.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { key } from '../../test/scratch.js';
@@ -13,17 +14,17 @@ interface Change {
 
 class Pair {
   readonly index = new KeyIndex();
-  /** `changes[seq - 1]`; those that were compacted are absent. */
-  private readonly changes: (Change | undefined)[] = [];
-  private readonly names = new Set<Key>();
+  /** All changes, indexed by sequence number minus 1. Compacted ones are undefined. */
+  readonly #changes: (Change | undefined)[] = [];
+  readonly #names = new Set<Key>();
   main = 1;
 
   put(name: Key): void {
     this.main++;
-    this.names.add(name);
-    this.changes.push({ key: name, main: this.main, isPut: true });
-    const entry = this.index.put(name, this.main, this.changes.length);
-    const { created, version } = this.newest(name);
+    this.#names.add(name);
+    this.#changes.push({ key: name, main: this.main, isPut: true });
+    const entry = this.index.put(name, this.main, this.#changes.length);
+    const { created, version } = this.#newest(name);
     const found = [this.index.created(entry), this.index.version(entry)];
     if (found[0] !== created || found[1] !== version) throw new Error(`generation ${found.join()}`);
   }
@@ -31,58 +32,60 @@ class Pair {
   remove(name: Key): void {
     if (this.index.liveSeq(name) === 0) return;
     this.main++;
-    this.changes.push({ key: name, main: this.main, isPut: false });
-    this.index.remove(name, this.main, this.changes.length);
+    this.#changes.push({ key: name, main: this.main, isPut: false });
+    this.index.remove(name, this.main, this.#changes.length);
   }
 
-  /** As removal does: asks for each record at or below `revision`. */
+  /** Compacts the index as the store does, with one call for each record at or below `revision`. */
   compact(revision: number): void {
     const stays = new Set<number>();
-    for (const name of this.names) {
-      const last = this.seqAt(name, revision);
-      const change = this.changes[last - 1];
+    for (const name of this.#names) {
+      const last = this.#seqAt(name, revision);
+      const change = this.#changes[last - 1];
       if (change?.isPut === true || change?.main === revision) stays.add(last);
     }
-    for (const [i, change] of this.changes.entries()) {
+    for (const [i, change] of this.#changes.entries()) {
       if (change === undefined || change.main > revision) continue;
       const isKept = this.index.compact(change.key, i + 1, revision);
       if (isKept !== stays.has(i + 1)) throw new Error(`record ${i + 1} is kept: ${isKept}`);
-      if (!stays.has(i + 1)) this.changes[i] = undefined;
+      if (!stays.has(i + 1)) this.#changes[i] = undefined;
     }
   }
 
   check(names: readonly Key[], revisions: readonly number[]): void {
     this.index.verify();
-    expect(this.index.revisions).toBe(this.changes.filter((change) => change !== undefined).length);
+    expect(this.index.revisions).toBe(
+      this.#changes.filter((change) => change !== undefined).length,
+    );
     for (const name of names) {
       const entry = this.index.find(name);
       for (const at of revisions) {
-        const seq = this.seqAt(name, at);
-        const expected = this.changes[seq - 1]?.isPut === false ? -seq : seq;
+        const seq = this.#seqAt(name, at);
+        const expected = this.#changes[seq - 1]?.isPut === false ? -seq : seq;
         expect(entry === 0 ? 0 : this.index.signedSeqAt(entry, at)).toBe(expected);
       }
     }
   }
 
-  private seqAt(name: Key, at: number): number {
+  #seqAt(name: Key, at: number): number {
     const isIt = (change: Change | undefined): boolean =>
       change !== undefined && change.key === name && change.main <= at;
-    return this.changes.findLastIndex(isIt) + 1;
+    return this.#changes.findLastIndex(isIt) + 1;
   }
 
-  /** The newest generation of each key: compaction takes nothing from its creation and version. */
-  private readonly generations = new Map<Key, { created: number; version: number }>();
+  /** The current create revision and version of each key, which a compaction must not change. */
+  readonly #generations = new Map<Key, { created: number; version: number }>();
 
-  private newest(name: Key): { readonly created: number; readonly version: number } {
-    const before = this.changes.findLast((change, i) => {
-      return change?.key === name && i < this.changes.length - 1;
+  #newest(name: Key): { readonly created: number; readonly version: number } {
+    const before = this.#changes.findLast((change, i) => {
+      return change?.key === name && i < this.#changes.length - 1;
     });
-    const known = this.generations.get(name);
+    const known = this.#generations.get(name);
     const goesOn = before?.isPut === true && known !== undefined;
     const next = goesOn
       ? { created: known.created, version: known.version + 1 }
       : { created: this.main, version: 1 };
-    this.generations.set(name, next);
+    this.#generations.set(name, next);
     return next;
   }
 }
@@ -145,7 +148,7 @@ describe('KeyIndex', () => {
     expect(index.compact(name, 9999, 20_000)).toBe(false);
     expect([index.created(entry), index.version(entry), index.revisions]).toEqual([2, 10_000, 1]);
     index.verify();
-    // Another such key finds room where this one had it.
+    // A second key with as many revisions reuses the memory that the first one has freed.
     const { byteLength } = index;
     for (let seq = 10_001; seq <= 20_000; seq++) index.put(key('next'), 2 * seq, seq);
     expect(index.byteLength).toBeLessThan(1.3 * byteLength);

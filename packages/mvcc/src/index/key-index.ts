@@ -1,10 +1,13 @@
 /**
- * The index of keys: for each key its revisions and where their records are. All of it in memory, in byte order, and outside of the
- * JavaScript heap: its size costs the garbage collector nothing.
+ * The key index: it maps each key to its revisions and to the sequence numbers of their records. It is ordered by key
+ * bytes, and lives entirely in memory outside the JavaScript heap, so its size does not burden the garbage collector.
+ * It knows nothing of values, transactions or disks.
  *
- * Knows nothing of values, transactions or disks. A key is named by its *entry*, a number above 0 that holds as long as the key does.
- * Invariants: K1 of the revisions of a key mains do not fall, and seqs rise by magnitude. K2 a key is live in the tree exactly if its
- * newest seq is positive. K3 a key without history was created by its newest revision, or is deleted.
+ * A key is identified by its *entry*, a positive number that stays valid while the key is in the index. A *signed*
+ * sequence number is negative for a tombstone. A key is *live* if it exists at the newest revision. Invariants:
+ * - K1 Along the revisions of a key, main revisions never fall, and the absolute sequence numbers rise.
+ * - K2 The tree counts a key as live if and only if its newest signed sequence number is positive.
+ * - K3 A key without a history was either created by its newest revision, or is deleted.
  */
 import { Buffer } from 'node:buffer';
 import { invariant } from '@kv/wire';
@@ -15,119 +18,135 @@ import { KeyEntries } from './key-entries.js';
 import { KeyHistories } from './key-history.js';
 import { KeyTree } from './key-tree.js';
 
-/** Some pairs of a range at a revision: parallel arrays, ascending by key. Good until the index changes. */
+/**
+ * The records that some keys of a range have at one revision, as parallel arrays in ascending key order. They are valid
+ * until the key index changes.
+ */
 export interface IndexMatches {
   readonly seqs: number[];
-  /** The entries of their keys. */
+  /** For each record, its key's entry: the number that identifies the key in the key index. */
   readonly slots: number[];
 }
 
 export class KeyIndex {
-  private readonly pool = new BlockPool();
-  private readonly entries = new KeyEntries(this.pool);
-  private readonly histories = new KeyHistories(this.pool);
-  private readonly tree = new KeyTree(this.pool, this.entries);
-  private revisionsHeld = 0;
+  readonly #pool = new BlockPool();
+  readonly #entries = new KeyEntries(this.#pool);
+  readonly #histories = new KeyHistories(this.#pool);
+  readonly #tree = new KeyTree(this.#pool, this.#entries);
+  #revisionsHeld = 0;
 
-  /** Keys held, with deleted ones whose tombstone was not compacted yet. */
+  /** The number of keys in the index, including deleted keys whose tombstone has not been compacted yet. */
   get keys(): number {
-    return this.tree.size;
+    return this.#tree.size;
   }
 
-  /** Keys that exist at the newest revision. */
+  /** The number of keys that exist at the newest revision. */
   get liveKeys(): number {
-    return this.tree.live;
+    return this.#tree.live;
   }
 
-  /** Revisions held for all keys together. */
+  /** The number of revisions in the index, summed over all keys. */
   get revisions(): number {
-    return this.revisionsHeld;
+    return this.#revisionsHeld;
   }
 
-  /** Bytes of memory that it has taken. */
+  /** The memory that the index has allocated, in bytes. */
   get byteLength(): number {
-    return this.pool.byteLength;
+    return this.#pool.byteLength;
   }
 
-  /** The entry of a key that the index holds, or 0. */
+  /** Returns the entry of a key (the number that identifies it in the index), or 0 if the key is not in the index. */
   find(key: Key): number {
-    return this.tree.locate(key);
+    return this.#tree.locate(key);
   }
 
-  /** Sequence number of the newest record of a live key; 0 if the key does not exist. */
+  /** Returns the sequence number of the key's newest record, or 0 if the key does not exist at the newest revision. */
   liveSeq(key: Key): number {
-    const entry = this.tree.locate(key);
+    const entry = this.#tree.locate(key);
     if (entry === 0) return 0;
-    const seq = this.entries.signedSeq(entry);
+    const seq = this.#entries.signedSeq(entry);
     return seq > 0 ? seq : 0;
   }
 
-  /** Sequence number of the record of `entry` that is visible at `at`; 0 if the key does not exist there. */
+  /**
+   * Returns the sequence number of the key's record that is visible at revision `at`, or 0 if the key does not exist
+   * then.
+   */
   seqAt(entry: number, at: number): number {
     const seq = this.signedSeqAt(entry, at);
     return seq > 0 ? seq : 0;
   }
 
-  /** As seqAt, but negative for a tombstone; 0 only if the key has nothing at or below `at`. */
+  /**
+   * Like `seqAt`, but a tombstone is returned as its negated sequence number. Returns 0 only if the key has no record
+   * at or below `at`.
+   */
   signedSeqAt(entry: number, at: number): number {
-    if (this.entries.main(entry) <= at) return this.entries.signedSeq(entry);
-    const { histories } = this;
-    return histories.find(this.entries.history(entry), at) ? histories.foundSignedSeq : 0;
+    if (this.#entries.main(entry) <= at) return this.#entries.signedSeq(entry);
+    const histories = this.#histories;
+    return histories.find(this.#entries.history(entry), at) ? histories.foundSignedSeq : 0;
   }
 
-  /** Like `seqAt`, for the state just before the record `below` was written. */
+  /** Like `seqAt`, but for the state just before the record with sequence number `below` was written. */
   seqBelow(entry: number, below: number): number {
-    let seq = this.entries.signedSeq(entry);
+    let seq = this.#entries.signedSeq(entry);
     if (Math.abs(seq) >= below) {
-      seq = this.histories.signedSeqBelow(this.entries.history(entry), below);
+      seq = this.#histories.signedSeqBelow(this.#entries.history(entry), below);
     }
     return seq > 0 ? seq : 0;
   }
 
-  /** Visits the entries of `[start, end)` in key order, deleted keys included, until `visit` returns false. */
+  /**
+   * Visits the index entries of the keys in `[start, end)` in key order, deleted keys included, until `visit` returns
+   * false.
+   */
   walk(start: Key, end: Key | undefined, visit: (entry: number) => boolean): void {
-    this.tree.walk(start, end, visit);
+    this.#tree.walk(start, end, visit);
   }
 
-  /** True when `seq` is the newest record of its key. */
+  /** Whether `seq` is the sequence number of the key's newest record. */
   isNewest(entry: number, seq: number): boolean {
-    return Math.abs(this.entries.signedSeq(entry)) === seq;
-  }
-
-  /** The length of a record's encoded KeyValue, or 0. It is known only for the newest record of a key. */
-  bytesOf(entry: number, seq: number): number {
-    return this.isNewest(entry, seq) ? this.entries.newestBytes(entry) : 0;
-  }
-
-  setNewestBytes(entry: number, bytes: number): void {
-    this.entries.setNewestBytes(entry, bytes);
-  }
-
-  /** The key of an entry: a new string each time. */
-  key(entry: number): Key {
-    return this.entries.key(entry);
-  }
-
-  /** Main revision of the newest record of `entry`. */
-  main(entry: number): number {
-    return this.entries.main(entry);
-  }
-
-  /** Creation revision of a live key's generation. */
-  created(entry: number): number {
-    const history = this.entries.history(entry);
-    return history === 0 ? this.entries.main(entry) : this.histories.created(history);
-  }
-
-  /** Version of a live key. */
-  version(entry: number): number {
-    const history = this.entries.history(entry);
-    return history === 0 ? 1 : this.histories.version(history);
+    return Math.abs(this.#entries.signedSeq(entry)) === seq;
   }
 
   /**
-   * Adds the next record of a store that is being opened: its key is `bytes[start]` up to `end`. False if it cannot follow the one
-   * before it of its key: a tombstone after a tombstone.
+   * Returns the length of a record's encoded KeyValue, or 0 if it is unknown. It is known only for the newest record of
+   * a key.
+   */
+  bytesOf(entry: number, seq: number): number {
+    return this.isNewest(entry, seq) ? this.#entries.newestBytes(entry) : 0;
+  }
+
+  setNewestBytes(entry: number, bytes: number): void {
+    this.#entries.setNewestBytes(entry, bytes);
+  }
+
+  /** Returns the key of an index entry. Each call allocates a new string. */
+  key(entry: number): Key {
+    return this.#entries.key(entry);
+  }
+
+  /** Returns the main revision of the key's newest record. */
+  main(entry: number): number {
+    return this.#entries.main(entry);
+  }
+
+  /** Returns the create revision of a key that currently exists. */
+  created(entry: number): number {
+    const history = this.#entries.history(entry);
+    return history === 0 ? this.#entries.main(entry) : this.#histories.created(history);
+  }
+
+  /** Returns the version of a key that currently exists. */
+  version(entry: number): number {
+    const history = this.#entries.history(entry);
+    return history === 0 ? 1 : this.#histories.version(history);
+  }
+
+  /**
+   * Adds the next record while the index is rebuilt at start-up. The record's key is in `bytes`, from `start` to `end`.
+   * Returns false if the record is a tombstone that follows another tombstone of its key, which means that the store is
+   * corrupt.
    */
   load(
     bytes: Uint8Array,
@@ -139,11 +158,13 @@ export class KeyIndex {
     version: number,
     keyValueBytes: number = 0,
   ): boolean {
-    const { entries, histories, tree } = this;
+    const entries = this.#entries;
+    const histories = this.#histories;
+    const tree = this.#tree;
     const isLive = signedSeq > 0;
     tree.probe.setBytes(bytes, start, end);
     const located = tree.locateNext();
-    this.revisionsHeld++;
+    this.#revisionsHeld++;
     if (located === 0) {
       const entry = entries.add(tree.probe, main, signedSeq);
       if (isLive && (created !== main || version !== 1)) {
@@ -155,13 +176,16 @@ export class KeyIndex {
     }
     const wasLive = entries.isLive(located);
     if (!wasLive && !isLive) return false;
-    this.append(located, main, signedSeq, created, version);
+    this.#append(located, main, signedSeq, created, version);
     entries.setNewestBytes(located, keyValueBytes);
     if (wasLive !== isLive) tree.addLive(isLive ? 1 : -1);
     return true;
   }
 
-  /** Adds a key with its newest revision and, if there is more than one, all of them: main and signed seq alternate, ascending. */
+  /**
+   * Adds a key with its newest revision. If the key has several revisions, `history` lists all of them in ascending
+   * order, as alternating main revisions and sequence numbers (negated for a tombstone).
+   */
   loadKey(
     key: Key,
     main: number,
@@ -177,80 +201,88 @@ export class KeyIndex {
     this.load(bytes, 0, bytes.length, main, signedSeq, created, version);
   }
 
-  /** Ends loading: there is nothing left to do. Stays because the released types have it. */
+  /**
+   * Marks the end of rebuilding the index at start-up. It only checks an invariant, and remains because the released
+   * type declarations include it.
+   */
   loaded(): void {
-    invariant(this.tree.live <= this.tree.size, 'live keys are among those held');
+    invariant(this.#tree.live <= this.#tree.size, 'live keys are among those held');
   }
 
-  /** Adds a put; returns the entry, from which `created` and `version` of the new record can be read. */
+  /**
+   * Records a put, and returns the key's index entry, from which the caller can read the new create revision and
+   * version.
+   */
   put(key: Key, main: number, seq: number): number {
-    this.tree.probe.set(key);
-    const located = this.tree.locateNext();
-    this.revisionsHeld++;
+    this.#tree.probe.set(key);
+    const located = this.#tree.locateNext();
+    this.#revisionsHeld++;
     if (located === 0) {
-      const entry = this.entries.add(this.tree.probe, main, seq);
-      this.tree.insertLocated(entry);
+      const entry = this.#entries.add(this.#tree.probe, main, seq);
+      this.#tree.insertLocated(entry);
       return entry;
     }
-    if (this.entries.isLive(located)) {
-      this.append(located, main, seq, this.created(located), this.version(located) + 1);
+    if (this.#entries.isLive(located)) {
+      this.#append(located, main, seq, this.created(located), this.version(located) + 1);
     } else {
-      this.append(located, main, seq, main, 1);
-      this.tree.addLive(1);
+      this.#append(located, main, seq, main, 1);
+      this.#tree.addLive(1);
     }
     return located;
   }
 
-  /** Adds a tombstone to a live key. */
+  /** Records a tombstone for a key that currently exists. */
   remove(key: Key, main: number, seq: number): void {
-    const located = this.tree.locate(key);
-    invariant(located > 0 && this.entries.isLive(located), 'only a live key is deleted', { key });
-    this.append(located, main, -seq, 0, 0);
-    this.tree.addLive(-1);
-    this.revisionsHeld++;
+    const located = this.#tree.locate(key);
+    invariant(located > 0 && this.#entries.isLive(located), 'only a live key is deleted', { key });
+    this.#append(located, main, -seq, 0, 0);
+    this.#tree.addLive(-1);
+    this.#revisionsHeld++;
   }
 
   /**
-   * Forgets what compaction at `revision` drops of the key, and says whether the record `seq` of it stays. Once called
-   * for one record of a key, the key is done; later calls only answer.
+   * Drops the key's revisions that a compaction at `revision` makes obsolete, and returns whether its record `seq`
+   * survives. The first call for a key compacts all its revisions. Later calls for its other records change nothing,
+   * and only return that result.
    */
   compact(key: Key, seq: number, revision: number): boolean {
-    const { entries, histories } = this;
-    const entry = this.tree.locate(key);
+    const entries = this.#entries;
+    const histories = this.#histories;
+    const entry = this.#tree.locate(key);
     if (entry === 0) return false;
     const history = entries.history(entry);
     if (entries.main(entry) > revision) {
       const dropped = histories.compact(history, revision);
-      this.revisionsHeld -= dropped;
-      if (dropped > 0 && histories.size(history) === 0) this.forgetOlder(entry, history);
+      this.#revisionsHeld -= dropped;
+      if (dropped > 0 && histories.size(history) === 0) this.#forgetOlder(entry, history);
       else if (dropped > 0) entries.setHistory(entry, histories.trim(history));
       const oldest = histories.oldestSeq(entries.history(entry));
       return oldest > 0 ? seq >= oldest : this.isNewest(entry, seq);
     }
     if (!entries.isLive(entry) && entries.main(entry) < revision) {
-      this.tree.removeLocated();
-      this.revisionsHeld -= 1 + histories.release(history);
+      this.#tree.removeLocated();
+      this.#revisionsHeld -= 1 + histories.release(history);
       entries.release(entry);
       return false;
     }
-    if (history !== 0) this.forgetOlder(entry, history);
+    if (history !== 0) this.#forgetOlder(entry, history);
     return this.isNewest(entry, seq);
   }
 
-  /** Keys that exist at the newest revision, in the range. O(log n). */
+  /** Counts the keys in the range that exist at the newest revision, in O(log n). */
   countNewest(range: KeyRange): number {
     if (range.type === 'single') return this.liveSeq(range.key) > 0 ? 1 : 0;
-    if (range.type === 'all') return this.tree.live;
+    if (range.type === 'all') return this.#tree.live;
     const end = rangeEnd(range);
-    const below = this.tree.rank(rangeStart(range));
-    const upTo = end === undefined ? this.tree.live : this.tree.rank(end);
+    const below = this.#tree.rank(rangeStart(range));
+    const upTo = end === undefined ? this.#tree.live : this.#tree.rank(end);
     return Math.max(0, upTo - below);
   }
 
-  /** Keys that exist at `at`, in the range. O(keys in range). */
+  /** Counts the keys in the range that exist at revision `at`, in O(keys in range). */
   countAt(range: KeyRange, at: number): number {
     let count = 0;
-    this.tree.walk(rangeStart(range), rangeEnd(range), (entry) => {
+    this.#tree.walk(rangeStart(range), rangeEnd(range), (entry) => {
       if (this.seqAt(entry, at) > 0) count++;
       return true;
     });
@@ -258,8 +290,8 @@ export class KeyIndex {
   }
 
   /**
-   * Collects pairs of `[start, end)` that exist at `at`: stops after `matchesMax` matches or `visitsMax` keys. Returns
-   * the key to go on from, or undefined at the end.
+   * Collects the records of the keys in `[start, end)` that exist at revision `at`. It stops after `matchesMax` matches
+   * or `visitsMax` visited keys. Returns the key at which to continue, or undefined at the end of the range.
    */
   collect(
     start: Key,
@@ -271,9 +303,9 @@ export class KeyIndex {
   ): Key | undefined {
     let visits = 0;
     let resume: Key | undefined;
-    this.tree.walk(start, end, (entry) => {
+    this.#tree.walk(start, end, (entry) => {
       if (visits === visitsMax || into.seqs.length === matchesMax) {
-        resume = this.entries.key(entry);
+        resume = this.#entries.key(entry);
         return false;
       }
       visits++;
@@ -297,8 +329,9 @@ export class KeyIndex {
     at: number,
     visit: (signedSeq: number, main: number) => boolean,
   ): void {
-    const { entries, histories } = this;
-    this.tree.walk(start, end, (entry) => {
+    const entries = this.#entries;
+    const histories = this.#histories;
+    this.#tree.walk(start, end, (entry) => {
       const main = entries.main(entry);
       if (main <= at) return visit(entries.signedSeq(entry), main);
       if (!histories.find(entries.history(entry), at)) return true;
@@ -306,12 +339,13 @@ export class KeyIndex {
     });
   }
 
-  /** Checks the tree's invariants, K1 and K3. O(n). */
+  /** Checks the tree's invariants, the index's invariant K1 (see the file header) and the revision count, in O(n). */
   verify(): void {
-    const { entries, histories } = this;
-    this.tree.verify();
+    const entries = this.#entries;
+    const histories = this.#histories;
+    this.#tree.verify();
     let held = 0;
-    this.tree.walk('' as Key, undefined, (entry) => {
+    this.#tree.walk('' as Key, undefined, (entry) => {
       let main = entries.main(entry);
       let seq = Math.abs(entries.signedSeq(entry));
       held++;
@@ -324,18 +358,15 @@ export class KeyIndex {
       });
       return true;
     });
-    invariant(held === this.revisionsHeld, 'the index knows how many revisions it holds', { held });
+    invariant(held === this.#revisionsHeld, 'the index knows how many revisions it holds', {
+      held,
+    });
   }
 
-  /** Makes the newest revision of a key an older one, and the given one the newest. */
-  private append(
-    entry: number,
-    main: number,
-    signedSeq: number,
-    created: number,
-    version: number,
-  ): void {
-    const { entries, histories } = this;
+  /** Moves the key's newest revision to the list of its older revisions, and makes the given revision the newest. */
+  #append(entry: number, main: number, signedSeq: number, created: number, version: number): void {
+    const entries = this.#entries;
+    const histories = this.#histories;
     const previousSeq = entries.signedSeq(entry);
     if (Math.abs(signedSeq) <= Math.abs(previousSeq)) {
       invariant(false, 'I1 sequence numbers rise', { signedSeq, previousSeq });
@@ -348,12 +379,16 @@ export class KeyIndex {
     entries.setNewest(entry, main, signedSeq);
   }
 
-  /** Leaves a key nothing but its newest revision, and a history only if that did not create it. */
-  private forgetOlder(entry: number, history: number): void {
-    const { entries, histories } = this;
+  /**
+   * Drops all revisions of a key except the newest. The emptied block of older revisions is kept if it is needed to
+   * hold the create revision and version, that is, if the key exists and its newest revision did not create it.
+   */
+  #forgetOlder(entry: number, history: number): void {
+    const entries = this.#entries;
+    const histories = this.#histories;
     const created = histories.created(history);
     const version = histories.version(history);
-    this.revisionsHeld -= histories.release(history);
+    this.#revisionsHeld -= histories.release(history);
     const isPlain = !entries.isLive(entry) || (created === entries.main(entry) && version === 1);
     entries.setHistory(entry, isPlain ? 0 : histories.make(created, version, 0));
   }

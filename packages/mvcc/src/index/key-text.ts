@@ -1,56 +1,64 @@
-/** The key that is looked for, as bytes, and how it compares with keys in blocks. */
+/** Stores keys as bytes in the blocks of the index, and compares them with the key that is being searched for. */
 import { Buffer } from 'node:buffer';
 import type { Key } from '../model.js';
 import { byteOf, wordOf } from './block-pool.js';
 import type { BlockPool } from './block-pool.js';
 
-/** Shorter ones are copied faster here than by a call. */
-const shortBytes = 64;
+/** Up to this length, a plain loop copies a key faster than a call of a native method. */
+const SHORT_BYTES = 64;
 
 /**
- * A key in a block is a word with its length, then its bytes, then zeros up to a whole word. `lengthWord` says at which word of the
- * block that begins.
+ * The key that is being searched for, as bytes.
+ *
+ * A key is stored in a block as one 32-bit word with its length, then its bytes, padded with zeros to a whole word. The
+ * parameter `lengthWord` is the offset of that length within the block, in words.
  */
 export class Probe {
   length = 0;
-  /** Bytes that the probe shares with the key that it was compared with last. */
+  /** The length of the prefix that the search key shares with the key that it was last compared with. */
   shared = 0;
-  private bytes: Buffer = Buffer.alloc(0);
-  /** The same memory. */
-  private words: Uint32Array = new Uint32Array(0);
-  private readonly pool: BlockPool;
+  #bytes: Buffer = Buffer.alloc(0);
+  /** The same memory as `bytes`, viewed as 32-bit words. */
+  #words: Uint32Array = new Uint32Array(0);
+  readonly #pool: BlockPool;
 
   constructor(pool: BlockPool) {
-    this.pool = pool;
-    this.reserve(252);
+    this.#pool = pool;
+    this.#reserve(252);
   }
 
   set(key: Key): void {
     const { length } = key;
-    this.reserve(length);
-    const { bytes } = this;
-    if (length > shortBytes) bytes.write(key, 0, length, 'latin1');
+    this.#reserve(length);
+    const bytes = this.#bytes;
+    if (length > SHORT_BYTES) bytes.write(key, 0, length, 'latin1');
     else for (let i = 0; i < length; i++) bytes[i] = key.charCodeAt(i);
   }
 
   setBytes(source: Uint8Array, start: number, end: number): void {
     const length = end - start;
-    this.reserve(length);
-    const { bytes } = this;
-    if (length > shortBytes) bytes.set(source.subarray(start, end));
+    this.#reserve(length);
+    const bytes = this.#bytes;
+    if (length > SHORT_BYTES) bytes.set(source.subarray(start, end));
     else for (let i = 0; i < length; i++) bytes[i] = source[start + i] ?? 0;
   }
 
-  /** The four bytes from `from` on as a number; what is behind the end counts as 0. */
+  /**
+   * Returns four bytes of the search key, from offset `from`, as a big-endian number. Bytes past the end of the key
+   * count as 0.
+   */
   head(from: number): number {
-    return headIn(this.bytes, from, this.length);
+    return headIn(this.#bytes, from, this.length);
   }
 
-  /** Below 0 if the key at `address` is below the probe, 0 if they are equal. The first `from` bytes are known to be. */
+  /**
+   * Compares the key stored at `address` with the search key. The result is negative if the stored key is smaller, and
+   * 0 if they are equal. The caller knows that the first `from` bytes are equal, so they are skipped.
+   */
   compare(address: number, lengthWord: number, from: number): number {
-    const slab = this.pool.slab(address);
+    const slab = this.#pool.slab(address);
     const there = slab.words;
-    const here = this.words;
+    const here = this.#words;
     const start = wordOf(address) + lengthWord;
     const length = there[start] ?? 0;
     const end = length < this.length ? length : this.length;
@@ -59,35 +67,35 @@ export class Probe {
     while (word < words && there[start + 1 + word] === here[word]) word++;
     let at = word * 4;
     const first = (start + 1) * 4;
-    while (at < end && slab.bytes[first + at] === this.bytes[at]) at++;
+    while (at < end && slab.bytes[first + at] === this.#bytes[at]) at++;
     if (at >= end) {
       this.shared = end;
       return length - this.length;
     }
     this.shared = at;
-    return (slab.bytes[first + at] ?? 0) - (this.bytes[at] ?? 0);
+    return (slab.bytes[first + at] ?? 0) - (this.#bytes[at] ?? 0);
   }
 
-  /** Writes the probe as a key. */
+  /** Stores the search key in the block at `address`. */
   write(address: number, lengthWord: number): void {
-    const { words } = this.pool.slab(address);
+    const { words } = this.#pool.slab(address);
     const start = wordOf(address) + lengthWord;
     words[start] = this.length;
     const count = (this.length + 3) >> 2;
-    if (count > shortBytes) words.set(this.words.subarray(0, count), start + 1);
-    else for (let i = 0; i < count; i++) words[start + 1 + i] = this.words[i] ?? 0;
+    if (count > SHORT_BYTES) words.set(this.#words.subarray(0, count), start + 1);
+    else for (let i = 0; i < count; i++) words[start + 1 + i] = this.#words[i] ?? 0;
   }
 
-  /** Room for a key, and zeros behind it. */
-  private reserve(length: number): void {
+  /** Makes room for a key of this length, and zeroes the padding in its last word. */
+  #reserve(length: number): void {
     this.length = length;
-    if (length + 4 > this.bytes.length) {
+    if (length + 4 > this.#bytes.length) {
       const buffer = new ArrayBuffer((2 * length + 8) & ~3);
-      this.bytes = Buffer.from(buffer);
-      this.words = new Uint32Array(buffer);
+      this.#bytes = Buffer.from(buffer);
+      this.#words = new Uint32Array(buffer);
     }
     const last = length >> 2;
-    this.words[last] = 0;
+    this.#words[last] = 0;
   }
 }
 
@@ -101,7 +109,10 @@ function headIn(bytes: Uint8Array, from: number, end: number): number {
   return head;
 }
 
-/** Of the key in a block, the four bytes from `from` on as a number; what is behind the end counts as 0. */
+/**
+ * Returns four bytes of the key stored in a block, from offset `from`, as a big-endian number. Bytes past the end of
+ * the key count as 0.
+ */
 export function headOf(pool: BlockPool, address: number, lengthWord: number, from: number): number {
   const slab = pool.slab(address);
   const start = byteOf(address) + lengthWord * 4 + 4;
@@ -109,7 +120,7 @@ export function headOf(pool: BlockPool, address: number, lengthWord: number, fro
   return headIn(slab.bytes, start + from, start + length);
 }
 
-/** How many bytes two keys in blocks begin with alike. */
+/** Returns the length of the common prefix of the keys stored in two blocks. */
 export function sharedBytes(pool: BlockPool, a: number, b: number, lengthWord: number): number {
   const slabA = pool.slab(a);
   const slabB = pool.slab(b);
@@ -122,7 +133,7 @@ export function sharedBytes(pool: BlockPool, a: number, b: number, lengthWord: n
   return shared;
 }
 
-/** A new block with the first `length` bytes of the key in another one. */
+/** Allocates a block that holds the first `length` bytes of the key stored at `address`, and returns its address. */
 export function copyStart(
   pool: BlockPool,
   address: number,
@@ -138,7 +149,10 @@ export function copyStart(
   return copy;
 }
 
-/** What `toString('latin1')` calls, in two thirds of the time. The types of Node do not mention it. */
+/**
+ * Declares `latin1Slice`, which Node's types omit. `toString('latin1')` calls it internally, and calling it directly
+ * takes two thirds of the time.
+ */
 interface SliceableBuffer extends Buffer {
   latin1Slice(start: number, end: number): string;
 }

@@ -1,4 +1,5 @@
-// The counted tree equals a sorted array under any insertions, deletions and changes of life, through all its sizes.
+// Compares the counted B+tree with a sorted array under random insertions, removals and changes between live and
+// deleted, as it grows and shrinks.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { key } from '../../test/scratch.js';
@@ -7,60 +8,60 @@ import { BlockPool } from './block-pool.js';
 import { KeyEntries } from './key-entries.js';
 import { KeyTree } from './key-tree.js';
 
-/** Quicker than `expect`, which is asked a hundred thousand times here. */
+/** A faster substitute for `expect`, because these tests make a hundred thousand comparisons. */
 function same(found: number, expected: number): void {
   if (found !== expected) throw new Error(`found ${found} instead of ${expected}`);
 }
 
 class Pair {
-  private readonly pool = new BlockPool();
-  private readonly entries = new KeyEntries(this.pool);
-  readonly tree = new KeyTree(this.pool, this.entries);
-  private readonly known = new Map<Key, number>();
+  readonly #pool = new BlockPool();
+  readonly #entries = new KeyEntries(this.#pool);
+  readonly tree = new KeyTree(this.#pool, this.#entries);
+  readonly #known = new Map<Key, number>();
 
   insert(name: Key): void {
-    const known = this.known.get(name);
+    const known = this.#known.get(name);
     same(this.tree.locate(name), known ?? 0);
     if (known !== undefined) return;
-    const entry = this.entries.add(this.tree.probe, 1, 1);
-    this.known.set(name, entry);
+    const entry = this.#entries.add(this.tree.probe, 1, 1);
+    this.#known.set(name, entry);
     this.tree.insertLocated(entry);
   }
 
-  /** Turns a key dead; a dead one goes. */
+  /** Marks a live key as deleted, or removes an already deleted key from the tree. */
   remove(name: Key): void {
     const entry = this.tree.locate(name);
-    same(entry, this.known.get(name) ?? 0);
+    same(entry, this.#known.get(name) ?? 0);
     if (entry === 0) return;
-    if (this.entries.isLive(entry)) {
-      this.entries.setNewest(entry, 2, -2);
+    if (this.#entries.isLive(entry)) {
+      this.#entries.setNewest(entry, 2, -2);
       this.tree.addLive(-1);
     } else {
       this.tree.removeLocated();
-      this.entries.release(entry);
-      this.known.delete(name);
+      this.#entries.release(entry);
+      this.#known.delete(name);
     }
   }
 
-  /** Adds keys above all others, every third of them dead. */
+  /** Appends keys that are greater than all others, and marks every third as deleted. */
   append(names: readonly Key[]): void {
     for (const [i, name] of names.entries()) {
       this.tree.probe.set(name);
       same(this.tree.locateNext(), 0);
-      const entry = this.entries.add(this.tree.probe, 1, i % 3 === 0 ? -1 : 1);
-      this.known.set(name, entry);
+      const entry = this.#entries.add(this.tree.probe, 1, i % 3 === 0 ? -1 : 1);
+      this.#known.set(name, entry);
       this.tree.insertLocated(entry);
     }
   }
 
   check(probes: readonly Key[]): void {
     this.tree.verify();
-    const sorted = [...this.known.keys()].sort();
+    const sorted = [...this.#known.keys()].sort();
     expect(this.tree.size).toBe(sorted.length);
-    const alive = sorted.filter((name) => this.entries.isLive(this.known.get(name) ?? 0));
+    const alive = sorted.filter((name) => this.#entries.isLive(this.#known.get(name) ?? 0));
     expect(this.tree.live).toBe(alive.length);
     for (const probe of probes) {
-      expect(this.tree.locate(probe)).toBe(this.known.get(probe) ?? 0);
+      expect(this.tree.locate(probe)).toBe(this.#known.get(probe) ?? 0);
       expect(this.tree.rank(probe)).toBe(alive.filter((name) => name < probe).length);
       expect(this.walk(probe)).toEqual(sorted.filter((name) => name >= probe));
       const end = `${probe}5` as Key;
@@ -71,12 +72,13 @@ class Pair {
 
   walk(start: Key, end?: Key, max = Infinity): Key[] {
     const seen: Key[] = [];
-    this.tree.walk(start, end, (entry) => seen.push(this.entries.key(entry)) < max);
+    this.tree.walk(start, end, (entry) => seen.push(this.#entries.key(entry)) < max);
     return seen;
   }
 }
 
-// Keys that share much, little and nothing, some of them the beginning of others, with bytes at both ends of their range.
+// Generate keys with long, short and no common prefixes, including keys that are prefixes of others, and with the
+// lowest and highest byte values.
 const ends = fc.constantFrom('', '\0', '\0\0', 'a', '\u00ff', '\u00ff\u00ff\u00ff\u00ff\u00ff');
 const names = fc.oneof(
   fc.nat(400).map((n) => key(`k${n}`)),

@@ -1,127 +1,138 @@
 /**
- * The nodes of the tree of keys, as blocks of 32-bit words, and the search in them.
+ * The nodes of the key index's B+tree, stored as off-heap blocks of 32-bit words, and the search within a node. The
+ * layout, with sizes in words:
  *
  * ```
- * count (1), prefix (1), children (63), heads (63)           a leaf: its children are entries
- * ... live keys below each child (63), separators (63)       an inner node: the separator before the first child is absent
+ * count (1), prefix length (1), children (63), heads (63)    a leaf, whose children are index entries
+ * ... live keys below each child (63), separators (63)       an inner node adds these; its first child has no separator
  * ```
- * The *keys* of a node are those of its entries, or its separators. They share their first `prefix` bytes at least, and the *head* of
- * each is the next four bytes as a number. So a search compares numbers that lie side by side, and looks at a key or two.
+ *
+ * The *keys* of a node are the keys of its entries, or its separators. They share at least their first `prefix` bytes,
+ * and the *head* of a key is its next four bytes as a number. A search therefore mostly compares numbers that are
+ * adjacent in memory, and reads only one or two whole keys.
  */
 import { wordOf } from './block-pool.js';
 import type { BlockPool } from './block-pool.js';
-import { entryKeyWord } from './key-entries.js';
+import { ENTRY_KEY_WORD } from './key-entries.js';
 import { headOf, sharedBytes } from './key-text.js';
 import type { Probe } from './key-text.js';
 
-/** At most this many entries in a leaf and children in an inner node, and one more until it is split. */
-export const fanoutMax = 62;
-const column = fanoutMax + 1;
-const prefixAt = 1;
-const childAt = 2;
-const headAt = childAt + column;
-const liveAt = headAt + column;
-const separatorAt = liveAt + column;
-const leafBytes = liveAt * 4;
-const innerBytes = (separatorAt + column) * 4;
+/**
+ * The most entries in a leaf, or children in an inner node. A node has room for one more, which it holds only until it
+ * is split.
+ */
+export const FANOUT_MAX = 62;
+const COLUMN = FANOUT_MAX + 1;
+const PREFIX_AT = 1;
+const CHILD_AT = 2;
+const HEAD_AT = CHILD_AT + COLUMN;
+const LIVE_AT = HEAD_AT + COLUMN;
+const SEPARATOR_AT = LIVE_AT + COLUMN;
+const LEAF_BYTES = LIVE_AT * 4;
+const INNER_BYTES = (SEPARATOR_AT + COLUMN) * 4;
 
 export class TreeNodes {
-  private readonly pool: BlockPool;
-  private readonly probe: Probe;
-  /** Whether the last search found the key itself. */
+  readonly #pool: BlockPool;
+  readonly #probe: Probe;
+  /** Whether the last search found a key that equals the search key. */
   isFound = false;
-  /** Whether the probe has the prefix of the node that was searched last. */
-  private hasPrefix = false;
+  /** Whether the search key starts with the common prefix of the node that was searched last. */
+  #hasPrefix = false;
 
   constructor(pool: BlockPool, probe: Probe) {
-    this.pool = pool;
-    this.probe = probe;
+    this.#pool = pool;
+    this.#probe = probe;
   }
 
-  /** An empty leaf. */
+  /** Allocates an empty leaf. */
   make(): number {
-    return this.makeNode(leafBytes);
+    return this.#makeNode(LEAF_BYTES);
   }
 
-  /** An inner node with one child. */
+  /** Allocates an inner node with one child, whose subtree has `live` keys that are not deleted. */
   makeInner(child: number, live: number): number {
-    const node = this.makeNode(innerBytes);
-    this.insert(node, childAt, 0, child);
-    this.insert(node, liveAt, 0, live);
-    this.addCount(node, 1);
+    const node = this.#makeNode(INNER_BYTES);
+    this.#insert(node, CHILD_AT, 0, child);
+    this.#insert(node, LIVE_AT, 0, live);
+    this.#addCount(node, 1);
     return node;
   }
 
   release(node: number): void {
-    this.pool.release(node);
+    this.#pool.release(node);
   }
 
   count(node: number): number {
-    return this.pool.slab(node).words[wordOf(node)] ?? 0;
+    return this.#pool.slab(node).words[wordOf(node)] ?? 0;
   }
 
-  /** Bytes that all keys of the node are known to share. */
+  /** Returns the length of a prefix that all keys of the node are known to share. */
   prefix(node: number): number {
-    return this.pool.slab(node).words[wordOf(node) + prefixAt] ?? 0;
+    return this.#pool.slab(node).words[wordOf(node) + PREFIX_AT] ?? 0;
   }
 
-  /** A child, or an entry of a leaf. */
+  /**
+   * Returns what a node holds at a position: a child node if it is an inner node, or a key's index entry if it is a
+   * leaf.
+   */
   child(node: number, position: number): number {
-    return this.pool.slab(node).words[wordOf(node) + childAt + position] ?? 0;
+    return this.#pool.slab(node).words[wordOf(node) + CHILD_AT + position] ?? 0;
   }
 
   live(node: number, position: number): number {
-    return this.pool.slab(node).words[wordOf(node) + liveAt + position] ?? 0;
+    return this.#pool.slab(node).words[wordOf(node) + LIVE_AT + position] ?? 0;
   }
 
-  /** Live keys below the children before `position`. */
+  /** Returns the number of live (not deleted) keys in the subtrees of the children before `position`. */
   liveBefore(node: number, position: number): number {
-    const { words } = this.pool.slab(node);
-    const first = wordOf(node) + liveAt;
+    const { words } = this.#pool.slab(node);
+    const first = wordOf(node) + LIVE_AT;
     let live = 0;
     for (let i = 0; i < position; i++) live += words[first + i] ?? 0;
     return live;
   }
 
   addLive(node: number, position: number, change: number): void {
-    const { words } = this.pool.slab(node);
-    const at = wordOf(node) + liveAt + position;
+    const { words } = this.#pool.slab(node);
+    const at = wordOf(node) + LIVE_AT + position;
     words[at] = (words[at] ?? 0) + change;
   }
 
   separator(node: number, position: number): number {
-    return this.pool.slab(node).words[wordOf(node) + separatorAt + position] ?? 0;
+    return this.#pool.slab(node).words[wordOf(node) + SEPARATOR_AT + position] ?? 0;
   }
 
   /**
-   * The position of the first key at or above the probe, which shares its first `known` bytes with all keys of the node; the count if
-   * there is none. Sets `isFound`.
+   * Returns the position of the node's first key at or above the search key, or the node's count if there is none, and
+   * sets `isFound`. The caller knows that the search key shares its first `known` bytes with all keys of the node.
    */
   search(node: number, isInner: boolean, known: number): number {
-    const { words } = this.pool.slab(node);
+    const { words } = this.#pool.slab(node);
     const start = wordOf(node);
     const first = isInner ? 1 : 0;
     const count = words[start] ?? 0;
-    const prefix = words[start + prefixAt] ?? 0;
-    const { probe } = this;
+    const prefix = words[start + PREFIX_AT] ?? 0;
+    const probe = this.#probe;
     const wanted = probe.head(prefix);
-    const keys = start + (isInner ? separatorAt : childAt);
-    const lengthWord = isInner ? 0 : entryKeyWord;
+    const keys = start + (isInner ? SEPARATOR_AT : CHILD_AT);
+    const lengthWord = isInner ? 0 : ENTRY_KEY_WORD;
     this.isFound = false;
-    this.hasPrefix = false;
+    this.#hasPrefix = false;
     let low = first;
     let high = count;
-    // That the probe has the prefix is assumed. One comparison with a whole key tells whether it is so.
+    // The binary search compares only the four bytes after the node's common prefix, so it assumes that the search key
+    // has that prefix. One comparison with a whole key checks the assumption. If it is wrong, the search key sorts
+    // before or after all keys of the node.
     let isCertain = false;
     while (low < high) {
       const middle = (low + high) >> 1;
-      const head = words[start + headAt + middle] ?? 0;
+      const head = words[start + HEAD_AT + middle] ?? 0;
       let order = head - wanted;
       if (order === 0) {
         order = probe.compare(words[keys + middle] ?? 0, lengthWord, known);
         if (probe.shared < prefix) return order < 0 ? count : first;
         isCertain = true;
-        this.hasPrefix = true;
+        this.#hasPrefix = true;
         if (order === 0) {
           this.isFound = true;
           return middle;
@@ -135,45 +146,51 @@ export class TreeNodes {
       const order = probe.compare(words[keys + Math.min(low, count - 1)] ?? 0, lengthWord, known);
       if (probe.shared < prefix) return order < 0 ? count : first;
     }
-    this.hasPrefix = true;
+    this.#hasPrefix = true;
     return low;
   }
 
-  /** Whether the probe is above the last key of a leaf: all that a search for it there would find out. */
+  /**
+   * Whether the search key is greater than the last key of a leaf. It also sets `hasPrefix`, so that `insertEntry` can
+   * follow without a search.
+   */
   isAboveLast(leaf: number): boolean {
-    const { words } = this.pool.slab(leaf);
+    const { words } = this.#pool.slab(leaf);
     const start = wordOf(leaf);
     const count = words[start] ?? 0;
-    this.hasPrefix = false;
+    this.#hasPrefix = false;
     if (count === 0) return true;
-    const order = this.probe.compare(words[start + childAt + count - 1] ?? 0, entryKeyWord, 0);
-    this.hasPrefix = this.probe.shared >= (words[start + prefixAt] ?? 0);
+    const order = this.#probe.compare(words[start + CHILD_AT + count - 1] ?? 0, ENTRY_KEY_WORD, 0);
+    this.#hasPrefix = this.#probe.shared >= (words[start + PREFIX_AT] ?? 0);
     return order < 0;
   }
 
-  /** Inserts the entry of the probe, which was searched for in this leaf. */
+  /** Inserts the entry of the search key into a leaf. The last search must have been for this key in this leaf. */
   insertEntry(leaf: number, position: number, entry: number): void {
-    const { words } = this.pool.slab(leaf);
+    const { words } = this.#pool.slab(leaf);
     const start = wordOf(leaf);
     const count = words[start] ?? 0;
-    const at = start + childAt + position;
-    for (let i = start + childAt + count; i > at; i--) {
+    const at = start + CHILD_AT + position;
+    for (let i = start + CHILD_AT + count; i > at; i--) {
       words[i] = words[i - 1] ?? 0;
-      words[i + column] = words[i + column - 1] ?? 0;
+      words[i + COLUMN] = words[i + COLUMN - 1] ?? 0;
     }
     words[start] = count + 1;
     words[at] = entry;
-    if (this.hasPrefix) words[at + column] = this.probe.head(words[start + prefixAt] ?? 0);
-    else this.setHead(leaf, false, position);
+    if (this.#hasPrefix) words[at + COLUMN] = this.#probe.head(words[start + PREFIX_AT] ?? 0);
+    else this.#setHead(leaf, false, position);
   }
 
   removeEntry(leaf: number, position: number): void {
-    this.remove(leaf, childAt, position);
-    this.remove(leaf, headAt, position);
-    this.addCount(leaf, -1);
+    this.#remove(leaf, CHILD_AT, position);
+    this.#remove(leaf, HEAD_AT, position);
+    this.#addCount(leaf, -1);
   }
 
-  /** Inserts a child that is not the first. `separator` belongs to the node from now on. */
+  /**
+   * Inserts a child into an inner node, at any position except the first. The node takes ownership of the `separator`
+   * block.
+   */
   insertChild(
     node: number,
     position: number,
@@ -181,47 +198,58 @@ export class TreeNodes {
     live: number,
     separator: number,
   ): void {
-    this.insert(node, childAt, position, child);
-    this.insert(node, headAt, position, 0);
-    this.insert(node, liveAt, position, live);
-    this.insert(node, separatorAt, position, separator);
-    this.addCount(node, 1);
-    this.setHead(node, true, position);
+    this.#insert(node, CHILD_AT, position, child);
+    this.#insert(node, HEAD_AT, position, 0);
+    this.#insert(node, LIVE_AT, position, live);
+    this.#insert(node, SEPARATOR_AT, position, separator);
+    this.#addCount(node, 1);
+    this.#setHead(node, true, position);
   }
 
-  /** Takes a child out, and forgets the separator that is needless then. The child is the caller's. */
+  /**
+   * Removes a child from an inner node, and frees the separator that is no longer needed. The caller must release the
+   * child.
+   */
   removeChild(node: number, position: number): void {
-    // The one after the first child becomes that before the first, and there is none.
+    // The first child has no separator before it. So when the first child is removed, the separator of the second is
+    // the one to free.
     const needless = position === 0 ? 1 : position;
-    if (needless < this.count(node)) this.pool.release(this.separator(node, needless));
-    this.takeOut(node, position, needless);
+    if (needless < this.count(node)) this.#pool.release(this.separator(node, needless));
+    this.#takeOut(node, position, needless);
   }
 
-  /** Moves what is at `cut` and above to a new node. The separator before it becomes the caller's. */
+  /**
+   * Moves the items from position `cut` on to a new node, and returns that node. For an inner node, the caller takes
+   * ownership of the separator before `cut`.
+   */
   split(node: number, cut: number, isInner: boolean): number {
-    const right = this.makeNode(isInner ? innerBytes : leafBytes);
+    const right = this.#makeNode(isInner ? INNER_BYTES : LEAF_BYTES);
     const moved = this.count(node) - cut;
-    this.copy(node, childAt + cut, right, childAt, moved);
-    this.copy(node, headAt + cut, right, headAt, moved);
+    this.#copy(node, CHILD_AT + cut, right, CHILD_AT, moved);
+    this.#copy(node, HEAD_AT + cut, right, HEAD_AT, moved);
     if (isInner) {
-      this.copy(node, liveAt + cut, right, liveAt, moved);
-      this.copy(node, separatorAt + cut, right, separatorAt, moved);
+      this.#copy(node, LIVE_AT + cut, right, LIVE_AT, moved);
+      this.#copy(node, SEPARATOR_AT + cut, right, SEPARATOR_AT, moved);
     }
-    this.addCount(node, -moved);
-    this.addCount(right, moved);
+    this.#addCount(node, -moved);
+    this.#addCount(right, moved);
     const before = this.prefix(node);
-    this.setPrefix(right, before);
-    // Fewer keys share more.
-    const left = this.sharedOf(node, isInner);
-    if (left > before) this.setHeads(node, isInner, left);
-    // A single key, or none, expects others like those beside it.
-    const shared = this.sharedOf(right, isInner);
+    this.#setPrefix(right, before);
+    // Each half has fewer keys, so its common prefix may now be longer.
+    const left = this.#sharedOf(node, isInner);
+    if (left > before) this.#setHeads(node, isInner, left);
+    // A node with at most one key says nothing about the prefix of its future keys. Assume that they resemble those of
+    // its left neighbour.
+    const shared = this.#sharedOf(right, isInner);
     const prefix = moved <= (isInner ? 2 : 1) ? Math.min(left, shared) : shared;
-    if (prefix !== before) this.setHeads(right, isInner, prefix);
+    if (prefix !== before) this.#setHeads(right, isInner, prefix);
     return right;
   }
 
-  /** Merges child `left + 1` into child `left` if both exist and have at most `max` together. */
+  /**
+   * Merges child `left + 1` into child `left`, if both exist and together have at most `max` items. Returns whether it
+   * did.
+   */
   tryMerge(parent: number, left: number, areInner: boolean, max: number): boolean {
     if (left < 0 || left + 1 >= this.count(parent)) return false;
     const into = this.child(parent, left);
@@ -229,122 +257,134 @@ export class TreeNodes {
     const before = this.count(into);
     const added = this.count(from);
     if (before + added > max) return false;
-    this.copy(from, childAt, into, childAt + before, added);
+    this.#copy(from, CHILD_AT, into, CHILD_AT + before, added);
     if (areInner) {
-      this.copy(from, liveAt, into, liveAt + before, added);
-      this.copy(from, separatorAt, into, separatorAt + before, added);
-      // What was between the two nodes is now between their children.
-      const { words } = this.pool.slab(into);
-      words[wordOf(into) + separatorAt + before] = this.separator(parent, left + 1);
-    } else this.pool.release(this.separator(parent, left + 1));
-    this.addCount(into, added);
-    this.setHeads(into, areInner, this.sharedOf(into, areInner));
+      this.#copy(from, LIVE_AT, into, LIVE_AT + before, added);
+      this.#copy(from, SEPARATOR_AT, into, SEPARATOR_AT + before, added);
+      // The parent's separator between the two nodes moves down, to separate their children within the merged node.
+      const { words } = this.#pool.slab(into);
+      words[wordOf(into) + SEPARATOR_AT + before] = this.separator(parent, left + 1);
+    } else this.#pool.release(this.separator(parent, left + 1));
+    this.#addCount(into, added);
+    this.#setHeads(into, areInner, this.#sharedOf(into, areInner));
     this.addLive(parent, left, this.live(parent, left + 1));
-    this.takeOut(parent, left + 1, left + 1);
-    this.pool.release(from);
+    this.#takeOut(parent, left + 1, left + 1);
+    this.#pool.release(from);
     return true;
   }
 
-  /** Whether prefix and heads are those of the keys. */
+  /**
+   * Whether the node's cached search data match its keys: the length of their common prefix, and the next four bytes of
+   * each key. It is used to verify the tree.
+   */
   hasRightHeads(node: number, isInner: boolean): boolean {
-    const { words } = this.pool.slab(node);
+    const { words } = this.#pool.slab(node);
     const start = wordOf(node);
-    const prefix = words[start + prefixAt] ?? 0;
-    if (this.sharedOf(node, isInner) < prefix) return false;
+    const prefix = words[start + PREFIX_AT] ?? 0;
+    if (this.#sharedOf(node, isInner) < prefix) return false;
     for (let i = isInner ? 1 : 0; i < this.count(node); i++) {
       const key = isInner ? this.separator(node, i) : this.child(node, i);
-      const head = headOf(this.pool, key, isInner ? 0 : entryKeyWord, prefix);
-      if (words[start + headAt + i] !== head) return false;
+      const head = headOf(this.#pool, key, isInner ? 0 : ENTRY_KEY_WORD, prefix);
+      if (words[start + HEAD_AT + i] !== head) return false;
     }
     return true;
   }
 
-  private takeOut(node: number, position: number, separator: number): void {
-    this.remove(node, childAt, position);
-    this.remove(node, headAt, separator);
-    this.remove(node, liveAt, position);
-    this.remove(node, separatorAt, separator);
-    this.addCount(node, -1);
+  #takeOut(node: number, position: number, separator: number): void {
+    this.#remove(node, CHILD_AT, position);
+    this.#remove(node, HEAD_AT, separator);
+    this.#remove(node, LIVE_AT, position);
+    this.#remove(node, SEPARATOR_AT, separator);
+    this.#addCount(node, -1);
   }
 
-  private setPrefix(node: number, prefix: number): void {
-    this.pool.slab(node).words[wordOf(node) + prefixAt] = prefix;
+  #setPrefix(node: number, prefix: number): void {
+    this.#pool.slab(node).words[wordOf(node) + PREFIX_AT] = prefix;
   }
 
-  /** Bytes that all keys of a node share: those of its first and its last. Without keys there is no bound. */
-  private sharedOf(node: number, isInner: boolean): number {
+  /**
+   * Returns the length of the prefix that all keys of a node share, which is that of its first and last key because
+   * they are sorted. Returns Infinity for a node without keys.
+   */
+  #sharedOf(node: number, isInner: boolean): number {
     if (this.count(node) < (isInner ? 2 : 1)) return Infinity;
-    const keys = wordOf(node) + (isInner ? separatorAt : childAt);
-    const { words } = this.pool.slab(node);
+    const keys = wordOf(node) + (isInner ? SEPARATOR_AT : CHILD_AT);
+    const { words } = this.#pool.slab(node);
     const first = words[keys + (isInner ? 1 : 0)] ?? 0;
     const last = words[keys + this.count(node) - 1] ?? 0;
-    return sharedBytes(this.pool, first, last, isInner ? 0 : entryKeyWord);
+    return sharedBytes(this.#pool, first, last, isInner ? 0 : ENTRY_KEY_WORD);
   }
 
-  /** After a key was inserted at `position`: its head, or all of them if it does not share the prefix. */
-  private setHead(node: number, isInner: boolean, position: number): void {
-    const { words } = this.pool.slab(node);
+  /**
+   * Caches the four bytes after the node's common prefix for the key that was inserted at `position`. If that key
+   * shortens the common prefix, they are computed again for all keys.
+   */
+  #setHead(node: number, isInner: boolean, position: number): void {
+    const { words } = this.#pool.slab(node);
     const start = wordOf(node);
-    const prefix = words[start + prefixAt] ?? 0;
-    // A key between two others shares what they do.
+    const prefix = words[start + PREFIX_AT] ?? 0;
+    // Only a new first or last key can shorten the common prefix, because a key between two others shares their prefix.
     const isOuter = position === (isInner ? 1 : 0) || position === (words[start] ?? 0) - 1;
-    const shared = isOuter && prefix > 0 ? this.sharedOf(node, isInner) : prefix;
-    if (shared < prefix) this.setHeads(node, isInner, shared);
-    else this.setHeads(node, isInner, prefix, position, position + 1);
+    const shared = isOuter && prefix > 0 ? this.#sharedOf(node, isInner) : prefix;
+    if (shared < prefix) this.#setHeads(node, isInner, shared);
+    else this.#setHeads(node, isInner, prefix, position, position + 1);
   }
 
-  /** Sets the prefix, and by it the heads from `first` up to `end`. */
-  private setHeads(
+  /**
+   * Sets the length of the node's common prefix, and caches the four bytes after it for the keys from position `first`
+   * up to `end`.
+   */
+  #setHeads(
     node: number,
     isInner: boolean,
     prefix: number,
     first = 0,
     end: number = this.count(node),
   ): void {
-    const { words } = this.pool.slab(node);
+    const { words } = this.#pool.slab(node);
     const start = wordOf(node);
-    const keys = start + (isInner ? separatorAt : childAt);
-    const lengthWord = isInner ? 0 : entryKeyWord;
-    words[start + prefixAt] = prefix;
+    const keys = start + (isInner ? SEPARATOR_AT : CHILD_AT);
+    const lengthWord = isInner ? 0 : ENTRY_KEY_WORD;
+    words[start + PREFIX_AT] = prefix;
     for (let i = Math.max(first, isInner ? 1 : 0); i < end; i++) {
-      words[start + headAt + i] = headOf(this.pool, words[keys + i] ?? 0, lengthWord, prefix);
+      words[start + HEAD_AT + i] = headOf(this.#pool, words[keys + i] ?? 0, lengthWord, prefix);
     }
   }
 
-  private makeNode(bytes: number): number {
-    const node = this.pool.take(bytes);
-    const { words } = this.pool.slab(node);
+  #makeNode(bytes: number): number {
+    const node = this.#pool.take(bytes);
+    const { words } = this.#pool.slab(node);
     words[wordOf(node)] = 0;
-    words[wordOf(node) + prefixAt] = 0;
+    words[wordOf(node) + PREFIX_AT] = 0;
     return node;
   }
 
-  private addCount(node: number, change: number): void {
-    const { words } = this.pool.slab(node);
+  #addCount(node: number, change: number): void {
+    const { words } = this.#pool.slab(node);
     const at = wordOf(node);
     words[at] = (words[at] ?? 0) + change;
   }
 
-  /** Before the count is raised. */
-  private insert(node: number, columnAt: number, position: number, value: number): void {
-    const { words } = this.pool.slab(node);
+  /** Inserts a value into one of the node's arrays. Call it before the node's count is incremented. */
+  #insert(node: number, columnAt: number, position: number, value: number): void {
+    const { words } = this.#pool.slab(node);
     const start = wordOf(node);
     const at = start + columnAt + position;
     for (let i = start + columnAt + (words[start] ?? 0); i > at; i--) words[i] = words[i - 1] ?? 0;
     words[at] = value;
   }
 
-  /** Before the count is lowered. */
-  private remove(node: number, columnAt: number, position: number): void {
-    const { words } = this.pool.slab(node);
+  /** Removes a value from one of the node's arrays. Call it before the node's count is decremented. */
+  #remove(node: number, columnAt: number, position: number): void {
+    const { words } = this.#pool.slab(node);
     const start = wordOf(node);
     const last = start + columnAt + (words[start] ?? 0) - 1;
     for (let i = start + columnAt + position; i < last; i++) words[i] = words[i + 1] ?? 0;
   }
 
-  private copy(from: number, fromWord: number, to: number, toWord: number, count: number): void {
-    const source = this.pool.slab(from).words;
-    const target = this.pool.slab(to).words;
+  #copy(from: number, fromWord: number, to: number, toWord: number, count: number): void {
+    const source = this.#pool.slab(from).words;
+    const target = this.#pool.slab(to).words;
     const start = wordOf(from) + fromWord;
     const at = wordOf(to) + toWord;
     for (let i = 0; i < count; i++) target[at + i] = source[start + i] ?? 0;

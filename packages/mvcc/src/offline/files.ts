@@ -1,4 +1,7 @@
-/** The file-system calls of the offline operations. Each change is announced to the step hook first. */
+/**
+ * The file-system calls of the offline operations. Each call that changes something first notifies the step hook
+ * (`steps.ts`), through which tests inject faults.
+ */
 import * as fs from 'node:fs';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { announce } from './steps.js';
@@ -11,7 +14,10 @@ const COPY_BYTES = 1024 * 1024;
 export const systemCode = (error: unknown): unknown =>
   error instanceof Error && 'code' in error ? error.code : undefined;
 
-/** Unlike `existsSync`, this throws when the disk does not answer: an I/O error must not pass for an absent file. Links are not followed. */
+/**
+ * Whether the path exists, without following a final symbolic link. Unlike `existsSync`, this throws on an I/O error,
+ * which must not be mistaken for a missing file.
+ */
 export function exists(path: string): boolean {
   try {
     fs.lstatSync(path);
@@ -22,7 +28,9 @@ export function exists(path: string): boolean {
   }
 }
 
-/** The absolute path without symbolic links. Neither the path nor the target of a link has to exist. */
+/**
+ * Returns the absolute path with all symbolic links resolved. Neither the path nor the target of a link has to exist.
+ */
 export function followLinks(path: string): string {
   const absolute = resolve(path);
   try {
@@ -42,7 +50,10 @@ export function isInside(folder: string, path: string): boolean {
   return way !== '..' && !way.startsWith(`..${sep}`) && !isAbsolute(way);
 }
 
-/** The size of a file, or of all files below a folder. Links are followed; what is absent has the size 0. */
+/**
+ * Returns the size of a file, or the total size of all files below a folder. Links are followed, and a missing path has
+ * the size 0.
+ */
 export function sizeOf(path: string): number {
   const found = fs.statSync(path, { throwIfNoEntry: false });
   if (found === undefined) return 0;
@@ -60,7 +71,7 @@ export function writeFile(path: string, text: string): void {
   fs.writeFileSync(path, text, { mode: FILE_MODE });
 }
 
-/** Copies a file, or a folder with all below it. Links are followed, so the copy shares nothing with the original. */
+/** Copies a file, or a folder recursively. Links are followed, so the copy shares nothing with the original. */
 export async function copy(path: string, to: string): Promise<void> {
   if (fs.statSync(path).isDirectory()) {
     makeDirectory(to);
@@ -71,7 +82,10 @@ export async function copy(path: string, to: string): Promise<void> {
   await copyFile(path, to);
 }
 
-/** Zeros become holes: the newest segment of a log has 64 MB, of which little may be in use. */
+/**
+ * Copies a file as a sparse file, skipping chunks of zeros. The newest WAL segment is preallocated to 64 MB, of which
+ * little may be in use.
+ */
 async function copyFile(path: string, to: string): Promise<void> {
   await using source = await fs.promises.open(path, 'r');
   await using target = await fs.promises.open(to, 'wx', FILE_MODE);
@@ -98,11 +112,11 @@ export function rename(path: string, to: string): void {
 export function remove(path: string): void {
   if (!exists(path)) return;
   announce({ call: 'remove', path });
-  // After a signal, a thread may still be creating files in the folder.
+  // Retry, because after a signal a worker thread may still be creating files in the folder.
   fs.rmSync(path, { recursive: true, force: true, maxRetries: 3, retryDelay: 10 });
 }
 
-/** Leaves a folder alone in which another process has put something. */
+/** Removes a folder only if it is empty, so that files which another process has put there are kept. */
 export function removeIfEmpty(path: string): void {
   announce({ call: 'remove', path });
   try {
@@ -112,14 +126,14 @@ export function removeIfEmpty(path: string): void {
   }
 }
 
-/** Makes the contents of a file durable, or the names in a folder. */
+/** Calls `fsync` on a file to make its contents durable, or on a folder to make its directory entries durable. */
 export function sync(path: string): void {
   announce({ call: 'sync', path });
   const descriptor = fs.openSync(path, 'r');
   try {
     fs.fsyncSync(descriptor);
   } catch (error) {
-    // Windows cannot sync a folder; its file systems journal names by themselves.
+    // Windows cannot sync a folder. Its file systems journal directory entries by themselves.
     if (process.platform !== 'win32' || systemCode(error) !== 'EPERM') throw error;
   } finally {
     fs.closeSync(descriptor);
@@ -131,7 +145,10 @@ export interface Owner {
   readonly gid: number;
 }
 
-/** Makes a tree private and durable, whichever library wrote its files and whatever the umask is. */
+/**
+ * Makes a tree of files accessible to its owner only, and syncs all of it, whichever library wrote the files and
+ * whatever the umask is. If `owner` is given, the tree is also handed to that user.
+ */
 export function seal(path: string, owner?: Owner): void {
   const found = fs.lstatSync(path);
   if (owner !== undefined) fs.lchownSync(path, owner.uid, owner.gid);

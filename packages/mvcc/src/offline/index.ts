@@ -1,4 +1,5 @@
 /** `@kv/mvcc/offline`: the procedure by which restore, takeover, export and convert change a stopped member's files. */
+export { isLockedByEtcd, lockEtcdDatabase } from './etcd-lock.js';
 export { copy, exists, followLinks, isInside, makeDirectory } from './files.js';
 export { remove, rename, sizeOf, sync } from './files.js';
 export { runOperation, settleOperation, STAGING_NAME } from './operation.js';
@@ -11,3 +12,6 @@ export { stageLog } from './staged-log.js';
 export type { StagedLog } from './staged-log.js';
 export { SimulatedKill, withStepHook } from './steps.js';
 export type { Step } from './steps.js';
+export { isKeptOriginal, runTakeover } from './takeover.js';
+export type { AdoptedMember, AdoptOptions, EtcdConverter, StagedTakeover } from './takeover.js';
+export { copyLog, logBytes, segmentNames } from './wal-segments.js';

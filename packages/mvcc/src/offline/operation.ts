@@ -1,9 +1,11 @@
 /**
- * The one procedure of all offline operations: lock the source, check everything, build in a staging folder on the target's file system,
- * verify the result, and commit with one rename.
+ * The procedure that all offline operations (restore, takeover, export, convert) follow: lock the source, check the
+ * preconditions, build the result in a staging folder on the target's file system, verify it, and commit it with one
+ * rename.
  *
- * Before that rename the source is unchanged, and an error or a signal removes all that was written. What a kill or a power loss leaves
- * is removed by the next run. After the rename, the next run of the same command finishes the work.
+ * Before that rename the source is unchanged, and an error or a signal removes everything that was written. If a kill
+ * or a power loss leaves files behind, the next run removes them. After the rename, the next run of the same command
+ * finishes the work.
  */
 import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -11,7 +13,7 @@ import { MvccError } from '../errors.js';
 import { exists, followLinks, isInside, seal, sync, systemCode, type Owner } from './files.js';
 import { DONE_NAME, Plan, type Move } from './plan.js';
 import { deliverSignals, raise, withSignalListener } from './signals.js';
-import { checkSpace, type SpaceNeed } from './space.js';
+import { checkSpace, describeSpace, type SpaceNeed } from './space.js';
 import { StagingFolder } from './staging-folder.js';
 import { announce } from './steps.js';
 
@@ -19,37 +21,63 @@ import { announce } from './steps.js';
 export const STAGING_NAME = 'member.staging';
 
 export interface Stage {
-  /** An empty, private folder. The name `lock` and names ending in `.json` are taken. */
+  /**
+   * The path of the staging folder, which is empty and private. The name `lock` and names ending in `.json` are
+   * reserved in it.
+   */
   readonly path: string;
   /** Opens a second staging folder inside `directory`, which may be on another file system, and returns its path. */
   alsoIn(directory: string): string;
 }
 
-/** `Result` must survive `JSON.stringify`: a run that only finishes the work returns it as well. */
+/**
+ * The steps of one offline operation. `Result` must survive `JSON.stringify`, because it is saved before the commit
+ * point. If the command is interrupted after that point, running it again skips the build, and returns the saved
+ * result.
+ */
 export interface Operation<Built, Result> {
-  /** Identifies the work and appears in messages. A run finishes only the work of an equal command. */
+  /**
+   * The name of the command, which appears in messages. An interrupted operation is finished only by a later one with
+   * the same `command`.
+   */
   readonly command: string;
   /** The path of the staging folder, without symbolic links. */
   readonly stage: string;
-  /** If the operation runs as root, the result is given to the owner of this file. */
+  /** The path of a file. If the operation runs as root, its result gets the same owner as this file. */
   readonly ownerLike?: string;
-  /** Keeps the program that uses the source away until the operation has ended. */
+  /**
+   * Locks the files that the operation reads, so that the program that normally uses them cannot start until the
+   * operation has ended.
+   */
   lock?(): Disposable | undefined;
-  /** Throws if the operation cannot succeed, without writing anything. Returns the space that it needs. */
+  /**
+   * Throws if the operation cannot succeed, and otherwise returns the disk space that it needs. It must not write
+   * anything.
+   */
   check(): readonly SpaceNeed[] | Promise<readonly SpaceNeed[]>;
-  /** Writes into the staging folders only. Nothing needs to be synced. */
+  /**
+   * Builds the result, writing only into the staging folders. It need not sync anything, because all staged files are
+   * synced afterwards.
+   */
   build(stage: Stage): Promise<Built>;
-  /** Opens what was built, as its program will, and closes it again. */
+  /** Verifies the result by opening it in the same way as the program that will use it, and closes it again. */
   verify(built: Built): Promise<Result>;
-  /** The renames that put the result in place. The first one commits. */
+  /** Returns the renames that put the result in place. The first of them is the commit point. */
   moves(built: Built): readonly Move[];
-  /** Work that follows the renames. It must be safe to repeat. */
+  /**
+   * Does any work that must follow the renames. It must be safe to repeat, because it runs again after an interruption.
+   */
   finish?(): void;
-  /** Whether the result of an interrupted run still corresponds to the source. Default: it does. */
+  /**
+   * Whether the result that an interrupted command has committed still corresponds to the files that it was built from.
+   * If this method is absent, the result is assumed to do so.
+   */
   isCurrent?(result: Result): boolean;
 }
 
-/** Throws what the operation throws; system errors become MvccError `disk-full` or `io`. */
+/**
+ * Runs an offline operation. Its errors are passed on, except that system errors become MvccError `disk-full` or `io`.
+ */
 export function runOperation<Built, Result>(operation: Operation<Built, Result>): Promise<Result> {
   const run = new Run<Result>(operation);
   return perform(run, async () => {
@@ -59,9 +87,9 @@ export function runOperation<Built, Result>(operation: Operation<Built, Result>)
 }
 
 /**
- * For a program that finds a staging folder and has nothing to build. If `command` was interrupted after its commit point, it is finished
- * and its result returned. Leftovers from before a commit point are removed, unless `onUncommitted` throws. An unfinished, committed
- * operation of another command is an error.
+ * Deals with a leftover staging folder without starting a new operation. If `command` was interrupted after its commit
+ * point, it is finished and its result is returned. Leftovers from before a commit point are removed, unless
+ * `onUncommitted` throws. An unfinished but committed operation of another command is an error.
  */
 export function settleOperation<Result>(
   stage: string,
@@ -76,36 +104,52 @@ async function perform<Result, T>(run: Run<Result>, work: () => Promise<T>): Pro
   try {
     return await withSignalListener((signal) => run.interrupt(signal), work);
   } catch (error) {
-    throw describe(error);
+    throw describe(error, run.targets);
   } finally {
     const { deferredSignal } = run;
-    // The caller reports the result first.
+    // Raise the deferred signal only in a later event-loop iteration, so that the caller can report the result first.
     if (deferredSignal !== undefined) setImmediate(raise, deferredSignal);
   }
 }
 
-function describe(error: unknown): unknown {
+function describe(error: unknown, targets: readonly string[]): unknown {
   if (!(error instanceof Error) || !('syscall' in error)) return error;
   const isFull = systemCode(error) === 'ENOSPC' || systemCode(error) === 'EDQUOT';
-  return new MvccError(isFull ? 'disk-full' : 'io', error.message, { cause: error });
+  if (!isFull) return new MvccError('io', error.message, { cause: error });
+  // The error of a failed write names no file.
+  const places = targets.map(describeSpace).join(' or ');
+  return new MvccError(
+    'disk-full',
+    `not enough space for ${places}: ${error.message}. Free some space, or use a larger disk`,
+    { cause: error },
+  );
 }
 
-/** An error after the commit point. */
+/**
+ * An error that occurred after the commit point (the first rename that puts the result in place). The operator must run
+ * the command again to finish the operation.
+ */
 class UnfinishedError extends MvccError {}
 
-/** What is needed of an operation to finish it. */
+/** The parts of an offline operation that are needed to finish it after its commit point (its first rename). */
 type Ending<Result> = Pick<
   Operation<unknown, Result>,
   'command' | 'stage' | 'finish' | 'isCurrent'
 >;
 
 class Run<Result> {
-  /** A signal that arrived after the commit. */
+  /**
+   * A signal that arrived after the commit point (the first rename). It is raised again once the operation has
+   * finished.
+   */
   deferredSignal: NodeJS.Signals | undefined;
   readonly #operation: Ending<Result>;
   readonly #stage: StagingFolder;
   readonly #others: StagingFolder[] = [];
-  /** False until the staging folder is known to hold nothing that was committed. */
+  /**
+   * Whether the staging folders may be deleted on failure. It is false until they are known to hold no part of a
+   * committed result.
+   */
   #mayDiscard = false;
   #isCommitted = false;
   #interruption: MvccError | undefined;
@@ -115,6 +159,11 @@ class Run<Result> {
     this.#stage = new StagingFolder(operation.stage);
   }
 
+  /** The directories into which the operation writes. */
+  get targets(): readonly string[] {
+    return [this.#stage, ...this.#others].map(({ path }) => dirname(path));
+  }
+
   async execute<Built>(operation: Operation<Built, Result>): Promise<Result> {
     try {
       const earlier = this.#findCommitted();
@@ -122,7 +171,9 @@ class Run<Result> {
       return (earlier ?? (await this.#runAnew(operation))).contents.result;
     } catch (error) {
       this.#discard();
-      // An operation that was run on the staged files has committed nothing as far as the operator is concerned.
+      // This operation may have run another one on its staged files. If that inner operation failed after its own
+      // commit point, nothing is committed from the operator's point of view, so its advice to run the command again is
+      // dropped.
       const isNested = error instanceof UnfinishedError && !this.#isCommitted;
       throw this.#interruption ?? (isNested ? error.cause : error);
     } finally {
@@ -155,7 +206,10 @@ class Run<Result> {
     return undefined;
   }
 
-  /** Returns the plan of an earlier run that is to be finished. Anything else that such a run has left is removed. */
+  /**
+   * Returns the list of renames that this command left behind if it was interrupted earlier, after its first rename,
+   * and so must be finished. Leftovers from before that commit point are removed.
+   */
   #findCommitted(onUncommitted?: () => void): Plan<Result> | undefined {
     const operation = this.#operation;
     const stage = this.#stage;
@@ -207,7 +261,8 @@ class Run<Result> {
       for (const from of staged) seal(from, owner);
       for (const parent of new Set([...staged.map((from) => dirname(from)), folder])) sync(parent);
     }
-    // From here to the end of the renames nothing is awaited, so no signal handler runs in between.
+    // Handle pending signals now. From here to the last rename nothing is awaited, so no signal handler can run between
+    // the renames.
     await deliverSignals();
     if (this.#interruption !== undefined) throw this.#interruption;
     const plan = new Plan(path, { command: operation.command, others, moves, result });
@@ -244,7 +299,8 @@ class Run<Result> {
     try {
       this.#stage.remove();
     } catch (error) {
-      // The result is complete, and with the plan gone a second run would only refuse to overwrite it.
+      // Ignore a system error in the final clean-up. The result is complete, and the list of renames is gone, so
+      // running the command again would only refuse to overwrite the result.
       if (systemCode(error) === undefined) throw error;
     }
   }
@@ -262,14 +318,15 @@ class Run<Result> {
 
   #discard(): void {
     if (!this.#mayDiscard) return;
-    // The fault that made the operation fail may hit the clean-up as well, and may be transient.
+    // Try twice: the fault that made the operation fail may hit the clean-up as well, and may be transient.
     for (let attempt = 0; attempt < 2; attempt += 1) {
       try {
         Plan.withdraw(this.#stage.path);
         for (const folder of [...this.#others, this.#stage]) folder.remove();
         return;
       } catch {
-        // The caller needs the first error. The next run removes what is left.
+        // Ignore this error, because the caller needs the one that made the operation fail. The next run removes the
+        // leftovers.
       }
     }
   }

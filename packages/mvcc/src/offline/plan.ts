@@ -1,7 +1,10 @@
 /**
- * The renames that put a result in place. They are written to a file in the staging folder before the first of them is made, so a later
- * run can make the rest. The first rename is the commit point. No separate flag says "committed", because the source could be started
- * again between setting such a flag and the rename, and finishing would then replace newer data with an older copy.
+ * The plan of an offline operation: the list of renames that put its result in place. The plan is written to the
+ * staging folder before the first rename, so that a later run can make the remaining ones.
+ *
+ * The first rename is the commit point. There is no separate "committed" flag, because after a crash between setting
+ * such a flag and the rename, the member could be started again on its old files. Finishing the operation later would
+ * then replace newer data with an older copy.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -9,10 +12,10 @@ import { MvccError } from '../errors.js';
 import { exists, isInside, remove, rename, sync, writeFile } from './files.js';
 
 const PLAN_NAME = 'plan.json';
-/** The name of the plan once all its renames are durable. */
+/** The file with the list of renames gets this name once all of them are durable. */
 export const DONE_NAME = 'done.json';
 
-/** A rename within one file system: either from a staging folder into place, or of something old out of the way. */
+/** A rename within one file system. It either moves a staged file into place, or moves an old file out of the way. */
 export interface Move {
   readonly from: string;
   readonly to: string;
@@ -22,13 +25,16 @@ export interface Move {
 
 interface PlanFile<Result> {
   readonly command: string;
-  /** The staging folders other than the one that holds the plan. */
+  /** The operation's other staging folders, apart from the one that holds this list of renames. */
   readonly others: readonly string[];
   readonly moves: readonly Move[];
   readonly result: Result;
 }
 
-/** `abandoned`: the operator has removed the result since. */
+/**
+ * How far the renames of a plan have got: none (`uncommitted`), some (`committed`) or all (`done`). `abandoned` means
+ * that the operator has since removed the result.
+ */
 export type PlanState = 'uncommitted' | 'committed' | 'done' | 'abandoned';
 
 export class Plan<Result> {
@@ -40,7 +46,9 @@ export class Plan<Result> {
     this.contents = contents;
   }
 
-  /** The plan that an earlier run has left in the staging folder, if any. */
+  /**
+   * Reads the plan (the list of renames) that an interrupted command has left in the staging folder, if there is one.
+   */
   static read<Result>(stage: string): Plan<Result> | undefined {
     const path = [PLAN_NAME, DONE_NAME].map((name) => join(stage, name)).find(exists);
     if (path === undefined) return undefined;
@@ -57,7 +65,10 @@ export class Plan<Result> {
     }
   }
 
-  /** Without this step first, removing staged files would look as if they had been moved into place. */
+  /**
+   * Durably deletes the plan (the list of renames). This must happen before any staged file is deleted, because a
+   * repeated command would take a missing staged file for one that was already moved into place.
+   */
   static withdraw(stage: string): void {
     for (const name of [PLAN_NAME, DONE_NAME]) {
       if (!exists(join(stage, name))) continue;
@@ -67,7 +78,8 @@ export class Plan<Result> {
   }
 
   write(): void {
-    // Relative paths stay valid when the volume is mounted somewhere else.
+    // Store paths as relative ones where possible, so that the list of renames stays valid if the volume is mounted
+    // somewhere else.
     const home = dirname(this.#stage);
     const stored = mapPaths(this.contents, (path) =>
       isInside(home, path) ? relative(home, path) : path,
@@ -98,7 +110,7 @@ export class Plan<Result> {
     return made.length === moves.length ? 'done' : 'committed';
   }
 
-  /** Makes the renames that are still missing. Each is durable before the next begins. */
+  /** Makes the renames that have not been made yet. Each is durable before the next begins. */
   carryOut(): void {
     if (exists(join(this.#stage, DONE_NAME))) return;
     for (const move of this.contents.moves) {
@@ -109,7 +121,7 @@ export class Plan<Result> {
         }
         rename(from, to);
       }
-      // Also after a rename of an earlier run, which may have been killed before this sync.
+      // Sync even if an earlier run made the rename, because that run may have been killed before its sync.
       for (const folder of new Set([dirname(to), dirname(from)])) sync(folder);
     }
     rename(join(this.#stage, PLAN_NAME), join(this.#stage, DONE_NAME));
@@ -120,10 +132,14 @@ export class Plan<Result> {
     return [this.#stage, ...this.contents.others].some((folder) => isInside(folder, path));
   }
 
-  /** The name of something that was moved out of the way may be in use again, so only its new name is evidence. */
+  /**
+   * Whether this rename has already happened. If it moves an old file out of the way, a later rename may have reused
+   * the old name, so only the existence of the new name is evidence.
+   */
   #isMade({ from, to, replaces }: Move): boolean {
     if (!this.#isStaged(from)) return exists(to);
-    // A log disk that is not mounted has neither name, and the rename must then fail instead of being skipped.
+    // On a separate WAL disk, the new name must exist as well. If that disk is not mounted, neither name exists, and
+    // the rename must then fail instead of being skipped.
     const isElsewhere = !isInside(this.#stage, from) && replaces !== true;
     return !exists(from) && (!isElsewhere || exists(to));
   }

@@ -1,9 +1,15 @@
-/** Cleans up when a signal ends the process. The handlers are installed only while some clean-up is registered. */
+/**
+ * Lets an offline operation clean up before SIGINT, SIGTERM or SIGHUP terminates the process. The signal handlers are
+ * installed only while a listener is registered.
+ */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Returns `later` if its work must not be cut short; it then raises the signal itself when it is done. */
+/**
+ * Cleans up after a signal. A listener returns `later` if its work must not be interrupted, and must then raise the
+ * signal itself when it is done.
+ */
 export type SignalListener = (signal: NodeJS.Signals) => 'later' | undefined;
 
 const listeners = new Set<SignalListener>();
@@ -20,12 +26,18 @@ function onSignal(signal: NodeJS.Signals): void {
   raise(signal);
 }
 
-/** Ends the process as the signal would have, unless the program has a handler of its own, which has seen the signal already. */
+/**
+ * Sends the signal to this process again, so that it terminates as it normally would. If the program has a handler of
+ * its own, that handler has already seen the signal, and nothing is sent.
+ */
 export function raise(signal: NodeJS.Signals): void {
   if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
 }
 
-/** Node delivers signals in the poll phase of the event loop. One whole iteration lies between two immediates. */
+/**
+ * Waits until the handlers of pending signals have run. Node delivers signals in the poll phase of the event loop, and
+ * waiting for two immediates guarantees one such phase in between.
+ */
 export async function deliverSignals(): Promise<void> {
   await nextTurn();
   await nextTurn();
@@ -41,7 +53,7 @@ export async function withSignalListener<T>(
   try {
     return await work();
   } finally {
-    // Node drops a signal that is still queued when its handler is removed.
+    // Deliver pending signals first, because Node drops a queued signal when its handler is removed.
     await deliverSignals();
     listeners.delete(listener);
     if (listeners.size === 0) uninstall();

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { MvccError } from '../errors.js';
 import { exists, followLinks } from './files.js';
 
-/** Bytes that will be written below a folder, which need not exist yet. */
+/** The number of bytes that an operation will write below a folder. The folder need not exist yet. */
 export interface SpaceNeed {
   readonly folder: string;
   readonly bytes: number;
@@ -16,16 +16,34 @@ function existingParent(folder: string): string {
   return path;
 }
 
-/** What this user may still write to the file system of `folder`. */
+/** Returns how many bytes this user can still write to the file system of `folder`. */
 export function freeSpace(folder: string): number {
   const { bavail, blocks, bsize } = statfsSync(existingParent(folder));
-  // File systems without a fixed size report no blocks at all.
+  // A file system without a fixed size reports 0 blocks, and is treated as unlimited.
   return blocks === 0 ? Infinity : bavail * bsize;
 }
 
-const sizeText = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+function sizeText(bytes: number): string {
+  if (bytes < 2 ** 10) return `${bytes} bytes`;
+  return bytes < 2 ** 20
+    ? `${(bytes / 2 ** 10).toFixed(1)} KiB`
+    : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+}
 
-/** Needs on one file system are added up. Throws MvccError `disk-full`. */
+/** Names a folder and its free space, for the message about a write that did not fit. */
+export function describeSpace(folder: string): string {
+  try {
+    const free = freeSpace(folder);
+    return free === Infinity ? folder : `${folder} (${sizeText(free)} are free)`;
+  } catch {
+    // The caller is reporting another error, which this one must not replace.
+    return folder;
+  }
+}
+
+/**
+ * Throws MvccError `disk-full` if a file system lacks the space. Needs that fall on the same file system are added up.
+ */
 export function checkSpace(needs: readonly SpaceNeed[]): void {
   const totals = new Map<number, number>();
   for (const { folder, bytes } of needs) {

@@ -1,4 +1,7 @@
-/** Where a member's new log is built, which depends on whether `--wal-dir` lies inside its member folder. */
+/**
+ * Chooses where an offline operation builds a member's new WAL. That depends on whether `--wal-dir` lies inside the
+ * `member` folder.
+ */
 import { readdirSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { exists, followLinks, isInside, makeDirectory } from './files.js';
@@ -6,13 +9,16 @@ import type { Stage } from './operation.js';
 import type { Move } from './plan.js';
 
 export interface StagedLog {
-  /** An empty folder for the log's files. */
+  /** An empty folder for the WAL segments. */
   readonly path: string;
-  /** The renames that the log needs in addition to that of the member folder. */
+  /** Returns the renames that the WAL needs in addition to the rename of the `member` folder. */
   moves(): readonly Move[];
 }
 
-/** `stage.path/member` exists, and will become `memberDir`. */
+/**
+ * Creates the folder in which the new WAL is built. The folder `member` must already exist in the staging folder; it
+ * will later be renamed to `memberDir`.
+ */
 export function stageLog(stage: Stage, memberDir: string, walDir: string): StagedLog {
   const [member, target] = [followLinks(memberDir), followLinks(walDir)];
   if (isInside(member, target)) {
@@ -20,7 +26,8 @@ export function stageLog(stage: Stage, memberDir: string, walDir: string): Stage
     makeWithParents(path);
     return { path, moves: () => [] };
   }
-  // The directory may be a mount point, which cannot be renamed. So its files are moved one by one.
+  // A separate WAL directory may be a mount point, which cannot be renamed. So the segments are moved into it one by
+  // one.
   const path = join(stage.alsoIn(target), 'wal');
   makeDirectory(path);
   return {

@@ -1,7 +1,7 @@
 /** A private, locked folder on the target's file system, in which an operation builds its result. */
 import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { LockFile } from '../backend/lock-file.js';
+import { LockFile } from '../backend/sqlite/lock-file.js';
 import { MvccError } from '../errors.js';
 import { exists, makeDirectory, remove, removeIfEmpty, sync } from './files.js';
 
@@ -36,14 +36,14 @@ export class StagingFolder {
     }
   }
 
-  /** Removes everything but the lock and `kept`. */
+  /** Removes everything in the folder except the lock file and the entry named `kept`. */
   clear(kept?: string): void {
     for (const name of readdirSync(this.path)) {
       if (name !== LOCK_NAME && name !== kept) remove(join(this.path, name));
     }
   }
 
-  /** Removes the folder, and the parents that `open` has created if nothing else was put there. */
+  /** Removes the folder. The parent folders that `open` created are removed too, if they are empty. */
   remove(): void {
     if (this.#lock === undefined && this.#created.length === 0) return;
     remove(this.path);
@@ -51,7 +51,7 @@ export class StagingFolder {
     if (exists(dirname(this.path))) sync(dirname(this.path));
   }
 
-  /** Idempotent. */
+  /** Releases the lock on the folder. Idempotent. */
   unlock(): void {
     this.#lock?.release();
   }

@@ -10,7 +10,10 @@ export interface Step {
   readonly to?: string;
 }
 
-/** Thrown by a step hook, it acts like SIGKILL: the operation releases its locks and changes nothing more on disk. */
+/**
+ * When a step hook throws this error, it acts like SIGKILL: the operation releases its locks and changes nothing more
+ * on disk.
+ */
 export class SimulatedKill extends Error {
   override readonly name: string = 'SimulatedKill';
 }
@@ -23,8 +26,8 @@ interface Observer {
 const observers = new AsyncLocalStorage<Observer>();
 
 /**
- * Runs `work`, and calls `hook` before each step of the offline operations that it starts. An error that the hook throws is the failure
- * of that step.
+ * Runs `work`, and calls `hook` before each step of the offline operations that `work` starts. If the hook throws, that
+ * step fails with the hook's error.
  */
 export function withStepHook<T>(hook: (step: Step) => void, work: () => Promise<T>): Promise<T> {
   return observers.run({ hook }, work);

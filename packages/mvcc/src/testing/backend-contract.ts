@@ -1,4 +1,7 @@
-/** What every backend must do, as cases for any test runner. B1 to B4 are the promises listed in backend.ts. */
+/**
+ * The contract tests that every storage backend must pass, independent of the test runner. B1 to B4 in their names are
+ * the guarantees that `backend.ts` lists.
+ */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import { append, bytes, inTransaction, text } from './backend-harness.js';
 import type { ContractCase } from './backend-harness.js';
@@ -129,6 +132,30 @@ const rows: readonly ContractCase[] = [
       deepStrictEqual(found(undefined, 99), keys);
       deepStrictEqual(found(bytes('a'), 2), ['a\0', '\x7f']);
       deepStrictEqual(found(bytes('\xff\0'), 2), []);
+      await backend.close();
+    },
+  },
+  {
+    name: 'scans a table in order while its rows are added and deleted, and after a rollback',
+    async run(harness) {
+      const backend = await harness.open();
+      const write = (key: string): void => {
+        backend.writeRow('table/t', bytes(key), bytes(key));
+      };
+      const keysAfter = (after: string): (string | undefined)[] =>
+        backend.scanRows('table/t', bytes(after), 9).map((row) => text(row.key));
+      inTransaction(backend, () => {
+        for (const key of ['b', 'd', 'f']) write(key);
+        backend.writeRow('table/t-other', bytes('c'), bytes('c'));
+      });
+      backend.begin();
+      write('c');
+      backend.deleteRow('table/t', bytes('d'));
+      deepStrictEqual(keysAfter('a'), ['b', 'c', 'f']);
+      // A scan continues after a key that no longer exists.
+      deepStrictEqual(keysAfter('d'), ['f']);
+      backend.rollback();
+      deepStrictEqual(keysAfter('a'), ['b', 'd', 'f']);
       await backend.close();
     },
   },
@@ -290,7 +317,7 @@ const space: readonly ContractCase[] = [
   },
 ];
 
-/** All cases. */
+/** All cases of the backend contract. */
 export const backendContract: readonly ContractCase[] = [
   ...records,
   ...rows,

@@ -1,17 +1,17 @@
-/** What the contract of backends needs of the one under test, and the words in which its cases are written. */
+/** The harness through which the contract tests drive a backend, and the helpers that their cases share. */
 import { Buffer } from 'node:buffer';
 import type { Backend } from '../backend/backend.js';
 
-/** How to make, restart and crash the backend under test. Each case gets a fresh one. */
+/** Creates, restarts and crashes the backend under test. Each case gets a fresh harness. */
 export interface BackendHarness {
   open(): Promise<Backend>;
-  /** Closes it and opens it again. */
+  /** Closes the backend and opens its data again. */
   reopen(backend: Backend): Promise<Backend>;
-  /** Opens what a crash at this moment leaves: anything not covered by a checkpoint may be lost. */
+  /** Opens the data that a crash at this point would leave. Anything that no checkpoint has covered may be lost. */
   crash(backend: Backend): Promise<Backend>;
-  /** Opens a store from the bytes of an exported image. */
+  /** Opens a new backend from the bytes of a copy that `exportImage` made. */
   openImage(bytes: Uint8Array): Promise<Backend>;
-  /** Puts the bytes of an exported image into a file beside the backend, and names it. */
+  /** Writes the bytes of an exported copy to a file beside the backend, and returns the file's path. */
   place(bytes: Uint8Array, backend: Backend): string;
 }
 
@@ -24,7 +24,7 @@ export const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(t
 export const text = (found: Uint8Array | undefined): string | undefined =>
   found === undefined ? undefined : Buffer.from(found).toString('latin1');
 
-/** Appends records `h<seq>` + `t<seq>`. */
+/** Appends one test record for each sequence number, with the head `h<seq>` and the tail `t<seq>`. */
 export function append(backend: Backend, ...seqs: readonly number[]): void {
   for (const seq of seqs) backend.appendRecord(seq, bytes(`h${seq}`), bytes(`t${seq}`));
 }

@@ -1,4 +1,7 @@
-/** Damages a store through its backend, in the ways in which a disk does: it flips a bit, loses something, or returns an older version. */
+/**
+ * Damages a store through its backend, in the ways in which a disk does: it flips a bit, loses data, or returns an
+ * older version.
+ */
 import { Buffer } from 'node:buffer';
 import { invariant } from '@kv/wire';
 import type { Backend } from '../backend/backend.js';
@@ -6,7 +9,7 @@ import { HeadReader } from '../codec/record.js';
 import { usersFormat } from '../formats/formats.js';
 import type { Key, LeaseId } from '../model.js';
 import { RecordRun } from '../record-run.js';
-import { stateBucket, stateKey } from '../store-state.js';
+import { STATE_BUCKET, stateKey } from '../store-state.js';
 import type { MvccStore } from '../store.js';
 import { applyEntries } from './workload.js';
 
@@ -15,7 +18,10 @@ export type RandomBelow = (bound: number) => number;
 
 const text = (value: string): Uint8Array => Uint8Array.from(Buffer.from(value, 'latin1'));
 
-/** Gives a new store some of everything that can be damaged: records with gaps between them, a large value, rows, and revision times. */
+/**
+ * Fills a new store with every kind of data that can be damaged: records with gaps in their sequence numbers, a large
+ * value, bucket rows, and revision times.
+ */
 export function fillStore(store: MvccStore): void {
   for (let index = 0; index < 120; index += 10) {
     applyEntries(store, index, index + 10);
@@ -51,14 +57,17 @@ function pick<T>(items: readonly T[], random: RandomBelow): T {
   return item;
 }
 
-/** Flips one of the lowest `bits` bits of one byte. */
+/** Flips a random one of the lowest `bits` bits in a random byte. */
 function flip(bytes: Uint8Array, random: RandomBelow, bits = 8): Uint8Array {
   const at = random(bytes.length);
   bytes[at] = (bytes[at] ?? 0) ^ (1 << random(bits));
   return bytes;
 }
 
-/** Records can only be appended, so all of them are written again after `change` has altered the list. */
+/**
+ * Lets `change` alter the list of all records. A backend can only append records, so all of them are deleted and
+ * written again.
+ */
 function rewriteRecords(backend: Backend, change: (records: Parts[]) => void): void {
   const bytes = Uint8Array.from(backend.scanRecords(1, 1_000_000, 2 ** 30));
   const run = RecordRun.records(new HeadReader(), bytes, 0, backend.name);
@@ -76,10 +85,10 @@ function rewriteRecords(backend: Backend, change: (records: Parts[]) => void): v
   for (const { seq, head, tail } of records) backend.appendRecord(seq, head, tail);
 }
 
-/** Removes a row and returns it. */
+/** Deletes a random bucket row and returns it. The state row, which holds the consistent index, is never chosen. */
 function takeRow(backend: Backend, random: RandomBelow): Row {
   const bucket = pick(
-    backend.bucketNames().filter((name) => name !== stateBucket),
+    backend.bucketNames().filter((name) => name !== STATE_BUCKET),
     random,
   );
   const { key, value } = pick(backend.scanRows(bucket, undefined, 1000), random);
@@ -138,11 +147,11 @@ const damages: Readonly<Record<DamageKind, (backend: Backend, random: RandomBelo
     takeRow(backend, random);
   },
   'a bit of the state row'(backend, random) {
-    const stored = Uint8Array.from(backend.readRow(stateBucket, stateKey) ?? []);
-    backend.writeRow(stateBucket, stateKey, flip(stored, random));
+    const stored = Uint8Array.from(backend.readRow(STATE_BUCKET, stateKey) ?? []);
+    backend.writeRow(STATE_BUCKET, stateKey, flip(stored, random));
   },
   'a lost state row'(backend) {
-    backend.deleteRow(stateBucket, stateKey);
+    backend.deleteRow(STATE_BUCKET, stateKey);
   },
   'a bit of a revision time'({ formats }, random) {
     const row = pick(formats?.scanTimes(-1, 1000) ?? [], random);
@@ -156,7 +165,10 @@ const damages: Readonly<Record<DamageKind, (backend: Backend, random: RandomBelo
 
 export const damageKinds: readonly DamageKind[] = Object.keys(damages) as DamageKind[];
 
-/** Commits the damage. A store may be open on the backend if it has no transaction open, as after a checkpoint. */
+/**
+ * Damages the store and commits the change. A store may be open on the backend if it has no open transaction, as after
+ * a checkpoint.
+ */
 export function damageStore(backend: Backend, kind: DamageKind, random: RandomBelow): void {
   backend.begin();
   damages[kind](backend, random);

@@ -1,6 +1,7 @@
 /**
- * What every backend with data formats must do: format and revision times are part of its transactions, crashes, copies and
- * replacements. Apart from `backendContract`, which also holds for backends without formats.
+ * The contract tests for backends that support data formats: the format and the revision times must take part in
+ * transactions, crashes, copies and replacements. They are separate from `backendContract`, which also applies to
+ * backends without data formats.
  */
 import { deepStrictEqual, ok, strictEqual, throws } from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
@@ -19,7 +20,7 @@ function formatsOf(backend: Backend): BackendFormats {
   return backend.formats;
 }
 
-/** A backend of format 2 with these rows, committed. */
+/** Opens a backend, raises it to data format 2, and commits these revision times. */
 async function raised(harness: BackendHarness, ...rows: readonly RevisionTime[]): Promise<Backend> {
   const backend = await harness.open();
   const formats = formatsOf(backend);

@@ -1,4 +1,7 @@
-/** What every backend must do with images: copy itself while it is written, and be replaced by another database. */
+/**
+ * The contract tests for snapshots of a backend: it must copy itself consistently while it is written, and be
+ * replaceable by another database.
+ */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import type { Backend, BackendImage } from '../backend/backend.js';
@@ -19,7 +22,10 @@ async function imageOf(backend: Backend): Promise<Uint8Array> {
   return whole;
 }
 
-/** A backend with one row, and another one's image, with another row, in a file beside it. */
+/**
+ * Creates a backend with one row, and a file beside it with the copy of another backend, in which that row has a
+ * different value.
+ */
 async function withReplacement(
   harness: BackendHarness,
 ): Promise<{ readonly backend: Backend; readonly file: string }> {
@@ -40,6 +46,32 @@ async function withReplacement(
 }
 
 export const imageContract: readonly ContractCase[] = [
+  {
+    name: 'keeps a table that it has never heard of over a crash, in an image and in a replacement',
+    async run(harness) {
+      const keys = ['', '\0', 'a', '\xff'];
+      const rowsOf = (backend: Backend): unknown =>
+        backend.scanRows('table/t', undefined, 9).map(({ key, value }) => [text(key), text(value)]);
+      const expected = keys.map((key) => [key, `${key}!`]);
+      let backend = await harness.open();
+      inTransaction(backend, () => {
+        for (const key of keys) backend.writeRow('table/t', bytes(key), bytes(`${key}!`));
+      });
+      await backend.checkpoint();
+      backend = await harness.crash(backend);
+      deepStrictEqual(rowsOf(backend), expected);
+      const image = await imageOf(backend);
+      await backend.close();
+      const old = await harness.open();
+      inTransaction(old, () => {
+        old.writeRow('table/gone', bytes('k'), bytes('old'));
+      });
+      await old.prepareReplacement(harness.place(image, old));
+      const next = old.replace();
+      deepStrictEqual([next.bucketNames(), rowsOf(next)], [['table/t'], expected]);
+      await next.close();
+    },
+  },
   {
     name: 'exports a consistent image while transactions go on',
     async run(harness) {

@@ -1,4 +1,7 @@
-/** For tests of this package and of those above it: the backend in memory, the contract of backends, the naive model. */
+/**
+ * `@kv/mvcc/testing`: test support for this package and its dependents, including an in-memory backend, the contract
+ * tests for backends, and a naive model of the store.
+ */
 export { backendContract } from './backend-contract.js';
 export type { BackendHarness, ContractCase } from './backend-harness.js';
 export { damageKinds, damageStore, fillStore } from './damage.js';

@@ -1,7 +1,7 @@
 /**
- * A process that is killed at random moments, again and again on the same files, loses nothing that it reported, and never holds part of an
- * entry: the store equals the model at exactly the index that it recovers. For every backend: a process of the tests calls `writeForEver`, and
- * is killed by `surviveKills`.
+ * A crash test for any backend. A child process runs `writeForEver`, and `surviveKills` repeatedly kills it at random
+ * points and reopens the same files. The store must lose nothing that the child reported as durable, and must never
+ * hold part of an entry: it must equal the model at exactly the consistent index that it recovers.
  */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
@@ -41,22 +41,26 @@ export async function writeForEver(backend: Backend): Promise<never> {
 }
 
 export interface KillOptions {
-  /** A program that calls `writeForEver` on the store that its first argument names. */
+  /** The path of a script that calls `writeForEver` on the store whose path is its first argument. */
   readonly program: string;
   readonly path: string;
   readonly open: (path: string) => Promise<Backend>;
   readonly rounds: number;
-  /** Decides when each process is killed. */
+  /** The seed that determines when each child process is killed. */
   readonly seed: number;
 }
 
-/** Rejects with an AssertionError at the first difference. */
+/**
+ * Runs the rounds of killing and reopening. Rejects with an AssertionError at the first difference between the store
+ * and the model.
+ */
 export async function surviveKills(options: KillOptions): Promise<void> {
   const { program, path, open, rounds, seed } = options;
   const model = new NaiveModel();
   let applied = 0;
   for (let round = 0; round < rounds; round++) {
-    const durable = await runAndKill(program, path, 1 + ((seed * (round + 7)) % 331));
+    // The rounds are spread over the child's first 331 lines whatever the seed, so that some kill it early and some late.
+    const durable = await runAndKill(program, path, 1 + ((seed + 127 * round) % 331));
     const store = await MvccStore.open(await open(path), { verify: true });
     const { index } = store.consistentIndex;
     const known = Math.max(durable, applied);
@@ -74,7 +78,10 @@ export async function surviveKills(options: KillOptions): Promise<void> {
   ok(applied > 0, 'entries were applied');
 }
 
-/** Kills the process after it reported so many lines; returns the last durable index that it reported. */
+/**
+ * Starts the child process, and kills it once it has printed `lines` lines. Returns the last durable index that it
+ * reported.
+ */
 async function runAndKill(program: string, path: string, lines: number): Promise<number> {
   const running = spawn(process.execPath, [program, path], {
     stdio: ['ignore', 'pipe', 'inherit'],

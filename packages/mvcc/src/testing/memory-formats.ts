@@ -1,13 +1,16 @@
-/** Data formats of a backend in memory, and the table that format 2 adds: there, as in a database, or not. */
+/**
+ * The data formats of the in-memory backend. As in a real database, the table of revision times exists only from format
+ * 2 on.
+ */
 import { invariant } from '@kv/wire';
 import type { BackendFormats, RevisionTime } from '../backend/format-port.js';
 import { revisionTimesFormat } from '../formats/formats.js';
 import type { MemoryChange, MemoryContents } from './memory-contents.js';
 
-/** How the backend is read and changed. */
+/** The access to the in-memory backend's contents that its data formats need. */
 export interface MemoryAccess {
   contents(): MemoryContents;
-  /** Before anything is read that a disk would have to be asked for. */
+  /** Called before each read that would reach the disk in a real backend, so that a fault can be injected. */
   beforeRead(): void;
   change(change: MemoryChange): void;
 }

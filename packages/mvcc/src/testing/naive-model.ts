@@ -1,6 +1,6 @@
 /**
- * The store in its most obvious form, for comparison: every revision keeps a whole copy of all pairs. Slow and plainly
- * right.
+ * A naive model of the store, with which tests compare the real one. Each revision keeps a full copy of all pairs,
+ * which is slow but obviously correct.
  */
 import type { Key, KeyRange, LeaseId, Revision } from '../model.js';
 import { rangeContains } from '../key-range.js';
@@ -24,20 +24,20 @@ export class NaiveModel {
   revision = 1;
   compactRevision = -1;
   /** `states[r]` is the store at revision r. */
-  private readonly states: ReadonlyMap<Key, ModelPair>[] = [new Map(), new Map()];
-  private readonly events: ModelEvent[] = [];
-  private draft = new Map<Key, ModelPair>();
-  private drafted: ModelEvent[] = [];
+  readonly #states: ReadonlyMap<Key, ModelPair>[] = [new Map(), new Map()];
+  readonly #events: ModelEvent[] = [];
+  #draft = new Map<Key, ModelPair>();
+  #drafted: ModelEvent[] = [];
 
   beginRequest(): void {
-    this.draft = new Map(this.states.at(-1));
-    this.drafted = [];
+    this.#draft = new Map(this.#states.at(-1));
+    this.#drafted = [];
   }
 
   put(key: Key, value: string, lease: LeaseId): void {
     const main = this.revision + 1;
-    const before = this.draft.get(key);
-    this.draft.set(key, {
+    const before = this.#draft.get(key);
+    this.#draft.set(key, {
       key,
       value,
       lease,
@@ -45,40 +45,43 @@ export class NaiveModel {
       modRevision: main,
       version: (before?.version ?? 0) + 1,
     });
-    this.drafted.push({ type: 'put', key, modRevision: main });
+    this.#drafted.push({ type: 'put', key, modRevision: main });
   }
 
   deleteRange(range: KeyRange): number {
-    const keys = [...this.draft.keys()].filter((key) => rangeContains(range, key)).sort();
+    const keys = [...this.#draft.keys()].filter((key) => rangeContains(range, key)).sort();
     for (const key of keys) {
-      this.draft.delete(key);
-      this.drafted.push({ type: 'delete', key, modRevision: this.revision + 1 });
+      this.#draft.delete(key);
+      this.#drafted.push({ type: 'delete', key, modRevision: this.revision + 1 });
     }
     return keys.length;
   }
 
-  /** Pairs of the running request. */
+  /** Returns the pairs in the range, including the changes of the running request. */
   readDraft(range: KeyRange): ModelPair[] {
-    return select(this.draft, range);
+    return select(this.#draft, range);
   }
 
   endRequest(): void {
-    if (this.drafted.length === 0) return;
+    if (this.#drafted.length === 0) return;
     this.revision++;
-    this.states.push(this.draft);
-    this.events.push(...this.drafted);
+    this.#states.push(this.#draft);
+    this.#events.push(...this.#drafted);
   }
 
-  /** Pairs in key order, or why not. */
+  /** Returns the pairs in the range at a revision, in key order, or the reason why that revision cannot be read. */
   read(range: KeyRange, at: number = this.revision): ModelPair[] | 'compacted' | 'future' {
     if (at > this.revision) return 'future';
     if (at < this.compactRevision) return 'compacted';
-    return select(this.states[at] ?? new Map(), range);
+    return select(this.#states[at] ?? new Map(), range);
   }
 
-  /** Events in `[from, to]`. Those at or below the compaction revision survive only as the last of their key. */
+  /**
+   * Returns the events of the revisions `[from, to]`. The model ignores compaction here. In the real store, an event at
+   * or below the compact revision survives only if it is the last of its key.
+   */
   history(range: KeyRange, from: number, to: number): ModelEvent[] {
-    return this.events.filter(
+    return this.#events.filter(
       (event) =>
         event.modRevision >= from && event.modRevision <= to && rangeContains(range, event.key),
     );

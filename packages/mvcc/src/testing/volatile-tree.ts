@@ -1,8 +1,10 @@
 /**
- * Simulates a power loss during an offline operation, on a real folder. It follows the operation's steps to learn what has been synced.
+ * Simulates a power loss during an offline operation, on a real folder. It observes the operation's steps to learn what
+ * has been synced.
  *
- * A file in a staging folder is durable only if the procedure itself has synced it and it has not changed since; syncs by SQLite or the log
- * do not count. A name is durable once its folder was synced. Other files keep their contents, as their own program is responsible for them.
+ * A file in a staging folder is durable only if the operation itself has synced it and it has not changed since. Syncs
+ * by SQLite or the WAL do not count. A directory entry is durable once its folder has been synced. Other files keep
+ * their contents, because the program that wrote them is responsible for them.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -12,13 +14,16 @@ const STAGING = /\.(staging|converting|rewriting)\//;
 
 interface Node {
   readonly kind: 'file' | 'folder' | 'link';
-  /** Keeps the contents readable after the name is gone, and the inode number from being reused. */
+  /**
+   * An open descriptor, which keeps the contents readable after the file is unlinked, and keeps its inode number from
+   * being reused.
+   */
   readonly descriptor?: number;
   readonly target?: string;
   readonly isStaged: boolean;
-  /** Of a folder, as of its last sync. */
+  /** For a folder, its directory entries as of its last sync. */
   names: Map<string, Node>;
-  /** Of a file: its size and time of change at its last sync. */
+  /** For a file, its size and modification time as of its last sync. */
   synced?: string;
 }
 
@@ -30,10 +35,10 @@ function stampOf(descriptor: number): string {
 export class VolatileTree implements Disposable {
   readonly #root: string;
   readonly #nodes = new Map<string, Node>();
-  /** The current path of each node that has one. */
+  /** The current path of each file, folder or link that has not been removed. */
   #paths = new Map<Node, string>();
 
-  /** Everything below `root` counts as durable now. */
+  /** Starts tracking `root`. Everything that it contains now counts as durable. */
   constructor(root: string) {
     this.#root = root;
     this.#scan(root, true);
@@ -41,7 +46,7 @@ export class VolatileTree implements Disposable {
       if (node.kind === 'folder') node.names = this.#list(path);
   }
 
-  /** To be called for each step that is going to be made. */
+  /** Call this before each step of the offline operation, so that syncs are recorded. */
   observe({ call, path }: Step): void {
     this.#rescan();
     if (call !== 'sync' || !`${path}/`.startsWith(`${this.#root}/`)) return;
@@ -58,7 +63,10 @@ export class VolatileTree implements Disposable {
     node.names = names;
   }
 
-  /** Rewrites the folder. `all` drops every name and all contents that were not synced; `contents` keeps the names, as a journal might. */
+  /**
+   * Rewrites the folder as a power loss would leave it. `all` loses every directory entry and all file contents that
+   * were not synced. `contents` loses only the contents and keeps the entries, as a journaling file system might.
+   */
   losePower(lost: 'all' | 'contents'): void {
     this.#rescan();
     if (lost === 'contents') {
@@ -106,7 +114,7 @@ export class VolatileTree implements Disposable {
       if (node.kind !== 'folder') return;
       for (const name of fs.readdirSync(path)) this.#scan(join(path, name), isInitial);
     } catch (error) {
-      // The threads of a storage engine remove files at any time.
+      // Ignore a file that has disappeared, because the threads of a storage engine remove files at any time.
       if (!(error instanceof Error && 'code' in error && error.code === 'ENOENT')) throw error;
     }
   }

@@ -10,7 +10,7 @@ import { callerMetadata } from '../upstream.js';
 /** Sends a request and resolves with the response, or with undefined if that was large and has been relayed to the client. */
 export type Ask = (call: UnaryCall, request: Uint8Array) => Promise<Uint8Array | undefined>;
 
-const serializableField = 7;
+const SERIALIZABLE_FIELD = 7;
 const CACHED_REQUEST_BYTES_MAX = 4096;
 
 /** The methods by path that are more than handed on. */
@@ -70,12 +70,13 @@ export const linearized = (
   ask: Ask,
 ): Promise<Uint8Array | undefined> =>
   // Of a field that comes twice the last counts.
-  ask(call, Buffer.concat([request, Uint8Array.of(tagOf(serializableField, WireType.varint), 0)]));
+  ask(call, Buffer.concat([request, Uint8Array.of(tagOf(SERIALIZABLE_FIELD, WireType.varint), 0)]));
 
 function isSerializable(request: Uint8Array): boolean {
   const reader = new WireReader(request);
   let found = false;
-  while (reader.next()) if (reader.is(serializableField, WireType.varint)) found = reader.low !== 0;
+  while (reader.next())
+    if (reader.is(SERIALIZABLE_FIELD, WireType.varint)) found = reader.low !== 0;
   return found;
 }
 

@@ -32,7 +32,11 @@ export function memberList(
 }
 
 const memberOf = (name: string, url: string): Member => ({
-  ...{ ID: 0n, name, peerURLs: [], clientURLs: [url], isLearner: false },
+  ID: 0n,
+  name,
+  peerURLs: [],
+  clientURLs: [url],
+  isLearner: false,
 });
 
 /** This proxy among those that are registered; the store is asked through a client of its own. */
@@ -66,7 +70,10 @@ export class ProxyRegistry {
     const metadata = JSON.stringify({ name: hostname() });
     try {
       const registration = await service.register({
-        ...{ address: advertiseUrl, metadata, ttlSeconds: resolverTtlSeconds, signal },
+        address: advertiseUrl,
+        metadata,
+        ttlSeconds: resolverTtlSeconds,
+        signal,
       });
       const fields = { addr: advertiseUrl, 'lease-ttl': resolverTtlSeconds };
       logger.log('info', 'registered session with lease', fields);

@@ -1,8 +1,8 @@
 /** What the flags of `etcd grpc-proxy start` say, checked in etcd's order and words. */
-import type { FlagSet } from '@kv/ctl/grammar';
+import type { FlagSet } from '@kv/cli';
 import { ProxyError } from '../errors.js';
 
-const nanosecondsPerMs = 1_000_000n;
+const NANOSECONDS_PER_MS = 1_000_000n;
 
 /** Durations in milliseconds. */
 export interface GrpcProxyOptions {
@@ -30,7 +30,7 @@ export interface GrpcProxyOptions {
   readonly namespace: string;
 }
 
-const tlsVersions = { '': undefined, 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' } as const;
+const TLS_VERSIONS = { '': undefined, 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' } as const;
 
 /** Node's name of a version; undefined for no choice. Throws a {@link ProxyError}. */
 export function tlsVersion(
@@ -38,7 +38,7 @@ export function tlsVersion(
   name: 'tls-min-version' | 'tls-max-version',
 ): 'TLSv1.2' | 'TLSv1.3' | undefined {
   const text = flags.string(name);
-  if (text in tlsVersions) return tlsVersions[text as keyof typeof tlsVersions];
+  if (text in TLS_VERSIONS) return TLS_VERSIONS[text as keyof typeof TLS_VERSIONS];
   return refuse(
     `${name} is invalid: unexpected TLS version ${JSON.stringify(text)} (must be one of: TLS1.2, TLS1.3)`,
   );
@@ -47,7 +47,7 @@ export function tlsVersion(
 /** Throws a {@link ProxyError} for the first thing that makes no sense. */
 export function readOptions(flags: FlagSet): GrpcProxyOptions {
   check(flags);
-  const ms = (name: string): number => Number(flags.duration(name) / nanosecondsPerMs);
+  const ms = (name: string): number => Number(flags.duration(name) / NANOSECONDS_PER_MS);
   return {
     listen: flags.string('listen-addr'),
     metricsUrl: flags.string('metrics-addr'),

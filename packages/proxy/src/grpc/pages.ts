@@ -18,12 +18,12 @@ export interface PageOptions {
   readonly random: Random;
 }
 
-const readMsMax = 1_000;
-const watchMsMax = 3_000;
+const READ_MS_MAX = 1_000;
+const WATCH_MS_MAX = 3_000;
 /** Whatever its value: asking for it shows that questions are answered. */
 const key = new TextEncoder().encode('a');
-const plain = { 'content-type': 'text/plain; charset=utf-8' };
-const refusal = { ...plain, 'x-content-type-options': 'nosniff' };
+const PLAIN = { 'content-type': 'text/plain; charset=utf-8' };
+const refusal = { ...PLAIN, 'x-content-type-options': 'nosniff' };
 
 export function proxyPages(options: PageOptions): HttpHandler {
   const { upstream, itself, metrics, logger } = options;
@@ -31,7 +31,7 @@ export function proxyPages(options: PageOptions): HttpHandler {
     const reason = await problem;
     const body = JSON.stringify({ health: String(reason === undefined), reason: reason ?? '' });
     if (reason !== undefined) logger.log('warn', 'serving /health false', { reason });
-    reply.start(reason === undefined ? 200 : 503, reason === undefined ? plain : refusal);
+    reply.start(reason === undefined ? 200 : 503, reason === undefined ? PLAIN : refusal);
     reply.end(reason === undefined ? body : `${body}\n`);
   };
   return async ({ path, method }, reply) => {
@@ -55,7 +55,7 @@ export function proxyPages(options: PageOptions): HttpHandler {
 async function readProblem(client: RawClient): Promise<string | undefined> {
   const request = kvService.range.request.decode(new Uint8Array(0));
   try {
-    await client.call(kvService.range, { ...request, key }, { timeoutMs: readMsMax });
+    await client.call(kvService.range, { ...request, key }, { timeoutMs: READ_MS_MAX });
     return undefined;
   } catch (error) {
     if (error instanceof KvError && error.code === 'permissionDenied') return undefined;
@@ -70,7 +70,7 @@ async function proxyProblem(itself: RawClient | undefined): Promise<string | und
   const problem = await readProblem(itself);
   if (problem !== undefined) return problem;
   try {
-    const signal = AbortSignal.timeout(watchMsMax);
+    const signal = AbortSignal.timeout(WATCH_MS_MAX);
     const stream = await itself.stream(watchService.watch, { signal });
     const { requestUnion } = watchService.watch.request.decode(Uint8Array.of(0x0a, 0));
     if (requestUnion?.$case === 'createRequest') {
@@ -95,7 +95,7 @@ async function memberMetrics(
   try {
     const body = await new Promise<string>((resolve, reject) => {
       const options = {
-        timeout: watchMsMax,
+        timeout: WATCH_MS_MAX,
         rejectUnauthorized: tls?.insecureSkipVerify !== true,
         ...(tls?.ca === undefined ? {} : { ca: Buffer.from(tls.ca) }),
         ...(tls?.cert === undefined ? {} : { cert: Buffer.from(tls.cert) }),

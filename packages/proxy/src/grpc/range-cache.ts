@@ -6,10 +6,10 @@ import type { BudgetAccount, MemoryBudget } from '@kv/rpc';
 import { keyWithin, type KeySpan } from './key-span.js';
 
 /** Each write looks through them. */
-const entriesMax = 512;
+const ENTRIES_MAX = 512;
 /** Larger responses are not cached. */
-const answerBytesMax = 64 * 1024;
-const ageMsMax = 1_000;
+const ANSWER_BYTES_MAX = 64 * 1024;
+const AGE_MS_MAX = 1_000;
 /** The cache takes at most this part of the budget. */
 const BUDGET_PART = 1 / 8;
 
@@ -52,7 +52,7 @@ export class RangeCache {
 
   get(request: string): Uint8Array | undefined {
     const entry = this.#entries.get(request);
-    if (entry !== undefined && this.#nowMs() - entry.atMs <= ageMsMax) {
+    if (entry !== undefined && this.#nowMs() - entry.atMs <= AGE_MS_MAX) {
       this.hits += 1;
       return entry.answer;
     }
@@ -63,11 +63,11 @@ export class RangeCache {
 
   /** `changes` as it was when the read began. */
   add(request: string, span: KeySpan, answer: Uint8Array, changes: number): void {
-    if (changes !== this.#changes || answer.length > answerBytesMax) return;
+    if (changes !== this.#changes || answer.length > ANSWER_BYTES_MAX) return;
     this.#delete(request);
     const bytes = bytesOf(request, answer);
     for (const oldest of this.#entries.keys()) {
-      if (this.#entries.size < entriesMax && this.#bytes + bytes <= this.#bytesMax) break;
+      if (this.#entries.size < ENTRIES_MAX && this.#bytes + bytes <= this.#bytesMax) break;
       this.#delete(oldest);
     }
     if (!this.#account.reserve(bytes)) return;
@@ -81,7 +81,7 @@ export class RangeCache {
     this.#changes += 1;
     if (this.#entries.size === 0) return;
     const written = writtenOf();
-    const oldestMs = this.#nowMs() - ageMsMax;
+    const oldestMs = this.#nowMs() - AGE_MS_MAX;
     for (const [request, { span, atMs }] of this.#entries) {
       if (atMs < oldestMs || written.some((each) => meet(span, each))) this.#delete(request);
     }

@@ -1,7 +1,7 @@
 /** `etcd grpc-proxy start`: puts the parts together, from the listener to the members. */
 import { readFileSync } from 'node:fs';
 import { RawClient } from '@kv/client/raw';
-import type { FlagSet } from '@kv/ctl/grammar';
+import type { FlagSet } from '@kv/cli';
 import { systemClock, systemRandom } from '@kv/member/ports';
 import type { Logger } from '@kv/member/ports';
 import { clusterService, electionService, kvService, lockService, watchService } from '@kv/proto';
@@ -31,23 +31,23 @@ import { listenerTls, upstreamTls } from './tls.js';
 import { Upstream } from '../upstream.js';
 
 /** Of a request, as grpc-go has it by default. */
-const receiveMessageBytesMax = 4 * 1024 * 1024;
-const bufferedBytesPerCallMax = 64 * 1024;
-const connectionsMax = 1_000_000;
+const RECEIVE_MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
+const BUFFERED_BYTES_PER_CALL_MAX = 64 * 1024;
+const CONNECTIONS_MAX = 1_000_000;
 const DEFAULT_BUDGET_BYTES: number = 256 * 1024 * 1024;
 /** How long calls may go on once the proxy ends. */
-const graceMs = 500;
+const GRACE_MS = 500;
 
 /** Of a call about the registration: the last one is made while the proxy ends. */
-const registryMsMax = 2_000;
+const REGISTRY_MS_MAX = 2_000;
 
 /** Flags that are accepted and do nothing. */
-const without = ['enable-pprof', 'experimental-enable-grpc-logging'];
+const WITHOUT = ['enable-pprof', 'experimental-enable-grpc-logging'];
 
 export const startGrpcProxy: StartProxy = async (flags, ports) => {
   const options = readOptions(flags);
   const logger = ports.logger(flags.bool('debug') ? 'debug' : 'info');
-  for (const name of without) {
+  for (const name of WITHOUT) {
     if (flags.bool(name)) logger.log('warn', 'flag has no effect', { flag: `--${name}` });
   }
   const tls = listenerTls(flags, logger);
@@ -83,8 +83,10 @@ async function serve(setup: Setup): Promise<RunningProxy> {
   logger.log('info', 'listening for gRPC proxy client requests', { address: options.listen });
   const towards = upstreamTls(flags, logger);
   const clientOptions = {
-    ...{ endpoints: await endpointsOf(flags, logger), timeoutMs: Infinity },
-    ...{ requestBytesMax: options.sendBytesMax, responseBytesMax: options.receiveBytesMax },
+    endpoints: await endpointsOf(flags, logger),
+    timeoutMs: Infinity,
+    requestBytesMax: options.sendBytesMax,
+    responseBytesMax: options.receiveBytesMax,
     ...(towards === undefined ? {} : { tls: towards }),
     ...(options.upstreamKeepAliveMs > 0 ? { keepAliveMs: options.upstreamKeepAliveMs } : {}),
     ...(options.syncIntervalMs > 0 ? { syncIntervalMs: options.syncIntervalMs } : {}),
@@ -92,15 +94,21 @@ async function serve(setup: Setup): Promise<RunningProxy> {
       ? { keepAliveTimeoutMs: options.upstreamKeepAliveTimeoutMs }
       : {}),
   };
-  const client = await RawClient.open(clientOptions);
+  // The proxy passes each write on once, so its callers see the same errors as from a member.
+  const client = await RawClient.open({ ...clientOptions, exactlyOnce: false });
   const registry =
     options.resolverPrefix === ''
       ? undefined
-      : await ProxyRegistry.open({ ...clientOptions, timeoutMs: registryMsMax }, options, logger);
+      : await ProxyRegistry.open({ ...clientOptions, timeoutMs: REGISTRY_MS_MAX }, options, logger);
   const itself = await clientOfItself(options, tls);
   const transport = makeTransport(setup, client, registry);
   const handler = proxyPages({
-    ...{ upstream: client, itself, tls: towards, metrics, logger, random: systemRandom },
+    upstream: client,
+    itself,
+    tls: towards,
+    metrics,
+    logger,
+    random: systemRandom,
   });
   listener.serve({ transport, handler });
   const metricsListener = await serveMetrics(options.metricsUrl, tls, handler, logger);
@@ -109,8 +117,8 @@ async function serve(setup: Setup): Promise<RunningProxy> {
     async close() {
       await registry?.close();
       await Promise.all([
-        transport.stop(graceMs),
-        listener.close(graceMs),
+        transport.stop(GRACE_MS),
+        listener.close(GRACE_MS),
         metricsListener?.close(),
       ]);
       await Promise.all([client.close(), itself?.close()]);
@@ -149,7 +157,8 @@ function makeTransport(
       translations,
     }),
     limits: {
-      ...{ receiveMessageBytesMax, bufferedBytesPerCallMax },
+      receiveMessageBytesMax: RECEIVE_MESSAGE_BYTES_MAX,
+      bufferedBytesPerCallMax: BUFFERED_BYTES_PER_CALL_MAX,
       concurrentStreamsMax: options.concurrentStreamsMax || 2 ** 32 - 1,
       keepaliveIntervalMs: hasKeepalive ? options.keepaliveIntervalMs : 0,
       keepaliveTimeoutMs: options.keepaliveTimeoutMs,
@@ -200,7 +209,13 @@ async function openListener(
   try {
     const secure = tls === undefined ? {} : { tls };
     const counted = budget === undefined ? {} : { budget };
-    return await Listener.open({ address: where, logger, connectionsMax, ...secure, ...counted });
+    return await Listener.open({
+      address: where,
+      logger,
+      connectionsMax: CONNECTIONS_MAX,
+      ...secure,
+      ...counted,
+    });
   } catch (error) {
     if (error instanceof TlsError) throw new ProxyError('tls', error.message, { cause: error });
     throw listenError(address, error);

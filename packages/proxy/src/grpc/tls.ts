@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TlsOptions } from '@kv/client/raw';
-import type { FlagSet } from '@kv/ctl/grammar';
+import type { FlagSet } from '@kv/cli';
 import type { Logger } from '@kv/member/ports';
 import { autoCertificate, opensslCipher } from '@kv/server/listening';
 import type { TlsSettings } from '@kv/server/listening';
@@ -39,8 +39,14 @@ export function listenerTls(flags: FlagSet, logger: Logger): TlsSettings | undef
     'tls-info': `cert = ${certFile}, key = ${keyFile}, client-cert=, client-key=, trusted-ca = ${trustedCaFile}, client-cert-auth = false, crl-file = ${crlFile}`,
   });
   return {
-    ...{ certFile, keyFile, trustedCaFile, crlFile, cipherSuites, clientCertAuth: false },
-    ...{ allowedCommonNames: [], allowedHostnames: [] },
+    certFile,
+    keyFile,
+    trustedCaFile,
+    crlFile,
+    cipherSuites,
+    clientCertAuth: false,
+    allowedCommonNames: [],
+    allowedHostnames: [],
     minVersion: tlsVersion(flags, 'tls-min-version') ?? 'TLSv1.2',
     maxVersion: tlsVersion(flags, 'tls-max-version') ?? 'TLSv1.3',
   };

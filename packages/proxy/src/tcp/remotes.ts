@@ -18,7 +18,7 @@ export class Remote {
 }
 
 /** In a hundred; records without a weight are hardly chosen where others have one. */
-const unweightedShare = 1;
+const UNWEIGHTED_SHARE = 1;
 
 export class Remotes {
   readonly all: readonly Remote[];
@@ -38,7 +38,8 @@ export class Remotes {
     const weighted = candidates.filter(({ record }) => record.weight > 0);
     const unweighted = candidates.filter(({ record }) => record.weight === 0);
     if (weighted.length === 0) return this.#next(candidates);
-    if (unweighted.length > 0 && this.#random(100) < unweightedShare) return this.#next(unweighted);
+    if (unweighted.length > 0 && this.#random(100) < UNWEIGHTED_SHARE)
+      return this.#next(unweighted);
     const total = weighted.reduce((sum, { record }) => sum + record.weight, 0);
     let chosen = this.#random(total);
     return weighted.find(({ record }) => (chosen -= record.weight) < 0);

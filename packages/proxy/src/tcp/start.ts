@@ -7,7 +7,7 @@ import { systemResolver } from '../resolver.js';
 import type { StartProxy } from '../ports.js';
 import { TcpProxy } from './tcp-proxy.js';
 
-const nanosecondsPerMs = 1_000_000n;
+const NANOSECONDS_PER_MS = 1_000_000n;
 
 export const startGateway: StartProxy = async (flags, ports) => {
   const logger = ports.logger('info');
@@ -27,8 +27,11 @@ export const startGateway: StartProxy = async (flags, ports) => {
     throw new ProxyError('invalid', 'no endpoints found\n', { stream: 'stdout' });
   }
   return TcpProxy.open({
-    ...{ listen, endpoints, logger, random: systemRandom },
-    retryMs: Number(flags.duration('retry-delay') / nanosecondsPerMs),
+    listen,
+    endpoints,
+    logger,
+    random: systemRandom,
+    retryMs: Number(flags.duration('retry-delay') / NANOSECONDS_PER_MS),
   });
 };
 

@@ -34,7 +34,10 @@ const named = (name: string) => (socket: Socket) => {
 };
 
 const record = (port: number, more: Partial<SrvRecord> = {}): SrvRecord => ({
-  ...{ name: host, port, priority: 0, weight: 0 },
+  name: host,
+  port,
+  priority: 0,
+  weight: 0,
   ...more,
 });
 

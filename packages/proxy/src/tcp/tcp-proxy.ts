@@ -21,16 +21,16 @@ export interface TcpProxyOptions {
   readonly random: Random;
 }
 
-const retryMsDefault = 5 * 60_000;
+const RETRY_MS_DEFAULT = 5 * 60_000;
 /** Longest wait for a connection to an endpoint; then another is tried. */
-const connectMsMax = 5_000;
+const CONNECT_MS_MAX = 5_000;
 /** Silence after which the system asks whether the other side is still there. */
-const keepAliveMs = 30_000;
-const socketOptions = {
+const KEEP_ALIVE_MS = 30_000;
+const SOCKET_OPTIONS = {
   allowHalfOpen: true,
   noDelay: true,
   keepAlive: true,
-  keepAliveInitialDelay: keepAliveMs,
+  keepAliveInitialDelay: KEEP_ALIVE_MS,
 };
 
 export class TcpProxy {
@@ -45,8 +45,8 @@ export class TcpProxy {
   private constructor(options: TcpProxyOptions) {
     this.#options = options;
     this.#remotes = new Remotes(options.endpoints, options.random);
-    this.#retryMs = options.retryMs > 0 ? options.retryMs : retryMsDefault;
-    this.#server = createServer({ ...socketOptions, pauseOnConnect: true }, (socket) => {
+    this.#retryMs = options.retryMs > 0 ? options.retryMs : RETRY_MS_DEFAULT;
+    this.#server = createServer({ ...SOCKET_OPTIONS, pauseOnConnect: true }, (socket) => {
       void this.#serve(socket);
     });
     this.#monitor = setInterval(() => {
@@ -123,9 +123,9 @@ export class TcpProxy {
 
   #dial({ record }: Remote): Promise<Socket> {
     return new Promise((resolve, reject) => {
-      const socket = connect({ ...socketOptions, host: record.name, port: record.port });
+      const socket = connect({ ...SOCKET_OPTIONS, host: record.name, port: record.port });
       this.#own(socket);
-      socket.setTimeout(connectMsMax, () => {
+      socket.setTimeout(CONNECT_MS_MAX, () => {
         socket.destroy(new Error('i/o timeout'));
       });
       socket.once('error', reject);

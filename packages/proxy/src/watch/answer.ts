@@ -5,9 +5,17 @@
 import { WireReader, WireType, tagOf, varint64Size, writeVarint64, writeVarint } from '@kv/wire';
 
 /** Field numbers of `etcdserverpb.WatchResponse`, and of what lies in it. */
-const field = {
-  ...{ header: 1, watchId: 2, created: 3, canceled: 4, compactRevision: 5, fragment: 7 },
-  ...{ events: 11, headerRevision: 3, eventKv: 2, kvModRevision: 3 },
+const FIELD = {
+  header: 1,
+  watchId: 2,
+  created: 3,
+  canceled: 4,
+  compactRevision: 5,
+  fragment: 7,
+  events: 11,
+  headerRevision: 3,
+  eventKv: 2,
+  kvModRevision: 3,
 } as const;
 
 interface Event {
@@ -42,17 +50,17 @@ export class WatchAnswer {
 
   #take(reader: WireReader, from: number): void {
     const { low, pos } = reader;
-    if (reader.is(field.header, WireType.length)) {
+    if (reader.is(FIELD.header, WireType.length)) {
       this.header = this.bytes.subarray(from, pos);
-      this.revision = numberIn(this.bytes, reader.from, reader.to, field.headerRevision);
+      this.revision = numberIn(this.bytes, reader.from, reader.to, FIELD.headerRevision);
       this.#idFrom = this.#idTo = pos;
-    } else if (reader.is(field.watchId, WireType.varint)) {
+    } else if (reader.is(FIELD.watchId, WireType.varint)) {
       this.watchId = BigInt.asIntN(64, (BigInt(reader.high) << 32n) | BigInt(low));
       [this.#idFrom, this.#idTo] = [from, pos];
-    } else if (reader.is(field.created, WireType.varint)) this.created = low !== 0;
-    else if (reader.is(field.canceled, WireType.varint)) this.canceled = low !== 0;
-    else if (reader.is(field.fragment, WireType.varint)) this.fragment = low !== 0;
-    else if (reader.is(field.events, WireType.length)) {
+    } else if (reader.is(FIELD.created, WireType.varint)) this.created = low !== 0;
+    else if (reader.is(FIELD.canceled, WireType.varint)) this.canceled = low !== 0;
+    else if (reader.is(FIELD.fragment, WireType.varint)) this.fragment = low !== 0;
+    else if (reader.is(FIELD.events, WireType.length)) {
       const revision = modRevisionOf(this.bytes, reader.from, reader.to);
       this.events.push({ from, to: pos, revision });
     }
@@ -84,7 +92,7 @@ export class WatchAnswer {
 
 /** The answer to a watcher that cancels. */
 export function canceledAnswer(header: Uint8Array, watchId: bigint): Uint8Array {
-  const canceled = Uint8Array.of(tagOf(field.canceled, WireType.varint), 1);
+  const canceled = Uint8Array.of(tagOf(FIELD.canceled, WireType.varint), 1);
   return Buffer.concat([header, idField(watchId), canceled]);
 }
 
@@ -92,7 +100,7 @@ export function canceledAnswer(header: Uint8Array, watchId: bigint): Uint8Array 
 function idField(watchId: bigint): Uint8Array {
   if (watchId === 0n) return new Uint8Array(0);
   const bytes = new Uint8Array(1 + varint64Size(watchId));
-  writeVarint64(bytes, writeVarint(bytes, 0, tagOf(field.watchId, WireType.varint)), watchId);
+  writeVarint64(bytes, writeVarint(bytes, 0, tagOf(FIELD.watchId, WireType.varint)), watchId);
   return bytes;
 }
 
@@ -111,8 +119,8 @@ function numberIn(bytes: Uint8Array, from: number, to: number, wanted: number): 
 function modRevisionOf(bytes: Uint8Array, from: number, to: number): number {
   const reader = nested.reset(bytes, from, to);
   while (reader.next()) {
-    if (reader.is(field.eventKv, WireType.length))
-      return numberIn(bytes, reader.from, reader.to, field.kvModRevision);
+    if (reader.is(FIELD.eventKv, WireType.length))
+      return numberIn(bytes, reader.from, reader.to, FIELD.kvModRevision);
   }
   return 0;
 }

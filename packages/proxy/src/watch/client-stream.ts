@@ -8,9 +8,9 @@ import type { Link } from './link.js';
 import { Watcher, type WatcherOwner } from './watcher.js';
 
 /** A client for whom more than this waits gets nothing new until it has taken it. */
-const waitingBytesMax = 4 * 1024 * 1024;
+const WAITING_BYTES_MAX = 4 * 1024 * 1024;
 /** Creations that no member has answered yet; above it the client is not read. */
-const unansweredMax = 1_000;
+const UNANSWERED_MAX = 1_000;
 /** The objects of a watcher and of its watch at the member. */
 const WATCHER_BYTES = 1024;
 /** The keys are held in the request, in the name of the watch, and on their way to the member. */
@@ -100,7 +100,7 @@ export class ClientStream implements WatcherOwner {
     const watcher = new Watcher(this, { ...borrowed, key, rangeEnd });
     this.#unanswered.add(watcher);
     this.#linkOf().add(watcher);
-    if (this.#unanswered.size < unansweredMax) return;
+    if (this.#unanswered.size < UNANSWERED_MAX) return;
     this.#hasManyUnanswered = true;
     this.#call.pause();
   }
@@ -138,7 +138,7 @@ export class ClientStream implements WatcherOwner {
 
   #answered(watcher: Watcher): void {
     this.#unanswered.delete(watcher);
-    if (!this.#hasManyUnanswered || this.#unanswered.size >= unansweredMax / 2) return;
+    if (!this.#hasManyUnanswered || this.#unanswered.size >= UNANSWERED_MAX / 2) return;
     this.#hasManyUnanswered = false;
     this.#resumeIfFree();
   }
@@ -163,7 +163,7 @@ export class ClientStream implements WatcherOwner {
     // Every request causes a response, so a client that reads none must not be read either.
     this.#hasUnreadResponses = true;
     this.#call.pause();
-    return this.#call.bufferedBytes < waitingBytesMax;
+    return this.#call.bufferedBytes < WAITING_BYTES_MAX;
   }
 
   fellBehind(watcher: Watcher): void {

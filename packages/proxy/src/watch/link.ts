@@ -29,15 +29,15 @@ export interface LinkOptions {
 }
 
 /** Who wants a leader is told this long after the last member was lost that there is none. */
-const leaderlessMs = 5_000;
-const retryMsFirst = 50;
-const retryMsMax = 2_000;
+const LEADERLESS_MS = 5_000;
+const RETRY_MS_FIRST = 50;
+const RETRY_MS_MAX = 2_000;
 /** Requests for progress that come within this time are sent as one, so that a flood of them does not pile up before the member. */
 const PROGRESS_INTERVAL_MS = 5;
 const method = rawMethod(watchService.watch);
 const same = (bytes: Uint8Array): Uint8Array => bytes;
 /** With these a broken stream is opened elsewhere; others are the member's answer to whoever watches. */
-const passing: readonly number[] = [RpcCode.unavailable, RpcCode.internal, RpcCode.cancelled];
+const PASSING: readonly number[] = [RpcCode.unavailable, RpcCode.internal, RpcCode.cancelled];
 
 export class Link implements WatcherHome {
   readonly #options: LinkOptions;
@@ -128,14 +128,14 @@ export class Link implements WatcherHome {
   async #run(): Promise<void> {
     const { signal } = this.#closing;
     const isOpen = (): boolean => !signal.aborted;
-    for (let pauseMs = retryMsFirst; isOpen(); pauseMs = Math.min(retryMsMax, 2 * pauseMs)) {
+    for (let pauseMs = RETRY_MS_FIRST; isOpen(); pauseMs = Math.min(RETRY_MS_MAX, 2 * pauseMs)) {
       try {
         this.#stream = await this.#open();
         this.#byId.clear();
         this.#unanswered = [];
         for (const source of this.#sources) this.#create(source);
         for await (const bytes of this.#stream) {
-          pauseMs = retryMsFirst;
+          pauseMs = RETRY_MS_FIRST;
           this.#receive(bytes);
         }
       } catch (error) {
@@ -153,7 +153,7 @@ export class Link implements WatcherHome {
     const timer = setTimeout(() => {
       const noLeader = new RpcError(RpcCode.unavailable, 'etcdserver: no leader');
       if (wantsLeader) leaderless.abort(noLeader);
-    }, leaderlessMs);
+    }, LEADERLESS_MS);
     try {
       const signal = AbortSignal.any([this.#closing.signal, leaderless.signal]);
       return await client.stream(method, { metadata, signal });
@@ -222,5 +222,5 @@ export class Link implements WatcherHome {
 
 function isPassing(error: unknown): boolean {
   if (!(error instanceof KvError)) return false;
-  return error.code !== 'noLeader' && passing.includes(error.grpcCode ?? -1);
+  return error.code !== 'noLeader' && PASSING.includes(error.grpcCode ?? -1);
 }

@@ -33,7 +33,9 @@ export function sharedWatches(
       const known = links.get(identity);
       if (known !== undefined) return known;
       const link = new Link({
-        ...{ client, metadata, translation },
+        client,
+        metadata,
+        translation,
         onIdle: () => {
           sharedBefore += link.sharedAnswers;
           links.delete(identity);

@@ -29,14 +29,14 @@ import {
 } from './fields.js';
 import { counterSize, delimitedSize, Sizer, Writer, type Sink } from './writer.js';
 
-const changeTypes: readonly ConfChangeType[] = [
+const CHANGE_TYPES: readonly ConfChangeType[] = [
   'addNode',
   'removeNode',
   'updateNode',
   'addLearnerNode',
 ];
 
-const transitions: readonly ConfChangeTransition[] = ['auto', 'jointImplicit', 'jointExplicit'];
+const TRANSITIONS: readonly ConfChangeTransition[] = ['auto', 'jointImplicit', 'jointExplicit'];
 
 function encode(write: (sink: Sink) => void): Uint8Array {
   const sizer = new Sizer();
@@ -102,14 +102,14 @@ function readPacked(reader: WireReader, list: NodeId[]): void {
 }
 
 function writeSingle(change: ConfChangeSingle, sink: Sink): void {
-  sink.counter(0x08, changeTypes.indexOf(change.type));
+  sink.counter(0x08, CHANGE_TYPES.indexOf(change.type));
   sink.identifier(0x10, change.nodeId);
 }
 
 export function encodeConfChange(change: ConfChange): Uint8Array {
   return encode((sink) => {
     if (change.id !== 0n) sink.identifier(0x08, change.id);
-    sink.counter(0x10, changeTypes.indexOf(change.type));
+    sink.counter(0x10, CHANGE_TYPES.indexOf(change.type));
     sink.identifier(0x18, change.nodeId);
     if (change.context.length !== 0) sink.data(0x22, change.context);
   });
@@ -132,7 +132,7 @@ function readConfChange(reader: WireReader): ConfChange {
         id = reader.uint64();
         break;
       case 0x10:
-        type = readChoice(reader, changeTypes, 'a change type');
+        type = readChoice(reader, CHANGE_TYPES, 'a change type');
         break;
       case 0x18:
         nodeId = readNodeId(reader);
@@ -149,7 +149,7 @@ function readConfChange(reader: WireReader): ConfChange {
 
 export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
   return encode((sink) => {
-    sink.counter(0x08, transitions.indexOf(change.transition));
+    sink.counter(0x08, TRANSITIONS.indexOf(change.transition));
     for (const single of change.changes) {
       sink.data(
         0x12,
@@ -175,7 +175,7 @@ function readConfChangeV2(reader: WireReader): ConfChangeV2 {
     const tag = reader.fieldTag();
     switch (tag) {
       case 0x08:
-        transition = readChoice(reader, transitions, 'a transition');
+        transition = readChoice(reader, TRANSITIONS, 'a transition');
         break;
       case 0x12:
         changes.push(readInner(reader, readSingle));
@@ -197,7 +197,7 @@ function readSingle(reader: WireReader): ConfChangeSingle {
     const tag = reader.fieldTag();
     switch (tag) {
       case 0x08:
-        type = readChoice(reader, changeTypes, 'a change type');
+        type = readChoice(reader, CHANGE_TYPES, 'a change type');
         break;
       case 0x10:
         nodeId = readNodeId(reader);

@@ -13,7 +13,7 @@ import {
 import { decode, readChoice, readData, readIndex, readNodeId, readTerm } from './fields.js';
 import { counterSize, delimitedSize, identifierSize, Writer } from './writer.js';
 
-const entryTypes: readonly EntryType[] = ['normal', 'confChange', 'confChangeV2'];
+const ENTRY_TYPES: readonly EntryType[] = ['normal', 'confChange', 'confChangeV2'];
 
 /** Encoded bytes of an entry, without a frame. Fields that etcd 3.7 leaves out when unset are left out when zero. */
 export function entrySize(entry: Entry): number {
@@ -41,7 +41,7 @@ export function writeEntry(entry: Entry, bytes: Uint8Array, at: number): number 
 
 /** As {@link writeEntry}, for a writer that is under way. */
 export function writeEntryFields(entry: Entry, writer: Writer): void {
-  if (entry.type !== 'normal') writer.counter(0x08, entryTypes.indexOf(entry.type));
+  if (entry.type !== 'normal') writer.counter(0x08, ENTRY_TYPES.indexOf(entry.type));
   if (entry.term !== 0) writer.counter(0x10, entry.term);
   if (entry.index !== 0) writer.counter(0x18, entry.index);
   if (entry.data.length !== 0) writer.data(0x22, entry.data);
@@ -71,7 +71,7 @@ export function readEntry(reader: WireReader): Entry {
     const tag = reader.fieldTag();
     switch (tag) {
       case 0x08:
-        type = readChoice(reader, entryTypes, 'an entry type');
+        type = readChoice(reader, ENTRY_TYPES, 'an entry type');
         break;
       case 0x10:
         term = readTerm(reader);

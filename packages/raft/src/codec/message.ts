@@ -20,7 +20,7 @@ import { decode, readData, readIndex, readInner, readNodeId, readTerm } from './
 import { delimitedSize, Sizer, Writer, type Sink } from './writer.js';
 
 /** The numbers of raftpb.MessageType. Those that never travel between members have no variant and are refused. */
-const messageNumbers: Readonly<Record<Message['type'], number>> = {
+const MESSAGE_NUMBERS: Readonly<Record<Message['type'], number>> = {
   MsgProp: 2,
   MsgApp: 3,
   MsgAppResp: 4,
@@ -37,9 +37,9 @@ const messageNumbers: Readonly<Record<Message['type'], number>> = {
   MsgPreVoteResp: 18,
 };
 
-const messageTypes: readonly (Message['type'] | undefined)[] = invert(messageNumbers);
+const messageTypes: readonly (Message['type'] | undefined)[] = invert(MESSAGE_NUMBERS);
 
-function invert(numbers: typeof messageNumbers): (Message['type'] | undefined)[] {
+function invert(numbers: typeof MESSAGE_NUMBERS): (Message['type'] | undefined)[] {
   const types: (Message['type'] | undefined)[] = [];
   for (const [type, number] of Object.entries(numbers)) types[number] = type as Message['type'];
   return types;
@@ -87,7 +87,7 @@ export function encodeMessage(message: Message): Uint8Array {
 
 /** The fields before the entries, in order. A field that the variant has is written also when zero, as etcd does. */
 function writeHead(message: Message, sink: Sink): void {
-  sink.counter(0x08, messageNumbers[message.type]);
+  sink.counter(0x08, MESSAGE_NUMBERS[message.type]);
   sink.identifier(0x10, message.to);
   sink.identifier(0x18, message.from);
   if (message.term !== 0) sink.counter(0x20, message.term);

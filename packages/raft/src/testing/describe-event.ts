@@ -3,8 +3,8 @@ import type { ElectionEvent, LogEvent, MessageEvent, RaftEvent } from '../events
 import type { EntryId } from '../types.js';
 import { describeConfChange, describeConfiguration, describeProgress, hex } from './describe.js';
 
-export const levels = ['DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL', 'NONE'] as const;
-export type Level = (typeof levels)[number];
+export const LEVELS = ['DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL', 'NONE'] as const;
+export type Level = (typeof LEVELS)[number];
 
 /** One line, without its end. */
 export interface LogLine {

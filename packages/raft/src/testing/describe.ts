@@ -19,47 +19,47 @@ import {
   type Snapshot,
 } from '../types.js';
 
-const roleNames: Readonly<Record<Role, string>> = {
+const ROLE_NAMES: Readonly<Record<Role, string>> = {
   follower: 'StateFollower',
   preCandidate: 'StatePreCandidate',
   candidate: 'StateCandidate',
   leader: 'StateLeader',
 };
 
-const progressNames: Readonly<Record<ProgressState, string>> = {
+const PROGRESS_NAMES: Readonly<Record<ProgressState, string>> = {
   probe: 'StateProbe',
   replicate: 'StateReplicate',
   snapshot: 'StateSnapshot',
 };
 
-const entryNames: Readonly<Record<Entry['type'], string>> = {
+const ENTRY_NAMES: Readonly<Record<Entry['type'], string>> = {
   normal: 'EntryNormal',
   confChange: 'EntryConfChange',
   confChangeV2: 'EntryConfChangeV2',
 };
 
-const changeLetters: Readonly<Record<ConfChangeType, string>> = {
+const CHANGE_LETTERS: Readonly<Record<ConfChangeType, string>> = {
   addNode: 'v',
   addLearnerNode: 'l',
   removeNode: 'r',
   updateNode: 'u',
 };
 
-const changeNames: Readonly<Record<ConfChangeType, string>> = {
+const CHANGE_NAMES: Readonly<Record<ConfChangeType, string>> = {
   addNode: 'ConfChangeAddNode',
   addLearnerNode: 'ConfChangeAddLearnerNode',
   removeNode: 'ConfChangeRemoveNode',
   updateNode: 'ConfChangeUpdateNode',
 };
 
-const transitionNames: Readonly<Record<ConfChangeV2['transition'], string>> = {
+const TRANSITION_NAMES: Readonly<Record<ConfChangeV2['transition'], string>> = {
   auto: 'ConfChangeTransitionAuto',
   jointImplicit: 'ConfChangeTransitionJointImplicit',
   jointExplicit: 'ConfChangeTransitionJointExplicit',
 };
 
 export function describeRole(role: Role): string {
-  return roleNames[role];
+  return ROLE_NAMES[role];
 }
 
 export function hex(id: NodeId): string {
@@ -110,15 +110,15 @@ export function describeConfiguration(state: ConfState): string {
 
 export function describeConfChange(change: ConfChangeV2): string {
   const changes = change.changes.map(
-    ({ type, nodeId }) => ` changes:{type:${changeNames[type]} node_id:${nodeId.toString()}}`,
+    ({ type, nodeId }) => ` changes:{type:${CHANGE_NAMES[type]} node_id:${nodeId.toString()}}`,
   );
   const context = change.context.length > 0 ? ` context:${quote(change.context)}` : '';
-  return `transition:${transitionNames[change.transition]}${changes.join('')}${context}`;
+  return `transition:${TRANSITION_NAMES[change.transition]}${changes.join('')}${context}`;
 }
 
 /** Changes as `v1 l2 r3 u4`. */
 function describeChanges(changes: readonly ConfChangeSingle[]): string {
-  return changes.map(({ type, nodeId }) => `${changeLetters[type]}${nodeId.toString()}`).join(' ');
+  return changes.map(({ type, nodeId }) => `${CHANGE_LETTERS[type]}${nodeId.toString()}`).join(' ');
 }
 
 /** Bytes as a quoted string, with everything that is not printable ASCII escaped. */
@@ -147,7 +147,7 @@ function describePayload(entry: Entry): string {
 function describeEntry(entry: Entry): string {
   const payload = describePayload(entry);
   const suffix = payload === '' ? '' : ` ${payload}`;
-  return `${entry.term}/${entry.index} ${entryNames[entry.type]}${suffix}`;
+  return `${entry.term}/${entry.index} ${ENTRY_NAMES[entry.type]}${suffix}`;
 }
 
 export function describeEntries(entries: readonly Entry[]): string {
@@ -155,7 +155,7 @@ export function describeEntries(entries: readonly Entry[]): string {
 }
 
 export function describeProgress(progress: ProgressStatus): string {
-  let text = `${progressNames[progress.state]} match=${progress.match} next=${progress.next}`;
+  let text = `${PROGRESS_NAMES[progress.state]} match=${progress.match} next=${progress.next}`;
   if (progress.learner) text += ' learner';
   if (progress.paused) text += ' paused';
   if (progress.pendingSnapshot > 0) text += ` pendingSnap=${progress.pendingSnapshot}`;
@@ -274,7 +274,7 @@ export function describeReady(id: NodeId, ready: Ready): string {
   let text = '';
   if (ready.softState !== undefined) {
     const { leader, role } = ready.softState;
-    text += `Lead:${leader.toString()} State:${roleNames[role]}\n`;
+    text += `Lead:${leader.toString()} State:${ROLE_NAMES[role]}\n`;
   }
   if (ready.hardState !== undefined) text += `HardState ${describeHardState(ready.hardState)}\n`;
   if (ready.readStates.length > 0) {

@@ -1,7 +1,7 @@
 /** The commands of interaction scenarios, over an {@link InteractionEnv}. */
 import { isMessageType } from '../message.js';
 import { NO_DATA, toIndex, toNodeId, type NodeId } from '../types.js';
-import { levels, type Level } from './describe-event.js';
+import { LEVELS, type Level } from './describe-event.js';
 import type { InteractionEnv } from './interaction-env.js';
 import { EMPTY_START, type Recipient, type Start } from './interaction-env.js';
 import type { InteractionMember } from './interaction-member.js';
@@ -186,8 +186,8 @@ function tick(member: InteractionMember, ticks: 'electionTicks' | 'heartbeatTick
 }
 
 function parseLevel(name: string): Level {
-  const level = levels.find((one) => one === name.toUpperCase());
-  if (level === undefined) throw new Error(`log levels must be either of [${levels.join(' ')}]`);
+  const level = LEVELS.find((one) => one === name.toUpperCase());
+  if (level === undefined) throw new Error(`log levels must be either of [${LEVELS.join(' ')}]`);
   return level;
 }
 

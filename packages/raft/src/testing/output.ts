@@ -1,5 +1,5 @@
 /** Where a scenario's output goes, with the levels at which it can be silenced. */
-import { levels, type Level, type LogLine } from './describe-event.js';
+import { LEVELS, type Level, type LogLine } from './describe-event.js';
 
 export class Output {
   #level: Level = 'DEBUG';
@@ -23,7 +23,7 @@ export class Output {
   }
 
   log({ level, text }: LogLine): void {
-    if (levels.indexOf(this.#level) <= levels.indexOf(level)) this.write(`${level} ${text}\n`);
+    if (LEVELS.indexOf(this.#level) <= LEVELS.indexOf(level)) this.write(`${level} ${text}\n`);
   }
 
   /** Runs `body` and indents what it writes. */

@@ -2,7 +2,7 @@
 import type { ConfChangeSingle, ConfChangeType } from '../conf-change.js';
 import { toNodeId } from '../types.js';
 
-const types: ReadonlyMap<string, ConfChangeType> = new Map([
+const TYPES: ReadonlyMap<string, ConfChangeType> = new Map([
   ['v', 'addNode'],
   ['l', 'addLearnerNode'],
   ['r', 'removeNode'],
@@ -12,7 +12,7 @@ const types: ReadonlyMap<string, ConfChangeType> = new Map([
 export function parseChanges(text: string): ConfChangeSingle[] {
   const words = text.split(/\s+/).filter((word) => word !== '');
   return words.map((word) => {
-    const type = types.get(word.slice(0, 1));
+    const type = TYPES.get(word.slice(0, 1));
     if (type === undefined || word.length < 2) throw new Error(`unknown input: ${word}`);
     return { type, nodeId: toNodeId(BigInt(word.slice(1))) };
   });

@@ -7,7 +7,7 @@ import { describeConfiguration, describeProgress } from './describe.js';
 import { parseChanges } from './parse-changes.js';
 import type { Directive } from './script.js';
 
-const problemTexts: Readonly<Record<ConfChangeProblem, string>> = {
+const PROBLEM_TEXTS: Readonly<Record<ConfChangeProblem, string>> = {
   alreadyJoint: 'config is already joint',
   noVotersToJoin: "can't make a zero-voter config joint",
   notJoint: "can't leave a non-joint config",
@@ -25,7 +25,7 @@ export class ConfChangeRun {
   run(directive: Directive): string {
     const lastIndex = toIndex(this.#lastIndex++);
     const result = this.#change(directive);
-    if (typeof result === 'string') return problemTexts[result];
+    if (typeof result === 'string') return PROBLEM_TEXTS[result];
     this.#tracker.switchTo(result, lastIndex);
     const members = [...this.#tracker.members].map(
       ([id, progress]) => `${id.toString()}: ${describeProgress(progress.status())}\n`,

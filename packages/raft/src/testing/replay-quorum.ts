@@ -5,7 +5,7 @@ import { toIndex, toNodeId, type LogIndex, type NodeId } from '../types.js';
 import { hex } from './describe.js';
 import type { Directive } from './script.js';
 
-const resultNames: Readonly<Record<VoteResult, string>> = {
+const RESULT_NAMES: Readonly<Record<VoteResult, string>> = {
   pending: 'VotePending',
   lost: 'VoteLost',
   won: 'VoteWon',
@@ -40,7 +40,7 @@ export function runQuorum({ command, args }: Directive): string {
       return vote === undefined ? undefined : vote === 'y';
     };
     const result = joint ? jointVote(voters, voteOf) : majorityVote(voters.incoming, voteOf);
-    return resultNames[result];
+    return RESULT_NAMES[result];
   }
   const acked = (id: NodeId): LogIndex | undefined => {
     const index = known.get(id);

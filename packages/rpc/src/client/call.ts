@@ -2,7 +2,7 @@
 import type { CallOptions } from './port.js';
 import { RpcCode, decodeStatusMessage } from '../errors.js';
 import type { DecodedBlock } from '../hpack/decoder.js';
-import { encodeHeaders } from '../hpack/encoder.js';
+import { appendHeaders, encodeHeaders } from '../hpack/encoder.js';
 import type { HeaderField } from '../hpack/tables.js';
 import { ErrorCode } from '../http2/frame.js';
 import { StatusError } from './status-error.js';
@@ -40,17 +40,17 @@ type Field = CallOptions['metadata'][number];
 /** See `LargeResponseListener`. */
 const LARGE_RESPONSE_BYTES: number = 256 * 1024;
 
-const userAgent = 'grpc-node-kv/0.3.0';
+const USER_AGENT = 'grpc-node-kv/0.3.0';
 
 /** HTTP/2 errors as gRPC codes (grpc PROTOCOL-HTTP2, "Errors"). */
-const codeOfReset: ReadonlyMap<number, number> = new Map([
+const CODE_OF_RESET: ReadonlyMap<number, number> = new Map([
   [ErrorCode.refusedStream, RpcCode.unavailable],
   [ErrorCode.cancel, RpcCode.cancelled],
   [ErrorCode.enhanceYourCalm, RpcCode.resourceExhausted],
   [ErrorCode.inadequateSecurity, RpcCode.permissionDenied],
 ]);
 /** HTTP statuses of answers without a gRPC status, from proxies mostly (grpc http-grpc-status-mapping). */
-const codeOfHttp: ReadonlyMap<string, number> = new Map([
+const CODE_OF_HTTP: ReadonlyMap<string, number> = new Map([
   ['400', RpcCode.internal],
   ['401', RpcCode.unauthenticated],
   ['403', RpcCode.permissionDenied],
@@ -142,7 +142,7 @@ export class Call implements StreamEvents {
     const status = valueOf(fields, 'grpc-status');
     const message = valueOf(fields, 'grpc-message') ?? '';
     if (status === undefined) {
-      const code = codeOfHttp.get(this.#httpStatus) ?? RpcCode.unknown;
+      const code = CODE_OF_HTTP.get(this.#httpStatus) ?? RpcCode.unknown;
       const type = foreignType(fields);
       const text =
         this.#httpStatus === '200' && type !== undefined
@@ -222,7 +222,7 @@ export class Call implements StreamEvents {
   }
 
   reset(errorCode: number): void {
-    const code = codeOfReset.get(errorCode) ?? RpcCode.internal;
+    const code = CODE_OF_RESET.get(errorCode) ?? RpcCode.internal;
     this.#end(
       new StatusError(code, `stream terminated by RST_STREAM with error code: ${errorCode}`, {
         unprocessed: errorCode === ErrorCode.refusedStream,
@@ -258,7 +258,7 @@ function requestBlock(target: CallTarget, method: string, options: CallOptions):
   const shared = known?.shared ?? encodeHeaders(sharedFields(target, method));
   const own: Field[] = timeout === undefined ? [] : [['grpc-timeout', timeout]];
   own.push(...metadata);
-  const block = Buffer.concat([shared, encodeHeaders(own)]);
+  const block = appendHeaders(shared, own);
   target.heads.set(method, { shared, timeout, metadata, block });
   return block;
 }
@@ -271,7 +271,7 @@ function sharedFields(target: CallTarget, method: string): readonly Field[] {
     [':authority', target.authority],
     ['content-type', 'application/grpc'],
     ['te', 'trailers'],
-    ['user-agent', userAgent],
+    ['user-agent', USER_AGENT],
   ];
 }
 

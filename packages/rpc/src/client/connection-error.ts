@@ -1,4 +1,5 @@
 /** Why a connection could not be made, distinguished as far as a user can act on it. */
+import { brandError } from '@kv/wire';
 
 /** Why there is no connection to any endpoint; nothing was sent. */
 export type ConnectionErrorCode =
@@ -20,6 +21,10 @@ export type ConnectionErrorCode =
 
 /** `code` is undefined where the reason has no name of its own. */
 export class ConnectionError extends Error {
+  static {
+    brandError(this, '@kv/client.ConnectionError');
+  }
+
   override readonly name: string = 'ConnectionError';
   readonly code: ConnectionErrorCode | undefined;
 
@@ -29,7 +34,7 @@ export class ConnectionError extends Error {
   }
 }
 
-const byNodeCode: Readonly<Record<string, ConnectionErrorCode>> = {
+const BY_NODE_CODE: Readonly<Record<string, ConnectionErrorCode>> = {
   ECONNREFUSED: 'connectionRefused',
   ENOENT: 'connectionRefused',
   ENOTFOUND: 'hostNotFound',
@@ -50,7 +55,7 @@ const byNodeCode: Readonly<Record<string, ConnectionErrorCode>> = {
 };
 
 /** OpenSSL names the alerts with which a server refuses a client; all are about our certificate. */
-const refusedClient =
+const REFUSED_CLIENT =
   /alert (certificate required|bad certificate|unknown ca|certificate unknown|unsupported certificate|certificate expired|access denied|handshake failure)/i;
 
 /** What an error of a socket means. */
@@ -79,14 +84,14 @@ function codeOf(error: Error): ConnectionErrorCode | undefined {
   // With several addresses of a host: the first stands for all.
   if (isAggregate(error) && isError(error.errors[0])) return codeOf(error.errors[0]);
   const { code } = error as NodeJS.ErrnoException;
-  const known = code === undefined ? undefined : byNodeCode[code];
+  const known = code === undefined ? undefined : BY_NODE_CODE[code];
   if (known !== undefined) return known;
   if (/wrong version number|packet length too long/i.test(error.message)) return 'tlsNotSupported';
-  return refusedClient.test(error.message) ? 'clientCertificateRefused' : undefined;
+  return REFUSED_CLIENT.test(error.message) ? 'clientCertificateRefused' : undefined;
 }
 
 /** Waiting does not mend these: a setting or a certificate has to change. */
-const lasting: ReadonlySet<string> = new Set<ConnectionErrorCode>([
+const LASTING: ReadonlySet<string> = new Set<ConnectionErrorCode>([
   'tlsRequired',
   'tlsNotSupported',
   'certificateUntrusted',
@@ -96,5 +101,5 @@ const lasting: ReadonlySet<string> = new Set<ConnectionErrorCode>([
 ]);
 
 export function isLasting(code: string | undefined): boolean {
-  return code !== undefined && lasting.has(code);
+  return code !== undefined && LASTING.has(code);
 }

@@ -7,7 +7,7 @@ import { mutated, randomBytes, randomFrom, type Random } from '@kv/wire/testing'
 import { afterEach, expect, it, vi } from 'vitest';
 import { HpackError } from '../hpack/decoder.js';
 import { encodeHeaders } from '../hpack/encoder.js';
-import { ConnectionError, Flag, FrameType, framePayloadBytesMax } from '../http2/frame.js';
+import { ConnectionError, Flag, FrameType, FRAME_PAYLOAD_BYTES_MAX } from '../http2/frame.js';
 import { Call } from './call.js';
 import { Http2Connection } from './connection.js';
 import { frameMessage } from './message.js';
@@ -93,7 +93,7 @@ function check(
   vi.restoreAllMocks();
   // A header block is copied once for each of at most 32 frames, and room for one frame is made before it has arrived.
   expect(allocated + joined, what).toBeLessThanOrEqual(
-    34 * input.length + 8 * framePayloadBytesMax,
+    34 * input.length + 8 * FRAME_PAYLOAD_BYTES_MAX,
   );
   for (const failure of failures) {
     expect(

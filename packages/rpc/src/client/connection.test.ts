@@ -1,7 +1,7 @@
 /** The HTTP/2 connection without sockets: what a server that misbehaves can do to it. */
 import { describe, expect, test } from 'vitest';
 import { encodeHeaders } from '../hpack/encoder.js';
-import { Flag, FrameType, clientPreface } from '../http2/frame.js';
+import { Flag, FrameType, CLIENT_PREFACE } from '../http2/frame.js';
 import { frame, readFrames, setting, uint32, type Frame } from '../testing/frame-socket.js';
 import { Http2Connection } from './connection.js';
 import type { StreamEvents } from './stream.js';
@@ -43,7 +43,7 @@ function opened(firstId?: number): {
     return frames;
   };
   connection.start();
-  expect(take().subarray(0, clientPreface.length)).toEqual(clientPreface);
+  expect(take().subarray(0, CLIENT_PREFACE.length)).toEqual(CLIENT_PREFACE);
   return { connection, written, log, events };
 }
 

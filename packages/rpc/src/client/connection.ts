@@ -13,11 +13,11 @@ import {
   Flag,
   FrameType,
   SettingId,
-  clientPreface,
-  framePayloadBytesMax,
+  CLIENT_PREFACE,
+  FRAME_PAYLOAD_BYTES_MAX,
   unpaddedEnd,
-  windowBytesDefault,
-  windowBytesMax,
+  WINDOW_BYTES_DEFAULT,
+  WINDOW_BYTES_MAX,
   checkFrame,
   checkOrder,
   readSettings,
@@ -50,14 +50,14 @@ export interface ConnectionEvents {
 }
 
 /** Receive windows: of a stream, what may wait unread; of the connection, enough for many of those. */
-const streamWindowBytes = 1 << 20;
-const connectionWindowBytes = 1 << 26;
-const streamIdMax = 0x7fffffff;
+const STREAM_WINDOW_BYTES = 1 << 20;
+const CONNECTION_WINDOW_BYTES = 1 << 26;
+const STREAM_ID_MAX = 0x7fffffff;
 /** A header block may be spread over CONTINUATION frames; this bounds it (CVE-2024-27316 and its kin). */
-const headerBlockLimits = { headerBlockBytesMax: 64 * 1024, continuationFramesMax: 32 };
+const HEADER_BLOCK_LIMITS = { headerBlockBytesMax: 64 * 1024, continuationFramesMax: 32 };
 /** Bounds of HPACK: the protocol's default table, and more than a block of the size above can say without repeating itself. */
-const headerLimits = { tableBytesMax: 4096, listBytesMax: 256 * 1024 };
-const noBytes = new Uint8Array(0);
+const HEADER_LIMITS = { tableBytesMax: 4096, listBytesMax: 256 * 1024 };
+const NO_BYTES = new Uint8Array(0);
 
 export class Http2Connection {
   /** What is to be written: taken by the socket's owner after {@link ConnectionEvents.output}. */
@@ -71,19 +71,19 @@ export class Http2Connection {
     },
     'server',
   );
-  readonly #headerBlock = new HeaderBlock(headerBlockLimits);
-  readonly #hpack = new HpackDecoder(headerLimits);
+  readonly #headerBlock = new HeaderBlock(HEADER_BLOCK_LIMITS);
+  readonly #hpack = new HpackDecoder(HEADER_LIMITS);
   /** Our header blocks put nothing into the peer's table, but have to say so when it shrinks. */
   readonly #peerTable = new TableSize(0);
   readonly #streams = new Map<number, Stream>();
   readonly #waiting = new WaitingRoom();
   #nextId: number;
-  #sendWindow = windowBytesDefault;
-  #peerInitialWindow = windowBytesDefault;
-  #peerFrameMax = framePayloadBytesMax;
+  #sendWindow = WINDOW_BYTES_DEFAULT;
+  #peerInitialWindow = WINDOW_BYTES_DEFAULT;
+  #peerFrameMax = FRAME_PAYLOAD_BYTES_MAX;
   /** Streams that the peer takes at a time. */
   #peerStreamsMax = Infinity;
-  readonly #receiveWindow = new ReceiveWindow(connectionWindowBytes);
+  readonly #receiveWindow = new ReceiveWindow(CONNECTION_WINDOW_BYTES);
   #isReady = false;
   #isOpen = true;
   #isOver = false;
@@ -107,13 +107,13 @@ export class Http2Connection {
 
   /** Says hello. */
   start(): void {
-    this.output.append(clientPreface, 0, clientPreface.length);
+    this.output.append(CLIENT_PREFACE, 0, CLIENT_PREFACE.length);
     const settings = settingsPayload([
       [SettingId.enablePush, 0],
-      [SettingId.initialWindowSize, streamWindowBytes],
+      [SettingId.initialWindowSize, STREAM_WINDOW_BYTES],
     ]);
     this.#write(FrameType.settings, 0, 0, settings);
-    this.#writeNumber(FrameType.windowUpdate, 0, connectionWindowBytes - windowBytesDefault);
+    this.#writeNumber(FrameType.windowUpdate, 0, CONNECTION_WINDOW_BYTES - WINDOW_BYTES_DEFAULT);
   }
 
   /** A whole frame. */
@@ -139,7 +139,7 @@ export class Http2Connection {
     endStream: boolean,
     events: StreamEvents,
   ): Stream {
-    const windows = { send: this.#peerInitialWindow, receive: streamWindowBytes };
+    const windows = { send: this.#peerInitialWindow, receive: STREAM_WINDOW_BYTES };
     const stream = new Stream(this, windows, events);
     if (body !== undefined) stream.enqueue(body, endStream);
     this.#admit(stream, { block, endStream: endStream && body === undefined, isCall: endStream });
@@ -188,7 +188,7 @@ export class Http2Connection {
     this.#streams.set(stream.id, stream);
     this.#writeHeaders(stream.id, block, endStream);
     this.#writeQueued(stream);
-    if (this.#nextId > streamIdMax) this.#drain(new Error('all stream numbers are used up'));
+    if (this.#nextId > STREAM_ID_MAX) this.#drain(new Error('all stream numbers are used up'));
   }
 
   /** Puts on the wire what waits, as far as the peer has room. */
@@ -336,7 +336,7 @@ export class Http2Connection {
         this.#onGoAway(bytes.subarray(start, end));
         return;
       case FrameType.windowUpdate:
-        this.#onWindowUpdate(id, bytes.readUInt32BE(start) & windowBytesMax);
+        this.#onWindowUpdate(id, bytes.readUInt32BE(start) & WINDOW_BYTES_MAX);
         return;
       default:
         return; // Unknown types are ignored (RFC 9113 §4.1).
@@ -387,7 +387,7 @@ export class Http2Connection {
   #onSettings(bytes: Buffer, start: number, end: number): void {
     const settings = readSettings(bytes, start, end);
     // The acknowledgement goes before what the settings let out (§6.5.3: immediately).
-    this.#write(FrameType.settings, Flag.ack, 0, noBytes);
+    this.#write(FrameType.settings, Flag.ack, 0, NO_BYTES);
     if (settings.headerTableBytes !== undefined) this.#peerTable.limit(settings.headerTableBytes);
     this.#peerStreamsMax = settings.concurrentStreamsMax ?? this.#peerStreamsMax;
     this.#peerFrameMax = settings.framePayloadBytesMax ?? this.#peerFrameMax;
@@ -423,7 +423,7 @@ export class Http2Connection {
     if (payload.length < 8) {
       throw new ConnectionError(ErrorCode.frameSizeError, 'GOAWAY is 8 bytes or more');
     }
-    const lastProcessed = payload.readUInt32BE(0) & streamIdMax;
+    const lastProcessed = payload.readUInt32BE(0) & STREAM_ID_MAX;
     const reason = new GoneAway(payload.readUInt32BE(4), payload.toString('latin1', 8));
     for (const stream of [...this.#streams.values()]) {
       if (stream.id <= lastProcessed) continue;

@@ -2,6 +2,7 @@
 export { RpcCode } from '../errors.js';
 export { ConnectionError, isLasting } from './connection-error.js';
 export type { ConnectionErrorCode } from './connection-error.js';
+export type { LinkSocket } from './link.js';
 export type {
   CallOptions,
   Channel,
@@ -19,4 +20,4 @@ export { PulledStream } from './pulled-stream.js';
 export type { StreamControl } from './pulled-stream.js';
 export { StatusError } from './status-error.js';
 export type { StatusErrorOptions } from './status-error.js';
-export { explainFailure, tlsProblem, wireTransport } from './transport.js';
+export { explainFailure, socketTransport, tlsProblem, wireTransport } from './transport.js';

@@ -1,9 +1,9 @@
 /** Watches over one connection: after a silence with calls open a ping, and without an answer the end. */
 
 /** Largest delay of `setTimeout`; a longer one would fire at once. */
-const delayMsMax = 2 ** 31 - 1;
+const DELAY_MS_MAX = 2 ** 31 - 1;
 /** Longest wait for an answer where a call has just begun on a connection of which nothing was heard for long: there is time for another one. */
-const freshAnswerMsMax = 2_000;
+const FRESH_ANSWER_MS_MAX = 2_000;
 
 export interface KeepAliveOptions {
   /** Silence before a ping, and the wait for its answer; milliseconds, Infinity for never. */
@@ -63,7 +63,7 @@ export class KeepAlive {
   /** A call begins after a silence. */
   began(): void {
     this.isSilent = false;
-    this.ask(Math.min(freshAnswerMsMax, this.#options.keepAliveTimeoutMs));
+    this.ask(Math.min(FRESH_ANSWER_MS_MAX, this.#options.keepAliveTimeoutMs));
   }
 
   /** Asks for a sign of life now, unless that has been done; `onAnswer` hears of one. */
@@ -85,5 +85,5 @@ export class KeepAlive {
 }
 
 function timer(delayMs: number, callback: () => void): NodeJS.Timeout {
-  return setTimeout(callback, Math.min(delayMsMax, delayMs)).unref();
+  return setTimeout(callback, Math.min(DELAY_MS_MAX, delayMs)).unref();
 }

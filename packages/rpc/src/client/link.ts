@@ -1,16 +1,26 @@
 /** One socket with its HTTP/2 connection: what is written, how silence is noticed, and whether it keeps the process alive. */
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { Http2Connection } from './connection.js';
 import { KeepAlive, type KeepAliveOptions } from './keep-alive.js';
 import { Outbox } from './outbox.js';
 
 /** Longest wait for TCP, and for TLS and the server's SETTINGS after it. A lost SYN is sent again after ever longer pauses: a new socket is quicker. */
-const tcpMsMax = 5_000;
-const settingsMsMax = 20_000;
+const TCP_MS_MAX = 5_000;
+const SETTINGS_MS_MAX = 20_000;
 /** Between probes of the system on an idle connection: balancers and NATs forget those that are silent for minutes. */
-const tcpKeepAliveMs = 30_000;
+const TCP_KEEP_ALIVE_MS = 30_000;
 /** How long after its last call a connection still keeps the process alive: letting go for each call would cost more than the call's bookkeeping. */
-const lingerMs = 100;
+const LINGER_MS = 100;
+
+/** The part of `net.Socket` that a connection uses. */
+export interface LinkSocket extends Duplex {
+  ref(): unknown;
+  unref(): unknown;
+  setNoDelay(isOn: boolean): unknown;
+  setKeepAlive(isOn: boolean, delayMs: number): unknown;
+  setTimeout(limitMs: number, onTimeout?: () => void): unknown;
+  destroySoon(): void;
+}
 
 export interface LinkEvents {
   /** The peer speaks HTTP/2: calls may begin. */
@@ -31,7 +41,7 @@ export interface LinkOptions extends KeepAliveOptions {
 
 export class Link {
   readonly connection: Http2Connection;
-  readonly #socket: Socket;
+  readonly #socket: LinkSocket;
   #keepAlive: KeepAlive | undefined;
   #isHeld: boolean;
   #lingering: NodeJS.Timeout | undefined;
@@ -40,16 +50,16 @@ export class Link {
   isDoubtful = false;
 
   /** `socket` may still be connecting. */
-  constructor(socket: Socket, options: LinkOptions, events: LinkEvents) {
+  constructor(socket: LinkSocket, options: LinkOptions, events: LinkEvents) {
     this.#socket = socket;
     this.#events = events;
     this.#isHeld = options.holds;
     if (!options.holds) socket.unref();
     socket.setNoDelay(true);
-    socket.setKeepAlive(true, tcpKeepAliveMs);
-    limit(socket, tcpMsMax, 'no connection');
+    socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS);
+    limit(socket, TCP_MS_MAX, 'no connection');
     socket.once('connect', () => {
-      limit(socket, settingsMsMax, 'no HTTP/2 settings');
+      limit(socket, SETTINGS_MS_MAX, 'no HTTP/2 settings');
     });
     const outbox = new Outbox(() => {
       writeAll(socket, this.connection.output.take());
@@ -130,7 +140,7 @@ export class Link {
       this.#isHeld = false;
       this.#socket.unref();
       this.#events.quiet(this);
-    }, lingerMs).unref();
+    }, LINGER_MS).unref();
   }
 
   /** Every call ends with the reason. What was written may still arrive; what the peer does not take would hold the process. */
@@ -142,7 +152,7 @@ export class Link {
   }
 }
 
-function limit(socket: Socket, limitMs: number, what: string): void {
+function limit(socket: LinkSocket, limitMs: number, what: string): void {
   socket.removeAllListeners('timeout');
   socket.setTimeout(limitMs, () => {
     socket.destroy(new Error(`${what} within ${limitMs} ms`));
@@ -150,7 +160,7 @@ function limit(socket: Socket, limitMs: number, what: string): void {
 }
 
 /** One call of the system for all pieces. */
-function writeAll(socket: Socket, pieces: readonly Uint8Array[]): void {
+function writeAll(socket: LinkSocket, pieces: readonly Uint8Array[]): void {
   if (!socket.writable) return;
   if (pieces.length > 1) socket.cork();
   for (const piece of pieces) socket.write(piece);

@@ -2,14 +2,14 @@
 import { RpcCode } from '../errors.js';
 import { StatusError } from './status-error.js';
 
-const prefixBytes = 5;
+const PREFIX_BYTES = 5;
 
 /** The bytes of a message as they go into DATA frames. */
 export function frameMessage(message: Uint8Array): Uint8Array {
-  const out = Buffer.allocUnsafe(prefixBytes + message.length);
+  const out = Buffer.allocUnsafe(PREFIX_BYTES + message.length);
   out[0] = 0;
   out.writeUInt32BE(message.length, 1);
-  out.set(message, prefixBytes);
+  out.set(message, PREFIX_BYTES);
   return out;
 }
 
@@ -35,7 +35,7 @@ export class MessageReader {
 
   /** Gives up the message that has begun, and returns what has arrived of it. Its length must be known. */
   takeBegun(): Uint8Array {
-    const bytes = this.#joined(this.#have).subarray(prefixBytes);
+    const bytes = this.#joined(this.#have).subarray(PREFIX_BYTES);
     this.#parts = [];
     this.#have = 0;
     return bytes;
@@ -49,14 +49,14 @@ export class MessageReader {
     const messages: Uint8Array[] = [];
     for (;;) {
       const length = this.#nextLength();
-      if (length === undefined || this.#have < prefixBytes + length) return messages;
+      if (length === undefined || this.#have < PREFIX_BYTES + length) return messages;
       messages.push(this.#take(length));
     }
   }
 
   #nextLength(): number | undefined {
-    if (this.#have < prefixBytes) return undefined;
-    const first = this.#joined(prefixBytes);
+    if (this.#have < PREFIX_BYTES) return undefined;
+    const first = this.#joined(PREFIX_BYTES);
     if (first[0] !== 0) {
       throw new StatusError(
         RpcCode.internal,
@@ -64,7 +64,7 @@ export class MessageReader {
         { isLocal: true },
       );
     }
-    const length = Buffer.from(first.buffer, first.byteOffset, prefixBytes).readUInt32BE(1);
+    const length = Buffer.from(first.buffer, first.byteOffset, PREFIX_BYTES).readUInt32BE(1);
     if (length > this.#bytesMax) {
       throw new StatusError(
         RpcCode.resourceExhausted,
@@ -86,11 +86,11 @@ export class MessageReader {
   }
 
   #take(length: number): Uint8Array {
-    const bytes = this.#joined(prefixBytes + length);
-    const end = prefixBytes + length;
+    const bytes = this.#joined(PREFIX_BYTES + length);
+    const end = PREFIX_BYTES + length;
     this.#have -= end;
     if (bytes.length === end) this.#parts.shift();
     else this.#parts[0] = bytes.subarray(end);
-    return bytes.subarray(prefixBytes, end);
+    return bytes.subarray(PREFIX_BYTES, end);
   }
 }

@@ -3,16 +3,16 @@
  * reason: grpc-js keeps it, and a server that wants TLS closes plaintext connections without a word.
  */
 import { connect, type Socket } from 'node:net';
-import { FrameType, clientPreface } from '../http2/frame.js';
+import { FrameType, CLIENT_PREFACE } from '../http2/frame.js';
 import { ConnectionError, connectionError } from './connection-error.js';
 import type { Endpoint, TlsOptions } from './port.js';
 import { connectTls } from './tls.js';
 
 /** Longest probe. */
-const probeMsMax = 2_000;
+const PROBE_MS_MAX = 2_000;
 /** HTTP/2 preface and empty SETTINGS (RFC 9113 §3.4): what a server waits for before it speaks. */
 const greeting = Buffer.concat([
-  clientPreface,
+  CLIENT_PREFACE,
   Buffer.from([0, 0, 0, FrameType.settings, 0, 0, 0, 0, 0]),
 ]);
 
@@ -56,7 +56,7 @@ export async function speaksTls(endpoint: Endpoint): Promise<boolean> {
       socket.destroy();
       resolve(answer);
     };
-    socket.setTimeout(probeMsMax, () => {
+    socket.setTimeout(PROBE_MS_MAX, () => {
       finish(false);
     });
     socket.once('secureConnect', () => {
@@ -78,8 +78,8 @@ function firstAnswer(socket: Socket, connected: string): Promise<ConnectionError
       socket.destroy();
       resolve(problem);
     };
-    socket.setTimeout(probeMsMax, () => {
-      finish(new ConnectionError(undefined, `no answer within ${probeMsMax} ms`));
+    socket.setTimeout(PROBE_MS_MAX, () => {
+      finish(new ConnectionError(undefined, `no answer within ${PROBE_MS_MAX} ms`));
     });
     socket.once(connected, () => socket.write(greeting));
     socket.once('data', (bytes: Buffer) => {

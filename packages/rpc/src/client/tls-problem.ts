@@ -1,9 +1,9 @@
 /** Mistakes in certificates and keys that can be told before anybody connects. */
 import { X509Certificate } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
+import { createSecureContext } from 'node:tls'; // In a browser, import '@kv/client/browser'.
 import type { TlsOptions } from './port.js';
 
-const certificate =
+const CERTIFICATE =
   /-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----[^-]*-----END (?:X509 |TRUSTED )?CERTIFICATE-----/g;
 
 /** Of `tls` of a client, with the name of the option; undefined when all is well. */
@@ -26,7 +26,7 @@ export function problemOf({ ca, cert, key }: TlsOptions): string | undefined {
 /** OpenSSL passes over what it cannot read, and the server is not trusted then. */
 function problemOfPem(name: string, pem: Uint8Array | string | undefined): string | undefined {
   if (pem === undefined) return undefined;
-  const blocks = Buffer.from(pem).toString('latin1').match(certificate) ?? [];
+  const blocks = Buffer.from(pem).toString('latin1').match(CERTIFICATE) ?? [];
   if (blocks.length === 0)
     return `\`${name}\` has no certificate in PEM: give the text of the file, not its path`;
   const at = blocks.findIndex((block) => !isCertificate(block));

@@ -1,5 +1,5 @@
 /** TLS sockets for the wire transport; a module of its own so that plaintext programs do not load `node:tls`. */
-import * as tls from 'node:tls';
+import * as tls from 'node:tls'; // In a browser, import '@kv/client/browser'.
 import { systemAuthorities } from '../tls/system-authorities.js';
 import type { Endpoint, TlsOptions } from './port.js';
 

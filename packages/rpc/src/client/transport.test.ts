@@ -2,7 +2,7 @@
 import { constants, createServer } from 'node:http2';
 import type { ServerHttp2Session, ServerHttp2Stream, Settings } from 'node:http2';
 import { createServer as createSocketServer, type AddressInfo, type Socket } from 'node:net';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { RpcCode } from '../errors.js';
 import { FrameType } from '../http2/frame.js';
 import { frame } from '../testing/frame-socket.js';
@@ -174,12 +174,10 @@ test('after a call in vain on a connection that is silent, the next goes by anot
 });
 
 test('a server that was pinged too often is left in peace for twice as long', async () => {
-  const waitedMs: number[] = [];
+  using timers = vi.spyOn(globalThis, 'setTimeout');
   const open: ServerHttp2Stream[] = [];
   const onSession = (session: ServerHttp2Session): void => {
-    const startMs = performance.now();
     session.once('ping', () => {
-      waitedMs.push(performance.now() - startMs);
       const { NGHTTP2_ENHANCE_YOUR_CALM: code } = constants;
       session.goaway(code, 0, Buffer.from('too_many_pings'));
       open.at(-1)?.close(constants.NGHTTP2_REFUSED_STREAM);
@@ -192,7 +190,8 @@ test('a server that was pinged too often is left in peace for twice as long', as
     await channel.whenReady(signal);
     await expect(call(channel)).rejects.toMatchObject({ grpcCode: RpcCode.unavailable });
   }
-  expect(waitedMs[2]).toBeGreaterThan(390);
+  const delaysMs = timers.mock.calls.map(([, ms]) => ms);
+  expect(delaysMs).toEqual(expect.arrayContaining([100, 200, 400]));
 });
 
 test('a reason that was found stands through later attempts, until it no longer holds', async () => {
@@ -214,7 +213,9 @@ test('a reason that was found stands through later attempts, until it no longer 
     const channel = wireTransport.channel(
       { text, secure: true, address: { kind: 'tcp', host: '127.0.0.1', port }, authority: text },
       {
-        ...{ keepAliveMs: 60_000, keepAliveTimeoutMs: 60_000, receiveBytesMax: 1 << 20 },
+        keepAliveMs: 60_000,
+        keepAliveTimeoutMs: 60_000,
+        receiveBytesMax: 1 << 20,
         tls: { insecureSkipVerify: true },
         onState: (state) => {
           const { code } = (state.kind === 'failed' ? state.error : {}) as { code?: string };

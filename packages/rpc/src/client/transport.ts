@@ -20,18 +20,23 @@ import { RpcCode } from '../errors.js';
 import { StatusError } from './status-error.js';
 import { Call, type RequestHead } from './call.js';
 import { GoneAway } from './gone-away.js';
-import { Link } from './link.js';
+import { Link, type LinkSocket } from './link.js';
 import { PulledStream } from './pulled-stream.js';
 
 /** Pause before connecting again: doubles from the first to the last, give or take a fifth (gRPC's connection-backoff has 1 s to 120 s; a command has 5 s). */
-const backoffFirstMs = 100;
-const backoffLastMs = 5_000;
+const BACKOFF_FIRST_MS = 100;
+const BACKOFF_LAST_MS = 5_000;
 /** Connections to one endpoint at a time: each is opened because the peer takes no more calls on the others. */
-const linksMax = 256;
+const LINKS_MAX = 256;
 
 export const wireTransport: Transport = {
   channel: (endpoint, options) => new WireChannel(endpoint, options),
 };
+
+/** The same transport over sockets that the caller makes, such as a pipe to another thread. The endpoint only names the connection. */
+export function socketTransport(open: () => LinkSocket): Transport {
+  return { channel: (endpoint, options) => new WireChannel(endpoint, options, open) };
+}
 
 interface Waiter {
   resolve(): void;
@@ -45,6 +50,8 @@ interface Waiter {
 class WireChannel implements Channel {
   readonly endpoint: Endpoint;
   readonly #options: ChannelOptions;
+  /** Undefined if the channel connects to the endpoint's address. */
+  readonly #openOwn: (() => LinkSocket) | undefined;
   readonly #waiters = new Set<Waiter>();
   /** All that have a socket. */
   readonly #links = new Set<Link>();
@@ -60,8 +67,9 @@ class WireChannel implements Channel {
   /** Grows when a server complains. */
   #keepAliveMs: number;
 
-  constructor(endpoint: Endpoint, options: ChannelOptions) {
+  constructor(endpoint: Endpoint, options: ChannelOptions, open?: () => LinkSocket) {
     this.endpoint = endpoint;
+    this.#openOwn = open;
     this.#options = options;
     this.#keepAliveMs = options.keepAliveMs;
   }
@@ -129,7 +137,11 @@ class WireChannel implements Channel {
   #connect(): void {
     if (this.#isClosed || this.#isConnecting || this.#retry !== undefined) return;
     this.#isConnecting = true;
-    openSocket(this.endpoint, this.#options).then(
+    const opening: Promise<LinkSocket> =
+      this.#openOwn === undefined
+        ? openSocket(this.endpoint, this.#options)
+        : Promise.resolve().then(this.#openOwn);
+    opening.then(
       (socket) => {
         if (this.#isClosed) socket.destroy();
         else this.#attach(socket);
@@ -140,7 +152,7 @@ class WireChannel implements Channel {
     );
   }
 
-  #attach(socket: Socket): void {
+  #attach(socket: LinkSocket): void {
     const { keepAliveTimeoutMs, isBackground } = this.#options;
     const options = {
       keepAliveMs: this.#keepAliveMs,
@@ -154,7 +166,7 @@ class WireChannel implements Channel {
         this.#ready(link);
       },
       full: () => {
-        if (this.#links.size < linksMax) this.#connect();
+        if (this.#links.size < LINKS_MAX) this.#connect();
       },
       quiet: () => {
         if (link !== this.#current) link.connection.retire();
@@ -186,7 +198,7 @@ class WireChannel implements Channel {
       link.connection.relieve(other.connection);
       if (other.connection.isOpen && other.connection.streamCount === 0) other.connection.retire();
     }
-    if (this.#isWanted && this.#links.size < linksMax) this.#connect();
+    if (this.#isWanted && this.#links.size < LINKS_MAX) this.#connect();
   }
 
   /** New calls go here from now on. */
@@ -233,14 +245,14 @@ class WireChannel implements Channel {
     const reason = connectionError(error);
     if (!this.isReady) {
       // The server accepts and hangs up before HTTP/2 begins: it wants TLS, or does not know it.
-      const isVague = reason.code === undefined;
+      const isVague = reason.code === undefined && this.#openOwn === undefined;
       const explained = this.#lastError === this.#explained ? this.#explained : undefined;
       this.#showFailure(isVague ? (explained ?? reason) : reason);
       if (isVague) this.#explain(reason);
     }
     if (!this.#isWanted) return;
     const { random = Math.random, isBackground } = this.#options;
-    const pauseMs = Math.min(backoffLastMs, backoffFirstMs * 2 ** this.#failures);
+    const pauseMs = Math.min(BACKOFF_LAST_MS, BACKOFF_FIRST_MS * 2 ** this.#failures);
     this.#failures += 1;
     this.#retry = setTimeout(
       () => {

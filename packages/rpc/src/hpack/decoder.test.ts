@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HpackDecoder, HpackError } from './decoder.js';
+import { appendHeaders, encodeHeaders } from './encoder.js';
 
 const open = (listBytesMax = 65_536): HpackDecoder =>
   new HpackDecoder({ tableBytesMax: 4096, listBytesMax });
@@ -63,6 +64,38 @@ describe('the cache of blocks', () => {
     expect(decoder.decode(block, 0, block.length)).toBe(fields);
     decode(decoder, '400a637573746f6d2d6b65790c637573746f6d2d76616c7565');
     expect(decode(decoder, '828684be')?.at(-1)).toBe('custom-key: custom-value');
+  });
+});
+
+describe('fields that a client spells out in every request', () => {
+  it('are decoded as they were sent, whatever came before', () => {
+    const name = fc.constantFrom(
+      'te',
+      'tf',
+      'via',
+      'idempotency-key',
+      'Idempotency-key',
+      'grpc-timeout',
+    );
+    const value = fc.constantFrom('', 'a1', 'a2', 'b1', 'a', 'x'.repeat(40), 'x'.repeat(127));
+    fc.assert(
+      fc.property(fc.array(fc.array(fc.tuple(name, value))), (blocks) => {
+        const decoder = open();
+        for (const fields of blocks) {
+          const hex = Buffer.from(appendHeaders(new Uint8Array(0), fields)).toString('hex');
+          expect(decode(decoder, hex)).toEqual(fields.map((field) => field.join(': ')));
+        }
+      }),
+    );
+  });
+
+  it('are refused when the block ends inside them', () => {
+    const decoder = open();
+    const block = Buffer.from(encodeHeaders([['te', 'trailers']]));
+    decoder.decode(block, 0, block.length);
+    for (let end = 1; end < block.length; end++) {
+      expect(() => decoder.decode(block, 0, end)).toThrow(HpackError);
+    }
   });
 });
 

@@ -2,7 +2,7 @@
  * Decoding of header blocks (RFC 7541 §3 and §6), with a cache of whole blocks: a client that repeats itself sends the same few
  * bytes for every call, all of them references, and gets the same decoded value back without any of them being looked at.
  */
-import { DynamicTable, fieldBytes, staticTable, staticTableLength } from './tables.js';
+import { DynamicTable, fieldBytes, staticTable, STATIC_TABLE_LENGTH } from './tables.js';
 import { huffmanDecode } from './huffman.js';
 import type { HeaderField } from './tables.js';
 
@@ -22,12 +22,24 @@ export interface HpackDecoderOptions {
 }
 
 /** Blocks longer than this are not worth remembering. */
-const cachedBlockBytesMax = 128;
+const CACHED_BLOCK_BYTES_MAX = 128;
 /** Different blocks remembered for one state of the dynamic table. */
-const cachedBlocksMax = 32;
+const CACHED_BLOCKS_MAX = 32;
 /** Continuation octets of an integer: five times seven bits hold every length that we take. */
-const integerOctetsMax = 5;
+const INTEGER_OCTETS_MAX = 5;
 const noBytes = Buffer.alloc(0);
+
+/**
+ * Fields that the static table lacks and that a client may spell out in every request. Recognising a name, or the value that it had last
+ * time, is cheaper than creating a string, and makes later comparisons with it cheaper too. No value here is a secret.
+ */
+const COMMON_NAMES = ['te', 'grpc-timeout', 'idempotency-key', 'idempotency-since'];
+/** The position in `COMMON_NAMES`, or -1, by the first octet of the string. Without Huffman coding that octet is the length. */
+const COMMON_BY_OCTET = Int8Array.from({ length: 256 }, (_, octet) =>
+  COMMON_NAMES.findIndex((name) => name.length === octet),
+);
+/** Longer values are not remembered. It is below 127, so that the length of a value fits into its first octet. */
+const COMMON_VALUE_BYTES_MAX = 40;
 
 interface KnownBlock {
   readonly bytes: Uint8Array;
@@ -40,6 +52,8 @@ export class HpackDecoder {
   #tableBytesMax: number;
   /** Valid while the dynamic table does not change. */
   readonly #cache: KnownBlock[] = [];
+  /** The last field with each of `COMMON_NAMES`. */
+  readonly #common: HeaderField[] = COMMON_NAMES.map((name) => ({ name, value: '' }));
   #bytes: Buffer = noBytes;
   #at = 0;
   #end = 0;
@@ -55,12 +69,12 @@ export class HpackDecoder {
    * key what it derives from the fields by the array itself. Throws {@link HpackError}.
    */
   decode(block: Buffer, start: number, end: number): DecodedBlock {
-    if (end - start > cachedBlockBytesMax) return this.#decode(block, start, end);
+    if (end - start > CACHED_BLOCK_BYTES_MAX) return this.#decode(block, start, end);
     const known = this.#find(block, start, end);
     if (known !== undefined) return known.fields;
     const changesBefore = this.#changes;
     const fields = this.#decode(block, start, end);
-    if (this.#changes === changesBefore && this.#cache.length < cachedBlocksMax) {
+    if (this.#changes === changesBefore && this.#cache.length < CACHED_BLOCKS_MAX) {
       // Not a `Buffer`: that would keep the pool which its bytes are from.
       this.#cache.push({ bytes: new Uint8Array(block.subarray(start, end)), fields });
     }
@@ -115,8 +129,10 @@ export class HpackDecoder {
     if ((first & 0x80) !== 0) return this.#lookUp(this.#integer(7));
     const incremental = (first & 0x40) !== 0;
     const nameIndex = this.#integer(incremental ? 6 : 4);
-    const name = nameIndex === 0 ? this.#string() : this.#lookUp(nameIndex).name;
-    const field: HeaderField = { name, value: this.#string() };
+    const field: HeaderField =
+      nameIndex === 0
+        ? this.#literalField()
+        : { name: this.#lookUp(nameIndex).name, value: this.#string() };
     if (incremental) {
       this.#table.add(field);
       this.#changed();
@@ -126,9 +142,9 @@ export class HpackDecoder {
 
   #lookUp(index: number): HeaderField {
     const field =
-      index <= staticTableLength
+      index <= STATIC_TABLE_LENGTH
         ? staticTable[index]
-        : this.#table.get(index - staticTableLength - 1);
+        : this.#table.get(index - STATIC_TABLE_LENGTH - 1);
     if (field === undefined || index === 0) {
       throw new HpackError(`no field has index ${String(index)}`);
     }
@@ -151,13 +167,38 @@ export class HpackDecoder {
     let value = this.#octet() & mask;
     if (value < mask) return value;
     let scale = 1;
-    for (let count = 0; count < integerOctetsMax; count += 1) {
+    for (let count = 0; count < INTEGER_OCTETS_MAX; count += 1) {
       const octet = this.#octet();
       value += (octet & 0x7f) * scale;
       if ((octet & 0x80) === 0) return value;
       scale *= 128;
     }
     throw new HpackError('an integer has too many octets');
+  }
+
+  /** Reads a field whose name is spelled out. */
+  #literalField(): HeaderField {
+    const position = COMMON_BY_OCTET[this.#bytes[this.#at] ?? 0] ?? -1;
+    const last = position < 0 ? undefined : this.#common[position];
+    if (last === undefined || !this.#skip(last.name))
+      return { name: this.#string(), value: this.#string() };
+    if (this.#skip(last.value)) return last;
+    const field = { name: last.name, value: this.#string() };
+    if (field.value.length <= COMMON_VALUE_BYTES_MAX) this.#common[position] = field;
+    return field;
+  }
+
+  /** Moves past the next string if it is `text` without Huffman coding. It compares from the end, where counters differ. */
+  #skip(text: string): boolean {
+    const bytes = this.#bytes;
+    const { length } = text;
+    const start = this.#at + 1;
+    if (start + length > this.#end || bytes[this.#at] !== length) return false;
+    for (let i = length - 1; i >= 0; i -= 1) {
+      if (bytes[start + i] !== text.charCodeAt(i)) return false;
+    }
+    this.#at = start + length;
+    return true;
   }
 
   #string(): string {

@@ -2,7 +2,12 @@
 import { staticTable } from './tables.js';
 
 /** Size of a dynamic table until its owner says otherwise (RFC 9113 §6.5.2). */
-const tableBytesDefault = 4096;
+const TABLE_BYTES_DEFAULT = 4096;
+
+/** The length of a string up to this fits into one octet. */
+const SHORT_STRING_MAX = 126;
+
+type Fields = readonly (readonly [name: string, value: string])[];
 
 /** An integer behind the bits of `pattern` that its first octet has left (§5.1). */
 export function pushInteger(
@@ -40,9 +45,40 @@ for (const [index, { name, value }] of staticTable.entries()) {
 /**
  * A header block without indexing of its own: whole static entries by number, all else as literals. Such blocks may be joined, and kept.
  */
-export function encodeHeaders(
-  fields: readonly (readonly [name: string, value: string])[],
-): Uint8Array {
+export function encodeHeaders(fields: Fields): Uint8Array {
+  return Uint8Array.from(octetsOf(fields));
+}
+
+/** Returns `block` followed by the encoded fields. The result comes from Node's pool, which makes it cheap enough for every request. */
+export function appendHeaders(block: Uint8Array, fields: Fields): Uint8Array {
+  let size = block.length;
+  for (const [name, value] of fields) {
+    if (
+      name.length > SHORT_STRING_MAX ||
+      value.length > SHORT_STRING_MAX ||
+      indexOfName.has(name)
+    ) {
+      return Buffer.concat([block, Buffer.from(octetsOf(fields))]);
+    }
+    size += 3 + name.length + value.length;
+  }
+  const out = Buffer.allocUnsafe(size);
+  out.set(block);
+  let at = block.length;
+  for (const [name, value] of fields) {
+    out[at] = 0x10;
+    at = writeShortString(out, writeShortString(out, at + 1, name), value);
+  }
+  return out;
+}
+
+function writeShortString(out: Uint8Array, at: number, text: string): number {
+  out[at] = text.length;
+  for (let i = 0; i < text.length; i += 1) out[at + 1 + i] = text.charCodeAt(i);
+  return at + 1 + text.length;
+}
+
+function octetsOf(fields: Fields): number[] {
   const out: number[] = [];
   for (const [name, value] of fields) {
     const known = indexOfName.get(name);
@@ -56,7 +92,7 @@ export function encodeHeaders(
     if (known === undefined) pushString(out, name);
     pushString(out, value);
   }
-  return Uint8Array.from(out);
+  return out;
 }
 
 /**
@@ -65,7 +101,7 @@ export function encodeHeaders(
  */
 export class TableSize {
   readonly #neededBytes: number;
-  #bytes = tableBytesDefault;
+  #bytes = TABLE_BYTES_DEFAULT;
   /** What the encoder needs has room. */
   suffices = true;
   /** The next block has to begin with what {@link announce} puts there. */

@@ -7,7 +7,7 @@
  * Lengths in bits of the codes of bytes 0 to 255, then of the end of string. The code is canonical (shorter codes first, then
  * by symbol), so the lengths say it all.
  */
-const codeLengths: readonly number[] = [
+const CODE_LENGTHS: readonly number[] = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28,
   28, 28, 28, 28, 28, 28, 28, 28, 6, 10, 10, 12, 13, 6, 8, 11, 10, 10, 8, 11, 8, 6, 6, 6, 5, 5, 5,
   6, 6, 6, 6, 6, 6, 6, 7, 8, 15, 6, 12, 10, 13, 6, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7,
@@ -19,8 +19,8 @@ const codeLengths: readonly number[] = [
   27, 26, 27, 24, 21, 21, 26, 26, 28, 27, 27, 27, 20, 24, 20, 21, 22, 21, 21, 23, 22, 22, 25, 25,
   24, 24, 26, 23, 26, 27, 26, 26, 27, 27, 27, 27, 27, 28, 27, 27, 27, 27, 27, 26, 30,
 ];
-const endOfString = 256;
-const lengthMax = 30;
+const END_OF_STRING = 256;
+const LENGTH_MAX = 30;
 
 /** A node of the code tree; leaves carry a symbol. */
 interface TreeNode {
@@ -46,10 +46,10 @@ function buildTree(): { readonly root: TreeNode; readonly inner: readonly TreeNo
   };
   const root = makeInner(true);
   let code = 0;
-  for (let length = 1; length <= lengthMax; length += 1) {
+  for (let length = 1; length <= LENGTH_MAX; length += 1) {
     code *= 2;
-    for (let symbol = 0; symbol <= endOfString; symbol += 1) {
-      if (codeLengths[symbol] !== length) continue;
+    for (let symbol = 0; symbol <= END_OF_STRING; symbol += 1) {
+      if (CODE_LENGTHS[symbol] !== length) continue;
       let node = root;
       for (let bit = length - 1; bit > 0; bit -= 1) {
         const side = (code >>> bit) & 1;
@@ -94,7 +94,7 @@ function buildMachine(): Machine {
       for (let bit = 3; bit >= 0 && node !== undefined; bit -= 1) {
         node = node.children[(nibble >>> bit) & 1];
         if (node === undefined || node.state >= 0) continue;
-        if (node.symbol === endOfString) {
+        if (node.symbol === END_OF_STRING) {
           node = undefined;
         } else {
           machine.symbol[start.state * 16 + nibble] = node.symbol;

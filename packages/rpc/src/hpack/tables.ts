@@ -77,14 +77,14 @@ export const staticTable: readonly HeaderField[] = ['', ...fields].map((line) =>
     : { name: line.slice(0, space), value: line.slice(space + 1) };
 });
 
-export const staticTableLength: number = staticTable.length - 1;
+export const STATIC_TABLE_LENGTH: number = staticTable.length - 1;
 
 /** What an entry costs beyond its octets (RFC 7541 §4.1). */
-const entryOverheadBytes = 32;
+const ENTRY_OVERHEAD_BYTES = 32;
 
 /** Size of a field as the table and SETTINGS_MAX_HEADER_LIST_SIZE count it. */
 export function fieldBytes(name: string, value: string): number {
-  return name.length + value.length + entryOverheadBytes;
+  return name.length + value.length + ENTRY_OVERHEAD_BYTES;
 }
 
 /** RFC 7541 §2.3.2 and §4: the newest fields first, bounded in octets, oldest evicted. */

@@ -1,7 +1,7 @@
 /** Goal: frames come out the same whatever pieces the bytes come in. Method: random frames cut at random places against the frames themselves. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { ConnectionError, ErrorCode, clientPreface, framePayloadBytesMax } from './frame.js';
+import { ConnectionError, ErrorCode, CLIENT_PREFACE, FRAME_PAYLOAD_BYTES_MAX } from './frame.js';
 import { FrameReader } from './frame-reader.js';
 
 interface Seen {
@@ -36,7 +36,7 @@ const frames = fc.array(
     streamId: fc.nat(0x7fff_ffff),
     payload: fc.oneof(
       fc.uint8Array({ maxLength: 30 }).map((bytes) => Buffer.from(bytes).toString('latin1')),
-      fc.nat(framePayloadBytesMax).map((length) => 'x'.repeat(length)),
+      fc.nat(FRAME_PAYLOAD_BYTES_MAX).map((length) => 'x'.repeat(length)),
     ),
   }),
   { maxLength: 6 },
@@ -45,7 +45,7 @@ const frames = fc.array(
 it('hands on the same frames for every way to cut their bytes', () => {
   fc.assert(
     fc.property(frames, fc.array(fc.integer({ min: 1, max: 40_000 })), (sent, cuts) => {
-      const bytes = Buffer.concat([clientPreface, ...sent.map(encode)]);
+      const bytes = Buffer.concat([CLIENT_PREFACE, ...sent.map(encode)]);
       const seen: Seen[] = [];
       const reader = readerInto(seen);
       let at = 0;
@@ -68,7 +68,7 @@ it('frames that come byte by byte are the same frames', () => {
   }));
   const seen: Seen[] = [];
   const reader = readerInto(seen);
-  for (const byte of Buffer.concat([clientPreface, ...sent.map(encode)])) {
+  for (const byte of Buffer.concat([CLIENT_PREFACE, ...sent.map(encode)])) {
     reader.read(Buffer.from([byte]));
   }
   expect(seen).toEqual(sent);
@@ -76,9 +76,9 @@ it('frames that come byte by byte are the same frames', () => {
 
 it('refuses a frame over the limit by its header, before any of its payload', () => {
   const reader = readerInto([]);
-  reader.read(clientPreface);
+  reader.read(CLIENT_PREFACE);
   const header = Buffer.alloc(9);
-  header.writeUIntBE(framePayloadBytesMax + 1, 0, 3);
+  header.writeUIntBE(FRAME_PAYLOAD_BYTES_MAX + 1, 0, 3);
   expect(() => {
     reader.read(header);
   }).toThrow(expect.objectContaining({ code: ErrorCode.frameSizeError }));

@@ -5,9 +5,9 @@
 import {
   ConnectionError,
   ErrorCode,
-  clientPreface,
-  frameHeaderBytes,
-  framePayloadBytesMax,
+  CLIENT_PREFACE,
+  FRAME_HEADER_BYTES,
+  FRAME_PAYLOAD_BYTES_MAX,
 } from './frame.js';
 
 /** Takes frames: `payload` is `bytes[start, end)`, borrowed until the function returns. */
@@ -32,12 +32,12 @@ export class FrameReader {
   /** `from`: the end that sends the bytes. A client begins with its preface, a server with a frame. */
   constructor(sink: FrameSink, from: 'client' | 'server' = 'client') {
     this.#sink = sink;
-    this.#prefaceAt = from === 'client' ? 0 : clientPreface.length;
+    this.#prefaceAt = from === 'client' ? 0 : CLIENT_PREFACE.length;
   }
 
   /** Whether the client's preface has arrived whole. */
   get greeted(): boolean {
-    return this.#prefaceAt === clientPreface.length;
+    return this.#prefaceAt === CLIENT_PREFACE.length;
   }
 
   /** Memory of the frame that has begun and not ended. */
@@ -49,8 +49,8 @@ export class FrameReader {
   read(chunk: Buffer): void {
     let at = this.greeted ? 0 : this.#readPreface(chunk);
     if (this.#partial !== undefined) at = this.#complete(this.#partial, chunk, at);
-    while (chunk.length - at >= frameHeaderBytes) {
-      const end = at + frameHeaderBytes + payloadBytes(chunk, at);
+    while (chunk.length - at >= FRAME_HEADER_BYTES) {
+      const end = at + FRAME_HEADER_BYTES + payloadBytes(chunk, at);
       if (end > chunk.length) break;
       this.#emit(chunk, at, end);
       at = end;
@@ -59,8 +59,8 @@ export class FrameReader {
   }
 
   #readPreface(chunk: Buffer): number {
-    const length = Math.min(chunk.length, clientPreface.length - this.#prefaceAt);
-    if (chunk.compare(clientPreface, this.#prefaceAt, this.#prefaceAt + length, 0, length) !== 0) {
+    const length = Math.min(chunk.length, CLIENT_PREFACE.length - this.#prefaceAt);
+    if (chunk.compare(CLIENT_PREFACE, this.#prefaceAt, this.#prefaceAt + length, 0, length) !== 0) {
       throw new ConnectionError(ErrorCode.protocolError, 'the peer does not speak HTTP/2');
     }
     this.#prefaceAt += length;
@@ -68,8 +68,8 @@ export class FrameReader {
   }
 
   #begin(chunk: Buffer, at: number): void {
-    const known = chunk.length - at >= frameHeaderBytes;
-    this.#partial = Buffer.allocUnsafe(frameHeaderBytes + (known ? payloadBytes(chunk, at) : 0));
+    const known = chunk.length - at >= FRAME_HEADER_BYTES;
+    this.#partial = Buffer.allocUnsafe(FRAME_HEADER_BYTES + (known ? payloadBytes(chunk, at) : 0));
     this.#partialBytes = chunk.copy(this.#partial, 0, at);
   }
 
@@ -77,7 +77,7 @@ export class FrameReader {
   #complete(partial: Buffer, chunk: Buffer, start: number): number {
     const at = start + this.#fill(partial, chunk, start);
     if (this.#partialBytes < partial.length) return at;
-    const length = frameHeaderBytes + payloadBytes(partial, 0);
+    const length = FRAME_HEADER_BYTES + payloadBytes(partial, 0);
     if (partial.length < length) {
       // Only now the length is known.
       const whole = Buffer.allocUnsafe(length);
@@ -100,16 +100,16 @@ export class FrameReader {
     const type = bytes[start + 3] ?? 0;
     const flags = bytes[start + 4] ?? 0;
     const streamId = bytes.readUInt32BE(start + 5) & 0x7fff_ffff;
-    this.#sink.onFrame(type, flags, streamId, bytes, start + frameHeaderBytes, end);
+    this.#sink.onFrame(type, flags, streamId, bytes, start + FRAME_HEADER_BYTES, end);
   }
 }
 
 function payloadBytes(bytes: Buffer, at: number): number {
   const length = bytes.readUIntBE(at, 3);
-  if (length > framePayloadBytesMax) {
+  if (length > FRAME_PAYLOAD_BYTES_MAX) {
     throw new ConnectionError(
       ErrorCode.frameSizeError,
-      `a frame of ${String(length)} bytes exceeds ${String(framePayloadBytesMax)}`,
+      `a frame of ${String(length)} bytes exceeds ${String(FRAME_PAYLOAD_BYTES_MAX)}`,
     );
   }
   return length;

@@ -1,12 +1,12 @@
 /** The vocabulary of HTTP/2 frames (RFC 9113 §4, §6, §7, §11): numbers, what each type may be, SETTINGS; and nothing that holds state. */
 
 /** What a client sends first (RFC 9113 §3.4). */
-export const clientPreface: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
+export const CLIENT_PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 
-export const frameHeaderBytes = 9;
+export const FRAME_HEADER_BYTES = 9;
 
 /** The largest payload that we take; the smallest that may be announced (RFC 9113 §4.2). */
-export const framePayloadBytesMax = 16_384;
+export const FRAME_PAYLOAD_BYTES_MAX = 16_384;
 
 export const FrameType = {
   data: 0,
@@ -56,8 +56,8 @@ export const SettingId = {
   maxHeaderListSize: 6,
 } as const;
 
-export const windowBytesDefault = 65_535;
-export const windowBytesMax = 0x7fff_ffff;
+export const WINDOW_BYTES_DEFAULT = 65_535;
+export const WINDOW_BYTES_MAX = 0x7fff_ffff;
 
 /** The peer broke the protocol: the connection ends with GOAWAY of this code. */
 export class ConnectionError extends Error {
@@ -141,7 +141,7 @@ export function checkFrame(type: number, flags: number, id: number, length: numb
 }
 
 /** Of one setting (§6.5.1). */
-const settingBytes = 6;
+const SETTING_BYTES = 6;
 
 /** What of the peer's settings concerns its other end. */
 export interface PeerSettings {
@@ -156,20 +156,20 @@ export interface PeerSettings {
 export function settingsPayload(
   settings: readonly (readonly [id: number, value: number])[],
 ): Buffer {
-  const payload = Buffer.alloc(settings.length * settingBytes);
+  const payload = Buffer.alloc(settings.length * SETTING_BYTES);
   settings.forEach(([id, value], index) => {
-    payload.writeUInt16BE(id, index * settingBytes);
-    payload.writeUInt32BE(value, index * settingBytes + 2);
+    payload.writeUInt16BE(id, index * SETTING_BYTES);
+    payload.writeUInt32BE(value, index * SETTING_BYTES + 2);
   });
   return payload;
 }
 
 export function readSettings(bytes: Buffer, start: number, end: number): PeerSettings {
-  if ((end - start) % settingBytes !== 0) {
+  if ((end - start) % SETTING_BYTES !== 0) {
     throw new ConnectionError(ErrorCode.frameSizeError, 'SETTINGS are six bytes each');
   }
   const settings: PeerSettings = {};
-  for (let at = start; at < end; at += settingBytes) {
+  for (let at = start; at < end; at += SETTING_BYTES) {
     const value = bytes.readUInt32BE(at + 2);
     switch (bytes.readUInt16BE(at)) {
       case SettingId.headerTableSize:
@@ -179,13 +179,13 @@ export function readSettings(bytes: Buffer, start: number, end: number): PeerSet
         if (value > 1) throw new ConnectionError(ErrorCode.protocolError, 'ENABLE_PUSH is 0 or 1');
         break;
       case SettingId.initialWindowSize:
-        if (value > windowBytesMax) {
+        if (value > WINDOW_BYTES_MAX) {
           throw new ConnectionError(ErrorCode.flowControlError, 'INITIAL_WINDOW_SIZE over 2^31-1');
         }
         settings.initialWindowBytes = value;
         break;
       case SettingId.maxFrameSize:
-        if (value < framePayloadBytesMax || value > 0xff_ffff) {
+        if (value < FRAME_PAYLOAD_BYTES_MAX || value > 0xff_ffff) {
           throw new ConnectionError(ErrorCode.protocolError, 'MAX_FRAME_SIZE out of range');
         }
         settings.framePayloadBytesMax = value;

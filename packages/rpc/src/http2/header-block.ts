@@ -1,7 +1,7 @@
 /** Puts a header block together from a HEADERS frame and its CONTINUATION frames (RFC 9113 §4.3, §6.2, §6.10). */
 import { ConnectionError, ErrorCode, Flag, unpaddedEnd } from './frame.js';
 
-const priorityBytes = 5;
+const PRIORITY_BYTES = 5;
 const noBytes = Buffer.alloc(0);
 
 export interface HeaderBlockLimits {
@@ -45,7 +45,7 @@ export class HeaderBlock {
     if ((flags & Flag.priority) !== 0) {
       this.selfDependent =
         first + 4 <= end && (bytes.readUInt32BE(first) & 0x7fff_ffff) === streamId;
-      first += priorityBytes;
+      first += PRIORITY_BYTES;
     }
     if (last < first) {
       throw new ConnectionError(ErrorCode.protocolError, 'HEADERS shorter than its priority');

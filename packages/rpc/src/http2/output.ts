@@ -2,15 +2,15 @@
  * What a connection will write next: frames packed into chunks, so that all answers of one turn leave in one write. Small payloads
  * are copied next to each other; large ones are passed on as they are.
  */
-import { FrameType, frameHeaderBytes } from './frame.js';
-import { isSingleUse, singleUseBytesMin } from './single-use.js';
+import { FrameType, FRAME_HEADER_BYTES } from './frame.js';
+import { isSingleUse, SINGLE_USE_BYTES_MIN } from './single-use.js';
 
-const chunkBytesMin = 512;
-const chunkBytesMax = 64 * 1024;
+const CHUNK_BYTES_MIN = 512;
+const CHUNK_BYTES_MAX = 64 * 1024;
 /** A payload from this size on is not copied. */
-const passedBytesMin = 4096;
+const PASSED_BYTES_MIN = 4096;
 /** So few are copied sooner by a loop than by a call: the header blocks of most answers. */
-const loopedBytesMax = 8;
+const LOOPED_BYTES_MAX = 8;
 const noChunk = Buffer.alloc(0);
 
 /** A connection at rest holds no chunk: thousands of them would hold more than all work that is under way. */
@@ -32,7 +32,7 @@ export class Output {
   /** All of the output up to here can wait for more. */
   #calmBytes = 0;
   /** Size of the next chunk: what the last two turns would have needed, so that one is enough also where short and long ones alternate. */
-  #chunkBytes = chunkBytesMin;
+  #chunkBytes = CHUNK_BYTES_MIN;
   /** What was taken the last time. */
   #takenBytes = 0;
 
@@ -53,15 +53,15 @@ export class Output {
 
   /** Begins a frame; exactly `length` bytes of payload are appended next. */
   header(length: number, type: number, flags: number, streamId: number): void {
-    this.#reserve(frameHeaderBytes);
+    this.#reserve(FRAME_HEADER_BYTES);
     const chunk = this.#chunk;
     const at = this.#at;
     writeLength(chunk, at, length);
     chunk[at + 3] = type;
     chunk[at + 4] = flags;
     writeUint32(chunk, at + 5, streamId);
-    this.#at = at + frameHeaderBytes;
-    this.#bytes += frameHeaderBytes;
+    this.#at = at + FRAME_HEADER_BYTES;
+    this.#bytes += FRAME_HEADER_BYTES;
     this.#dataStreamId = 0;
   }
 
@@ -79,7 +79,7 @@ export class Output {
     this.#dataStreamId = streamId;
     this.#dataBytes = length;
     this.#dataChunk = this.#chunk;
-    this.#dataAt = this.#at - frameHeaderBytes;
+    this.#dataAt = this.#at - FRAME_HEADER_BYTES;
   }
 
   /** Appends a number of 32 bits to the frame begun. */
@@ -99,13 +99,13 @@ export class Output {
 
   /** Appends `payload[start, end)`, which the caller does not change any more. */
   append(payload: Uint8Array, start: number, end: number): void {
-    if (end - start <= loopedBytesMax) {
+    if (end - start <= LOOPED_BYTES_MAX) {
       this.#appendFew(payload, start, end);
       return;
     }
     const whole = start === 0 && end === payload.length;
     const part = whole ? payload : payload.subarray(start, end);
-    if (part.length < passedBytesMin) {
+    if (part.length < PASSED_BYTES_MIN) {
       this.#reserve(part.length);
       this.#chunk.set(part, this.#at);
       this.#at += part.length;
@@ -114,7 +114,7 @@ export class Output {
       this.#complete.push(part);
     }
     this.#bytes += part.length;
-    if (payload.length >= singleUseBytesMin && end === payload.length && isSingleUse(payload)) {
+    if (payload.length >= SINGLE_USE_BYTES_MIN && end === payload.length && isSingleUse(payload)) {
       this.#used.push(payload);
     }
   }
@@ -131,7 +131,7 @@ export class Output {
     const taken = this.#complete;
     if (taken.length === 0) return taken;
     const needed = Math.max(this.#bytes, this.#takenBytes);
-    if (needed * 4 < this.#chunkBytes && this.#chunkBytes > chunkBytesMin) this.#chunkBytes /= 2;
+    if (needed * 4 < this.#chunkBytes && this.#chunkBytes > CHUNK_BYTES_MIN) this.#chunkBytes /= 2;
     this.#takenBytes = this.#bytes;
     this.#complete = [];
     this.#bytes = 0;
@@ -164,7 +164,7 @@ export class Output {
     if (this.#chunk.length - this.#at >= bytes) return;
     this.#seal();
     // The chunk of this turn was too small: the next one, in this turn or a later one, is not.
-    if (this.#chunk.length > 0) this.#chunkBytes = Math.min(chunkBytesMax, this.#chunkBytes * 2);
+    if (this.#chunk.length > 0) this.#chunkBytes = Math.min(CHUNK_BYTES_MAX, this.#chunkBytes * 2);
     this.#chunk = Buffer.allocUnsafe(Math.max(this.#chunkBytes, bytes));
     this.#start = 0;
     this.#at = 0;

@@ -4,7 +4,7 @@
  */
 
 /** Smaller ones are not looked up. */
-export const singleUseBytesMin: number = 16_384;
+export const SINGLE_USE_BYTES_MIN: number = 16_384;
 
 const marked = new WeakSet<Uint8Array>();
 

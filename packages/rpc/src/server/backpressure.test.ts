@@ -5,7 +5,7 @@
 import { MessageChannel } from 'node:worker_threads';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { RpcCode, RpcError } from '../errors.js';
-import { TransportBench, bidiPath, unaryPath } from '../testing/bench.js';
+import { TransportBench, BIDI_PATH, UNARY_PATH } from '../testing/bench.js';
 import type { OpenTransport } from '../testing/bench.js';
 import { deferred } from '../testing/deferred.js';
 import {
@@ -139,9 +139,9 @@ describe.each([
     let state = { written: 0 };
     await bench.serve({ unary: (call) => (state = writeParts(call, 200, 10_000)), bidi: echo });
     const [stalled, other] = [await connect(setting(INITIAL_WINDOW_SIZE, 0)), await connect()];
-    stalled.call(1, unaryPath, new Uint8Array(1));
+    stalled.call(1, UNARY_PATH, new Uint8Array(1));
     await stalled.nextOf(FrameType.headers, 1);
-    openStream(other, 1, bidiPath);
+    openStream(other, 1, BIDI_PATH);
     for (let round = 0; round < 30; round++) await expectEcho(other, 1);
     expect(state.written).toBeLessThan(20);
     stalled.send(FrameType.windowUpdate, 0, 0, uint32(LIMIT));
@@ -185,11 +185,11 @@ describe.each([
       bidi: echo,
     });
     const socket = await connect();
-    openStream(socket, 1, bidiPath);
+    openStream(socket, 1, BIDI_PATH);
     const ids = Array.from({ length: 40 }, (_, n) => 3 + 2 * n);
     const piece = Buffer.alloc(16_000);
     for (const id of ids) {
-      openStream(socket, id, unaryPath);
+      openStream(socket, id, UNARY_PATH);
       socket.send(FrameType.data, 0, id, grpcMessage(piece, 0, 10 * piece.length));
     }
     const narrow = setting(INITIAL_WINDOW_SIZE, 4096);
@@ -221,13 +221,13 @@ describe.each([
       bidi: echo,
     });
     const first = await connect(setting(INITIAL_WINDOW_SIZE, 100));
-    openStream(first, 1, bidiPath);
+    openStream(first, 1, BIDI_PATH);
     await expectEcho(first, 1);
-    first.call(3, unaryPath, new Uint8Array(1));
+    first.call(3, UNARY_PATH, new Uint8Array(1));
     await first.nextOf(FrameType.data, 3);
     for (let n = 0; n < 20; n++) {
       const socket = await connect(setting(INITIAL_WINDOW_SIZE, 0));
-      socket.call(1, unaryPath, new Uint8Array(1));
+      socket.call(1, UNARY_PATH, new Uint8Array(1));
       await socket.nextOf(FrameType.headers, 1);
     }
     expect((await first.nextOf(FrameType.headers, 3)).payload.toString()).toContain('free memory');
@@ -245,11 +245,11 @@ describe.each([
       },
     });
     const [idle, rude] = [await connect(), await connect()];
-    openStream(idle, 1, bidiPath);
-    for (let id = 1; id < 4000; id += 2) openStream(rude, id, bidiPath);
+    openStream(idle, 1, BIDI_PATH);
+    for (let id = 1; id < 4000; id += 2) openStream(rude, id, BIDI_PATH);
     await expectEcho(rude, 3999);
     const newcomer = await connect();
-    openStream(newcomer, 1, bidiPath);
+    openStream(newcomer, 1, BIDI_PATH);
     await expectEcho(newcomer, 1);
     await expectEcho(idle, 1);
     expect(openCount).toBeLessThan(1200);
@@ -266,7 +266,7 @@ describe.each([
       },
     });
     const socket = await connect();
-    openStream(socket, 1, bidiPath);
+    openStream(socket, 1, BIDI_PATH);
     const call = await started.promise;
     // More than half of the window, which would be given back if the messages were taken.
     for (let n = 0; n < 10; n++) socket.send(FrameType.data, 0, 1, Buffer.alloc(15_000));
@@ -299,14 +299,14 @@ it('stops reading a connection that opens many streams while the handlers are be
     },
   });
   const [busy, other] = [await behind.frames(), await behind.frames()];
-  const block = headerBlock(callFields(bidiPath));
+  const block = headerBlock(callFields(BIDI_PATH));
   const head = (n: number): Buffer => frame(FrameType.headers, Flag.endHeaders, 2 * n + 1, block);
   busy.greet();
   busy.write(Buffer.concat(Array.from({ length: 100 }, (_, n) => head(n))));
   const goOn = await paused.promise;
   busy.write(head(100));
   other.greet();
-  openStream(other, 1, bidiPath);
+  openStream(other, 1, BIDI_PATH);
   for (let round = 0; round < 5; round++) await expectEcho(other, 1);
   expect(started).toBeLessThanOrEqual(101);
   backlog.isLong = false;

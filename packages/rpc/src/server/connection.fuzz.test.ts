@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 import { defaultConnectionLimits } from './limits.js';
 import { Connection } from './connection.js';
 import type { ConnectionHost, RequestSink } from './connection-host.js';
-import { clientPreface } from '../http2/frame.js';
+import { CLIENT_PREFACE } from '../http2/frame.js';
 import { Http2Stream } from './stream.js';
 
 /** xorshift32: a seed gives the same bytes on every machine. */
@@ -76,7 +76,7 @@ it('survives nearly valid connections', () => {
     });
     const settings = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
     const frames = Array.from({ length: 1 + random(40) }, () => frame(random));
-    const bytes = Buffer.concat([clientPreface, settings, ...frames]);
+    const bytes = Buffer.concat([CLIENT_PREFACE, settings, ...frames]);
     for (let at = 0; at < bytes.length;) {
       const end = Math.min(bytes.length, at + 1 + random(100));
       connection.receive(bytes.subarray(at, end), 0);

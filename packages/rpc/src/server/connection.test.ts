@@ -5,11 +5,11 @@ import { defaultConnectionLimits } from './limits.js';
 import {
   ConnectionBench,
   SilentStream,
-  shortBlock,
+  SHORT_BLOCK,
   silentRequests,
 } from '../testing/connection-bench.js';
 import { Flag, FrameType, uint32 } from '../testing/frame-socket.js';
-import { ErrorCode, windowBytesDefault } from '../http2/frame.js';
+import { ErrorCode, WINDOW_BYTES_DEFAULT } from '../http2/frame.js';
 import type { Http2Stream } from './stream.js';
 
 /** Reads nothing: its window closes. */
@@ -33,7 +33,7 @@ it('streamWindowBytes: more DATA on a stream than its window resets that stream 
     },
   });
   bench.greet();
-  bench.send(FrameType.headers, Flag.endHeaders, 1, shortBlock);
+  bench.send(FrameType.headers, Flag.endHeaders, 1, SHORT_BLOCK);
   bench.send(FrameType.data, 0, 1, Buffer.alloc(15_000));
   bench.send(FrameType.data, 0, 1, Buffer.alloc(15_000));
   expect(streams[0]?.localClosed).toBe(false);
@@ -54,9 +54,9 @@ it('connectionWindowBytes: what is granted beyond the default is announced, and 
       .take()
       .filter(({ type, streamId }) => type === FrameType.windowUpdate && streamId === 0)
       .reduce((sum, { payload }) => sum + payload.readUInt32BE(0), 0);
-  let open = windowBytesDefault + granted();
+  let open = WINDOW_BYTES_DEFAULT + granted();
   expect(open).toBe(connectionWindowBytes);
-  bench.send(FrameType.headers, Flag.endHeaders, 1, shortBlock);
+  bench.send(FrameType.headers, Flag.endHeaders, 1, SHORT_BLOCK);
   for (let sent = 0; sent < 5000; sent += 1) {
     bench.send(FrameType.data, 0, 1, Buffer.alloc(16_000));
     open += granted() - 16_000;
@@ -78,9 +78,9 @@ it('C2: the header block of a refused call counts for the next one', () => {
     },
   });
   bench.greet();
-  bench.send(FrameType.headers, Flag.endHeaders, 1, shortBlock);
+  bench.send(FrameType.headers, Flag.endHeaders, 1, SHORT_BLOCK);
   const field = Buffer.from([0x40, 1, 0x61, 1, 0x62]);
-  bench.send(FrameType.headers, Flag.endHeaders, 3, Buffer.concat([shortBlock, field]));
+  bench.send(FrameType.headers, Flag.endHeaders, 3, Buffer.concat([SHORT_BLOCK, field]));
   expect(bench.take().at(-1)).toMatchObject({
     streamId: 3,
     payload: uint32(ErrorCode.refusedStream),
@@ -90,7 +90,7 @@ it('C2: the header block of a refused call counts for the next one', () => {
     FrameType.headers,
     Flag.endHeaders,
     5,
-    Buffer.concat([shortBlock, Buffer.from([0xbe])]),
+    Buffer.concat([SHORT_BLOCK, Buffer.from([0xbe])]),
   );
   expect(seen.at(-1)?.at(-1)).toEqual({ name: 'a', value: 'b' });
 });
@@ -108,11 +108,11 @@ it('drain: new calls are ignored, with what belongs to them, and the last answer
     },
   });
   bench.greet();
-  bench.send(FrameType.headers, Flag.endHeaders | Flag.endStream, 1, shortBlock);
+  bench.send(FrameType.headers, Flag.endHeaders | Flag.endStream, 1, SHORT_BLOCK);
   bench.take();
   bench.connection.drain();
   expect(bench.take()).toMatchObject([{ type: FrameType.goaway, payload: uint32(1, 0) }]);
-  bench.send(FrameType.headers, Flag.endHeaders, 3, shortBlock);
+  bench.send(FrameType.headers, Flag.endHeaders, 3, SHORT_BLOCK);
   bench.send(FrameType.data, 0, 3, Buffer.alloc(10));
   bench.send(FrameType.windowUpdate, 0, 3, uint32(10));
   bench.send(FrameType.rstStream, 0, 3, uint32(ErrorCode.cancel));
@@ -128,7 +128,7 @@ it('drain: new calls are ignored, with what belongs to them, and the last answer
 it('DATA that was on its way when its stream was reset is no flood', () => {
   const bench = new ConnectionBench({ limits: { idleFramesMax: 10 } });
   bench.greet();
-  bench.send(FrameType.headers, Flag.endHeaders, 1, shortBlock);
+  bench.send(FrameType.headers, Flag.endHeaders, 1, SHORT_BLOCK);
   bench.connection.reset(1, ErrorCode.cancel);
   for (let index = 0; index < 1000; index += 1) bench.send(FrameType.data, 0, 1, Buffer.alloc(9));
   expect(bench.ended).toBe(0);
@@ -149,10 +149,10 @@ it('C1: after the end nothing is read, and every call has been aborted once', ()
     },
   });
   bench.greet();
-  for (const id of [1, 3, 5]) bench.send(FrameType.headers, Flag.endHeaders, id, shortBlock);
+  for (const id of [1, 3, 5]) bench.send(FrameType.headers, Flag.endHeaders, id, SHORT_BLOCK);
   bench.connection.end(undefined);
   bench.connection.end(undefined);
-  bench.send(FrameType.headers, Flag.endHeaders, 7, shortBlock);
+  bench.send(FrameType.headers, Flag.endHeaders, 7, SHORT_BLOCK);
   expect(streams.map(({ aborted }) => aborted)).toEqual([1, 1, 1]);
   expect(bench.ended).toBe(1);
 });

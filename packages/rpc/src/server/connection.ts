@@ -15,7 +15,7 @@ import {
   Flag,
   FrameType,
   unpaddedEnd,
-  windowBytesDefault,
+  WINDOW_BYTES_DEFAULT,
   checkFrame,
   checkOrder,
   readSettings,
@@ -114,7 +114,7 @@ export class Connection {
       0,
       ownSettings(limits, options.concurrentStreamsMax),
     );
-    const more = limits.connectionWindowBytes - windowBytesDefault;
+    const more = limits.connectionWindowBytes - WINDOW_BYTES_DEFAULT;
     if (more > 0) this.sender.number(FrameType.windowUpdate, 0, more);
     this.#onlyControl = 'greeting';
   }

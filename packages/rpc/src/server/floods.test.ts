@@ -9,7 +9,7 @@ import type { ConnectionLimits } from './limits.js';
 import {
   ConnectionBench,
   SilentStream,
-  shortBlock,
+  SHORT_BLOCK,
   silentRequests,
 } from '../testing/connection-bench.js';
 import { Flag, FrameType, setting, uint32 } from '../testing/frame-socket.js';
@@ -25,11 +25,11 @@ interface Attack {
 }
 
 const openCall = (bench: ConnectionBench, id: number, flags = 0): void => {
-  bench.send(FrameType.headers, Flag.endHeaders | flags, id, shortBlock);
+  bench.send(FrameType.headers, Flag.endHeaders | flags, id, SHORT_BLOCK);
 };
 const idOf = (round: number): number => 2 * round + 1;
 const openHeaders = (bench: ConnectionBench): void => {
-  bench.send(FrameType.headers, 0, 1, shortBlock);
+  bench.send(FrameType.headers, 0, 1, SHORT_BLOCK);
 };
 
 const attacks: readonly Attack[] = [
@@ -263,12 +263,13 @@ it('HPACK bomb: a block that unfolds to megabytes is refused, in little time, an
     Buffer.from([0x40, 1, 0x61, 0x7f, 0xa1, 0x1e]),
     Buffer.alloc(4000, 0x62),
   ]);
-  bench.send(FrameType.headers, Flag.endHeaders, 1, Buffer.concat([shortBlock, field]));
-  const startMs = performance.now();
+  bench.send(FrameType.headers, Flag.endHeaders, 1, Buffer.concat([SHORT_BLOCK, field]));
+  const before = process.threadCpuUsage();
   for (let id = 3; id < 203; id += 2) {
     bench.send(FrameType.headers, Flag.endHeaders, id, Buffer.alloc(16_000, 0xbe));
   }
-  expect(performance.now() - startMs).toBeLessThan(2000);
+  const cpuMs = process.threadCpuUsage(before).user / 1000;
+  expect(cpuMs).toBeLessThan(2000);
   expect(seen.slice(1)).toEqual(Array.from({ length: 100 }, () => undefined));
   expect(bench.ended).toBe(0);
 });
@@ -281,7 +282,7 @@ it('a table larger than was announced is a connection error', () => {
     FrameType.headers,
     Flag.endHeaders,
     1,
-    Buffer.concat([Buffer.from([0x3f, 0xe1, 0x3f]), shortBlock]),
+    Buffer.concat([Buffer.from([0x3f, 0xe1, 0x3f]), SHORT_BLOCK]),
   );
   expect(bench.reason?.code).toBe(ErrorCode.compressionError);
 });

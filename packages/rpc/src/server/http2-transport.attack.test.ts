@@ -10,7 +10,7 @@ import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Http2Transport } from './http2-transport.js';
 import type { Http2TransportOptions } from './http2-transport.js';
-import { TransportBench, bidiPath, unaryPath } from '../testing/bench.js';
+import { TransportBench, BIDI_PATH, UNARY_PATH } from '../testing/bench.js';
 import {
   Flag,
   FrameSocket,
@@ -28,7 +28,7 @@ setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
 const mebibyte = 1024 * 1024;
-/** Of the other client's calls; a machine with two cores and nine busy processes needs some of it. */
+/** The CPU time that the server's thread may spend, on any connection, while one request of the other client waits. */
 const slowestCallMsMax = 1500;
 
 const problems: string[] = [];
@@ -96,10 +96,11 @@ async function measured(name: string, run: () => Promise<void>): Promise<number>
   let slowestMs = 0;
   const calls = (async () => {
     for (let id = 1; !attack.over || id < 20; id += 2) {
-      const startMs = performance.now();
-      other.call(id, unaryPath, Buffer.from('hello'));
+      const before = process.threadCpuUsage();
+      other.call(id, UNARY_PATH, Buffer.from('hello'));
       expect(await other.streamEnd(id)).toEqual({ reset: undefined });
-      slowestMs = Math.max(slowestMs, performance.now() - startMs);
+      const { user, system } = process.threadCpuUsage(before);
+      slowestMs = Math.max(slowestMs, (user + system) / 1000);
     }
   })();
   await run();
@@ -108,7 +109,7 @@ async function measured(name: string, run: () => Promise<void>): Promise<number>
   const heldBytes = (await memory()) - before;
   const held = (heldBytes / mebibyte).toFixed(1);
   process.stdout.write(
-    `${name}: ${held} MiB held, slowest other call ${slowestMs.toFixed(0)} ms\n`,
+    `${name}: ${held} MiB held, slowest other call ${slowestMs.toFixed(0)} ms of CPU time\n`,
   );
   expect(slowestMs).toBeLessThan(slowestCallMsMax);
   return heldBytes;
@@ -142,7 +143,7 @@ const large = {
   },
 };
 const head = (id: number, flags: number = Flag.endHeaders): Buffer =>
-  frame(FrameType.headers, flags, id, headerBlock(callFields(unaryPath)));
+  frame(FrameType.headers, flags, id, headerBlock(callFields(UNARY_PATH)));
 const repeated = (count: number, one: Buffer): Buffer =>
   Buffer.concat(Array<Buffer>(count).fill(one));
 
@@ -235,7 +236,7 @@ it('a client whose windows stay closed has to wait for new responses above the l
   const attacker = await bench.frames();
   const heldBytes = await measured('zero window', async () => {
     attacker.greet(setting(4, 0));
-    for (let id = 1; id < 2000; id += 2) attacker.call(id, unaryPath, Buffer.from('x'));
+    for (let id = 1; id < 2000; id += 2) attacker.call(id, UNARY_PATH, Buffer.from('x'));
     await allRead(attacker);
     attacker.send(FrameType.windowUpdate, 0, 1, uint32(50_000));
     expect((await attacker.nextOf(FrameType.data, 1)).payload.length).toBeGreaterThan(0);
@@ -250,7 +251,7 @@ it('many connections share one limit for answers that nobody reads', async () =>
   const heldBytes = await measured('zero window, shared', async () => {
     for (const attacker of attackers) {
       attacker.greet(setting(4, 0));
-      for (let id = 1; id < 100; id += 2) attacker.call(id, unaryPath, Buffer.from('x'));
+      for (let id = 1; id < 100; id += 2) attacker.call(id, UNARY_PATH, Buffer.from('x'));
       attacker.send(FrameType.ping, 0, 0, Buffer.alloc(8));
     }
     for (const attacker of attackers)
@@ -289,7 +290,7 @@ it('streams that are not read are bounded by heldBytesMax, whatever the size of 
   const attacker = await bench.frames();
   const heldBytes = await measured('unread bytes one by one', async () => {
     attacker.greet();
-    const block = headerBlock(callFields(bidiPath));
+    const block = headerBlock(callFields(BIDI_PATH));
     for (let id = 1; id < 400; id += 2) {
       const open = frame(FrameType.headers, Flag.endHeaders, id, block);
       const piece = frame(FrameType.data, 0, id, Buffer.alloc(1));

@@ -23,9 +23,9 @@ export interface Http2TransportOptions extends TransportOptions {
   onConnectionError?(peer: Peer, message: string): void;
 }
 
-const tickMs = 1000;
+const TICK_MS = 1000;
 /** Longer waits overflow the timer (Node fires them at once); it is armed again when it fires. */
-const timerMsMax = 2 ** 31 - 1;
+const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class Http2Transport implements Transport {
   readonly #options: Http2TransportOptions;
@@ -56,7 +56,7 @@ export class Http2Transport implements Transport {
       if (budget === undefined) this.#budget.tick();
       const nowMs = performance.now();
       for (const session of this.#sessions) session.tick(nowMs);
-    }, tickMs).unref();
+    }, TICK_MS).unref();
   }
 
   get answersWeb(): boolean {
@@ -129,7 +129,7 @@ export class Http2Transport implements Transport {
       };
       if (graceMs <= 0) cut();
       else {
-        const timer = setTimeout(cut, Math.min(graceMs, timerMsMax)).unref();
+        const timer = setTimeout(cut, Math.min(graceMs, TIMER_MS_MAX)).unref();
         void this.#stopping.then(() => {
           clearTimeout(timer);
         });
@@ -149,7 +149,7 @@ export class Http2Transport implements Transport {
     clearTimeout(this.#deadlineTimer);
     const { nextMs } = this.#deadlines;
     if (nextMs === Infinity) return;
-    const waitMs = Math.min(Math.max(0, nextMs - performance.now()), timerMsMax);
+    const waitMs = Math.min(Math.max(0, nextMs - performance.now()), TIMER_MS_MAX);
     this.#deadlineTimer = setTimeout(() => {
       this.#deadlines.expire(performance.now());
       this.#armDeadlines();

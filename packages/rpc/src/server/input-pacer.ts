@@ -3,8 +3,10 @@
  * it runs anything else, and that can be 50,000 requests. With a few such connections, timers and peers would wait for seconds.
  *
  * Once the input of an iteration has used its time slice, connections that have sent much wait, and take turns in the next iterations.
- * Connections that send little never wait.
+ * Connections that send little wait only for a burst of new connections, which lasts a few milliseconds: hundreds of them
+ * could otherwise make each iteration so long that the burst is never accepted.
  */
+import { acceptBursts } from './accept-bursts.js';
 
 const SLICE_MS = 4;
 
@@ -34,11 +36,16 @@ export class PacedInput {
   offer(chunk: Buffer): void {
     const nowMs = this.#pacer.now();
     if (this.#waiting !== undefined) this.#waiting = Buffer.concat([this.#waiting, chunk]);
-    else if (this.#pacer.hasTime || this.#isLittle(chunk, nowMs)) this.#pass(chunk, nowMs);
-    else {
+    else if (this.#pacer.hasTime) this.#pass(chunk, nowMs);
+    else if (!this.#isLittle(chunk, nowMs)) {
       this.#waiting = chunk;
       this.#pacer.wait(this);
-    }
+    } else if (acceptBursts.isActive) {
+      this.#waiting = chunk;
+      acceptBursts.after(() => {
+        this.flush();
+      });
+    } else this.#pass(chunk, nowMs);
   }
 
   /** Passes on what waits, in its turn or because the socket has ended. */
@@ -97,7 +104,9 @@ export class InputPacer {
   #sliceSoon(): void {
     if (this.#isSliceDue) return;
     this.#isSliceDue = true;
-    this.#soon(this.#slice);
+    this.#soon(() => {
+      acceptBursts.after(this.#slice);
+    });
   }
 
   readonly #slice = (): void => {

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import {
   ConnectionBench,
   SilentStream,
-  shortBlock,
+  SHORT_BLOCK,
   silentRequests,
 } from '../testing/connection-bench.js';
 import { Flag, FrameType } from '../testing/frame-socket.js';
@@ -77,7 +77,7 @@ it('a ping after each message of one long stream is no abuse, and one too many a
     },
   });
   bench.greet();
-  bench.send(FrameType.headers, Flag.endHeaders, 1, shortBlock);
+  bench.send(FrameType.headers, Flag.endHeaders, 1, SHORT_BLOCK);
   for (let round = 0; round < 100 && stream !== undefined; round += 1) {
     bench.connection.sender.message(stream, new Uint8Array(10));
     bench.send(FrameType.ping, 0, 0, Buffer.alloc(8));
@@ -90,7 +90,7 @@ it('a ping after each message of one long stream is no abuse, and one too many a
 it('the connection says too_many_pings, as grpc-go does', () => {
   const bench = new ConnectionBench({ keepalive: { keepaliveMinTimeMs: 5000 } });
   bench.greet();
-  bench.send(FrameType.headers, Flag.endHeaders, 1, shortBlock);
+  bench.send(FrameType.headers, Flag.endHeaders, 1, SHORT_BLOCK);
   for (let round = 0; round < 4; round += 1) bench.send(FrameType.ping, 0, 0, Buffer.alloc(8));
   expect(bench.reason).toMatchObject({
     code: ErrorCode.enhanceYourCalm,

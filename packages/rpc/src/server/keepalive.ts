@@ -10,9 +10,9 @@ export interface KeepaliveLimits {
 }
 
 /** Least time between pings of a client that has no call open (grpc-go: two hours). */
-const idleMinTimeMs = 2 * 3_600_000;
+const IDLE_MIN_TIME_MS = 2 * 3_600_000;
 /** Pings that come too early and are forgiven. */
-const strikesMax = 2;
+const STRIKES_MAX = 2;
 
 export class Keepalive {
   readonly #limits: KeepaliveLimits;
@@ -50,10 +50,10 @@ export class Keepalive {
     if (keepaliveMinTimeMs === 0) return 'allowed';
     const last = this.#lastPingMs;
     this.#lastPingMs = this.#nowMs;
-    const minTimeMs = callsOpen ? keepaliveMinTimeMs : idleMinTimeMs;
+    const minTimeMs = callsOpen ? keepaliveMinTimeMs : IDLE_MIN_TIME_MS;
     if (last === undefined || this.#nowMs - last >= minTimeMs) return 'allowed';
     this.#strikes += 1;
-    return this.#strikes > strikesMax ? 'tooMany' : 'allowed';
+    return this.#strikes > STRIKES_MAX ? 'tooMany' : 'allowed';
   }
 
   tick(nowMs: number): 'quiet' | 'ping' | 'dead' {

@@ -6,14 +6,14 @@
 import type { SocketSession } from './socket-session.js';
 
 /** How long an answer to a ping waits at least for company, and half of what it waits at most. */
-const patienceMs = 50;
+const PATIENCE_MS = 50;
 
 export class LateWrites {
   readonly #sessions = new Set<SocketSession>();
   #timer: NodeJS.Timeout | undefined;
   readonly #sweep = (): void => {
     this.#timer = undefined;
-    const latestMs = performance.now() - patienceMs;
+    const latestMs = performance.now() - PATIENCE_MS;
     for (const session of this.#sessions) {
       if (!session.writeLate(latestMs)) this.#sessions.delete(session);
     }
@@ -27,6 +27,6 @@ export class LateWrites {
   }
 
   #arm(): void {
-    this.#timer = setTimeout(this.#sweep, patienceMs).unref();
+    this.#timer = setTimeout(this.#sweep, PATIENCE_MS).unref();
   }
 }

@@ -139,6 +139,23 @@ describe('a full standing share', () => {
     await reviewed();
     expect(shed).toEqual(['h:1']);
   });
+
+  it.each([1, 50])(
+    'keeps a new connection during a flood of empty streams on %d connections',
+    async (connections) => {
+      const { shed, open } = setUp();
+      const openIdle = (client: string, bytes: number): void => {
+        const account = open(client);
+        account.reserve(bytes);
+        account.setIdle(true);
+      };
+      openIdle('h:1', 16 * KIB);
+      for (let n = 0; n < LIMIT / (4 * KIB); n++) openIdle(`h:${2 + (n % connections)}`, 4 * KIB);
+      await reviewed();
+      expect(new Set(shed).size).toBe(connections);
+      expect(shed).not.toContain('h:1');
+    },
+  );
 });
 
 it('always equals the sum of its open accounts, keeps its limits, and returns to zero', async () => {

@@ -54,6 +54,8 @@ const STALLED_TICKS = 5;
 /** Every new connection is idle until its first request. It is safe for this many ticks, unless idle state exceeds {@link IDLE_PART}. */
 const IDLE_TICKS = 2;
 const IDLE_PART = 1 / 8;
+/** A client with more idle state than this has opened dozens of streams that it does not use. A new connection alone takes less. */
+const HOARDED_BYTES = 128 * 1024;
 /** Finding victims takes time in proportion to all accounts, so each choice frees this part of the share beyond what is needed. */
 const EVICTED_PART = 1 / 128;
 
@@ -67,6 +69,8 @@ class Books {
   readonly #clients = new Clients();
   /** The accounts with bytes in transit, in the order of their last progress. */
   readonly #holding = new Set<Ledger>();
+  /** The account that was added to {@link #holding} last. */
+  #newestHolding: Ledger | undefined;
   /** In the order in which they became idle. */
   readonly #idle = new Set<Ledger>();
   #idleBytes = 0;
@@ -135,18 +139,15 @@ class Books {
     ledger.client.heldBytes += bytes - before;
     ledger.heldBytes = bytes;
     if (ledger.holder.isPinned === true) this.#pinnedBytes += bytes - before;
-    else if (bytes === 0) this.#holding.delete(ledger);
-    else if (before === 0) {
-      ledger.progressTick = this.#ticks;
-      this.#holding.add(ledger);
-    }
+    else if (bytes === 0) this.#removeHolding(ledger);
+    else if (before === 0) this.#addHolding(ledger);
     this.#reviewIfNeeded();
   }
 
   progress(ledger: Ledger): void {
-    if (ledger.heldBytes === 0 || !this.#holding.delete(ledger)) return;
-    ledger.progressTick = this.#ticks;
-    this.#holding.add(ledger);
+    // A busy client reports progress for every request, and moving it within the set costs 5 % of a small one.
+    if (ledger === this.#newestHolding) ledger.progressTick = this.#ticks;
+    else if (ledger.heldBytes > 0 && this.#holding.delete(ledger)) this.#addHolding(ledger);
   }
 
   reserve(ledger: Ledger, bytes: number): boolean {
@@ -168,14 +169,14 @@ class Books {
     // What cannot be shed must not make its host the one that has to make room.
     if (ledger.holder.isPinned !== true) ledger.client.host.reservedBytes += bytes;
     this.reservedBytes += bytes;
-    if (ledger.idleTick !== undefined) this.#idleBytes += bytes;
+    if (ledger.idleTick !== undefined) this.#countIdle(ledger, bytes);
     this.#reviewIfNeeded();
   }
 
   setIdle(ledger: Ledger, isIdle: boolean): void {
     if (ledger.isClosed || isIdle === (ledger.idleTick !== undefined)) return;
     ledger.idleTick = isIdle ? this.#ticks : undefined;
-    this.#idleBytes += isIdle ? ledger.reservedBytes : -ledger.reservedBytes;
+    this.#countIdle(ledger, isIdle ? ledger.reservedBytes : -ledger.reservedBytes);
     if (isIdle) this.#idle.add(ledger);
     else this.#idle.delete(ledger);
   }
@@ -189,6 +190,22 @@ class Books {
     this.#clients.remove(ledger);
   }
 
+  #countIdle({ client }: Ledger, bytes: number): void {
+    this.#idleBytes += bytes;
+    client.idleBytes += bytes;
+  }
+
+  #addHolding(ledger: Ledger): void {
+    ledger.progressTick = this.#ticks;
+    this.#holding.add(ledger);
+    this.#newestHolding = ledger;
+  }
+
+  #removeHolding(ledger: Ledger): void {
+    this.#holding.delete(ledger);
+    if (ledger === this.#newestHolding) this.#newestHolding = undefined;
+  }
+
   #fits(bytes: number): boolean {
     return this.reservedBytes + bytes <= this.#shareBytes;
   }
@@ -197,13 +214,20 @@ class Books {
     return client.heldBytes <= SPARED_PART * this.littleBytes;
   }
 
+  /**
+   * Evicts idle state, oldest first. Recent state is taken from clients that hoard it before any other client loses some. By age alone, a
+   * flood of empty streams would push out another client's new connection before its first request has been read.
+   */
   #evictIdle(asking: Ledger, bytes: number): void {
     const wantedBytes = bytes + EVICTED_PART * this.#shareBytes;
-    for (const ledger of this.#idle) {
-      const isOld = this.#ticks - (ledger.idleTick ?? 0) >= IDLE_TICKS;
-      if (this.#fits(wantedBytes) || !(isOld || this.#idleBytes > IDLE_PART * this.#shareBytes))
-        return;
-      if (ledger !== asking) this.#evict(ledger);
+    for (const sparedBytes of [HOARDED_BYTES, 0]) {
+      for (const ledger of this.#idle) {
+        const isOld = this.#ticks - (ledger.idleTick ?? 0) >= IDLE_TICKS;
+        if (this.#fits(wantedBytes) || !(isOld || this.#idleBytes > IDLE_PART * this.#shareBytes))
+          return;
+        if (ledger === asking) continue;
+        if (isOld || ledger.client.idleBytes > sparedBytes) this.#evict(ledger);
+      }
     }
   }
 

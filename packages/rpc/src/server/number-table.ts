@@ -10,17 +10,17 @@
  * place is empty.
  */
 
-const placesMin = 8;
+const PLACES_MIN = 8;
 /** A table that has become empty shrinks if it has more places than this. */
-const placesKept = 4096;
+const PLACES_KEPT = 4096;
 /** 2^32 divided by the golden ratio: spreads numbers that follow each other. */
-const spread = 0x9e37_79b1;
+const SPREAD = 0x9e37_79b1;
 
 /** Numbers are integers from 0 to 2^53 - 1. */
 export class NumberTable<T extends object> {
-  #numbers: number[] = filled(placesMin, 0);
+  #numbers: number[] = filled(PLACES_MIN, 0);
   /** An empty place holds undefined. */
-  #values: (T | undefined)[] = filled<T | undefined>(placesMin, undefined);
+  #values: (T | undefined)[] = filled<T | undefined>(PLACES_MIN, undefined);
   #size = 0;
 
   get size(): number {
@@ -58,7 +58,7 @@ export class NumberTable<T extends object> {
       values[place] = undefined;
       hole = place;
     }
-    if (this.#size === 0 && values.length > placesKept) this.#resize(placesMin);
+    if (this.#size === 0 && values.length > PLACES_KEPT) this.#resize(PLACES_MIN);
     return true;
   }
 
@@ -101,7 +101,7 @@ export class NumberTable<T extends object> {
 
 /** Where a number belongs among `mask` + 1 places. */
 function homeOf(number: number, mask: number): number {
-  return (Math.imul(number, spread) >>> 8) & mask;
+  return (Math.imul(number, SPREAD) >>> 8) & mask;
 }
 
 /** Made by pushing: `new Array` of many places is a dictionary. */

@@ -6,14 +6,14 @@
 import { TableSize, encodeHeaders, pushInteger, pushString } from '../hpack/encoder.js';
 import { encodeStatusMessage } from '../errors.js';
 
-const contentType = 'application/grpc';
-const statusOk = 0x88;
+const CONTENT_TYPE = 'application/grpc';
+const STATUS_OK = 0x88;
 /** `content-type` in the static table. */
-const contentTypeIndex = 31;
+const CONTENT_TYPE_INDEX = 31;
 /** First index of the dynamic table: its newest entry. */
-const newest = 62;
+const NEWEST = 62;
 /** Two entries of up to 32 + 12 + 16 bytes; a smaller table is not used at all. */
-const tableBytesNeeded = 128;
+const TABLE_BYTES_NEEDED = 128;
 
 /** A literal field: `pattern` says what becomes of the table, `nameIndex` 0 that the name follows (RFC 7541 §6.2). */
 function literal(
@@ -37,21 +37,24 @@ const plain = (name: string, value: string, nameIndex = 0): number[] =>
 const remembered = (name: string, value: string, nameIndex = 0): number[] =>
   literal(0x40, 6, nameIndex, name, value);
 
-const plainHead = Buffer.from([statusOk, ...plain('content-type', contentType, contentTypeIndex)]);
+const plainHead = Buffer.from([
+  STATUS_OK,
+  ...plain('content-type', CONTENT_TYPE, CONTENT_TYPE_INDEX),
+]);
 const firstHead = Buffer.from([
-  statusOk,
-  ...remembered('content-type', contentType, contentTypeIndex),
+  STATUS_OK,
+  ...remembered('content-type', CONTENT_TYPE, CONTENT_TYPE_INDEX),
 ]);
 const plainOk = Buffer.from(plain('grpc-status', '0'));
 const firstOk = Buffer.from(remembered('grpc-status', '0'));
-const newestHead = Buffer.from([statusOk, 0x80 | newest]);
-const secondNewestHead = Buffer.from([statusOk, 0x80 | (newest + 1)]);
-const newestOk = Buffer.from([0x80 | newest]);
-const secondNewestOk = Buffer.from([0x80 | (newest + 1)]);
+const NEWEST_HEAD = Buffer.from([STATUS_OK, 0x80 | NEWEST]);
+const SECOND_NEWEST_HEAD = Buffer.from([STATUS_OK, 0x80 | (NEWEST + 1)]);
+const NEWEST_OK = Buffer.from([0x80 | NEWEST]);
+const SECOND_NEWEST_OK = Buffer.from([0x80 | (NEWEST + 1)]);
 
 /** One per connection. Blocks must be written in the order in which they were asked for. */
 export class ResponseHeaders {
-  readonly #table = new TableSize(tableBytesNeeded);
+  readonly #table = new TableSize(TABLE_BYTES_NEEDED);
   /** Which of the two fields entered the table last; undefined fields have not entered it. */
   #head: 'absent' | 'newest' | 'second' = 'absent';
   #ok: 'absent' | 'newest' | 'second' = 'absent';
@@ -72,16 +75,16 @@ export class ResponseHeaders {
   }
 
   #indexedHead(): Uint8Array {
-    if (this.#head === 'newest') return newestHead;
-    if (this.#head === 'second') return secondNewestHead;
+    if (this.#head === 'newest') return NEWEST_HEAD;
+    if (this.#head === 'second') return SECOND_NEWEST_HEAD;
     this.#head = 'newest';
     if (this.#ok === 'newest') this.#ok = 'second';
     return firstHead;
   }
 
   #indexedOk(): Uint8Array {
-    if (this.#ok === 'newest') return newestOk;
-    if (this.#ok === 'second') return secondNewestOk;
+    if (this.#ok === 'newest') return NEWEST_OK;
+    if (this.#ok === 'second') return SECOND_NEWEST_OK;
     this.#ok = 'newest';
     if (this.#head === 'newest') this.#head = 'second';
     return firstOk;
@@ -94,10 +97,10 @@ export class ResponseHeaders {
 
   /** Headers and trailers in one, for a call that failed before anything was sent. */
   failureOnly(httpStatus: number, code: number, message: string): Uint8Array {
-    const status = httpStatus === 200 ? [statusOk] : plain(':status', String(httpStatus));
+    const status = httpStatus === 200 ? [STATUS_OK] : plain(':status', String(httpStatus));
     const block = [
       ...status,
-      ...plain('content-type', contentType),
+      ...plain('content-type', CONTENT_TYPE),
       ...this.#status(code, message),
     ];
     return this.#complete(Buffer.from(block));

@@ -5,11 +5,11 @@ import { defaultConnectionLimits } from './limits.js';
 import {
   ConnectionBench,
   SilentStream,
-  shortBlock,
+  SHORT_BLOCK,
   silentRequests,
 } from '../testing/connection-bench.js';
 import { Flag, FrameType, setting, uint32 } from '../testing/frame-socket.js';
-import { ErrorCode, windowBytesDefault, windowBytesMax } from '../http2/frame.js';
+import { ErrorCode, WINDOW_BYTES_DEFAULT, WINDOW_BYTES_MAX } from '../http2/frame.js';
 import { SendQueue } from './stream.js';
 
 interface Opened {
@@ -18,7 +18,7 @@ interface Opened {
 }
 
 /** A connection with some calls, each of whose windows is `windowBytes`. */
-function open(count: number, windowBytes = windowBytesDefault): Opened {
+function open(count: number, windowBytes = WINDOW_BYTES_DEFAULT): Opened {
   const streams: SilentStream[] = [];
   const bench = new ConnectionBench({
     requests: {
@@ -33,7 +33,7 @@ function open(count: number, windowBytes = windowBytesDefault): Opened {
   bench.greet();
   bench.send(FrameType.settings, 0, 0, setting(4, windowBytes));
   for (let index = 0; index < count; index += 1) {
-    bench.send(FrameType.headers, Flag.endHeaders | Flag.endStream, 2 * index + 1, shortBlock);
+    bench.send(FrameType.headers, Flag.endHeaders | Flag.endStream, 2 * index + 1, SHORT_BLOCK);
   }
   bench.take();
   return { bench, streams };
@@ -117,12 +117,12 @@ it('what a stream leaves behind is not counted any more', () => {
 
 it('a window that would overflow is refused (RFC 9113 §6.9.1)', () => {
   const { bench } = open(1);
-  bench.send(FrameType.windowUpdate, 0, 1, uint32(windowBytesMax));
+  bench.send(FrameType.windowUpdate, 0, 1, uint32(WINDOW_BYTES_MAX));
   expect(bench.take().at(-1)).toMatchObject({
     type: FrameType.rstStream,
     payload: uint32(ErrorCode.flowControlError),
   });
-  bench.send(FrameType.windowUpdate, 0, 0, uint32(windowBytesMax));
+  bench.send(FrameType.windowUpdate, 0, 0, uint32(WINDOW_BYTES_MAX));
   expect(bench.reason?.code).toBe(ErrorCode.flowControlError);
 });
 

@@ -4,11 +4,11 @@
  * Invariants: S1 a stream with a queue is in `#waiting`, unless its own window is exhausted. S2 `#waitingBytes` is the sum over all queues.
  */
 import type { ConnectionLimits } from './limits.js';
-import { Flag, FrameType, windowBytesDefault, windowBytesMax } from '../http2/frame.js';
+import { Flag, FrameType, WINDOW_BYTES_DEFAULT, WINDOW_BYTES_MAX } from '../http2/frame.js';
 import { Output } from '../http2/output.js';
 import { ResponseHeaders } from './response-headers.js';
 import type { PeerSettings } from '../http2/frame.js';
-import { SendQueue, endOfData } from './stream.js';
+import { SendQueue, END_OF_DATA } from './stream.js';
 import type { FinalStatus, Http2Stream } from './stream.js';
 
 export interface SenderEvents {
@@ -20,7 +20,7 @@ export interface SenderEvents {
   onLocalEnd(stream: Http2Stream): void;
 }
 
-const ok = 0;
+const OK = 0;
 
 function messagePrefix(byteLength: number): Uint8Array {
   // A slice of Node's pool would keep the whole pool alive while the stream is stalled.
@@ -31,7 +31,7 @@ export class Sender {
   readonly output: Output = new Output();
   readonly headers: ResponseHeaders = new ResponseHeaders();
   /** SETTINGS_INITIAL_WINDOW_SIZE of the peer. */
-  initialStreamWindowBytes: number = windowBytesDefault;
+  initialStreamWindowBytes: number = WINDOW_BYTES_DEFAULT;
   /** SETTINGS_MAX_FRAME_SIZE of the peer. */
   framePayloadBytesMax = 16_384;
   /** The longest message that was queued since nothing waited. */
@@ -41,7 +41,7 @@ export class Sender {
   /** Streams that could go on when the connection's window opens or the socket drains; the longest waiting first. */
   readonly #waiting = new Set<Http2Stream>();
   #waitingBytes = 0;
-  #windowBytes = windowBytesDefault;
+  #windowBytes = WINDOW_BYTES_DEFAULT;
   #socketTakes = true;
 
   constructor(events: SenderEvents, limits: ConnectionLimits) {
@@ -141,7 +141,7 @@ export class Sender {
   /** Its end, after everything that waits. */
   endData(stream: Http2Stream): void {
     if (stream.queue === undefined) this.#emptyEnd(stream);
-    else stream.queue.end = endOfData;
+    else stream.queue.end = END_OF_DATA;
   }
 
   control(type: number, flags: number, streamId: number, payload: Uint8Array): void {
@@ -175,7 +175,7 @@ export class Sender {
 
   /** WINDOW_UPDATE of the connection. False when the window would overflow. */
   openConnectionWindow(bytes: number): boolean {
-    if (this.#windowBytes + bytes > windowBytesMax) return false;
+    if (this.#windowBytes + bytes > WINDOW_BYTES_MAX) return false;
     this.#windowBytes += bytes;
     this.pump();
     return true;
@@ -183,7 +183,7 @@ export class Sender {
 
   /** WINDOW_UPDATE of a stream, or the difference that new SETTINGS make. False when the window would overflow. */
   openStreamWindow(stream: Http2Stream, bytes: number): boolean {
-    if (stream.sendWindowBytes + bytes > windowBytesMax) return false;
+    if (stream.sendWindowBytes + bytes > WINDOW_BYTES_MAX) return false;
     stream.sendWindowBytes += bytes;
     if (stream.queue !== undefined && stream.sendWindowBytes > 0) {
       this.#waiting.add(stream);
@@ -225,7 +225,7 @@ export class Sender {
       if (stream.sendWindowBytes > 0) this.#waiting.add(stream);
     } else {
       stream.queue = undefined;
-      if (queue.end === endOfData) this.#emptyEnd(stream);
+      if (queue.end === END_OF_DATA) this.#emptyEnd(stream);
       else if (queue.end !== undefined) this.#trailers(stream, queue.end);
     }
     stream.onQueueShorter();
@@ -239,7 +239,7 @@ export class Sender {
 
   #trailers(stream: Http2Stream, status: FinalStatus): void {
     const block =
-      status.code === ok ? this.headers.ok() : this.headers.failure(status.code, status.message);
+      status.code === OK ? this.headers.ok() : this.headers.failure(status.code, status.message);
     const before = this.output.bytes;
     this.#headers(stream, Flag.endHeaders | Flag.endStream, block);
     this.output.calmSince(before);

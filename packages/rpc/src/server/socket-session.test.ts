@@ -4,7 +4,7 @@
  */
 import { Duplex } from 'node:stream';
 import { expect, it } from 'vitest';
-import { clientPreface } from '../http2/frame.js';
+import { CLIENT_PREFACE } from '../http2/frame.js';
 import { singleUse } from '../http2/single-use.js';
 import type { Connection } from './connection.js';
 import type { RequestSink } from './connection-host.js';
@@ -321,7 +321,7 @@ it('what the peer broke is said once, and the socket is ended after the last wor
 it('bytes that come after the end are thrown away', async () => {
   const { socket, session, problems } = open();
   session.connection.end(undefined);
-  socket.push(Buffer.concat([clientPreface, Buffer.alloc(100_000)]));
+  socket.push(Buffer.concat([CLIENT_PREFACE, Buffer.alloc(100_000)]));
   await turn();
   expect(problems).toEqual([]);
   expect(socket.readableLength).toBe(0);

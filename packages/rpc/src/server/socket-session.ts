@@ -25,10 +25,10 @@ export interface SessionEvents {
 }
 
 /** How long a peer may take to close its side after we have closed ours. */
-const closeMs = 1000;
+const CLOSE_MS = 1000;
 /** A connection that opens this many streams in one read waits while the handlers' thread is behind. Ids rise by two. */
 const BURST_STREAM_IDS = 2 * 32;
-const nothing = new Uint8Array(0);
+const NOTHING = new Uint8Array(0);
 
 export class SocketSession implements ConnectionHost {
   readonly connection: Connection;
@@ -141,7 +141,7 @@ export class SocketSession implements ConnectionHost {
     // Read on, so that the peer gets our last words instead of a TCP reset; but not for long.
     socket.end();
     socket.resume();
-    const timer = setTimeout(() => socket.destroy(), closeMs).unref();
+    const timer = setTimeout(() => socket.destroy(), CLOSE_MS).unref();
     socket.once('close', () => {
       clearTimeout(timer);
     });
@@ -196,7 +196,7 @@ export class SocketSession implements ConnectionHost {
       }
       // Called behind them. A socket that was destroyed may still hold some.
       if (used.length > 0) {
-        socket.write(nothing, (error) => {
+        socket.write(NOTHING, (error) => {
           if (error === null || error === undefined) used.forEach(freeBytes);
         });
       }

@@ -7,7 +7,7 @@
 import { NumberTable } from './number-table.js';
 import type { Http2Stream } from './stream.js';
 
-const forgottenMax = 4096;
+const FORGOTTEN_MAX = 4096;
 
 export class StreamTable {
   readonly #open = new NumberTable<Http2Stream>();
@@ -55,7 +55,7 @@ export class StreamTable {
   forget(id: number): void {
     this.#open.delete(id);
     this.#forgotten.add(id);
-    if (this.#forgotten.size <= forgottenMax) return;
+    if (this.#forgotten.size <= FORGOTTEN_MAX) return;
     for (const oldest of this.#forgotten) {
       this.#forgotten.delete(oldest);
       return;

@@ -1,6 +1,6 @@
 /** One stream as HTTP/2 sees it: its windows, which halves are closed, and what waits to be sent on it. */
 import type { Connection } from './connection.js';
-import { singleUse, singleUseBytesMin } from '../http2/single-use.js';
+import { singleUse, SINGLE_USE_BYTES_MIN } from '../http2/single-use.js';
 import { ReceiveWindow } from '../http2/receive-window.js';
 
 /** The end of a call, encoded only when it is written: header blocks must leave in the order in which they were encoded. */
@@ -10,7 +10,7 @@ export interface FinalStatus {
 }
 
 /** The end of an answer that has no trailers. */
-export const endOfData = 'endOfData';
+export const END_OF_DATA = 'endOfData';
 
 /** Once a queue has this many parts, further small ones are copied together: an object for each would weigh far more than its bytes. */
 const LOOSE_PARTS_MAX = 4;
@@ -25,7 +25,7 @@ export class SendQueue {
   /** The buffer into which small parts are copied. */
   #pack: Uint8Array | undefined;
   bytes = 0;
-  end: FinalStatus | typeof endOfData | undefined;
+  end: FinalStatus | typeof END_OF_DATA | undefined;
 
   push(part: Uint8Array): void {
     this.bytes += part.length;
@@ -54,7 +54,8 @@ export class SendQueue {
     const last = this.#parts.at(-1);
     if (last === undefined || last.buffer.byteLength <= 2 * last.length + 2 * PACK_BYTES) return;
     const copy = new Uint8Array(last);
-    this.#parts[this.#parts.length - 1] = copy.length < singleUseBytesMin ? copy : singleUse(copy);
+    this.#parts[this.#parts.length - 1] =
+      copy.length < SINGLE_USE_BYTES_MIN ? copy : singleUse(copy);
   }
 
   /** Takes up to `bytesMax` bytes from the front, piece by piece. */

@@ -1,24 +1,24 @@
 /** A made-up client, as the socket that a server would have to it. It sends what real ones send, and reads no more than how calls end. */
 import { Duplex } from 'node:stream';
 import { pushString } from '../hpack/encoder.js';
-import { FrameType, Flag, SettingId, clientPreface, frameHeaderBytes } from '../http2/frame.js';
+import { FrameType, Flag, SettingId, CLIENT_PREFACE, FRAME_HEADER_BYTES } from '../http2/frame.js';
 
 /** `te: trailers` for the table, its value in Huffman code: the tables for that take milliseconds to build. */
-const huffmanField = Buffer.from('40027465864d833505b11f', 'hex');
+const HUFFMAN_FIELD = Buffer.from('40027465864d833505b11f', 'hex');
 /** `:method: POST` and `:scheme: http` of the static table (RFC 7541 appendix A). */
-const staticFields = [0x83, 0x86];
+const STATIC_FIELDS = [0x83, 0x86];
 /** The first four fields of the dynamic table, the oldest first. */
-const tabledFields = [0xc1, 0xc0, 0xbf, 0xbe];
-const wideWindow = [0x3f, 0, 0, 0];
-const nothing = new Uint8Array(0);
+const TABLED_FIELDS = [0xc1, 0xc0, 0xbf, 0xbe];
+const WIDE_WINDOW = [0x3f, 0, 0, 0];
+const NOTHING = new Uint8Array(0);
 
 function frame(type: number, flags: number, streamId: number, payload: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(frameHeaderBytes + payload.length);
+  const bytes = Buffer.allocUnsafe(FRAME_HEADER_BYTES + payload.length);
   bytes.writeUIntBE(payload.length, 0, 3);
   bytes[3] = type;
   bytes[4] = flags;
   bytes.writeUInt32BE(streamId, 5);
-  bytes.set(payload, frameHeaderBytes);
+  bytes.set(payload, FRAME_HEADER_BYTES);
   return bytes;
 }
 
@@ -33,10 +33,10 @@ function literal(name: string, value: string, isTabled: boolean): readonly numbe
 export class WarmUpClient extends Duplex {
   /** The first bytes of a connection. Its windows never run out. */
   static readonly greeting: Buffer = Buffer.concat([
-    clientPreface,
-    frame(FrameType.settings, 0, 0, Buffer.of(0, SettingId.initialWindowSize, ...wideWindow)),
-    frame(FrameType.windowUpdate, 0, 0, Buffer.from(wideWindow)),
-    frame(FrameType.settings, Flag.ack, 0, nothing),
+    CLIENT_PREFACE,
+    frame(FrameType.settings, 0, 0, Buffer.of(0, SettingId.initialWindowSize, ...WIDE_WINDOW)),
+    frame(FrameType.windowUpdate, 0, 0, Buffer.from(WIDE_WINDOW)),
+    frame(FrameType.settings, Flag.ack, 0, NOTHING),
   ]);
 
   /** Calls that got a message: gRPC sends none with an error. */
@@ -52,13 +52,13 @@ export class WarmUpClient extends Duplex {
   constructor(path: string, withDeadline: boolean) {
     super();
     const deadline = withDeadline ? literal('grpc-timeout', '4999999u', false) : [];
-    this.#laterBlock = Buffer.of(...staticFields, ...tabledFields, ...deadline);
+    this.#laterBlock = Buffer.of(...STATIC_FIELDS, ...TABLED_FIELDS, ...deadline);
     this.#firstBlock = Buffer.of(
-      ...staticFields,
+      ...STATIC_FIELDS,
       ...literal(':path', path, true),
       ...literal(':authority', 'localhost', true),
       ...literal('content-type', 'application/grpc', true),
-      ...huffmanField,
+      ...HUFFMAN_FIELD,
     );
     // A server that gives up on the connection ends all of its calls.
     for (const event of ['finish', 'close'])
@@ -102,8 +102,8 @@ export class WarmUpClient extends Duplex {
     const bytes = this.#unread.length === 0 ? chunk : Buffer.concat([this.#unread, chunk]);
     let at = 0;
     // Not by a FrameReader: V8 would compile it for two kinds of owners.
-    while (at + frameHeaderBytes <= bytes.length) {
-      const end = at + frameHeaderBytes + bytes.readUIntBE(at, 3);
+    while (at + FRAME_HEADER_BYTES <= bytes.length) {
+      const end = at + FRAME_HEADER_BYTES + bytes.readUIntBE(at, 3);
       if (end > bytes.length) break;
       this.#onFrame(bytes.readUInt8(at + 3), bytes.readUInt8(at + 4));
       at = end;

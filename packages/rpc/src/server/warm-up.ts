@@ -30,11 +30,11 @@ export interface WarmUpOptions {
 }
 
 /** Calls that one connection makes together, one group after the other: code that runs once for a batch needs many small ones. */
-const groups = [1, 1, 1, 1, 4];
-const messageBytes = 256;
+const GROUPS = [1, 1, 1, 1, 4];
+const MESSAGE_BYTES = 256;
 
 function emptyTarget(): WarmUpTarget {
-  const message = Buffer.alloc(messageBytes);
+  const message = Buffer.alloc(MESSAGE_BYTES);
   const transport = new Http2Transport({
     services: [
       {
@@ -50,9 +50,9 @@ function emptyTarget(): WarmUpTarget {
       },
     ],
     limits: {
-      receiveMessageBytesMax: messageBytes,
-      concurrentStreamsMax: Math.max(...groups),
-      bufferedBytesPerCallMax: messageBytes,
+      receiveMessageBytesMax: MESSAGE_BYTES,
+      concurrentStreamsMax: Math.max(...GROUPS),
+      bufferedBytesPerCallMax: MESSAGE_BYTES,
       keepaliveIntervalMs: 0,
       keepaliveTimeoutMs: 0,
       keepaliveMinTimeMs: 0,
@@ -72,7 +72,7 @@ export async function warmUp(options: WarmUpOptions): Promise<number> {
     if (method === undefined) break;
     const client = new WarmUpClient(method.path, n % 2 === 1);
     transport.acceptRead(client, WarmUpClient.greeting);
-    for (const length of groups) {
+    for (const length of GROUPS) {
       await client.call(Array.from({ length }, () => method.request(made++)));
     }
     client.push(null);

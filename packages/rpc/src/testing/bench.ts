@@ -13,10 +13,10 @@ import type { SelfSigned } from './self-signed.js';
 export type OpenTransport = (options: TransportOptions) => Transport;
 
 /** The service of every check. */
-export const testService: string = 'contract.Test';
-export const unaryPath: string = `/${testService}/Unary`;
-export const serverStreamPath: string = `/${testService}/ServerStream`;
-export const bidiPath: string = `/${testService}/Bidi`;
+export const TEST_SERVICE: string = 'contract.Test';
+export const UNARY_PATH: string = `/${TEST_SERVICE}/Unary`;
+export const SERVER_STREAM_PATH: string = `/${TEST_SERVICE}/ServerStream`;
+export const BIDI_PATH: string = `/${TEST_SERVICE}/Bidi`;
 
 export interface BenchOptions {
   readonly unary?: UnaryHandler;
@@ -28,7 +28,7 @@ export interface BenchOptions {
   readonly putBack?: boolean;
 }
 
-const defaultLimits: TransportLimits = {
+const DEFAULT_LIMITS: TransportLimits = {
   receiveMessageBytesMax: 2 * 1024 * 1024,
   concurrentStreamsMax: 4_294_967_295,
   bufferedBytesPerCallMax: 64 * 1024,
@@ -74,8 +74,8 @@ export class TransportBench {
       methods['Bidi'] = { type: 'stream', requestStream: true, handler: options.bidi };
     }
     const transport = this.#open({
-      services: [{ name: testService, methods }],
-      limits: { ...defaultLimits, ...options.limits },
+      services: [{ name: TEST_SERVICE, methods }],
+      limits: { ...DEFAULT_LIMITS, ...options.limits },
       ...(options.observe === undefined ? {} : { observe: options.observe }),
       onHandlerError: (_path, error) => this.handlerErrors.push(error),
     });

@@ -4,7 +4,7 @@ import { TransportBench } from './bench.js';
 import type { OpenTransport } from './bench.js';
 import type { SelfSigned } from './self-signed.js';
 
-const readyMsMax = 20_000;
+const READY_MS_MAX = 20_000;
 
 export class CallBench extends TransportBench {
   readonly #client: ClientTransport;
@@ -33,7 +33,7 @@ export class CallBench extends TransportBench {
     this.closers.push(() => {
       channel.close();
     });
-    await channel.whenReady(AbortSignal.timeout(readyMsMax));
+    await channel.whenReady(AbortSignal.timeout(READY_MS_MAX));
     return channel;
   }
 }

@@ -7,7 +7,7 @@ import type { CallOptions, Transport as ClientTransport, StreamCall } from '../c
 import { StatusError } from '../client/status-error.js';
 import { RpcCode, RpcError } from '../errors.js';
 import type { UnaryCall, StreamCall as ServerStream } from '../server/handler.js';
-import { bidiPath, serverStreamPath, testService, unaryPath } from './bench.js';
+import { BIDI_PATH, SERVER_STREAM_PATH, TEST_SERVICE, UNARY_PATH } from './bench.js';
 import type { OpenTransport } from './bench.js';
 import { CallBench } from './call-bench.js';
 import { checkAll } from './checks.js';
@@ -59,7 +59,7 @@ const messages: readonly CallCheck[] = [
       const channel = await bench.channel();
       const sizes = [0, 1, 5, 4095, 4096, 16_379, 16_384, 65_535, 65_536, 1_500_000];
       const answers = await Promise.all(
-        sizes.map((size) => channel.unary(unaryPath, filled(size), options())),
+        sizes.map((size) => channel.unary(UNARY_PATH, filled(size), options())),
       );
       for (const [i, size] of sizes.entries()) {
         expect(Buffer.compare(answers[i] ?? bytes('none'), filled(size))).toBe(0);
@@ -70,7 +70,7 @@ const messages: readonly CallCheck[] = [
     name: 'a stream carries messages both ways, in order, until both sides have ended',
     async run(bench) {
       await bench.serve({ bidi: echoStream });
-      const stream = (await bench.channel()).stream(bidiPath, options());
+      const stream = (await bench.channel()).stream(BIDI_PATH, options());
       const sent = Array.from({ length: 1000 }, (_, index) => `message ${index}`);
       for (const message of sent) stream.send(bytes(message));
       stream.finish();
@@ -81,7 +81,7 @@ const messages: readonly CallCheck[] = [
     name: 'each side may wait for the other in the middle of a stream',
     async run(bench) {
       await bench.serve({ bidi: echoStream });
-      const stream = (await bench.channel()).stream(bidiPath, options());
+      const stream = (await bench.channel()).stream(BIDI_PATH, options());
       const seen: string[] = [];
       stream.send(bytes('a'));
       for await (const message of stream) {
@@ -105,7 +105,7 @@ const messages: readonly CallCheck[] = [
           });
         },
       });
-      const stream = (await bench.channel()).stream(serverStreamPath, options());
+      const stream = (await bench.channel()).stream(SERVER_STREAM_PATH, options());
       stream.send(bytes('a b c'));
       stream.finish();
       expect(await readAll(stream)).toEqual({ messages: ['a', 'b', 'c'], error: undefined });
@@ -131,14 +131,14 @@ const messages: readonly CallCheck[] = [
         },
       });
       const channel = await bench.channel();
-      const stream = channel.stream(bidiPath, options());
+      const stream = channel.stream(BIDI_PATH, options());
       let count = 0;
       for await (const message of stream) {
         expect(message).toHaveLength(50_000);
         count += 1;
         if (count > 1) continue;
         // Round trips on the same connection: meanwhile the stream fills its window, and others go on.
-        for (let i = 0; i < 50; i += 1) await channel.unary(unaryPath, bytes(''), options());
+        for (let i = 0; i < 50; i += 1) await channel.unary(UNARY_PATH, bytes(''), options());
         expect(written).toBeLessThan(total);
       }
       expect(count).toBe(total);
@@ -150,10 +150,10 @@ const messages: readonly CallCheck[] = [
       await bench.serve({ unary: echo, limits: { receiveMessageBytesMax: 100_000 } });
       const channel = await bench.channel({ receiveBytesMax: 1000 });
       for (const size of [100_001, 1001]) {
-        const call = channel.unary(unaryPath, filled(size), options());
+        const call = channel.unary(UNARY_PATH, filled(size), options());
         await expect(call).rejects.toMatchObject({ grpcCode: RpcCode.resourceExhausted });
       }
-      expect(await channel.unary(unaryPath, filled(1000), options())).toHaveLength(1000);
+      expect(await channel.unary(UNARY_PATH, filled(1000), options())).toHaveLength(1000);
     },
   },
 ];
@@ -175,7 +175,7 @@ const statuses: readonly CallCheck[] = [
         if (code === RpcCode.ok) continue;
         for (const [i, message] of words.entries()) {
           const error: unknown = await channel
-            .unary(unaryPath, bytes(`${code} ${i}`), options())
+            .unary(UNARY_PATH, bytes(`${code} ${i}`), options())
             .catch((reason: unknown) => reason);
           expect(error).toBeInstanceOf(StatusError);
           expect(error).toMatchObject({ grpcCode: code, message });
@@ -194,7 +194,7 @@ const statuses: readonly CallCheck[] = [
         },
       });
       const { messages: got, error } = await readAll(
-        (await bench.channel()).stream(bidiPath, options()),
+        (await bench.channel()).stream(BIDI_PATH, options()),
       );
       expect(got).toEqual(['one', 'two']);
       expect(error).toMatchObject({ grpcCode: RpcCode.outOfRange, message: 'compacted' });
@@ -205,7 +205,7 @@ const statuses: readonly CallCheck[] = [
     async run(bench) {
       await bench.serve({ unary: echo });
       const channel = await bench.channel();
-      const call = channel.unary(`/${testService}/Missing`, bytes(''), options());
+      const call = channel.unary(`/${TEST_SERVICE}/Missing`, bytes(''), options());
       await expect(call).rejects.toMatchObject({ grpcCode: RpcCode.unimplemented });
     },
   },
@@ -221,10 +221,10 @@ const statuses: readonly CallCheck[] = [
       const tokens = ['a.b-c', 'with spaces = and ;', 'x'.repeat(20_000)];
       for (const token of tokens) {
         const metadata = [['token', token]] as const;
-        const answer = await channel.unary(unaryPath, bytes(''), options({ metadata }));
+        const answer = await channel.unary(UNARY_PATH, bytes(''), options({ metadata }));
         expect(text(answer)).toBe(token);
       }
-      expect(text(await channel.unary(unaryPath, bytes(''), options()))).toBe('none');
+      expect(text(await channel.unary(UNARY_PATH, bytes(''), options()))).toBe('none');
     },
   },
 ];
@@ -247,12 +247,12 @@ const ends: readonly CallCheck[] = [
         },
       });
       const channel = await bench.channel();
-      await channel.unary(unaryPath, bytes('answer'), options());
-      await channel.unary(unaryPath, bytes('answer'), options({ timeoutMs: 7_200_000 }));
+      await channel.unary(UNARY_PATH, bytes('answer'), options());
+      await channel.unary(UNARY_PATH, bytes('answer'), options({ timeoutMs: 7_200_000 }));
       expect(remaining[0]).toBeUndefined();
       expect(remaining[1]).toBeGreaterThan(3_600_000);
       expect(remaining[1]).toBeLessThan(7_300_000);
-      const call = channel.unary(unaryPath, bytes('wait'), options({ timeoutMs: 50 }));
+      const call = channel.unary(UNARY_PATH, bytes('wait'), options({ timeoutMs: 50 }));
       await expect(call).rejects.toMatchObject({ grpcCode: RpcCode.deadlineExceeded });
       await cancelled.promise;
     },
@@ -274,9 +274,9 @@ const ends: readonly CallCheck[] = [
       const controller = new AbortController();
       const reason = new Error('enough');
       const { signal } = controller;
-      const outcome = expect(channel.unary(unaryPath, bytes(''), options({ signal }))).rejects.toBe(
-        reason,
-      );
+      const outcome = expect(
+        channel.unary(UNARY_PATH, bytes(''), options({ signal })),
+      ).rejects.toBe(reason);
       await started.promise;
       controller.abort(reason);
       await outcome;
@@ -295,7 +295,7 @@ const ends: readonly CallCheck[] = [
           call.write(bytes('first'));
         },
       });
-      const stream = (await bench.channel()).stream(bidiPath, options());
+      const stream = (await bench.channel()).stream(BIDI_PATH, options());
       for await (const message of stream) {
         expect(text(message)).toBe('first');
         break;
@@ -315,12 +315,12 @@ const ends: readonly CallCheck[] = [
         },
       });
       const channel = await bench.channel();
-      const stream = channel.stream(bidiPath, options());
+      const stream = channel.stream(BIDI_PATH, options());
       for (let i = 0; i < 100; i += 1) stream.send(filled(1000));
       const { error } = await readAll(stream);
       expect(error).toMatchObject({ grpcCode: RpcCode.permissionDenied, message: 'no more' });
       stream.send(bytes('too late'));
-      expect(await channel.unary(unaryPath, bytes('ok'), options())).toHaveLength(2);
+      expect(await channel.unary(UNARY_PATH, bytes('ok'), options())).toHaveLength(2);
     },
   },
 ];
@@ -348,7 +348,7 @@ const connections: readonly CallCheck[] = [
       });
       const channel = await bench.channel();
       const calls = Array.from({ length: 50 }, (_, i) =>
-        channel.unary(unaryPath, bytes(`${i}`), options()),
+        channel.unary(UNARY_PATH, bytes(`${i}`), options()),
       );
       expect((await Promise.all(calls)).map(text)).toEqual(calls.map((_, i) => `${i}`));
       expect(most).toBeLessThanOrEqual(3);
@@ -367,7 +367,7 @@ const connections: readonly CallCheck[] = [
         },
       });
       const channel = await bench.channel();
-      const call = channel.unary(unaryPath, bytes('last'), options());
+      const call = channel.unary(UNARY_PATH, bytes('last'), options());
       const finish = await held.promise;
       const stopped = bench.transport.stop(600_000);
       await expect.poll(() => channel.isReady, { timeout: 20_000 }).toBe(false);
@@ -386,7 +386,7 @@ const connections: readonly CallCheck[] = [
         },
       });
       const channel = await bench.channel();
-      const call = channel.unary(unaryPath, bytes(''), options()).catch((error: unknown) => error);
+      const call = channel.unary(UNARY_PATH, bytes(''), options()).catch((error: unknown) => error);
       await started.promise;
       await bench.transport.stop(0);
       const error = await call;

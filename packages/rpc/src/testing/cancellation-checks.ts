@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { RpcCode } from '../errors.js';
 import type { StreamCall, UnaryCall } from '../server/handler.js';
-import { bidiPath, unaryPath } from './bench.js';
+import { BIDI_PATH, UNARY_PATH } from './bench.js';
 import { bytes, deferred } from './deferred.js';
 import { ErrorCode, Flag, FrameType, callFields, headerBlock, uint32 } from './frame-socket.js';
 import { Http2Call } from './http2-call.js';
@@ -40,7 +40,7 @@ export const cancellationChecks: readonly TransportCheck[] = [
     async run(bench) {
       const seen = recorder();
       await bench.serve({ unary: seen.handler });
-      const call = new Http2Call(bench.http2(), unaryPath).message(bytes('')).end();
+      const call = new Http2Call(bench.http2(), UNARY_PATH).message(bytes('')).end();
       const server = await seen.started;
       expect(server.cancelled).toBe(false);
       call.stream.close(NGHTTP2_CANCEL);
@@ -64,7 +64,7 @@ export const cancellationChecks: readonly TransportCheck[] = [
           seen.handler(call);
         },
       });
-      const call = new Http2Call(bench.http2(), bidiPath).message(bytes('a')).message(bytes('b'));
+      const call = new Http2Call(bench.http2(), BIDI_PATH).message(bytes('a')).message(bytes('b'));
       const server = await seen.started;
       call.stream.close(NGHTTP2_CANCEL);
       await seen.cancelled;
@@ -92,7 +92,7 @@ export const cancellationChecks: readonly TransportCheck[] = [
       });
       const session = bench.http2();
       for (let index = 0; index < 10; index += 1) {
-        new Http2Call(session, unaryPath).message(bytes('')).end();
+        new Http2Call(session, UNARY_PATH).message(bytes('')).end();
       }
       await started.promise;
       session.destroy();
@@ -105,7 +105,7 @@ export const cancellationChecks: readonly TransportCheck[] = [
     async run(bench) {
       const seen = recorder();
       await bench.serve({ unary: seen.handler });
-      const result = await new Http2Call(bench.http2(), unaryPath, { 'grpc-timeout': '50m' })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'grpc-timeout': '50m' })
         .message(bytes(''))
         .end().result;
       expect(result).toMatchObject({
@@ -126,7 +126,7 @@ export const cancellationChecks: readonly TransportCheck[] = [
           call.write(new Uint8Array(1 << 20));
         },
       });
-      const call = new Http2Call(bench.http2(), bidiPath, { 'grpc-timeout': '50m' });
+      const call = new Http2Call(bench.http2(), BIDI_PATH, { 'grpc-timeout': '50m' });
       call.stream.pause();
       await seen.cancelled;
       expect((await seen.started).cancelled).toBe(true);
@@ -143,7 +143,7 @@ export const cancellationChecks: readonly TransportCheck[] = [
         },
       });
       const session = bench.http2();
-      await new Http2Call(session, unaryPath, { 'grpc-timeout': '100m' }).message(bytes('')).end()
+      await new Http2Call(session, UNARY_PATH, { 'grpc-timeout': '100m' }).message(bytes('')).end()
         .result;
       session.destroy();
       await bench.transport.stop(0);
@@ -162,7 +162,7 @@ export const cancellationChecks: readonly TransportCheck[] = [
       });
       const frames = await bench.frames();
       frames.greet();
-      frames.call(1, unaryPath, bytes(''));
+      frames.call(1, UNARY_PATH, bytes(''));
       const server = await seen.started;
       frames.send(FrameType.rstStream, 0, 1, uint32(ErrorCode.cancel));
       await seen.cancelled;
@@ -184,10 +184,10 @@ export const cancellationChecks: readonly TransportCheck[] = [
       });
       const frames = await bench.frames();
       frames.greet();
-      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(unaryPath)));
+      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(UNARY_PATH)));
       frames.send(FrameType.data, 0, 1, Buffer.from([0, 0, 0, 0, 9, 1]));
       frames.send(FrameType.rstStream, 0, 1, uint32(ErrorCode.cancel));
-      frames.call(3, unaryPath, bytes(''));
+      frames.call(3, UNARY_PATH, bytes(''));
       await frames.streamEnd(3);
       expect(started).toBe(1);
     },

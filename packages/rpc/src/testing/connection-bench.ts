@@ -39,7 +39,7 @@ export const silentRequests: RequestSink = {
 };
 
 /** The shortest header block of a request: `:method POST`, `:scheme http`, `:path /` of the static table. */
-export const shortBlock: Buffer = Buffer.from([0x83, 0x86, 0x84]);
+export const SHORT_BLOCK: Buffer = Buffer.from([0x83, 0x86, 0x84]);
 
 export class ConnectionBench implements ConnectionHost {
   readonly connection: Connection;

@@ -6,7 +6,7 @@ import {
   ErrorCode,
   Flag,
   FrameType,
-  clientPreface as preface,
+  CLIENT_PREFACE as preface,
   settingsPayload,
 } from '../http2/frame.js';
 import { FrameReader } from '../http2/frame-reader.js';

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { RpcCode } from '../errors.js';
 import type { UnaryCall } from '../server/handler.js';
-import { bidiPath, unaryPath } from './bench.js';
+import { BIDI_PATH, UNARY_PATH } from './bench.js';
 import { bytes, deferred, text } from './deferred.js';
 import { Flag, FrameType, callFields, grpcMessage, headerBlock } from './frame-socket.js';
 import { Http2Call } from './http2-call.js';
@@ -12,7 +12,7 @@ const echo = (call: UnaryCall): void => {
   call.reply(call.request.slice());
 };
 
-const limit = 2 * 1024 * 1024;
+const LIMIT = 2 * 1024 * 1024;
 
 export const framingChecks: readonly TransportCheck[] = [
   {
@@ -23,22 +23,22 @@ export const framingChecks: readonly TransportCheck[] = [
           call.reply(bytes(String(call.request.length)));
         },
       });
-      const result = await new Http2Call(bench.http2(), unaryPath)
-        .message(new Uint8Array(limit))
+      const result = await new Http2Call(bench.http2(), UNARY_PATH)
+        .message(new Uint8Array(LIMIT))
         .end().result;
-      expect(result.messages.map(text)).toEqual([String(limit)]);
+      expect(result.messages.map(text)).toEqual([String(LIMIT)]);
     },
   },
   {
     name: 'a message over the limit is RESOURCE_EXHAUSTED with both numbers',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath)
-        .message(new Uint8Array(limit + 1))
+      const result = await new Http2Call(bench.http2(), UNARY_PATH)
+        .message(new Uint8Array(LIMIT + 1))
         .end().result;
       expect(result).toMatchObject({
         grpcStatus: RpcCode.resourceExhausted,
-        grpcMessage: `grpc: received message larger than max (${limit + 1} vs. ${limit})`,
+        grpcMessage: `grpc: received message larger than max (${LIMIT + 1} vs. ${LIMIT})`,
       });
     },
   },
@@ -46,12 +46,12 @@ export const framingChecks: readonly TransportCheck[] = [
     name: 'the size is judged by the prefix, before the bytes have come',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath).write(
+      const result = await new Http2Call(bench.http2(), UNARY_PATH).write(
         grpcMessage(bytes(''), 0, 0xffff_ffff),
       ).result;
       expect(result).toMatchObject({
         grpcStatus: RpcCode.resourceExhausted,
-        grpcMessage: `grpc: received message larger than max (4294967295 vs. ${limit})`,
+        grpcMessage: `grpc: received message larger than max (4294967295 vs. ${LIMIT})`,
       });
     },
   },
@@ -66,9 +66,9 @@ export const framingChecks: readonly TransportCheck[] = [
           });
         },
       });
-      const result = await new Http2Call(bench.http2(), bidiPath)
+      const result = await new Http2Call(bench.http2(), BIDI_PATH)
         .message(bytes('fine'))
-        .write(grpcMessage(bytes(''), 0, limit + 1)).result;
+        .write(grpcMessage(bytes(''), 0, LIMIT + 1)).result;
       expect(result.grpcStatus).toBe(RpcCode.resourceExhausted);
       await cancelled.promise;
     },
@@ -80,7 +80,7 @@ export const framingChecks: readonly TransportCheck[] = [
       const frames = await bench.frames();
       frames.greet();
       const message = bytes('one byte at a time, as slowly as anyone can');
-      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(unaryPath)));
+      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(UNARY_PATH)));
       for (const byte of grpcMessage(message))
         frames.send(FrameType.data, 0, 1, Buffer.from([byte]));
       frames.send(FrameType.data, Flag.endStream, 1, Buffer.alloc(0));
@@ -104,7 +104,7 @@ export const framingChecks: readonly TransportCheck[] = [
       for (let cut = 1; cut < both.length; cut += 3) {
         const frames = await bench.frames();
         frames.greet();
-        frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(bidiPath)));
+        frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(BIDI_PATH)));
         frames.send(FrameType.data, 0, 1, both.subarray(0, cut));
         frames.send(FrameType.data, Flag.endStream, 1, both.subarray(cut));
         await frames.streamEnd(1);
@@ -116,7 +116,7 @@ export const framingChecks: readonly TransportCheck[] = [
     name: 'no message for a unary call is UNKNOWN "EOF"',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath).end().result;
+      const result = await new Http2Call(bench.http2(), UNARY_PATH).end().result;
       expect(result).toMatchObject({ grpcStatus: RpcCode.unknown, grpcMessage: 'EOF' });
     },
   },
@@ -124,7 +124,7 @@ export const framingChecks: readonly TransportCheck[] = [
     name: 'a message cut short by the half-close is UNKNOWN "unexpected EOF"',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath)
+      const result = await new Http2Call(bench.http2(), UNARY_PATH)
         .write(grpcMessage(bytes('short'), 0, 100))
         .end().result;
       expect(result).toMatchObject({ grpcStatus: RpcCode.unknown, grpcMessage: 'unexpected EOF' });
@@ -134,7 +134,7 @@ export const framingChecks: readonly TransportCheck[] = [
     name: 'a compressed message without an encoding is INTERNAL',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath)
+      const result = await new Http2Call(bench.http2(), UNARY_PATH)
         .write(grpcMessage(bytes('x'), 1))
         .end().result;
       expect(result).toMatchObject({
@@ -148,7 +148,7 @@ export const framingChecks: readonly TransportCheck[] = [
     async run(bench) {
       await bench.serve({ unary: echo });
       for (const flag of [2, 128, 255]) {
-        const result = await new Http2Call(bench.http2(), unaryPath)
+        const result = await new Http2Call(bench.http2(), UNARY_PATH)
           .write(grpcMessage(bytes('x'), flag))
           .end().result;
         expect(result).toMatchObject({

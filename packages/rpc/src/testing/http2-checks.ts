@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import { RpcCode, RpcError } from '../errors.js';
 import { readSettings } from '../http2/frame.js';
 import type { UnaryCall } from '../server/handler.js';
-import { unaryPath } from './bench.js';
+import { UNARY_PATH } from './bench.js';
 import type { TransportBench } from './bench.js';
 import { bytes, deferred, text } from './deferred.js';
 import {
@@ -26,7 +26,7 @@ const echo = (call: UnaryCall): void => {
   call.reply(call.request.slice());
 };
 
-const headers = headerBlock(callFields(unaryPath));
+const headers = headerBlock(callFields(UNARY_PATH));
 
 /** What the attack does must end its connection, and must not disturb the connection of another client. */
 function connectionError(name: string, attack: (frames: FrameSocket) => void): TransportCheck {
@@ -62,7 +62,7 @@ function streamError(name: string, fields: readonly (readonly [string, string])[
       frames.greet();
       frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(fields));
       frames.send(FrameType.data, Flag.endStream, 1, grpcMessage(bytes('')));
-      frames.call(3, unaryPath, bytes('next'));
+      frames.call(3, UNARY_PATH, bytes('next'));
       await frames.streamEnd(3);
       expect(calls).toBe(1);
     },
@@ -107,7 +107,7 @@ const legalUses: readonly TransportCheck[] = [
       await new Promise((resolve) => setImmediate(resolve));
       frames.write(preface.subarray(10));
       frames.send(FrameType.settings, 0, 0, Buffer.alloc(0));
-      frames.call(1, unaryPath, bytes('x'));
+      frames.call(1, UNARY_PATH, bytes('x'));
       expect((await frames.streamEnd(1)).reset).toBeUndefined();
     },
   },
@@ -151,7 +151,7 @@ const legalUses: readonly TransportCheck[] = [
       const frames = await greeted(bench, setting(0xffff, 1));
       frames.send(0x42, 0xff, 0, Buffer.from('?'));
       frames.send(0x42, 0, 1, Buffer.from('?'));
-      frames.call(1, unaryPath, bytes('x'));
+      frames.call(1, UNARY_PATH, bytes('x'));
       expect((await frames.streamEnd(1)).reset).toBeUndefined();
     },
   },
@@ -172,7 +172,7 @@ const legalUses: readonly TransportCheck[] = [
           ['', RpcCode.notFound],
           ['b', RpcCode.ok],
         ] as const) {
-          const call = new Http2Call(session, unaryPath).message(bytes(message)).end();
+          const call = new Http2Call(session, UNARY_PATH).message(bytes(message)).end();
           expect((await call.result).grpcStatus).toBe(status);
         }
         await new Promise<void>((resolve) => {
@@ -202,7 +202,7 @@ const legalUses: readonly TransportCheck[] = [
     async run(bench) {
       await bench.serve({ unary: echo });
       const frames = await greeted(bench, setting(Setting.initialWindowSize, 0));
-      frames.call(1, unaryPath, bytes('windowed'));
+      frames.call(1, UNARY_PATH, bytes('windowed'));
       await frames.nextOf(FrameType.headers, 1);
       frames.send(FrameType.ping, 0, 0, Buffer.alloc(8));
       const first = await frames.next(
@@ -230,7 +230,7 @@ const legalUses: readonly TransportCheck[] = [
         },
       });
       const frames = await greeted(bench, setting(Setting.initialWindowSize, 50));
-      frames.call(1, unaryPath, bytes('go'));
+      frames.call(1, UNARY_PATH, bytes('go'));
       const first = await frames.nextOf(FrameType.data, 1);
       expect(first.payload).toHaveLength(50);
       frames.send(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 0));
@@ -250,8 +250,8 @@ const legalUses: readonly TransportCheck[] = [
         },
       });
       const frames = await greeted(bench, setting(Setting.initialWindowSize, 1 << 20));
-      frames.call(1, unaryPath, bytes(''));
-      frames.call(3, unaryPath, bytes(''));
+      frames.call(1, UNARY_PATH, bytes(''));
+      frames.call(3, UNARY_PATH, bytes(''));
       let received = 0;
       while (received < 65_535) received += (await frames.nextOf(FrameType.data)).payload.length;
       expect(received).toBe(65_535);
@@ -270,7 +270,7 @@ const legalUses: readonly TransportCheck[] = [
         },
       });
       const frames = await greeted(bench);
-      frames.call(1, unaryPath, bytes(''));
+      frames.call(1, UNARY_PATH, bytes(''));
       for (let received = 0; received < 60_005;) {
         const { payload } = await frames.nextOf(FrameType.data, 1);
         expect(payload.length).toBeLessThanOrEqual(16_384);
@@ -291,7 +291,7 @@ const legalUses: readonly TransportCheck[] = [
       });
       const session = bench.http2();
       const calls = Array.from({ length: 1000 }, () =>
-        new Http2Call(session, unaryPath).message(bytes('x')).end(),
+        new Http2Call(session, UNARY_PATH).message(bytes('x')).end(),
       );
       await all.promise;
       for (const call of held) call.reply(bytes('y'));
@@ -314,10 +314,10 @@ const legalUses: readonly TransportCheck[] = [
       const frames = await greeted(bench);
       await frames.next((f) => f.type === FrameType.settings && f.flags === Flag.ack);
       frames.send(FrameType.settings, Flag.ack, 0, Buffer.alloc(0));
-      frames.call(1, unaryPath, bytes(''));
-      frames.call(3, unaryPath, bytes(''));
+      frames.call(1, UNARY_PATH, bytes(''));
+      frames.call(3, UNARY_PATH, bytes(''));
       await two.promise;
-      frames.call(5, unaryPath, bytes(''));
+      frames.call(5, UNARY_PATH, bytes(''));
       const reset = await frames.nextOf(FrameType.rstStream, 5);
       expect(reset.payload.readUInt32BE(0)).toBe(ErrorCode.refusedStream);
       expect(held).toHaveLength(2);
@@ -400,7 +400,7 @@ const connectionErrors: readonly TransportCheck[] = [
   }),
 ];
 
-const [method, scheme, path, authority, contentType, te] = callFields(unaryPath);
+const [method, scheme, path, authority, contentType, te] = callFields(UNARY_PATH);
 const pseudo = [method, scheme, path, authority].filter((field) => field !== undefined);
 const regular = [contentType, te].filter((field) => field !== undefined);
 
@@ -423,11 +423,11 @@ const streamErrors: readonly TransportCheck[] = [
         },
       });
       const frames = await greeted(bench);
-      frames.call(1, unaryPath, bytes('hold'));
+      frames.call(1, UNARY_PATH, bytes('hold'));
       frames.send(FrameType.windowUpdate, 0, 1, uint32(0x7fff_ffff));
       const reset = await frames.nextOf(FrameType.rstStream, 1);
       expect(reset.payload.readUInt32BE(0)).toBe(ErrorCode.flowControlError);
-      frames.call(3, unaryPath, bytes('x'));
+      frames.call(3, UNARY_PATH, bytes('x'));
       expect((await frames.streamEnd(3)).reset).toBeUndefined();
     },
   },

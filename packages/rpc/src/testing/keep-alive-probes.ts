@@ -1,14 +1,14 @@
 /** Whether the system probes a connection on which nothing is said, as `ss -o` shows it. */
 import { existsSync, readFileSync } from 'node:fs';
 
-const tables = ['/proc/net/tcp', '/proc/net/tcp6'];
+const TABLES = ['/proc/net/tcp', '/proc/net/tcp6'];
 
 /** Only Linux tells. */
-export const showsKeepAlive: boolean = tables.some((path) => existsSync(path));
+export const showsKeepAlive: boolean = TABLES.some((path) => existsSync(path));
 
 /** Of the socket of this machine with these ports, its own first. */
 export function hasKeepAlive(localPort: number, remotePort: number): boolean {
-  const rows = tables.filter((path) => existsSync(path)).map((path) => readFileSync(path, 'utf8'));
+  const rows = TABLES.filter((path) => existsSync(path)).map((path) => readFileSync(path, 'utf8'));
   return rows
     .join('')
     .split('\n')

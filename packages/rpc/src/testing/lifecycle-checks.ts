@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { expect } from 'vitest';
 import { RpcCode } from '../errors.js';
 import type { StreamCall, UnaryCall } from '../server/handler.js';
-import { bidiPath, unaryPath } from './bench.js';
+import { BIDI_PATH, UNARY_PATH } from './bench.js';
 import { bytes, deferred, text } from './deferred.js';
 import { Flag, FrameType, callFields, headerBlock } from './frame-socket.js';
 import { Http2Call } from './http2-call.js';
@@ -22,11 +22,11 @@ export const lifecycleChecks: readonly TransportCheck[] = [
           call.reply(call.request.slice());
         },
       });
-      const first = new Http2Call(bench.http2(), unaryPath).message(bytes('one')).end();
+      const first = new Http2Call(bench.http2(), UNARY_PATH).message(bytes('one')).end();
       expect((await first.result).messages.map(text)).toEqual(['one']);
       const frames = await bench.frames();
       frames.greet();
-      frames.call(1, unaryPath, bytes('two'));
+      frames.call(1, UNARY_PATH, bytes('two'));
       expect(await frames.streamEnd(1)).toEqual({ reset: undefined });
     },
   },
@@ -49,7 +49,7 @@ export const lifecycleChecks: readonly TransportCheck[] = [
       });
       const session = bench.http2();
       const goaway = new Promise<number>((resolve) => session.once('goaway', resolve));
-      const call = new Http2Call(session, unaryPath).message(bytes('')).end();
+      const call = new Http2Call(session, UNARY_PATH).message(bytes('')).end();
       const server = await held.promise;
       const stopped = bench.transport.stop(LONG_MS);
       expect(await goaway).toBe(0);
@@ -68,7 +68,7 @@ export const lifecycleChecks: readonly TransportCheck[] = [
         },
       });
       const session = bench.http2();
-      await new Http2Call(session, unaryPath).message(bytes('')).end().result;
+      await new Http2Call(session, UNARY_PATH).message(bytes('')).end().result;
       const closed = once(session, 'close');
       await bench.transport.stop(LONG_MS);
       await closed;
@@ -87,7 +87,7 @@ export const lifecycleChecks: readonly TransportCheck[] = [
           started.resolve(call);
         },
       });
-      const call = new Http2Call(bench.http2(), bidiPath).message(bytes(''));
+      const call = new Http2Call(bench.http2(), BIDI_PATH).message(bytes(''));
       const server = await started.promise;
       await bench.transport.stop(50);
       await cancelled.promise;
@@ -104,7 +104,7 @@ export const lifecycleChecks: readonly TransportCheck[] = [
           started.resolve();
         },
       });
-      new Http2Call(bench.http2(), bidiPath).message(bytes(''));
+      new Http2Call(bench.http2(), BIDI_PATH).message(bytes(''));
       await started.promise;
       const patient = bench.transport.stop(LONG_MS);
       await bench.transport.stop(0);
@@ -149,7 +149,7 @@ export const lifecycleChecks: readonly TransportCheck[] = [
       });
       const frames = await bench.frames();
       frames.greet();
-      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(bidiPath)));
+      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(BIDI_PATH)));
       await frames.nextOf(FrameType.ping);
       await cancelled.promise;
       await frames.end();

@@ -26,9 +26,9 @@ const utcTime = (value: string): Buffer => der(0x17, Buffer.from(value));
 const bits = (bytes: Uint8Array): Buffer => der(0x03, Buffer.from([0]), bytes);
 
 const ecdsaWithSha256 = sequence(oid('2a8648ce3d040302'));
-const commonName = '550403';
-const subjectAltName = '551d11';
-const basicConstraints = '551d13';
+const COMMON_NAME = '550403';
+const SUBJECT_ALT_NAME = '551d11';
+const BASIC_CONSTRAINTS = '551d13';
 
 interface Pair {
   readonly privateKey: KeyObject;
@@ -55,7 +55,7 @@ export function signedBy(
   return signed(name, pair, issuerName, createPrivateKey(issuer.key));
 }
 
-const named = (name: string): Buffer => sequence(der(0x31, sequence(oid(commonName), text(name))));
+const named = (name: string): Buffer => sequence(der(0x31, sequence(oid(COMMON_NAME), text(name))));
 
 function signed(name: string, pair: Pair, issuerName: string, issuerKey: KeyObject): SelfSigned {
   const alternatives = sequence(
@@ -63,8 +63,8 @@ function signed(name: string, pair: Pair, issuerName: string, issuerKey: KeyObje
     der(0x87, Buffer.from([127, 0, 0, 1])),
   );
   const extensions = sequence(
-    sequence(oid(subjectAltName), der(0x04, alternatives)),
-    sequence(oid(basicConstraints), der(0x04, sequence(der(0x01, Buffer.from([0xff]))))),
+    sequence(oid(SUBJECT_ALT_NAME), der(0x04, alternatives)),
+    sequence(oid(BASIC_CONSTRAINTS), der(0x04, sequence(der(0x01, Buffer.from([0xff]))))),
   );
   const body = sequence(
     der(0xa0, der(0x02, Buffer.from([2]))),

@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { expect } from 'vitest';
 import { RpcCode } from '../errors.js';
 import type { UnaryCall } from '../server/handler.js';
-import { testService, unaryPath } from './bench.js';
+import { TEST_SERVICE, UNARY_PATH } from './bench.js';
 import { bytes, text } from './deferred.js';
 import { grpcMessage } from './frame-socket.js';
 import { Http2Call } from './http2-call.js';
@@ -26,7 +26,7 @@ function unimplemented(name: string, path: string, words: string): TransportChec
         grpcMessage: words,
       });
       // The connection lives.
-      const next = await new Http2Call(session, unaryPath).message(bytes('x')).end().result;
+      const next = await new Http2Call(session, UNARY_PATH).message(bytes('x')).end().result;
       expect(next.grpcStatus).toBe(RpcCode.ok);
     },
   };
@@ -38,7 +38,7 @@ function badTimeout(value: string): TransportCheck {
     name: `grpc-timeout "${value}" is refused with HTTP 400`,
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath, { 'grpc-timeout': value })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'grpc-timeout': value })
         .message(bytes(''))
         .end().result;
       expect(result).toMatchObject({ httpStatus: 400, grpcStatus: RpcCode.internal });
@@ -52,7 +52,7 @@ function badContentType(value: string): TransportCheck {
     name: `content-type "${value}" is refused with HTTP 415 and status 3`,
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath, { 'content-type': value })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'content-type': value })
         .message(bytes(''))
         .end().result;
       expect(result).toMatchObject({
@@ -69,7 +69,7 @@ function goodContentType(value: string): TransportCheck {
     name: `content-type "${value}" is served`,
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath, { 'content-type': value })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'content-type': value })
         .message(bytes('x'))
         .end().result;
       expect(result).toMatchObject({ httpStatus: 200, grpcStatus: RpcCode.ok });
@@ -82,8 +82,8 @@ export const statusChecks: readonly TransportCheck[] = [
   unimplemented('an unknown service is UNIMPLEMENTED', '/a.B/C', 'unknown service a.B'),
   unimplemented(
     'an unknown method of a known service is UNIMPLEMENTED',
-    `/${testService}/Nope`,
-    `unknown method Nope for service ${testService}`,
+    `/${TEST_SERVICE}/Nope`,
+    `unknown method Nope for service ${TEST_SERVICE}`,
   ),
   unimplemented(
     'a path without two parts is UNIMPLEMENTED',
@@ -97,7 +97,8 @@ export const statusChecks: readonly TransportCheck[] = [
     async run(bench) {
       await bench.serve({ unary: echo });
       for (const method of ['constructor', '__proto__', 'toString']) {
-        const result = await new Http2Call(bench.http2(), `/${testService}/${method}`).end().result;
+        const result = await new Http2Call(bench.http2(), `/${TEST_SERVICE}/${method}`).end()
+          .result;
         expect(result.grpcStatus).toBe(RpcCode.unimplemented);
       }
     },
@@ -125,7 +126,7 @@ export const statusChecks: readonly TransportCheck[] = [
       });
       const session = bench.http2();
       for (const value of ['99999999H', '5000000S', '99999999M']) {
-        await new Http2Call(session, unaryPath, { 'grpc-timeout': value }).message(bytes('')).end()
+        await new Http2Call(session, UNARY_PATH, { 'grpc-timeout': value }).message(bytes('')).end()
           .result;
       }
       for (const ms of remaining) expect(ms).toBeGreaterThan(4_000_000_000);
@@ -136,7 +137,7 @@ export const statusChecks: readonly TransportCheck[] = [
     name: 'a timeout of zero has passed',
     async run(bench) {
       await bench.serve({ unary: () => undefined });
-      const result = await new Http2Call(bench.http2(), unaryPath, { 'grpc-timeout': '0S' })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'grpc-timeout': '0S' })
         .message(bytes(''))
         .end().result;
       expect(result.grpcStatus).toBe(RpcCode.deadlineExceeded);
@@ -146,7 +147,7 @@ export const statusChecks: readonly TransportCheck[] = [
     name: 'a request that is not a POST is refused with HTTP 405',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath, { ':method': 'PUT' })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { ':method': 'PUT' })
         .message(bytes(''))
         .end().result;
       expect(result).toMatchObject({ httpStatus: 405, grpcStatus: RpcCode.internal });
@@ -156,7 +157,7 @@ export const statusChecks: readonly TransportCheck[] = [
     name: 'a missing te header is accepted',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath, { te: undefined })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { te: undefined })
         .message(bytes(''))
         .end().result;
       expect(result.grpcStatus).toBe(RpcCode.ok);
@@ -166,7 +167,7 @@ export const statusChecks: readonly TransportCheck[] = [
     name: 'binary metadata that is not base64 is refused with HTTP 400',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath, { 'x-bin': '@@@' })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'x-bin': '@@@' })
         .message(bytes(''))
         .end().result;
       expect(result).toMatchObject({ httpStatus: 400, grpcStatus: RpcCode.internal });
@@ -176,7 +177,7 @@ export const statusChecks: readonly TransportCheck[] = [
     name: 'gzip requests are served',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath, { 'grpc-encoding': 'gzip' })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'grpc-encoding': 'gzip' })
         .write(grpcMessage(gzipSync(bytes('squeezed')), 1))
         .end().result;
       expect(result.grpcStatus).toBe(RpcCode.ok);
@@ -187,7 +188,7 @@ export const statusChecks: readonly TransportCheck[] = [
     name: 'broken gzip is INTERNAL',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath, { 'grpc-encoding': 'gzip' })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'grpc-encoding': 'gzip' })
         .write(grpcMessage(bytes('not gzip'), 1))
         .end().result;
       expect(result.grpcStatus).toBe(RpcCode.internal);
@@ -199,7 +200,7 @@ export const statusChecks: readonly TransportCheck[] = [
     async run(bench) {
       await bench.serve({ unary: echo, limits: { receiveMessageBytesMax: 100_000 } });
       const bomb = gzipSync(new Uint8Array(10_000_000));
-      const result = await new Http2Call(bench.http2(), unaryPath, { 'grpc-encoding': 'gzip' })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'grpc-encoding': 'gzip' })
         .write(grpcMessage(bomb, 1))
         .end().result;
       expect(result.grpcStatus).toBe(RpcCode.resourceExhausted);
@@ -209,7 +210,7 @@ export const statusChecks: readonly TransportCheck[] = [
     name: 'an unknown encoding of a compressed message is UNIMPLEMENTED',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), unaryPath, { 'grpc-encoding': 'zstd' })
+      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'grpc-encoding': 'zstd' })
         .write(grpcMessage(bytes('x'), 1))
         .end().result;
       expect(result).toMatchObject({

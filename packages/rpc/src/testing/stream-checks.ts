@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { RpcCode, RpcError } from '../errors.js';
 import type { StreamCall } from '../server/handler.js';
-import { bidiPath, serverStreamPath } from './bench.js';
+import { BIDI_PATH, SERVER_STREAM_PATH } from './bench.js';
 import { bytes, deferred, text } from './deferred.js';
 import { grpcMessage } from './frame-socket.js';
 import { Http2Call } from './http2-call.js';
@@ -22,7 +22,7 @@ export const streamChecks: readonly TransportCheck[] = [
     name: 'messages of a bidirectional stream arrive in order, then the half-close',
     async run(bench) {
       await bench.serve({ bidi: echoStream });
-      const call = new Http2Call(bench.http2(), bidiPath);
+      const call = new Http2Call(bench.http2(), BIDI_PATH);
       const sent = Array.from({ length: 1000 }, (_, index) => `message ${index}`);
       for (const message of sent) call.message(bytes(message));
       const { grpcStatus, messages } = await call.end().result;
@@ -45,7 +45,7 @@ export const streamChecks: readonly TransportCheck[] = [
         },
       });
       const all = Buffer.concat(Array.from({ length: 10_000 }, () => grpcMessage(bytes(''))));
-      const { grpcStatus } = await new Http2Call(bench.http2(), bidiPath).write(all).end().result;
+      const { grpcStatus } = await new Http2Call(bench.http2(), BIDI_PATH).write(all).end().result;
       expect(grpcStatus).toBe(RpcCode.ok);
       expect(count).toBe(10_000);
     },
@@ -59,7 +59,7 @@ export const streamChecks: readonly TransportCheck[] = [
           call.end();
         },
       });
-      const { messages } = await new Http2Call(bench.http2(), bidiPath).result;
+      const { messages } = await new Http2Call(bench.http2(), BIDI_PATH).result;
       expect(messages.map(text)).toEqual(['welcome']);
     },
   },
@@ -67,7 +67,7 @@ export const streamChecks: readonly TransportCheck[] = [
     name: 'the server may write while the client is still sending',
     async run(bench) {
       await bench.serve({ bidi: echoStream });
-      const call = new Http2Call(bench.http2(), bidiPath).message(bytes('one'));
+      const call = new Http2Call(bench.http2(), BIDI_PATH).message(bytes('one'));
       await new Promise<void>((resolve) => call.stream.once('data', resolve));
       const { messages } = await call.message(bytes('two')).end().result;
       expect(messages.map(text)).toEqual(['one', 'two']);
@@ -92,7 +92,7 @@ export const streamChecks: readonly TransportCheck[] = [
         },
       });
       const session = bench.http2();
-      const call = new Http2Call(session, serverStreamPath).message(bytes('a b c'));
+      const call = new Http2Call(session, SERVER_STREAM_PATH).message(bytes('a b c'));
       await new Http2Call(session, '/contract.Test/Unary').message(bytes('')).end().result;
       expect(started).toBe(false);
       const { grpcStatus, messages } = await call.end().result;
@@ -111,7 +111,7 @@ export const streamChecks: readonly TransportCheck[] = [
       });
       const { grpcStatus, grpcMessage: words } = await new Http2Call(
         bench.http2(),
-        serverStreamPath,
+        SERVER_STREAM_PATH,
       )
         .message(bytes('a'))
         .message(bytes('b'))
@@ -129,7 +129,7 @@ export const streamChecks: readonly TransportCheck[] = [
       await bench.serve({ serverStream: () => undefined });
       const { grpcStatus, grpcMessage: words } = await new Http2Call(
         bench.http2(),
-        serverStreamPath,
+        SERVER_STREAM_PATH,
       ).end().result;
       expect(grpcStatus).toBe(RpcCode.internal);
       expect(words).toBe(
@@ -147,7 +147,7 @@ export const streamChecks: readonly TransportCheck[] = [
           call.write(bytes('never'));
         },
       });
-      const result = await new Http2Call(bench.http2(), bidiPath).end().result;
+      const result = await new Http2Call(bench.http2(), BIDI_PATH).end().result;
       expect(result.messages.map(text)).toEqual(['partial']);
       expect(result).toMatchObject({ grpcStatus: RpcCode.outOfRange, grpcMessage: 'compacted' });
     },
@@ -162,7 +162,8 @@ export const streamChecks: readonly TransportCheck[] = [
           });
         },
       });
-      const { grpcStatus } = await new Http2Call(bench.http2(), bidiPath).message(bytes('')).result;
+      const { grpcStatus } = await new Http2Call(bench.http2(), BIDI_PATH).message(bytes(''))
+        .result;
       expect(grpcStatus).toBe(RpcCode.internal);
       expect(bench.handlerErrors).toHaveLength(1);
     },
@@ -190,7 +191,7 @@ export const streamChecks: readonly TransportCheck[] = [
         },
       });
       const session = bench.http2();
-      const call = new Http2Call(session, bidiPath);
+      const call = new Http2Call(session, BIDI_PATH);
       for (const message of ['a', 'b', 'c']) call.message(bytes(message));
       call.end();
       const server = await paused.promise;
@@ -220,7 +221,7 @@ export const streamChecks: readonly TransportCheck[] = [
           });
         },
       });
-      const { grpcStatus } = await new Http2Call(bench.http2(), serverStreamPath)
+      const { grpcStatus } = await new Http2Call(bench.http2(), SERVER_STREAM_PATH)
         .message(bytes('one'))
         .end().result;
       expect(grpcStatus).toBe(RpcCode.ok);
@@ -245,7 +246,7 @@ export const streamChecks: readonly TransportCheck[] = [
         },
       });
       const session = bench.http2();
-      const call = new Http2Call(session, bidiPath);
+      const call = new Http2Call(session, BIDI_PATH);
       const message = new Uint8Array(64 * 1024);
       for (let index = 0; index < 16; index += 1) call.message(message);
       const server = await held.promise;
@@ -282,7 +283,7 @@ export const streamChecks: readonly TransportCheck[] = [
           fill();
         },
       });
-      const call = new Http2Call(bench.http2(), bidiPath);
+      const call = new Http2Call(bench.http2(), BIDI_PATH);
       call.stream.pause();
       await blocked.promise;
       expect(written).toBeLessThan(wanted);
@@ -305,7 +306,7 @@ export const streamChecks: readonly TransportCheck[] = [
           });
         },
       });
-      const call = new Http2Call(bench.http2(), bidiPath);
+      const call = new Http2Call(bench.http2(), BIDI_PATH);
       call.stream.once('data', () => {
         // The next turn of the server lies between its last write callback and this message.
         call.message(bytes('got it'));

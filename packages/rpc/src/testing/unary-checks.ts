@@ -4,7 +4,7 @@ import type { Client, ServiceError } from '@grpc/grpc-js';
 import { expect } from 'vitest';
 import { RpcCode, RpcError } from '../errors.js';
 import type { UnaryCall } from '../server/handler.js';
-import { unaryPath } from './bench.js';
+import { UNARY_PATH } from './bench.js';
 import { bytes, deferred, text } from './deferred.js';
 import { Flag, FrameType, callFields, grpcMessage, headerBlock } from './frame-socket.js';
 import { Http2Call } from './http2-call.js';
@@ -23,7 +23,7 @@ export function unary(
   const options = deadlineMs === undefined ? {} : { deadline: Date.now() + deadlineMs };
   return new Promise((resolve, reject) => {
     client.makeUnaryRequest(
-      unaryPath,
+      UNARY_PATH,
       asBuffer,
       (response: Buffer): Uint8Array => response,
       message,
@@ -154,7 +154,7 @@ export const unaryChecks: readonly TransportCheck[] = [
           call.reply(bytes(''));
         },
       });
-      await new Http2Call(bench.http2(), unaryPath, { token: ['one', 'two'] })
+      await new Http2Call(bench.http2(), UNARY_PATH, { token: ['one', 'two'] })
         .message(bytes(''))
         .end().result;
       expect(await seen.promise).toBe('one');
@@ -197,7 +197,7 @@ export const unaryChecks: readonly TransportCheck[] = [
     name: 'a unary handler does not wait for the half-close',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const call = new Http2Call(bench.http2(), unaryPath).message(bytes('open'));
+      const call = new Http2Call(bench.http2(), UNARY_PATH).message(bytes('open'));
       const { grpcStatus, messages } = await call.result;
       expect(grpcStatus).toBe(RpcCode.ok);
       expect(messages.map(text)).toEqual(['open']);
@@ -209,7 +209,7 @@ export const unaryChecks: readonly TransportCheck[] = [
       await bench.serve({ unary: echo });
       const frames = await bench.frames();
       frames.greet();
-      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(unaryPath)));
+      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(UNARY_PATH)));
       frames.send(FrameType.data, 0, 1, grpcMessage(bytes('x')));
       // RFC 9113 §8.1: RST_STREAM with NO_ERROR after a complete response. The pong says when to stop waiting for it.
       await frames.streamEnd(1);
@@ -233,7 +233,7 @@ export const unaryChecks: readonly TransportCheck[] = [
           echo(call);
         },
       });
-      const { grpcStatus, messages } = await new Http2Call(bench.http2(), unaryPath)
+      const { grpcStatus, messages } = await new Http2Call(bench.http2(), UNARY_PATH)
         .message(bytes('one'))
         .message(bytes('two'))
         .end().result;
@@ -257,10 +257,10 @@ export const unaryChecks: readonly TransportCheck[] = [
       const frames = await bench.frames();
       frames.greet();
       const late = grpcMessage(bytes('late'));
-      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(unaryPath)));
+      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(UNARY_PATH)));
       frames.send(FrameType.data, 0, 1, late.subarray(0, 7));
       for (let index = 0; index < 200; index += 1) {
-        frames.call(3 + 2 * index, unaryPath, bytes(String(index)));
+        frames.call(3 + 2 * index, UNARY_PATH, bytes(String(index)));
       }
       frames.send(FrameType.data, Flag.endStream, 1, late.subarray(7));
       await all.promise;

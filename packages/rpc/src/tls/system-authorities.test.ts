@@ -43,7 +43,9 @@ it('a client that names no authority reaches a server of the company', async () 
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
   const endpoint: Endpoint = {
-    ...{ text: 'x', secure: true, authority: 'x' },
+    text: 'x',
+    secure: true,
+    authority: 'x',
     address: { kind: 'tcp', host: '127.0.0.1', port },
   };
   // Also with the intermediate authority alone.

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import * as tls from 'node:tls';
 
 /** The places that Go knows (crypto/x509 root_linux.go); the first one that is there counts. */
-const bundles: readonly string[] = [
+const BUNDLES: readonly string[] = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
   '/etc/ssl/ca-bundle.pem',
@@ -20,7 +20,7 @@ export interface AuthorityPlaces {
   readonly NODE_EXTRA_CA_CERTS?: string | undefined;
 }
 
-const certificate = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 const withoutBlanks = (pem: string): string => pem.replace(/\s/g, '');
 
 function read(path: string): string | undefined {
@@ -42,7 +42,7 @@ function readDirectory(path: string): string {
 }
 
 function systemText({ SSL_CERT_FILE: file, SSL_CERT_DIR: directories }: AuthorityPlaces): string {
-  for (const path of file ? [file] : bundles) {
+  for (const path of file ? [file] : BUNDLES) {
     const text = read(path);
     if (text !== undefined) return text;
   }
@@ -52,7 +52,7 @@ function systemText({ SSL_CERT_FILE: file, SSL_CERT_DIR: directories }: Authorit
 /** PEM, each once. */
 export function readAuthorities(places: AuthorityPlaces): readonly string[] {
   const extra = places.NODE_EXTRA_CA_CERTS ? (read(places.NODE_EXTRA_CA_CERTS) ?? '') : '';
-  const found = `${extra}\n${systemText(places)}`.match(certificate) ?? [];
+  const found = `${extra}\n${systemText(places)}`.match(CERTIFICATE) ?? [];
   const all = [...tls.rootCertificates, ...found];
   return [...new Map(all.map((pem) => [withoutBlanks(pem), pem])).values()];
 }

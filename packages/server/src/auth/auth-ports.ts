@@ -1,4 +1,4 @@
-/** What a member needs to know its users by: made from `--auth-token` and `--bcrypt-cost`. */
+/** Creates the provider of authentication tokens that `--auth-token` selects. */
 import type { Logger, SignedTokens } from '@kv/member';
 import { openJsonWebTokens } from './json-web-tokens.js';
 import type { TokenOptions } from './token-options.js';
@@ -9,7 +9,10 @@ const noTokens: SignedTokens = {
   verify: () => Promise.resolve(undefined),
 };
 
-/** Undefined for tokens that members remember by themselves. Throws an `AuthTokenError`. */
+/**
+ * Returns the provider of signed tokens, or undefined for simple tokens, which the members keep in memory themselves.
+ * Throws an `AuthTokenError`.
+ */
 export function openTokens(options: TokenOptions, logger: Logger): SignedTokens | undefined {
   switch (options.type) {
     case 'simple':

@@ -1,17 +1,14 @@
-/** The thread that computes bcrypt hashes, one at a time. `password-hasher.ts` starts it. */
-import { parentPort } from 'node:worker_threads';
+/** The worker thread that computes bcrypt hashes, one at a time. `password-hasher.ts` starts it. */
+import { serveRequests } from '@kv/threads/worker';
 import { hashSync, verifySync } from '@node-rs/bcrypt';
 
-/** The response is the hash, or whether the password matches the given one. */
+/** With `cost`, the reply is a new hash of the password. With `hash`, the reply is whether the password matches that hash. */
 export type BcryptTask =
   | { readonly password: Uint8Array; readonly cost: number }
   | { readonly password: Uint8Array; readonly hash: Uint8Array };
 
-parentPort?.on('message', (task: BcryptTask) => {
-  parentPort?.postMessage(
-    'hash' in task
-      ? verifySync(task.password, task.hash)
-      : // etcd's library writes this version, too.
-        hashSync(task.password, { cost: task.cost, version: '2a' }),
-  );
+serveRequests((task: BcryptTask): string | boolean => {
+  if ('hash' in task) return verifySync(task.password, task.hash);
+  // etcd's bcrypt library writes version 2a too.
+  return hashSync(task.password, { cost: task.cost, version: '2a' });
 });

@@ -1,9 +1,15 @@
-/** Goal: hosts and connections take turns, and a full queue refuses a login of the connection that has the most waiting. */
+/**
+ * Goal: hosts and connections are served round-robin, and a full queue rejects a login of the connection that has the
+ * most requests waiting.
+ */
 import type { HashRequester } from '@kv/member';
 import { expect, it } from 'vitest';
 import { HashQueue } from './hash-queue.js';
 
-/** Queues one task for each requester behind a running one. Returns the addresses in the order in which they ran, and those refused. */
+/**
+ * Queues one task for each requester behind a running task. Returns the requesters' addresses in the order in which
+ * their tasks ran, and the addresses of those that were refused.
+ */
 async function run(requesters: readonly HashRequester[], meanwhile = (): void => undefined) {
   const queue = new HashQueue(1);
   const [ran, refused]: [string[], string[]] = [[], []];

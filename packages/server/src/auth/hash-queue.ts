@@ -1,11 +1,15 @@
 /**
- * The queue in front of the password hashes. Hosts take turns, and so do the connections of one host, so a login waits for one hash of
- * each other connection, however many that one has asked for. When the queue is full, the connection that has the most waiting loses one.
+ * A fair queue for bcrypt computations. Client hosts are served round-robin, and so are the connections of each host. A
+ * login therefore waits for one hash of each other connection, however many that connection has requested. When the
+ * queue is full, it rejects the newest request of the busiest connection of the busiest host.
  */
 import type { HashRequester } from '@kv/member';
 import { rpcErrorOf } from './wire-error.js';
 
-/** A hash takes about a tenth of a second, so a client would give up on a longer queue anyway. */
+/**
+ * The most requests that one connection may have waiting. A hash takes about a tenth of a second, so a client would
+ * time out in a longer queue anyway.
+ */
 const PER_CONNECTION_MAX = 64;
 const TOTAL_MAX = 1024;
 
@@ -18,13 +22,13 @@ interface Waiter {
 
 interface Host {
   readonly name: string;
-  /** In the order of their turns. */
+  /** The waiting requests of each connection. The order of the map is the round-robin order. */
   readonly connections: Map<unknown, Waiter[]>;
   count: number;
 }
 
 export class HashQueue {
-  /** In the order of their turns. */
+  /** The hosts with waiting requests. The order of the map is the round-robin order. */
   readonly #hosts = new Map<string, Host>();
   #count = 0;
   #free: number;
@@ -33,7 +37,10 @@ export class HashQueue {
     this.#free = atOnce;
   }
 
-  /** Rejects with `too many requests` if there is no room, and with the signal's reason if the requester leaves before its turn. */
+  /**
+   * Runs `task` when its turn comes and a hashing thread is free. Rejects with `too many requests` if the queue is
+   * full, and with the reason of the requester's signal if that is aborted before the task starts.
+   */
   async run<T>(task: () => Promise<T>, requester?: HashRequester): Promise<T> {
     requester?.signal?.throwIfAborted();
     if (this.#free > 0) this.#free -= 1;
@@ -48,7 +55,8 @@ export class HashQueue {
   #wait(requester: HashRequester | undefined): Promise<void> {
     const address = requester?.peer.address ?? '';
     const name = address.replace(/:\d+$/, '');
-    // All connections to a Unix socket have the same address, but each has its own `peer`.
+    // An address without a port is that of a Unix socket, which all its connections share. They are told apart by their
+    // `peer` objects instead.
     const connection = name === address ? requester?.peer : address;
     const host: Host = this.#hosts.get(name) ?? { name, connections: new Map(), count: 0 };
     const waiters = host.connections.get(connection) ?? [];
@@ -114,7 +122,9 @@ export class HashQueue {
   }
 }
 
-/** Of equal ones it returns the last, which would have waited longest for its turn. */
+/**
+ * Returns the largest item. Of equally large ones it returns the last, which the round-robin order would serve last.
+ */
 function largest<T>(items: Iterable<T>, sizeOf: (item: T) => number): T | undefined {
   let found: T | undefined;
   for (const item of items) if (found === undefined || sizeOf(item) >= sizeOf(found)) found = item;

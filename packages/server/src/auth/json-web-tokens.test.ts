@@ -1,4 +1,4 @@
-/** Signed tokens: what is accepted is exactly what a member with the same key has made. */
+/** Goal: a member accepts exactly those JSON Web Tokens that a member with the same key has issued. */
 import { createHmac, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { openJsonWebTokens } from './json-web-tokens.js';
 import {
   parseTokenOptions,
-  signingMethods,
+  SIGNING_METHODS,
   type JwtOptions,
   type SigningMethod,
 } from './token-options.js';
@@ -53,13 +53,22 @@ describe('a token', () => {
   const keysOf: Readonly<
     Record<SigningMethod, { readonly open: string; readonly secret: string }>
   > = {
-    ...{ RS256: rsa, RS384: rsa, RS512: rsa, PS256: rsa, PS384: rsa, PS512: rsa },
-    ...{ ES256: p256, ES384: ec('secp384r1'), ES512: ec('secp521r1') },
+    RS256: rsa,
+    RS384: rsa,
+    RS512: rsa,
+    PS256: rsa,
+    PS384: rsa,
+    PS512: rsa,
+    ES256: p256,
+    ES384: ec('secp384r1'),
+    ES512: ec('secp521r1'),
     EdDSA: filesOf(generateKeyPairSync('ed25519')),
-    ...{ HS256: hmac, HS384: hmac, HS512: hmac },
+    HS256: hmac,
+    HS384: hmac,
+    HS512: hmac,
   };
 
-  it.each(signingMethods)('of %s is good on every member that has the key', async (method) => {
+  it.each(SIGNING_METHODS)('of %s is good on every member that has the key', async (method) => {
     const keys = keysOf[method];
     const base = `jwt,sign-method=${method}`;
     const token = await open(`${base},priv-key=${keys.secret}`).issue(claims);

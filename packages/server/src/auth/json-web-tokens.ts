@@ -1,6 +1,7 @@
 /**
- * `SignedTokens` as JSON Web Tokens with the claims of etcd: `username`, `revision` of users and roles, `exp`. Good on every member that has
- * the key. Only the one method that is configured is accepted: a token does not choose how it is verified.
+ * Implements `SignedTokens` with JSON Web Tokens that carry etcd's claims: `username`, `revision` (the auth revision)
+ * and `exp`. A token is valid on every member that has the key. Only the configured signing method is accepted, so a
+ * token's header cannot choose how the token is verified.
  */
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -12,23 +13,27 @@ import { AuthTokenError } from './auth-token-error.js';
 import type { JwtOptions, SigningMethod } from './token-options.js';
 import { rpcErrorOf } from './wire-error.js';
 
-/** Longer ones are no tokens of ours. */
+/** A longer token is rejected without being parsed. */
 const TOKEN_LENGTH_MAX = 8192;
 
 interface Keys {
-  /** Undefined for a member that can only verify. */
+  /** The private key or shared secret; undefined on a member that can only verify tokens. */
   readonly signing: KeyObject | Uint8Array | undefined;
   readonly verifying: KeyObject | Uint8Array;
 }
 
-/** Reads the files of keys. Throws an {@link AuthTokenError}. `wallMs`: milliseconds since 1970. */
+/**
+ * Reads the key files, and throws an {@link AuthTokenError} if they are unusable. `wallMs` returns the time in
+ * milliseconds since 1970.
+ */
 export function openJsonWebTokens(
   options: JwtOptions,
   wallMs: () => number = () => systemClock.wallMs(),
 ): SignedTokens {
   const { method, ttlMs } = options;
   const keys = readKeys(options);
-  // Only here: members with other tokens do without. Not later, so that the first caller does not wait for it.
+  // The library is imported here, so that members with other token types never load it, and the first login does not
+  // have to wait for it.
   const library = import('jose');
   return {
     issue: async ({ user, authRevision }) => {
@@ -59,7 +64,7 @@ async function verify(
     const claims = claimsOf(payload);
     return claims && { ...claims, expiresMs: (payload.exp ?? Infinity) * 1000 };
   } catch {
-    // Whatever is wrong with it, its caller is told the same.
+    // All invalid tokens get the same result, so the client does not learn why its token was rejected.
     return undefined;
   }
 }
@@ -72,16 +77,16 @@ function claimsOf({ username, revision }: JWTPayload): TokenClaims | undefined {
     : undefined;
 }
 
-/** Shorter ones can be factored; the library refuses them. */
+/** The minimum size of an RSA key. Shorter keys are not secure, and the `jose` library refuses them. */
 const RSA_BITS_MIN = 2048;
-const curves: Readonly<Record<string, string>> = {
+const CURVES: Readonly<Record<string, string>> = {
   ES256: 'prime256v1',
   ES384: 'secp384r1',
   ES512: 'secp521r1',
 };
 
-/** What a key must be for each family of methods. */
-const families: Readonly<Record<string, string>> = {
+/** The kind of key that each family of signing methods needs, worded for error messages. */
+const FAMILIES: Readonly<Record<string, string>> = {
   RS: `an RSA key of at least ${RSA_BITS_MIN} bits`,
   PS: `an RSA key of at least ${RSA_BITS_MIN} bits`,
   ES: 'a key of the curve of this method',
@@ -94,7 +99,7 @@ function fits(
 ): boolean {
   switch (method.slice(0, 2)) {
     case 'ES':
-      return asymmetricKeyDetails?.namedCurve === curves[method];
+      return asymmetricKeyDetails?.namedCurve === CURVES[method];
     case 'Ed':
       return asymmetricKeyType === 'ed25519';
     default:
@@ -138,15 +143,18 @@ function readFile(option: string, path: string): Buffer | undefined {
   }
 }
 
-/** The error of the library is not passed on: it must not hold what the file does. */
+/**
+ * Parses a key and checks that it suits the signing method. The parser's own error is not passed on, because it might
+ * quote the secret contents of the key file.
+ */
 function parseKey(option: string, method: SigningMethod, parse: () => KeyObject): KeyObject {
   let key: KeyObject | undefined;
   try {
     key = parse();
   } catch {
-    // Said below.
+    // A key that cannot be parsed gets the same error below as an unsuitable one.
   }
   if (key !== undefined && fits(method, key)) return key;
-  const wanted = families[method.slice(0, 2)] ?? 'a key';
+  const wanted = FAMILIES[method.slice(0, 2)] ?? 'a key';
   throw new AuthTokenError('invalid-options', `${option}: ${method} needs ${wanted}, as PEM`);
 }

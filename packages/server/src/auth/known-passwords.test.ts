@@ -1,4 +1,4 @@
-/** A right password is looked at once in a while, a wrong one each time. */
+/** Goal: a correct password is verified only once while it is cached, and a wrong password is verified every time. */
 import { expect, it } from 'vitest';
 import { KnownPasswords } from './known-passwords.js';
 

@@ -1,11 +1,11 @@
 /**
- * Passwords that were right a short while ago: a client logs in with each connection that it opens, and would cost the work of a slow hash
- * each time. Kept is a keyed digest of password and hash, which is worth nothing outside of this process. Wrong ones are not kept, so that
- * each guess costs the full work.
+ * Caches recent successful password checks. A client logs in on each connection that it opens, and would otherwise cost
+ * a slow bcrypt hash each time. The cache holds only an HMAC of the password and its hash, under a random key that
+ * never leaves this process. Failed checks are not cached, so that each guess costs the full bcrypt work.
  */
 import { createHmac, randomBytes } from 'node:crypto';
 
-/** As long as a token is good without being used. */
+/** How long a successful check is cached. It equals the default time after which an unused token expires. */
 const KEPT_MS = 300_000;
 const KEPT_MAX = 10_000;
 
@@ -17,14 +17,20 @@ interface Check {
 export class KnownPasswords {
   readonly #key = randomBytes(32);
   readonly #monotonicMs: () => number;
-  /** By digest, oldest first; also those that are under way, for which others wait. */
+  /**
+   * The cached checks by their HMAC, oldest first. Checks that are still running are included, so that concurrent
+   * logins with the same password share one.
+   */
   readonly #checks = new Map<string, Check>();
 
   constructor(monotonicMs: () => number) {
     this.#monotonicMs = monotonicMs;
   }
 
-  /** Whether the password is that of the hash; `verify` finds out where that is not known. */
+  /**
+   * Resolves to whether the password matches the stored bcrypt hash. `verify` is called to do the actual check if the
+   * result is not cached.
+   */
   isRight(
     password: string | Uint8Array,
     hash: Uint8Array,
@@ -37,7 +43,8 @@ export class KnownPasswords {
       .digest('base64');
     const known = this.#checks.get(digest);
     if (known !== undefined && known.untilMs > this.#monotonicMs()) {
-      // The check of another caller may be dropped from the queue. This caller then waits in its own place.
+      // The shared check may be rejected from the queue, for example because the client that started it has
+      // disconnected. This caller then queues a check of its own.
       return known.isRight.catch(() => this.isRight(password, hash, verify));
     }
     const check = { isRight: verify(), untilMs: this.#monotonicMs() + KEPT_MS };

@@ -1,5 +1,9 @@
-/** Passwords as bcrypt hashes that etcd reads, too. */
+/**
+ * Goal: passwords are stored as bcrypt hashes that are compatible with etcd's, and a flood of logins cannot starve
+ * other clients.
+ */
 import { createHook } from 'node:async_hooks';
+import { setImmediate } from 'node:timers/promises';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { bcryptHasher } from './password-hasher.js';
 
@@ -48,6 +52,8 @@ it('more than can be hashed soon is refused', async () => {
 
 it('a connection with a flood of wrong passwords does not keep another from logging in', async () => {
   const stored = await passwords.hash('of root');
+  // The first login of an unknown user computes a decoy hash, which would keep half of the flood out of the queue.
+  await passwords.matches('', undefined);
   const flooder = { peer: { address: '127.0.0.1:1' } };
   let wrongCount = 0;
   const flood = Array.from({ length: 100 }, (_, n) =>
@@ -56,12 +62,15 @@ it('a connection with a flood of wrong passwords does not keep another from logg
       .then(() => wrongCount++),
   );
   const ended = Promise.allSettled(flood);
+  // The whole flood must have reached the queue before root logs in.
+  await setImmediate();
   expect(await passwords.matches('of root', stored, { peer: { address: '127.0.0.1:2' } })).toBe(
     true,
   );
   const wrongBefore = wrongCount;
   await ended;
-  // With two threads, the other one goes on while this hash is computed.
+  // With two hashing threads, some of the flood's hashes finish while the valid login is checked, so the test only
+  // requires that not all of them did.
   expect(wrongBefore).toBeLessThan(wrongCount);
 });
 
@@ -83,6 +92,6 @@ it('hashes are not computed in the pool of libuv, which syncs the log', async ()
   const hook = createHook({ init: (_id, type) => types.add(type) }).enable();
   await passwords.matches('wrong', await passwords.hash('right'));
   hook.disable();
-  // Work that a native library gives to the pool is an asynchronous resource.
+  // Work that a native library submits to libuv's pool would show up here as an asynchronous N-API resource.
   expect([...types].filter((type) => /napi/i.test(type))).toEqual([]);
 });

@@ -1,27 +1,26 @@
 /**
- * `PasswordHasher` with bcrypt. Hashes are computed in threads of their own. The library's asynchronous functions would use libuv's pool,
- * which also syncs the log: a flood of logins would delay every write, and could cost the member its leadership.
+ * Implements `PasswordHasher` with bcrypt, in dedicated worker threads. The library's asynchronous functions would use libuv's thread
+ * pool, which also syncs the WAL: a flood of logins would delay every write, and could cost the member its leadership.
  */
-import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
-import { Worker } from 'node:worker_threads';
 import { systemClock } from '@kv/member';
 import type { HashRequester, PasswordHasher } from '@kv/member';
+import { RequestThread } from '@kv/threads';
 import type { BcryptTask } from './bcrypt-thread.js';
 import { HashQueue } from './hash-queue.js';
 import { KnownPasswords } from './known-passwords.js';
 
-/** Logins get at most half of the cores, and at most this many. */
+/** The most threads that compute hashes. They also never take more than half of the CPU cores, but there is at least one. */
 const THREADS_MAX = 2;
-/** As in etcd. */
+/** The default bcrypt cost, which is the same as in etcd. */
 const COST = 10;
-/** bcrypt ignores the rest of a password, so a login that waits need not keep it. */
+/** bcrypt uses only this many bytes of a password, so a queued login keeps no more than these in memory. */
 const PASSWORD_BYTES_USED = 72;
-/** The characters of salt and digest in a hash. */
+/** The number of characters that the salt and the digest take in a bcrypt hash. */
 const HASH_CHARACTERS = 53;
 
-/** `cost`: each one more doubles the time. */
+/** Creates a password hasher. Raising `cost` by one doubles the time that a hash takes. */
 export function bcryptHasher(cost: number = COST): PasswordHasher {
   const queue = new HashQueue(
     Math.max(1, Math.min(THREADS_MAX, Math.floor(availableParallelism() / 2))),
@@ -30,7 +29,7 @@ export function bcryptHasher(cost: number = COST): PasswordHasher {
   const run = (task: BcryptTask, requester?: HashRequester): Promise<unknown> =>
     queue.run(() => threads.run(task), requester);
   const known = new KnownPasswords(() => systemClock.monotonicMs());
-  // Comparing with this takes as long as comparing with a real hash.
+  // A login without a stored hash is compared with this dummy, so that its duration does not reveal whether the user exists.
   const decoy = Buffer.from(`$2a$${String(cost).padStart(2, '0')}$${'.'.repeat(HASH_CHARACTERS)}`);
   return {
     hash: (text, requester) =>
@@ -52,24 +51,25 @@ function usedPartOf(password: string): Uint8Array {
   return Uint8Array.from(bytes.subarray(0, PASSWORD_BYTES_USED));
 }
 
-/** Starts a thread when none is idle, so a member without users has none. The queue bounds their number. */
-class BcryptThreads {
-  readonly #idle: Worker[] = [];
+type BcryptThread = RequestThread<BcryptTask, string | boolean>;
 
-  /** Rejects if the thread fails. The next task then gets a new one. */
-  async run(task: BcryptTask): Promise<unknown> {
-    const worker = this.#idle.pop() ?? startThread();
-    worker.ref();
-    worker.postMessage(task);
-    const [result] = (await once(worker, 'message')) as unknown[];
-    worker.unref();
-    this.#idle.push(worker);
-    return result;
+/** A pool that starts a thread only when none is idle, so a member without users has none. The `HashQueue` limits how many are in use. */
+class BcryptThreads {
+  readonly #idle: BcryptThread[] = [];
+
+  /** Runs the task on an idle thread. If that thread crashes, the task rejects, and the next task gets a new thread. */
+  async run(task: BcryptTask): Promise<string | boolean> {
+    const thread = this.#idle.pop() ?? startThread();
+    try {
+      return await thread.request(task);
+    } finally {
+      if (thread.isOpen) this.#idle.push(thread);
+    }
   }
 }
 
-function startThread(): Worker {
-  // It is resolved by its name because a thread runs only compiled code.
+function startThread(): BcryptThread {
+  // The module is resolved by its package name, because a worker thread runs compiled code only.
   const module = createRequire(import.meta.url).resolve('@kv/server/bcrypt-thread');
-  return new Worker(module, { execArgv: [] });
+  return new RequestThread({ module, name: 'the bcrypt thread' });
 }

@@ -1,4 +1,4 @@
-/** An error as callers of etcd know it. */
+/** Builds the gRPC error, with etcd's status code and message, for a key in the table of wire errors. */
 import { wireErrorOf, type WireErrorKey } from '@kv/proto/errors';
 import { RpcError } from '@kv/rpc';
 

@@ -1,4 +1,7 @@
-/** Starts what `--backup-dir` asks for, on a member that runs or will. */
+/**
+ * Starts the continuous backup that `--backup-dir` configures. The member may be running already, or be started
+ * afterwards.
+ */
 import { join, resolve, sep } from 'node:path';
 import { ContinuousBackup, lineageFile, openTarget, tryOutInThread } from '@kv/backup';
 import { hexOf } from '@kv/member';
@@ -7,17 +10,20 @@ import type { BackupConfig } from '../config/backup.js';
 
 export interface BackupPorts {
   readonly dataDir: string;
-  /** The member was started with `--force-new-cluster`. */
+  /** Whether the member was started with `--force-new-cluster`. */
   readonly isForced?: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
 }
 
-/** Of the data directory, as the member's disk is known to be large enough. */
+/**
+ * The scratch folder for restore verification, which restores the backup as a test. It lies in the data directory,
+ * because that disk is known to be large enough for a store.
+ */
 const SCRATCH = 'backup-trial';
 
-/** Rejects with a BackupError that says what is wrong with the address, or what to install. */
+/** Starts the backup. Rejects with a BackupError if the address is invalid or the S3 client is not installed. */
 export async function openBackup(
   { address, settings }: BackupConfig,
   member: Member,
@@ -32,7 +38,7 @@ export async function openBackup(
       'the backup is inside the data directory, and is lost when that is lost or deleted';
     ports.logger.log('warn', message, { 'backup-dir': address, 'data-dir': dataDir });
   }
-  // Several clusters may have one place.
+  // Each cluster writes into a subfolder named after its id, so that several clusters can share one `--backup-dir`.
   const below = hexOf(source.clusterId);
   const place = { address, below, folder: join(dataDir, 'member', SCRATCH) };
   const backup = new ContinuousBackup({

@@ -1,20 +1,20 @@
-/** The command line, by the grammar of Go's `flag` package. */
-import { flagByName, ignoredFlags } from './flags/flag-spec.js';
-import { formerByName } from './flags/former.js';
+/** Parses the command line by the rules of Go's `flag` package. */
+import { FLAG_BY_NAME, IGNORED_FLAGS } from './flags/table.js';
+import { FORMER_BY_NAME } from './flags/former.js';
 import { parseBool, quote } from '@kv/member';
 import { isSwitch } from './settings.js';
 import type { Settings } from './settings.js';
 
 export type Arguments =
-  /** Flags were parsed; `rest` begins with the first word that is none. */
+  /** All flags were valid. `rest` holds the remaining arguments, starting at the first one that is not a flag. */
   | { readonly type: 'parsed'; readonly rest: readonly string[] }
   | { readonly type: 'help' }
-  /** The text that Go prints before the usage. */
+  /** A syntax error. `text` is the message that Go prints before the usage. */
   | { readonly type: 'error'; readonly text: string };
 
 const error = (text: string): Arguments => ({ type: 'error', text });
 
-/** Fills `settings` from the words after the program's name. Stops at the first error, as Go does. */
+/** Fills `settings` from the arguments after the program's name. Stops at the first error, as Go does. */
 export function parseArguments(words: readonly string[], settings: Settings): Arguments {
   for (let at = 0; at < words.length; at += 1) {
     const word = words[at] ?? '';
@@ -25,12 +25,12 @@ export function parseArguments(words: readonly string[], settings: Settings): Ar
     const equals = body.indexOf('=');
     const name = equals < 0 ? body : body.slice(0, equals);
     const inline = equals < 0 ? undefined : body.slice(equals + 1);
-    const flag = flagByName.get(name) ?? formerByName.get(name);
-    if (flag === undefined && !ignoredFlags.has(name)) {
+    const flag = FLAG_BY_NAME.get(name) ?? FORMER_BY_NAME.get(name);
+    if (flag === undefined && !IGNORED_FLAGS.has(name)) {
       if (name === 'help' || name === 'h') return { type: 'help' };
       return error(`flag provided but not defined: -${name}`);
     }
-    // What is ignored may have any value, but needs none.
+    // An ignored flag may have any value after `=`, and never consumes the next argument.
     if (flag === undefined) continue;
     if (isSwitch(flag.type)) {
       const value = inline ?? 'true';
@@ -51,10 +51,12 @@ export function parseArguments(words: readonly string[], settings: Settings): Ar
   return { type: 'parsed', rest: [] };
 }
 
-/** The flag whose name is nearest to one that does not exist, if any is near: for people who mistype. */
+/**
+ * Returns the known flag that is most similar to a mistyped name, or undefined if none is similar enough to suggest.
+ */
 export function nearestFlag(name: string): string | undefined {
   let best: { readonly name: string; readonly distance: number } | undefined;
-  for (const known of flagByName.keys()) {
+  for (const known of FLAG_BY_NAME.keys()) {
     const distance = editDistance(name, known);
     if (distance <= Math.max(1, known.length / 4) && distance < (best?.distance ?? Infinity)) {
       best = { name: known, distance };
@@ -63,7 +65,7 @@ export function nearestFlag(name: string): string | undefined {
   return best?.name;
 }
 
-/** Levenshtein's distance, one row at a time. */
+/** Computes the Levenshtein distance, keeping only one row of the matrix. */
 function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i += 1) {

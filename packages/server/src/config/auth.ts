@@ -1,12 +1,10 @@
-/** The settings of users: which tokens they get, and how their passwords are hashed. */
+/** Parses `--auth-token`, and reports a mistake with the log line that etcd writes for it. */
 import { AuthTokenError } from '../auth/auth-token-error.js';
 import { parseTokenOptions, type TokenOptions } from '../auth/token-options.js';
-import type { Note, Problem } from './report.js';
+import type { Problem } from './report.js';
 import type { Settings } from './settings.js';
 
-const COST = { min: 4, max: 31, default: 10 } as const;
-
-/** Keys are read later, once the log is open. */
+/** Checks only the syntax. The daemon reads the key files later, when the log is open. */
 export function tokenOptions(settings: Settings, problems: Problem[]): TokenOptions {
   try {
     return parseTokenOptions(settings.text('auth-token'));
@@ -16,20 +14,4 @@ export function tokenOptions(settings: Settings, problems: Problem[]): TokenOpti
     problems.push({ type: 'fatal', message: 'discovery failed', fields });
     return { type: 'none' };
   }
-}
-
-export function bcryptCost(settings: Settings, notes: Note[]): number {
-  const cost = settings.count('bcrypt-cost');
-  if (cost >= COST.min && cost <= COST.max) return cost;
-  notes.push({
-    level: 'warn',
-    message: 'use default bcrypt cost instead of the invalid given cost',
-    fields: {
-      'min-cost': COST.min,
-      'max-cost': COST.max,
-      'default-cost': COST.default,
-      'given-cost': cost,
-    },
-  });
-  return COST.default;
 }

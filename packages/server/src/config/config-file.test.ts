@@ -1,6 +1,7 @@
 /**
- * Configuration files as people write them. `testdata/config-files.json` has what etcd 3.7.1 says about each: most have a value that is
- * refused with its text, so that the text tells how the file was read. Goal: the same reading here, or an error that names the line.
+ * Goal: a configuration file is read as etcd reads it, or is refused with a line number. Method:
+ * `testdata/config-files.json` records the output of etcd 3.7.1 for each file. Most files contain an invalid value, so
+ * that the error message reveals how the file was read.
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -9,9 +10,9 @@ import type { Problem } from './report.js';
 
 interface Recorded {
   readonly file?: string;
-  /** The bytes of a file that is no UTF-8, or hardly. */
+  /** The content in hex, for a file that is not plain UTF-8. */
   readonly hex?: string;
-  /** The error; empty where the file is accepted. */
+  /** The error that etcd printed, or an empty string if etcd accepted the file. */
   readonly etcd: string;
 }
 
@@ -19,10 +20,10 @@ const recorded = JSON.parse(
   readFileSync(new URL('../../testdata/config-files.json', import.meta.url), 'utf8'),
 ) as readonly Recorded[];
 
-/** What etcd reads in its own way, and what is refused here because it can hardly be meant. */
+/** Matches files that etcd accepts and we refuse, because they are almost certainly mistakes. */
 const refusedHere = /^logger: (!foo|!!binary)|^foo: !!|\nfoo: !!python|^ {2}logger/;
 
-/** What etcd refuses and is read here: it can mean one thing only. */
+/** Matches files that etcd refuses and we accept, because their meaning is unambiguous. */
 const readHere = /^%YAML 1\.2|^null: /;
 
 function problemsOf(bytes: Uint8Array): readonly Problem[] {
@@ -30,7 +31,7 @@ function problemsOf(bytes: Uint8Array): readonly Problem[] {
   return found.type === 'problems' ? found.problems : [];
 }
 
-function told(problem: Problem | undefined): string {
+function errorText(problem: Problem | undefined): string {
   if (problem === undefined) return '';
   return problem.type === 'invalid' ? problem.error : JSON.stringify(problem);
 }
@@ -43,7 +44,7 @@ describe('a configuration file', () => {
     (_name, { file, hex, etcd }) => {
       const bytes = hex === undefined ? Buffer.from(file ?? '') : Buffer.from(hex, 'hex');
       const [first] = problemsOf(bytes);
-      if (readHere.test(file ?? '')) expect(told(first)).toMatch(/^unknown logger option/);
+      if (readHere.test(file ?? '')) expect(errorText(first)).toMatch(/^unknown logger option/);
       else if (etcd.startsWith('error converting YAML') || refusedHere.test(file ?? '')) {
         expect(first).toMatchObject({
           error: expect.stringMatching(
@@ -54,7 +55,7 @@ describe('a configuration file', () => {
       } else if (etcd.startsWith('unexpected error')) {
         expect(first).toEqual({ type: 'printed', text: etcd });
       } else {
-        expect(told(first)).toBe(etcd);
+        expect(errorText(first)).toBe(etcd);
       }
     },
   );

@@ -1,8 +1,11 @@
-/** The configuration file: keys named like flags, a few nested, with etcd's texts for wrong types, and line and remedy beside them. */
-import { allFlags } from './flags/flag-spec.js';
-import type { FlagSpec, KnownFlag } from './flags/flag-spec.js';
-import { formerByKey } from './flags/former.js';
-import { goType, sectionTypes, wrongTypeHint, wrongTypeText } from './go-types.js';
+/**
+ * Reads the configuration file into the settings. Its keys are named like the flags, and a few are nested. A value of
+ * the wrong type is reported with etcd's message, plus the line number and a hint.
+ */
+import { fileKeyOf, type FlagSpec } from './flags/flag-spec.js';
+import { FORMER_BY_KEY } from './flags/former.js';
+import { ALL_FLAGS } from './flags/table.js';
+import { goType, SECTION_TYPES, wrongTypeHint, wrongTypeText } from './go-types.js';
 import type { Note, Problem } from './report.js';
 import { asSet } from './settings.js';
 import type { Settings } from './settings.js';
@@ -10,36 +13,29 @@ import { YamlProblem, yamlText } from './yaml-text.js';
 import { parseYaml } from './yaml-tree.js';
 import type { Entry, Tree } from './yaml-tree.js';
 
-/** Keys that etcd reads and that change nothing here: what discovery says is short, clients may call from anywhere, and there is no v2 proxy to fall back to. */
-const withoutEffect: ReadonlySet<string> = new Set([
+/**
+ * Keys that etcd reads and that are silently ignored here: the client listener never compares a certificate with the
+ * client's address, the messages of discovery are too small to need size limits, and there is no v2 proxy to fall back
+ * to.
+ */
+const WITHOUT_EFFECT: ReadonlySet<string> = new Set([
   'client-transport-security.skip-client-san-verification',
   'discovery-config.client.max-request-bytes',
   'discovery-config.client.max-recv-bytes',
   'discovery-fallback',
 ]);
 
-const known: ReadonlyMap<string, KnownFlag> = new Map(
-  allFlags.filter((flag) => flag.file !== '').map((flag) => [flag.file, flag]),
+const FLAG_BY_KEY: ReadonlyMap<string, FlagSpec> = new Map(
+  ALL_FLAGS.filter((flag) => fileKeyOf(flag) !== '').map((flag) => [fileKeyOf(flag), flag]),
 );
 
-/** Keys that hold other keys. */
-const sections: ReadonlySet<string> = new Set(
-  [...known.keys(), ...withoutEffect].flatMap((path) => {
+/** The paths of the keys that contain nested keys, such as `discovery-config.client`. */
+const SECTIONS: ReadonlySet<string> = new Set(
+  [...FLAG_BY_KEY.keys(), ...WITHOUT_EFFECT].flatMap((path) => {
     const parts = path.split('.');
     return parts.slice(1).map((_, index) => parts.slice(0, index + 1).join('.'));
   }),
 );
-
-/** Lists that the file writes as YAML lists; every other list is one string, as on the command line. */
-const yamlLists: ReadonlySet<string> = new Set([
-  'cipher-suites',
-  'log-outputs',
-  'discovery-endpoints',
-  'client-cert-allowed-cn',
-  'client-cert-allowed-hostname',
-  'peer-cert-allowed-cn',
-  'peer-cert-allowed-hostname',
-]);
 
 interface Outcome {
   readonly notes: Note[];
@@ -97,22 +93,23 @@ class FileReader {
     this.#outcome = outcome;
   }
 
-  /** Letter case makes no difference in keys, as in Go's JSON. */
+  /** Reads the entries of one mapping. Keys are case-insensitive, as in Go's JSON decoder. */
   section(entries: readonly Entry[], prefix: string): void {
     for (const { key, value, line } of entries) {
       const path = prefix + key.toLowerCase();
-      const flag = known.get(path);
-      const former = formerByKey.get(path);
+      const flag = FLAG_BY_KEY.get(path);
+      const former = FORMER_BY_KEY.get(path);
       if (isNull(value)) continue;
-      if (sections.has(path)) {
+      if (SECTIONS.has(path)) {
         if (value.type === 'map') this.section(value.entries, `${path}.`);
-        else this.wrongType(value, path, sectionTypes[path] ?? 'object');
+        else this.wrongType(value, path, SECTION_TYPES[path] ?? 'object');
       } else if (flag !== undefined) {
         this.#value(flag, value);
       } else if (former !== undefined) {
         this.#former(former, value);
-      } else if (!withoutEffect.has(path)) {
-        // etcd says nothing; a mistyped key would then be a default that nobody chose.
+      } else if (!WITHOUT_EFFECT.has(path)) {
+        // etcd ignores unknown keys silently. We warn, because a mistyped key leaves its setting at a default that the
+        // operator did not choose.
         this.#outcome.notes.push({
           level: 'warn',
           message: 'unrecognized key in configuration file',
@@ -123,7 +120,7 @@ class FileReader {
   }
 
   wrongType(tree: Tree, path: string, type: string): void {
-    const flag: FlagSpec | undefined = known.get(path);
+    const flag = FLAG_BY_KEY.get(path);
     const hint = flag?.isSecret === true ? 'put it into quotes' : wrongTypeHint(tree, type);
     this.#invalid(wrongTypeText(tree, path, type), tree, { hint });
   }
@@ -133,67 +130,69 @@ class FileReader {
     this.#outcome.problems.push({ type: 'invalid', error, fields });
   }
 
-  #value(flag: KnownFlag, tree: Tree): void {
-    if (yamlLists.has(flag.name)) {
+  #value(flag: FlagSpec, tree: Tree): void {
+    if ((flag.type === 'list' || flag.type === 'set') && flag.isTextInFile !== true) {
       this.#list(flag, tree);
       return;
     }
     const text = textOf(flag, tree);
-    if (text === undefined) this.wrongType(tree, flag.file, goType(flag));
+    if (text === undefined) this.wrongType(tree, fileKeyOf(flag), goType(flag));
     else this.#text(flag, text, tree);
   }
 
   #former(flag: FlagSpec, tree: Tree): void {
     const text = textOf(flag, tree);
     if (text === undefined || this.#settings.set(flag, text) !== undefined) {
-      this.wrongType(tree, flag.file, goType(flag));
+      this.wrongType(tree, fileKeyOf(flag), goType(flag));
     }
   }
 
-  #list(flag: KnownFlag, tree: Tree): void {
+  #list(flag: FlagSpec, tree: Tree): void {
     if (tree.type !== 'list') {
-      this.wrongType(tree, flag.file, '[]string');
+      this.wrongType(tree, fileKeyOf(flag), '[]string');
       return;
     }
     const items: string[] = [];
     for (const item of tree.items) {
       if (item.type !== 'scalar' || typeof item.value !== 'string') {
-        this.wrongType(item, flag.file, 'string');
+        this.wrongType(item, fileKeyOf(flag), 'string');
         return;
       }
       items.push(item.value);
     }
-    if (flag.type === 'list') this.#settings.setList(flag.name, items);
-    if (flag.type === 'set') this.#settings.setList(flag.name, asSet(items));
+    this.#settings.setList(flag, flag.type === 'set' ? asSet(items) : items);
   }
 
-  #text(flag: KnownFlag, text: string, tree: Tree): void {
+  #text(flag: FlagSpec, text: string, tree: Tree): void {
     const settings = this.#settings;
-    // These two are not checked here by etcd: a bad state is found later, a bad origin never matches.
+    // When etcd reads the file, it checks neither CORS origins nor flags with a fixed set of values, such as
+    // `initial-cluster-state`. Validation rejects a bad cluster state later, and a bad origin never matches.
     if (flag.type === 'choice') {
-      settings.setText(flag.name, text === '' ? flag.default : text);
+      settings.setText(flag, text === '' ? flag.default : text);
       return;
     }
     if (flag.type === 'origins') {
-      settings.setList(flag.name, asSet(text.split(',')));
+      settings.setList(flag, asSet(text.split(',')));
       return;
     }
     const reason = settings.set(flag, text);
     if (reason === undefined) return;
     if (flag.type === 'urls') {
-      // etcd names the wrong key for this one.
+      // etcd's message for `advertise-client-urls` names the wrong key, and ours must be the same.
       const key = flag.name === 'advertise-client-urls' ? 'advertise-peer-urls' : flag.name;
       const error = `unexpected error setting up ${key}: ${reason}`;
       this.#outcome.problems.push({ type: 'printed', text: error });
     } else if (tree.type === 'scalar' && typeof tree.value === 'bigint') {
-      this.wrongType(tree, flag.file, goType(flag));
+      this.wrongType(tree, fileKeyOf(flag), goType(flag));
     } else {
       this.#invalid(reason, tree);
     }
   }
 }
 
-/** The value as it would be written on the command line; undefined when its type is wrong. */
+/**
+ * Returns a YAML value as it would be written on the command line, or undefined if its YAML type does not fit the flag.
+ */
 function textOf(flag: FlagSpec, tree: Tree): string | undefined {
   if (tree.type !== 'scalar') return undefined;
   const { value } = tree;

@@ -1,90 +1,88 @@
-/** What the process around a member needs to know: listeners, logs, access. The member itself gets a `MemberConfig`. */
-import type { EngineName } from '@kv/engine';
-import type { Discovery } from '../discovery/discover.js';
-import type { EtcdUrl, LogFields, MemberConfig } from '@kv/member';
-import type { AutoTls, TlsSettings } from '../tls/tls-settings.js';
+/**
+ * The types that parsing returns. `DaemonConfig` configures the process around a member: its listeners, its log and who may access it. The
+ * member itself gets a `MemberConfig`.
+ */
+import type { LogFields, MemberConfig } from '@kv/member';
 import type { TokenOptions } from '../auth/token-options.js';
+import type { Discovery } from '../discovery/discover.js';
 import type { LoggingConfig } from '../logging/logging-settings.js';
+import type { AutoTls, TlsSettings } from '../tls/tls-settings.js';
 import type { TracingSettings } from '../tracing/tracing.js';
 import type { BackupConfig } from './backup.js';
+import type { ConfigFields } from './fields.js';
 import type { Note, Problem } from './report.js';
 
-export interface DaemonConfig {
-  readonly listenPeerUrls: readonly EtcdUrl[];
-  readonly listenClientUrls: readonly EtcdUrl[];
-  /** HTTP only; when there are any, `listenClientUrls` serve gRPC only. */
-  readonly listenClientHttpUrls: readonly EtcdUrl[];
-  readonly listenMetricsUrls: readonly EtcdUrl[];
-  /** For addresses of clients and metrics whose scheme is https or unixs. */
+/**
+ * The fields of `DaemonConfig` that the first release required. Every later field is optional, so that programs which
+ * build a `DaemonConfig` by hand still compile.
+ */
+type RequiredField =
+  | 'listenPeerUrls'
+  | 'listenClientUrls'
+  | 'listenClientHttpUrls'
+  | 'listenMetricsUrls'
+  | 'corsOrigins'
+  | 'hostWhitelist'
+  | 'enableGrpcGateway'
+  | 'socketReusePort'
+  | 'maxConcurrentStreams'
+  | 'grpcKeepaliveMinTimeMs'
+  | 'grpcKeepaliveIntervalMs'
+  | 'grpcKeepaliveTimeoutMs'
+  | 'featureGates';
+
+/**
+ * The daemon's configuration. A flag whose declaration has `fields.daemon` adds that property to this interface, and
+ * the flag's help text describes it. The properties written out below are computed from several flags, or need a parser
+ * of their own.
+ */
+export interface DaemonConfig
+  extends
+    Pick<ConfigFields['daemon'], RequiredField>,
+    Partial<Omit<ConfigFields['daemon'], RequiredField>> {
+  /** The TLS settings for client and metrics URLs whose scheme is https or unixs. */
   readonly clientTls: TlsSettings;
-  /** Present when the certificate of `clientTls` is still to be made. */
+  /** Present if the daemon must generate the certificate for `clientTls`. */
   readonly clientAutoTls: AutoTls | undefined;
-  /** For addresses of members whose scheme is https or unixs. */
+  /** The TLS settings for peer URLs whose scheme is https or unixs. */
   readonly peerTls: TlsSettings;
+  /** Present if the daemon must generate the certificate for `peerTls`. */
   readonly peerAutoTls: AutoTls | undefined;
-  /** What is shown to other members; the files of `peerTls` when empty. */
+  /** The certificate and key that the member presents when it connects to a peer. If the paths are empty, it uses those of `peerTls`. */
   readonly peerClientFiles: { readonly certFile: string; readonly keyFile: string };
-  /** `*` allows all. */
-  readonly corsOrigins: readonly string[];
-  /** `*` allows all. */
-  readonly hostWhitelist: readonly string[];
-  readonly enableGrpcGateway: boolean;
-  /** Serve profiles of the runtime. */
-  readonly enablePprof?: boolean;
-  readonly socketReusePort: boolean;
-  /** Threads that have the sockets of clients; 0 or absent: the one that serves. */
-  readonly ioThreads?: number;
-  readonly maxConcurrentStreams: number;
-  readonly grpcKeepaliveMinTimeMs: number;
-  readonly grpcKeepaliveIntervalMs: number;
-  readonly grpcKeepaliveTimeoutMs: number;
   readonly logging: LoggingConfig;
-  /** Simple ones where it is absent. */
+  /** The type of the tokens that users get when they log in. If absent, they get simple tokens. */
   readonly authTokens?: TokenOptions;
-  /** 10 where it is absent, as in etcd. */
-  readonly bcryptCost?: number;
-  /** Path of the audit; absent or empty for none. */
-  readonly auditLog?: string;
-  /** The number of full audit logs that are kept; 0 for all. */
-  readonly auditLogKeep?: number;
-  /** Whether durations of calls are measured, too; not where it is absent. */
-  readonly extensiveMetrics?: boolean;
-  /** Absent where calls are not traced. */
+  /** Absent if distributed tracing is off. */
   readonly tracing?: TracingSettings;
-  /** Absent where the data directory decides. */
-  readonly storageEngine?: EngineName;
-  /** Whether a takeover may go on without etcd's lock, on a system where that cannot be taken. */
-  readonly assumeEtcdStopped?: boolean;
-  /** A takeover may discard the keys of etcd's v2 API. */
-  readonly dropsV2Keys?: boolean;
-  /** Absent where no backup is kept. */
+  /** Absent if there is no continuous backup. */
   readonly backup?: BackupConfig;
-  /** Explicit settings of feature gates. */
-  readonly featureGates: ReadonlyMap<string, boolean>;
-  /** Every gate with its value. */
+  /** The value of every feature gate, including the defaults. `featureGates` holds only the gates that the operator set. */
   readonly effectiveGates: ReadonlyMap<string, boolean>;
-  /** How the founding members are found when they are not told. */
+  /** How a new member finds the initial members if `--initial-cluster` does not list them. */
   readonly discovery: Discovery;
-  /** What only the log of the start shows. */
+  /** Additional fields for the log line `starting an etcd server`. Nothing else uses them. */
   readonly startFields?: LogFields;
-  /** `--initial-cluster` as one text, for the log. */
+  /** The effective value of `--initial-cluster`, for the log. */
   readonly initialClusterText: string;
-  /** Whether `--data-dir` was left empty and the default applies. */
+  /** True if `--data-dir` was empty, so that the default directory is used. */
   readonly dataDirDefaulted: boolean;
 }
 
-/** What the arguments ask for. */
+/**
+ * The result of parsing the command line, the environment and the configuration file: what the daemon has to do next.
+ */
 export type ParsedConfig =
   | { readonly type: 'version' }
   | { readonly type: 'help' }
-  /** A syntax error: this text and the synopsis go to stderr; exit code 2. */
+  /** The command line has a syntax error. The daemon prints the text and the synopsis to stderr, and exits with code 2. */
   | { readonly type: 'usage'; readonly text: string; readonly hint: string | undefined }
   | {
       readonly type: 'problems';
-      /** Not empty. */
+      /** The reasons why the daemon cannot start. There is at least one. */
       readonly problems: readonly Problem[];
       readonly notes: readonly Note[];
-      /** How to write the log lines that tell of them. */
+      /** The settings of the log in which the problems are reported. */
       readonly logging: LoggingConfig;
     }
   | {

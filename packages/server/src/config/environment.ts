@@ -1,6 +1,7 @@
-/** Variables `ETCD_<FLAG>`, which count when there is no configuration file. */
-import { commandFlags } from './flags/flag-spec.js';
-import { formerFlags } from './flags/former.js';
+/** Reads the `ETCD_<FLAG>` environment variables. They apply only if there is no configuration file. */
+import { variableOf } from './flags/flag-spec.js';
+import { FORMER_FLAGS } from './flags/former.js';
+import { COMMAND_FLAGS } from './flags/table.js';
 import { shown, shownOfUnknown } from './secrets.js';
 import { quote } from '@kv/member';
 import { invalid } from './report.js';
@@ -9,15 +10,13 @@ import type { Settings } from './settings.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** `listen-client-urls` is `ETCD_LISTEN_CLIENT_URLS`. */
-export function variableOf(flagName: string): string {
-  return `ETCD_${flagName.toUpperCase().replaceAll('-', '_')}`;
-}
+/** Variables of etcd that correspond to no flag. They cause no warning about an unrecognized variable. */
+const OTHER_VARIABLES: ReadonlySet<string> = new Set(['ETCD_UNSUPPORTED_ARCH', 'ETCD_VERIFY']);
 
-/** Variables that mean something to the daemon, but are no flags. */
-const otherVariables: ReadonlySet<string> = new Set(['ETCD_UNSUPPORTED_ARCH', 'ETCD_VERIFY']);
-
-/** Fills `settings` from variables whose flags were not given on the command line. */
+/**
+ * Fills `settings` from the variables. A variable whose flag is also on the command line is reported as a problem, as
+ * in etcd.
+ */
 export function applyEnvironment(
   environment: Environment,
   settings: Settings,
@@ -25,14 +24,14 @@ export function applyEnvironment(
   problems: Problem[],
 ): void {
   const used = new Set<string>();
-  const flags = [...commandFlags, ...formerFlags];
+  const flags = [...COMMAND_FLAGS, ...FORMER_FLAGS];
   const onCommandLine = new Set(
     flags.filter((flag) => settings.given(flag.name)).map((flag) => flag.name),
   );
   for (const flag of flags) {
     const name = variableOf(flag.name);
     const value = environment[name];
-    // A variable named like --version is common and never meant as one.
+    // Scripts often set `ETCD_VERSION` to a release number, so that variable is never read as `--version`.
     if (flag.name === 'version' || value === undefined || value === '') continue;
     used.add(name);
     if (onCommandLine.has(flag.name)) continue;
@@ -72,7 +71,7 @@ function reportOthers(
         message: 'cannot set special environment variable',
         fields: { key: name, value },
       });
-    } else if (!used.has(name) && !otherVariables.has(name)) {
+    } else if (!used.has(name) && !OTHER_VARIABLES.has(name)) {
       notes.push({
         level: 'warn',
         message: 'unrecognized environment variable',

@@ -1,44 +1,87 @@
-/** Feature gates (etcd v3.7.1 server/features, pkg/featuregate): names, stages, defaults, and their syntax. */
+/**
+ * The feature gates of etcd with their stages and defaults, and the syntax of `--feature-gates` (etcd v3.7.1
+ * server/features, pkg/featuregate).
+ */
 import { parseBool, parsed, quote, refused } from '@kv/member';
 import type { Parsed } from '@kv/member';
 
 export interface FeatureGate {
   readonly stage: 'ALPHA' | 'BETA';
   readonly default: boolean;
-  /** Why it changes nothing here. */
+  /** Describes the gate for the reference page. An ignored gate has `noEffect` instead. */
+  readonly text?: string;
+  /** Marks a gate that is accepted and ignored, and gives the reason. */
   readonly noEffect?: string;
 }
 
-export const featureGates: ReadonlyMap<string, FeatureGate> = new Map<string, FeatureGate>([
-  ['AllAlpha', { stage: 'ALPHA', default: false }],
-  ['AllBeta', { stage: 'BETA', default: false }],
-  ['CompactHashCheck', { stage: 'ALPHA', default: false }],
+export const FEATURE_GATES: ReadonlyMap<string, FeatureGate> = new Map<string, FeatureGate>([
+  [
+    'AllAlpha',
+    {
+      stage: 'ALPHA',
+      default: false,
+      text: 'Turns on every alpha gate that is not set explicitly.',
+    },
+  ],
+  [
+    'AllBeta',
+    { stage: 'BETA', default: false, text: 'Turns on every beta gate that is not set explicitly.' },
+  ],
+  [
+    'CompactHashCheck',
+    {
+      stage: 'ALPHA',
+      default: false,
+      text: 'The leader compares the hashes that the members computed during compactions, every --compact-hash-check-time.',
+    },
+  ],
   [
     'FastLeaseKeepAlive',
     {
       stage: 'BETA',
       default: true,
-      noEffect: 'a renewal waits for a majority, not for the applied index',
+      noEffect: 'a lease renewal waits for a quorum, not for the applied index',
     },
   ],
-  ['InitialCorruptCheck', { stage: 'ALPHA', default: false }],
-  ['LeaseCheckpoint', { stage: 'ALPHA', default: false }],
-  ['LeaseCheckpointPersist', { stage: 'ALPHA', default: false }],
+  [
+    'InitialCorruptCheck',
+    {
+      stage: 'ALPHA',
+      default: false,
+      text: 'At its start, the member compares a hash of its data with those of the other members before it serves clients.',
+    },
+  ],
+  [
+    'LeaseCheckpoint',
+    {
+      stage: 'ALPHA',
+      default: false,
+      text: 'The leader writes the remaining TTLs of leases to the log, so that a new leader does not reset them to the full TTL.',
+    },
+  ],
+  [
+    'LeaseCheckpointPersist',
+    {
+      stage: 'ALPHA',
+      default: false,
+      text: 'In etcd, stores the remaining TTLs on disk. Here it only silences the warning about LeaseCheckpoint without it, and requires that gate.',
+    },
+  ],
   [
     'PriorityRequest',
-    { stage: 'ALPHA', default: false, noEffect: 'revoking a lease is never held back' },
+    { stage: 'ALPHA', default: false, noEffect: 'a request to revoke a lease is never held back' },
   ],
   [
     'SetMemberLocalAddr',
     {
       stage: 'ALPHA',
       default: false,
-      noEffect: 'the system chooses from where members are called',
+      noEffect: 'the operating system chooses the local address of connections to other members',
     },
   ],
   [
     'StopGRPCServiceOnDefrag',
-    { stage: 'ALPHA', default: false, noEffect: 'calls are served during a defragmentation' },
+    { stage: 'ALPHA', default: false, noEffect: 'requests are served during a defragmentation' },
   ],
   [
     'TxnModeWriteWithSharedBuffer',
@@ -46,7 +89,7 @@ export const featureGates: ReadonlyMap<string, FeatureGate> = new Map<string, Fe
   ],
 ]);
 
-/** `Name=true,Other=false` as explicit settings; the last one of a name wins. */
+/** Parses a list such as `Name=true,Other=false`. If a name is repeated, its last value wins. */
 export function parseGates(text: string): Parsed<ReadonlyMap<string, boolean>> {
   const gates = new Map<string, boolean>();
   for (const item of text.split(',')) {
@@ -63,12 +106,15 @@ export function parseGates(text: string): Parsed<ReadonlyMap<string, boolean>> {
     gates.set(name, value);
   }
   for (const name of gates.keys()) {
-    if (!featureGates.has(name)) return refused(`unrecognized feature gate: ${name}`);
+    if (!FEATURE_GATES.has(name)) return refused(`unrecognized feature gate: ${name}`);
   }
   return parsed(gates);
 }
 
-/** The value of every gate: explicit, else what AllAlpha or AllBeta say for its stage, else its default. */
+/**
+ * Returns the value of every gate. An explicit setting wins. Otherwise a gate is on if its default is on, or if
+ * `AllAlpha` or `AllBeta` turns on its stage.
+ */
 export function effectiveGates(
   explicit: ReadonlyMap<string, boolean>,
 ): ReadonlyMap<string, boolean> {
@@ -77,7 +123,7 @@ export function effectiveGates(
     BETA: explicit.get('AllBeta') ?? false,
   };
   return new Map(
-    Array.from(featureGates, ([name, gate]): [string, boolean] => [
+    Array.from(FEATURE_GATES, ([name, gate]): [string, boolean] => [
       name,
       explicit.get(name) ?? (ofStage[gate.stage] || gate.default),
     ]),

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { bootstrapProblem } from '@kv/member';
 import { describe, expect, it } from 'vitest';
 import type { ParsedConfig } from './daemon-config.js';
-import { variableOf } from './environment.js';
-import { flagByName, type FlagType } from './flags/flag-spec.js';
-import { formerByName, formerFlags } from './flags/former.js';
+import { variableOf, type FlagType } from './flags/flag-spec.js';
+import { FLAG_BY_NAME } from './flags/table.js';
+import { FORMER_BY_NAME, FORMER_FLAGS } from './flags/former.js';
 import { parseConfig } from './parse-config.js';
 
 type Run = Extract<ParsedConfig, { type: 'run' }>;
@@ -27,30 +27,33 @@ const warnings = ({ notes }: Run) =>
   notes.filter(({ message }) => /older etcd|deprecated|unrecognized/.test(message));
 const configOf = ({ member, daemon }: Run) => ({ member, daemon });
 
-/** On the command line, and in a file, where durations are nanoseconds. */
+/** Returns a sample value as written on the command line, and as written in a file, where durations are nanoseconds. */
 function sampleOf(type: FlagType): readonly [string, string] {
   if (type === 'bool') return ['true', 'true'];
   if (type === 'duration') return ['7s', '7000000000'];
   return type === 'string' ? ['a:1', '"a:1"'] : ['7', '7'];
 }
 
-describe.each(formerFlags.filter(({ successor }) => successor.type !== 'none'))('$name', (flag) => {
-  it('works as flag, variable and key, and the warning gives a new flag that does the same', () => {
-    const [value, inFile] = sampleOf(flag.type);
-    // Persisting checkpoints is refused without checkpoints.
-    const gates = flag.name.endsWith('persist') ? 'LeaseCheckpoint=true' : 'AllBeta=false';
-    const others = [`--feature-gates=${gates}`];
-    const byFlag = run([...others, `--${flag.name}=${value}`]);
-    const warning = byFlag.notes.find(({ fields }) => fields?.['flag'] === flag.name);
-    expect(warning?.message).toBe('flag of an older etcd has a new name');
-    const expected = configOf(run([...others, String(warning?.fields?.['use'])]));
-    expect(configOf(byFlag)).toEqual(expected);
-    expect(configOf(run(others, { [variableOf(flag.name)]: value }))).toEqual(expected);
-    const byKey = runFile(`feature-gates: ${gates}\n${flag.file}: ${inFile}\n`);
-    expect(configOf(byKey)).toEqual(expected);
-    expect(warnings(byKey)).toMatchObject([{ fields: { flag: flag.name } }]);
-  });
-});
+describe.each(FORMER_FLAGS.filter(({ successor }) => successor.type !== 'none'))(
+  '$name',
+  (flag) => {
+    it('works as flag, variable and key, and the warning gives a new flag that does the same', () => {
+      const [value, inFile] = sampleOf(flag.type);
+      // The flag that persists lease checkpoints is refused unless lease checkpoints are enabled.
+      const gates = flag.name.endsWith('persist') ? 'LeaseCheckpoint=true' : 'AllBeta=false';
+      const others = [`--feature-gates=${gates}`];
+      const byFlag = run([...others, `--${flag.name}=${value}`]);
+      const warning = byFlag.notes.find(({ fields }) => fields?.['flag'] === flag.name);
+      expect(warning?.message).toBe('flag of an older etcd has a new name');
+      const expected = configOf(run([...others, String(warning?.fields?.['use'])]));
+      expect(configOf(byFlag)).toEqual(expected);
+      expect(configOf(run(others, { [variableOf(flag.name)]: value }))).toEqual(expected);
+      const byKey = runFile(`feature-gates: ${gates}\n${flag.file}: ${inFile}\n`);
+      expect(configOf(byKey)).toEqual(expected);
+      expect(warnings(byKey)).toMatchObject([{ fields: { flag: flag.name } }]);
+    });
+  },
+);
 
 it("takes the flags of kubeadm's pod for etcd 3.5", () => {
   const found = run([
@@ -118,8 +121,10 @@ it.skipIf(older.length === 0)('knows every flag in the help of the real programs
     const { stdout, stderr } = spawnSync(program, ['--help'], { encoding: 'utf8' });
     const names = [...`${stdout}${stderr}`.matchAll(/^ {2}--([a-z\d-]+)/gm)].map(([, it]) => it);
     expect(names.length).toBeGreaterThan(80);
-    const unknown = names.filter((name = '') => !flagByName.has(name) && !formerByName.has(name));
-    // The help of etcd also lists a few flags that it does not have.
+    const unknown = names.filter(
+      (name = '') => !FLAG_BY_NAME.has(name) && !FORMER_BY_NAME.has(name),
+    );
+    // etcd's `--help` also lists a few flags that etcd itself rejects, so leave those out.
     const real = unknown.filter((name = '') => {
       const answer = spawnSync(program, [`--${name}=1`, 'stray'], { encoding: 'utf8' });
       return !answer.stderr.includes('flag provided but not defined');

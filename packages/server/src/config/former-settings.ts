@@ -1,16 +1,20 @@
 /** Carries settings that were given under the names of etcd 3.5 and 3.6 over to today's names, and warns about each. */
 import { parseBool } from '@kv/member';
-import { formerFlags, type FormerFlag } from './flags/former.js';
+import { FORMER_FLAGS, type FormerFlag } from './flags/former.js';
 import { invalid, type Note, type Problem } from './report.js';
 import type { Settings } from './settings.js';
 
-/** Runs once all sources have been read. If a setting has both names, the new one counts. */
+/**
+ * Call this after the command line, the environment and the file have been read. If a setting was given under both
+ * names, the new name wins.
+ */
 export function applyFormerSettings(settings: Settings, notes: Note[], problems: Problem[]): void {
-  for (const flag of formerFlags) {
+  for (const flag of FORMER_FLAGS) {
     const text = settings.written(flag.name);
     if (text !== undefined) notes.push(carryOver(flag, text, settings));
   }
-  // Ignoring this one would turn a proxy into a member that founds a cluster of its own.
+  // `--proxy=on` must be an error. If it were ignored, the intended proxy would start as a member and create a cluster
+  // of its own.
   const proxy = settings.written('proxy');
   if (proxy === 'on' || proxy === 'readonly') {
     problems.push(

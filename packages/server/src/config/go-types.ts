@@ -1,4 +1,7 @@
-/** What Go says about a value of the wrong type in a configuration file: its names for fields, sections and types. */
+/**
+ * Builds etcd's error message for a value of the wrong type in the configuration file. The message contains Go's names
+ * for structs and types.
+ */
 import type { FlagSpec } from './flags/flag-spec.js';
 import type { Tree } from './yaml-tree.js';
 
@@ -31,16 +34,16 @@ export function goType(flag: FlagSpec): string {
   }
 }
 
-/** Whether Go's field is a number; durations are. */
+/** Returns whether a Go type is numeric, which includes `time.Duration`. */
 const isNumeric = (type: string): boolean => /^(u?int|time)/.test(type);
 
-/** What Go's JSON decoder calls a value that it can not use for `type`. */
+/** Returns the words with which Go's JSON decoder describes a value that does not fit the Go type `type`. */
 function kindOf(tree: Tree, type: string): string {
   if (tree.type !== 'scalar') return tree.type === 'list' ? 'array' : 'object';
   switch (typeof tree.value) {
     case 'bigint':
     case 'number':
-      // It is quoted when the field is a number, and only then.
+      // Go includes the number itself in the message only if the target field is numeric.
       return isNumeric(type) ? `number ${tree.value.toString()}` : 'number';
     case 'boolean':
       return 'bool';
@@ -49,8 +52,8 @@ function kindOf(tree: Tree, type: string): string {
   }
 }
 
-/** Go's names for the sections and for what holds their fields; they are part of the error texts. */
-export const sectionTypes: Readonly<Record<string, string>> = {
+/** The Go type of each nested section of the file. These names appear in the error messages. */
+export const SECTION_TYPES: Readonly<Record<string, string>> = {
   'client-transport-security': 'embed.securityConfig',
   'peer-transport-security': 'embed.securityConfig',
   'socket-options': 'transport.SocketOpts',
@@ -60,22 +63,28 @@ export const sectionTypes: Readonly<Record<string, string>> = {
   'discovery-config.client.auth': 'clientv3.AuthConfig',
 };
 
-/** Keys that etcd unmarshals by way of a struct of strings. */
-const viaStrings =
+/**
+ * Matches the keys that etcd decodes through its struct `configJSON` instead of `Config`. The error message names that
+ * struct.
+ */
+const VIA_STRINGS =
   /(-(peer|client|client-http)-urls$|^cors$|^host-whitelist$|-transport-security|^feature-gates$)/;
 
-/** `path`: with dots between nested keys; empty for the whole file. */
+/**
+ * Returns etcd's error message. `path` is the key, with dots between nested keys, or empty if the whole document has
+ * the wrong type.
+ */
 export function wrongTypeText(tree: Tree, path: string, type: string): string {
   const dot = path.lastIndexOf('.');
-  const section = dot < 0 ? undefined : sectionTypes[path.slice(0, dot)];
+  const section = dot < 0 ? undefined : SECTION_TYPES[path.slice(0, dot)];
   const owner = section?.split('.')[1] ?? 'configYAML';
-  const struct = viaStrings.test(path) ? 'configJSON' : 'Config';
+  const struct = VIA_STRINGS.test(path) ? 'configJSON' : 'Config';
   const field = path === '' ? 'Go value' : `Go struct field ${owner}.${struct}.${path}`;
   const what = `cannot unmarshal ${kindOf(tree, type)} into ${field} of type ${type}`;
   return `error unmarshaling JSON: while decoding JSON: json: ${what}`;
 }
 
-/** What to write instead. */
+/** Returns advice on how to write the value so that it has the Go type `type`. */
 export function wrongTypeHint(tree: Tree, type: string): string {
   const source = tree.type === 'scalar' ? tree.source : undefined;
   if (type === 'string' && source !== undefined) return `put it into quotes: "${source}"`;

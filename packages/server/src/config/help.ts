@@ -1,9 +1,11 @@
-/** What `--help` and syntax errors print. */
-import { featureGates } from './feature-gates.js';
-import { flagGroups } from './flags/flag-spec.js';
+/** Builds the texts that `--help` and a syntax error print. */
+import { FEATURE_GATES } from './feature-gates.js';
 import type { FlagSpec } from './flags/flag-spec.js';
+import { FLAG_GROUPS } from './flags/table.js';
 
-/** As of the first release; see {@link usage}. */
+/**
+ * The usage synopsis as the first release exported it, kept for compatibility. The daemon prints {@link usage} instead.
+ */
 export const synopsis = `Usage:
 
   etcd [flags]
@@ -28,31 +30,42 @@ export const synopsis = `Usage:
 
 `;
 
-/** What is printed. {@link synopsis} keeps the text that it was released with, since that is its type. */
+/**
+ * The usage synopsis that the daemon prints. {@link synopsis} cannot change, because it was released with its exact
+ * text as a string literal type.
+ */
 export const usage: string = synopsis.replaceAll(' (not supported yet)', '');
 
-function describe(flag: FlagSpec): string {
-  const limits = [flag.unit, flag.bounds].filter((part) => part !== undefined).join('; ');
-  const suffix = limits === '' ? '' : ` (${limits})`;
-  const effect = flag.noEffect === undefined ? '' : ` No effect here: ${flag.noEffect}.`;
-  const gates = flag.type === 'gates' ? gateListing() : '';
-  return `  --${flag.name} '${flag.default}'\n    ${flag.text}${suffix}${effect}\n${gates}`;
+const ignoredText = (reason: string | undefined): string =>
+  reason === undefined ? '' : ` Accepted and ignored: ${reason}.`;
+
+/** Returns the flag's help text, followed by the sentences that the rest of its declaration implies. */
+export function descriptionOf({ text, choices, min, allowsZero, noEffect }: FlagSpec): string {
+  const values = choices === undefined ? '' : ` Values: ${choices.join(', ')}.`;
+  const bound =
+    min === undefined ? '' : ` Must be ${allowsZero === true ? '0 or ' : ''}at least ${min}.`;
+  return `${text}${values}${bound}${ignoredText(noEffect)}`;
 }
 
-/** A line for each feature gate, in the form that etcd has. */
+function describe(flag: FlagSpec): string {
+  const gates = flag.type === 'gates' ? gateListing() : '';
+  return `  --${flag.name} '${flag.default}'\n    ${descriptionOf(flag)}\n${gates}`;
+}
+
+/** Lists the feature gates, one per line, in etcd's format. */
 function gateListing(): string {
-  const lines = Array.from(featureGates, ([name, { stage, default: value, noEffect }]) => {
-    const effect = noEffect === undefined ? '' : ` No effect here: ${noEffect}.`;
-    return `    ${name}=true|false (${stage} - default=${String(value)})${effect}\n`;
-  });
+  const lines = Array.from(
+    FEATURE_GATES,
+    ([name, { stage, default: value, noEffect }]) =>
+      `    ${name}=true|false (${stage} - default=${String(value)})${ignoredText(noEffect)}\n`,
+  );
   return lines.join('');
 }
 
-/** Printed on stdout for `--help`: every flag, its default, its unit and its bounds. */
+/** Returns the text that `--help` prints to stdout: every flag with its default and its description. */
 export function flagListing(): string {
-  const groups = flagGroups.map((group) => {
-    const flags: readonly FlagSpec[] = group.flags;
-    return `${group.heading}:\n${flags.map(describe).join('')}\n`;
-  });
-  return `\n${groups.join('')}CAUTION: the last group may break the guarantees that the other flags keep.\n`;
+  const groups = FLAG_GROUPS.map(
+    ({ heading, flags }) => `${heading}:\n${flags.map(describe).join('')}\n`,
+  );
+  return `\n${groups.join('')}CAUTION: the flags of the last group can break the guarantees of durability and consistency.\n`;
 }

@@ -1,11 +1,14 @@
-/** `--log-rotation-config-json`, read as Go reads it: keys in any letter case, unknown ones ignored, types with their texts. */
+/**
+ * Parses `--log-rotation-config-json` as Go does: keys are case-insensitive, unknown keys are ignored, and a wrong type
+ * gets Go's error message.
+ */
 import type { LogRotation } from '../logging/rotation.js';
 
 const MEGABYTE = 1024 * 1024;
-/** Where `maxsize` is 0 or absent. */
+/** The size at which the log file is rotated if `maxsize` is 0 or absent. */
 const MEGABYTES_DEFAULT = 100;
 
-const fields: Readonly<Record<string, 'int' | 'bool' | 'string'>> = {
+const FIELDS: Readonly<Record<string, 'int' | 'bool' | 'string'>> = {
   filename: 'string',
   maxsize: 'int',
   maxage: 'int',
@@ -31,15 +34,15 @@ export function parseLogRotation(text: string): Parsed {
   const found = new Map<string, unknown>();
   for (const [key, item] of Object.entries(value)) {
     const name = key.toLowerCase();
-    const type = fields[name];
+    const type = FIELDS[name];
     if (type === undefined || item === null) continue;
-    const fits = type === 'int' ? Number.isSafeInteger(item) : typeof item === typeNames[type];
+    const fits = type === 'int' ? Number.isSafeInteger(item) : typeof item === TYPE_NAMES[type];
     if (!fits) return wrongType(item, `struct field logRotationConfig.Logger.${name}`, type);
     found.set(name, item);
   }
   const count = (name: string): number => Number(found.get(name) ?? 0);
   for (const name of ['maxsize', 'maxage', 'maxbackups']) {
-    // etcd would write no line, or remove every file.
+    // etcd accepts negative values, but then writes no log lines or deletes every old log file.
     if (count(name) < 0) {
       return {
         error: `invalid log rotation config: ${name} must not be negative (${count(name)})`,
@@ -57,7 +60,7 @@ export function parseLogRotation(text: string): Parsed {
   };
 }
 
-const typeNames = { bool: 'boolean', string: 'string' } as const;
+const TYPE_NAMES = { bool: 'boolean', string: 'string' } as const;
 
 function wrongType(value: unknown, where: string, type: string): Parsed {
   const kind = Array.isArray(value)

@@ -1,4 +1,7 @@
-/** Settings of the log, checked before all others, since problems are reported through it. */
+/**
+ * Validates the logging flags and builds the configuration of the log. This runs before the other checks, because their
+ * problems are reported in the log.
+ */
 import type { LoggingConfig } from '../logging/logging-settings.js';
 import type { LogRotation } from '../logging/rotation.js';
 import { JOURNAL_OUTPUT } from '../logging/sink.js';
@@ -8,10 +11,10 @@ import { invalid } from './report.js';
 import type { Problem } from './report.js';
 import type { Settings } from './settings.js';
 
-const levels = ['debug', 'info', 'warn', 'error', 'dpanic', 'panic', 'fatal'] as const;
+const LEVELS = ['debug', 'info', 'warn', 'error', 'dpanic', 'panic', 'fatal'] as const;
 
-/** How problems are logged when the settings of the log are themselves the problem. */
-export const fallbackLogging: LoggingConfig = {
+/** The log settings that are used to report problems when the logging flags themselves are invalid or were not read. */
+export const FALLBACK_LOGGING: LoggingConfig = {
   level: 'info',
   format: 'json',
   outputs: ['default'],
@@ -24,9 +27,9 @@ export function loggingConfig(settings: Settings, problems: Problem[]): LoggingC
   else if (logger !== 'zap') problems.push(invalid(`unknown logger option ${quote(logger)}`));
 
   const word = settings.text('log-level');
-  // zap takes any letter case, an empty level for info, and both words for a warning.
+  // etcd's logger, zap, ignores letter case, treats an empty level as `info`, and accepts `warning` for `warn`.
   const lower = word === '' ? 'info' : word.toLowerCase().replace(/^warning$/, 'warn');
-  const level = levels.find((known) => known === lower);
+  const level = LEVELS.find((known) => known === lower);
   if (level === undefined) {
     problems.push({ type: 'panic', text: `unrecognized level: ${quote(word)}` });
   }
@@ -37,9 +40,11 @@ export function loggingConfig(settings: Settings, problems: Problem[]): LoggingC
   }
   const outputs = checkOutputs(settings, problems);
   const rotation = checkRotation(settings, outputs, problems);
-  if (problems.length > before || level === undefined) return fallbackLogging;
+  if (problems.length > before || level === undefined) return FALLBACK_LOGGING;
   return {
-    ...{ level, format: format === 'console' ? 'console' : 'json', outputs },
+    level,
+    format: format === 'console' ? 'console' : 'json',
+    outputs,
     ...(rotation === undefined ? {} : { rotation }),
   };
 }
@@ -58,16 +63,19 @@ function checkOutputs(settings: Settings, problems: Problem[]): readonly string[
   return outputs;
 }
 
-const streams: readonly string[] = ['default', 'stderr', 'stdout'];
+const STREAMS: readonly string[] = ['default', 'stderr', 'stdout'];
 
-/** One file can be rotated, beside which there may be streams. */
+/**
+ * Returns the rotation settings, or undefined if rotation is off or invalid. Only one log file can be rotated; stdout
+ * and stderr may be listed with it.
+ */
 function checkRotation(
   settings: Settings,
   outputs: readonly string[],
   problems: Problem[],
 ): LogRotation | undefined {
   if (!settings.isOn('enable-log-rotation')) return undefined;
-  const files = outputs.filter((output) => !streams.includes(output));
+  const files = outputs.filter((output) => !STREAMS.includes(output));
   if (files.length > 1 || (files.length === 0 && outputs.length === 1)) {
     problems.push(
       invalid('--log-outputs requires a single file path when --log-rotate-config-json is defined'),

@@ -1,6 +1,6 @@
-/** Lines for the log about settings that are accepted and do less than their names say: none is ignored silently. */
-import { featureGates } from './feature-gates.js';
-import { allFlags } from './flags/flag-spec.js';
+/** Produces the warnings for settings that are accepted, but are deprecated or have no effect. */
+import { FEATURE_GATES } from './feature-gates.js';
+import { ALL_FLAGS } from './flags/table.js';
 import type { Note } from './report.js';
 import type { Settings } from './settings.js';
 import { isSecure } from '@kv/member';
@@ -8,12 +8,12 @@ import { isSecure } from '@kv/member';
 const warn = (message: string, fields?: Note['fields']): Note =>
   fields === undefined ? { level: 'warn', message } : { level: 'warn', message, fields };
 
-/** Flags that etcd itself is about to drop, with its texts. */
+/** Warns about flags that etcd has deprecated, with etcd's messages. */
 export function noteDeprecations(settings: Settings, notes: Note[]): void {
   if (settings.given('max-snapshots')) {
     notes.push(warn('--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.'));
   }
-  // The default of etcd 3.5, which 3.6 refuses.
+  // `proxy` was the default of etcd 3.5, so old configurations contain it. etcd 3.6 refuses it.
   if (settings.text('discovery-fallback') === 'proxy') {
     notes.push(warn('v2 proxy is deprecated, and --discovery-fallback=proxy is treated as "exit"'));
   }
@@ -26,22 +26,27 @@ export function noteDeprecations(settings: Settings, notes: Note[]): void {
   }
 }
 
-/** Flags that are accepted because scripts pass them, and have no effect here, or not with these addresses. */
+/**
+ * Warns about flags and feature gates that were set but are ignored, either always or because a URL does not use TLS.
+ */
 export function noteIneffective(settings: Settings, notes: Note[]): void {
   const without = (flag: string, reason: string): void => {
     notes.push(warn('flag has no effect', { flag, reason }));
   };
-  for (const flag of allFlags) {
-    if ('noEffect' in flag && settings.given(flag.name)) without(flag.name, flag.noEffect);
+  for (const flag of ALL_FLAGS) {
+    if (flag.noEffect !== undefined && settings.given(flag.name)) without(flag.name, flag.noEffect);
   }
   for (const name of settings.gates.keys()) {
-    const reason = featureGates.get(name)?.noEffect;
+    const reason = FEATURE_GATES.get(name)?.noEffect;
     if (reason !== undefined) without('feature-gates', `${name}: ${reason}`);
   }
   noteUnusedTls(settings, notes);
 }
 
-/** Where an address is plain, material for TLS is unused, which etcd says in these words. */
+/**
+ * Warns, with etcd's messages, about TLS settings that go unused because a URL is plaintext or because certificate
+ * files override auto TLS.
+ */
 function noteUnusedTls(settings: Settings, notes: Note[]): void {
   const given = settings.text('cert-file') !== '' || settings.text('key-file') !== '';
   if (settings.isOn('auto-tls') && given) {

@@ -1,7 +1,11 @@
-/** The whole of configuration: grammar, sources and their precedence, checks. Texts were printed by etcd 3.7.1 where it has one. */
+/**
+ * Tests the syntax of flags, the precedence of their sources, and validation. Where etcd 3.7.1 has a message, the
+ * expected text is its output.
+ */
 import { describe, expect, it } from 'vitest';
 import type { ParsedConfig } from './daemon-config.js';
-import { allFlags, commandFlags } from './flags/flag-spec.js';
+import { fileKeyOf } from './flags/flag-spec.js';
+import { ALL_FLAGS, COMMAND_FLAGS } from './flags/table.js';
 import { flagListing, usage } from './help.js';
 import { versionText } from './version.js';
 import { bootstrapProblem } from '@kv/member';
@@ -25,7 +29,7 @@ function run(found: ParsedConfig): Run {
   return found;
 }
 
-/** All errors, in order. */
+/** Returns the texts of all errors in a parse result, in order. */
 function errors(found: ParsedConfig): readonly string[] {
   if (found.type === 'usage') return [found.text];
   if (found.type !== 'problems') return [];
@@ -82,10 +86,10 @@ describe('defaults', () => {
 
   it('every flag is in the help with its default, and in the file at most once', () => {
     const help = flagListing();
-    for (const flag of commandFlags.filter((f) => !['version', 'config-file'].includes(f.name))) {
+    for (const flag of COMMAND_FLAGS.filter((f) => !['version', 'config-file'].includes(f.name))) {
       expect(help).toContain(`\n  --${flag.name} '${flag.default}'\n    `);
     }
-    const keys = allFlags.map((flag) => flag.file).filter((key) => key !== '');
+    const keys = ALL_FLAGS.map(fileKeyOf).filter((key) => key !== '');
     expect(new Set(keys).size).toBe(keys.length);
   });
 
@@ -386,10 +390,15 @@ describe('checks between settings', () => {
     const words = ['--enable-log-rotation', '--log-outputs=stderr,/a.log', '--log-level=Warning'];
     const json = '--log-rotation-config-json={"MaxSize": 3, "maxage": 7, "compress": true, "x": 1}';
     expect(run(parse([...words, json])).daemon.logging).toEqual({
-      ...{ level: 'warn', format: 'json', outputs: ['/a.log', 'stderr'] },
+      level: 'warn',
+      format: 'json',
+      outputs: ['/a.log', 'stderr'],
       rotation: {
-        ...{ bytesMax: 3 * 1024 * 1024, ageDaysMax: 7, backupsMax: 0 },
-        ...{ localTime: false, compress: true },
+        bytesMax: 3 * 1024 * 1024,
+        ageDaysMax: 7,
+        backupsMax: 0,
+        localTime: false,
+        compress: true,
       },
     });
     const [both] = errors(parse(['--log-outputs=systemd/journal,stderr']));
@@ -542,7 +551,7 @@ describe('configuration file', () => {
     );
     expect(found.member.name).toBe('file');
     expect(found.member.dataDir).toBe('file.etcd');
-    // In a file the listen address does not cancel the default of the advertised one.
+    // In a file, setting the listen URLs does not clear the default of the advertised URLs.
     expect(found.member.advertiseClientUrls).toEqual(['http://localhost:2379']);
     expect(notes(found)[0]).toMatch(/^loaded server configuration, other configuration/);
   });

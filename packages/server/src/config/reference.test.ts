@@ -1,6 +1,6 @@
 /**
- * The configuration beside the real etcd 3.7.1: the same words give the same complaint. Every invocation ends in a stray word or
- * has a value that is refused, so that the reference never starts. Skipped where there is none.
+ * Compares our error messages with those of the real etcd 3.7.1 for the same input. Every invocation has a stray
+ * argument or an invalid value, so that etcd never starts. The tests are skipped if etcd is not installed.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,7 +8,8 @@ import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
-import { allFlags, commandFlags, type FlagSpec } from './flags/flag-spec.js';
+import { fileKeyOf, type FlagSpec } from './flags/flag-spec.js';
+import { ALL_FLAGS, COMMAND_FLAGS } from './flags/table.js';
 import { parseConfig } from './parse-config.js';
 
 const etcd = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcd');
@@ -19,10 +20,13 @@ afterAll(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** The first complaint of the reference: a line that is no log line, or the error of one. */
+/** Runs etcd and returns its first error: a plain line on stderr, or the error in a log line. */
 function reference(words: readonly string[], env: Record<string, string> = {}): string {
   const { stderr, error } = spawnSync(etcd, words, {
-    ...{ cwd: directory, env, encoding: 'utf8', timeout: 60_000 },
+    cwd: directory,
+    env,
+    encoding: 'utf8',
+    timeout: 60_000,
   });
   if (error !== undefined) throw error;
   for (const line of stderr.split('\n')) {
@@ -71,12 +75,16 @@ const ofEtcd = (flags: readonly FlagSpec[]): readonly FlagSpec[] =>
   flags.filter((flag) => flag.isOwn !== true);
 
 const names = fc.oneof(
-  { weight: 9, arbitrary: fc.constantFrom(...ofEtcd(commandFlags).map((flag) => flag.name)) },
+  { weight: 9, arbitrary: fc.constantFrom(...ofEtcd(COMMAND_FLAGS).map((flag) => flag.name)) },
   { weight: 1, arbitrary: fc.constantFrom('bogus', 'v', 'force', 'discover', '-x', '=x') },
 );
 
-/** Neither ends before the stray word is looked at. */
+/** Excludes the flags with which the program could exit before it reports the stray argument. */
 const harmless = (name: string): boolean => !['config-file', 'help', 'h'].includes(name);
+
+/** We accept an origin without a port on purpose, and etcd does not. docs/differences.md lists the difference. */
+const isOriginWithoutPort = (name: string, value: string): boolean =>
+  name === 'cors' && value === 'http://a';
 
 describe.skipIf(!existsSync(etcd))('beside etcd 3.7.1', { timeout: 120_000 }, () => {
   it('random flags with random values are refused with the same text', () => {
@@ -87,6 +95,7 @@ describe.skipIf(!existsSync(etcd))('beside etcd 3.7.1', { timeout: 120_000 }, ()
           maxLength: 3,
         }),
         (flags) => {
+          fc.pre(!flags.some(([name, value]) => isOriginWithoutPort(name, value)));
           const words = flags.map(([name, value, dashes]) => `${dashes}${name}=${value}`);
           words.push('stray');
           expect(ours(words)).toBe(reference(words));
@@ -101,12 +110,14 @@ describe.skipIf(!existsSync(etcd))('beside etcd 3.7.1', { timeout: 120_000 }, ()
       fc.property(names.filter(harmless), values, (name, value) => {
         const variable = `ETCD_${name.toUpperCase().replaceAll('-', '_')}`;
         fc.pre(!value.includes('\0') && !/[-=]/.test(variable));
-        // What the environment leaves unsaid is refused by this.
+        fc.pre(!isOriginWithoutPort(name, value));
+        // This invalid flag stops the start even if the variable is valid.
         const words = ['--heartbeat-interval=0'];
         if (name === 'heartbeat-interval') words[0] = '--election-timeout=0';
         const env = { [variable]: value };
         const said = reference(words, env);
-        // A value that is accepted is checked with all others, some of which we refuse in our own words.
+        // If etcd accepts the variable, a later check fails. Our messages for some of those checks differ on purpose,
+        // so they are not compared.
         if (said.includes(variable)) expect(ours(words, env)).toBe(said);
         else expect(ours(words, env)).not.toContain(variable);
       }),
@@ -115,8 +126,8 @@ describe.skipIf(!existsSync(etcd))('beside etcd 3.7.1', { timeout: 120_000 }, ()
   });
 
   it('random types in a configuration file are refused with the same text', () => {
-    const keys = ofEtcd(allFlags)
-      .map((flag) => flag.file)
+    const keys = ofEtcd(ALL_FLAGS)
+      .map(fileKeyOf)
       .filter((key) => key !== '');
     const yamlValues = fc.constantFrom(
       ...['5', '-1', '1.5', 'true', '"x"', '[a]', '[1]', '{a: 1}', '99999999999', '"5m"', '""'],
@@ -134,7 +145,7 @@ describe.skipIf(!existsSync(etcd))('beside etcd 3.7.1', { timeout: 120_000 }, ()
         writeFileSync(file, `heartbeat-interval: 0\n${nested}\n`);
         const words = ['--config-file', file];
         const said = reference(words);
-        // Checks come after types; which of several comes first is not what this is about.
+        // Type errors come before validation. Without a type error, this test does not care which check fails first.
         if (said.includes('unmarshal') || said.startsWith('unexpected error')) {
           expect(ours(words)).toBe(said);
         } else {

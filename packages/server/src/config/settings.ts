@@ -1,14 +1,18 @@
-/** One value per flag, typed by the flag's type: what arguments, environment and file fill in, each by the same rules. */
+/**
+ * Holds the parsed value of every flag. The command line, the environment and the configuration file all fill it
+ * through the same parsers.
+ */
 import { parseBool, parseDuration, parseInteger, parseUrlList, quote } from '@kv/member';
 import { invariant } from '@kv/wire';
 import type { EtcdUrl, Parsed } from '@kv/member';
 import { parseGates } from './feature-gates.js';
-import { allFlags } from './flags/flag-spec.js';
-import type { FlagSpec, FlagType, NameOf } from './flags/flag-spec.js';
+import { toCount } from './flags/counts.js';
+import type { FlagSpec, FlagType, ParsedValues } from './flags/flag-spec.js';
+import { ALL_FLAGS, type NameOf } from './flags/table.js';
 
 type Integer = 'int' | 'uint' | 'u32' | 'u64' | 'i64';
 
-/** A set of strings: duplicates dropped, sorted. */
+/** Sorts the items and drops duplicates. */
 export const asSet = (items: readonly string[]): readonly string[] => [...new Set(items)].sort();
 
 export class Settings {
@@ -21,20 +25,20 @@ export class Settings {
   readonly #given = new Set<string>();
   readonly #written = new Map<string, string>();
 
-  /** Every flag at its default. */
+  /** Starts with every flag at its default. */
   constructor() {
-    for (const flag of allFlags) {
+    for (const flag of ALL_FLAGS) {
       const reason = this.#parse(flag, flag.default);
       invariant(reason === undefined, 'defaults parse', { flag: flag.name });
     }
   }
 
-  /** Whether it was set by anyone, though perhaps to its default. */
+  /** Returns whether any source set the flag, even if it set the default value. */
   given(name: string): boolean {
     return this.#given.has(name);
   }
 
-  /** Sets a flag from text. What comes back is Go's reason why the text is no value. */
+  /** Parses the text and stores it as the flag's value. If the text is invalid, returns Go's error message. */
   set(flag: FlagSpec, text: string): string | undefined {
     const empty = text === '' && (flag.type === 'urls' || flag.type === 'origins');
     // An empty list of URLs counts as given and changes nothing (etcd v3.7.1 pkg/flags/urls.go).
@@ -55,16 +59,28 @@ export class Settings {
     this.#gates.set(name, isOn);
   }
 
-  /** Sets a choice that will be checked later. */
-  setText(name: NameOf<'choice'>, text: string): void {
+  /** Sets a flag of type `choice` without checking the value. Validation checks it later. */
+  setText({ name }: FlagSpec, text: string): void {
     this.#texts.set(name, text);
     this.#given.add(name);
   }
 
-  /** Sets a list whose items are known, as configuration files have them. */
-  setList(name: NameOf<'list' | 'set' | 'origins'>, items: readonly string[]): void {
+  /** Sets a list from items that are already split, as they are in the configuration file. */
+  setList({ name }: FlagSpec, items: readonly string[]): void {
     this.#lists.set(name, items);
     this.#given.add(name);
+  }
+
+  /** Returns the parsed value of a flag of any type. Code that knows the flag's name uses the typed getters below. */
+  value({ name, type }: FlagSpec): ParsedValues[FlagType] {
+    if (type === 'gates') return new Map(this.#gates);
+    return (
+      this.#texts.get(name) ??
+      this.#switches.get(name) ??
+      this.#numbers.get(name) ??
+      this.#urls.get(name) ??
+      found(this.#lists, name)
+    );
   }
 
   text(name: NameOf<'string' | 'choice' | 'phase'>): string {
@@ -79,11 +95,9 @@ export class Settings {
     return found(this.#numbers, name);
   }
 
-  /** An integer where doubles are exact; larger ones mean "no limit" all the same. */
+  /** Returns an integer flag as a `number`, clamped to the safe integers. */
   count(name: NameOf<Integer>): number {
-    const value = this.integer(name);
-    const max = BigInt(Number.MAX_SAFE_INTEGER);
-    return Number(value > max ? max : value < -max ? -max : value);
+    return toCount(this.integer(name));
   }
 
   durationNs(name: NameOf<'duration'>): bigint {
@@ -98,7 +112,7 @@ export class Settings {
     return found(this.#lists, name);
   }
 
-  /** Explicit settings of feature gates. */
+  /** The feature gates that the operator set explicitly. */
   get gates(): ReadonlyMap<string, boolean> {
     return this.#gates;
   }
@@ -142,7 +156,8 @@ export class Settings {
   #parseInteger(name: string, type: Integer, text: string): string | undefined {
     const value = parseInteger(text, type);
     if (value.ok || type !== 'u32') return keep(this.#numbers, name, value);
-    // This one type is not Go's own, and reports strconv's error unchanged.
+    // etcd parses uint32 flags with its own code instead of Go's `flag` package, so the message is strconv's full
+    // error.
     const why = value.reason === 'parse error' ? 'invalid syntax' : value.reason;
     return `strconv.ParseUint: parsing ${quote(text)}: ${why}`;
   }
@@ -169,7 +184,8 @@ export class Settings {
     }
     const origins: string[] = [];
     for (const item of text.split(',').map((part) => part.trim())) {
-      // etcd demands a port, but browsers leave a default port out, and so do operators who copy an origin from one.
+      // etcd requires a port. We do not, because browsers omit a default port from an origin, and operators copy
+      // origins from browsers.
       const hasNoPort = /^https?:\/\/(\[[^\]]+\]|[^:/?#[\]]+)$/i.test(item);
       const urls = parseUrlList(hasNoPort ? `${item}:80` : item);
       if (!urls.ok) return urls.reason;
@@ -186,7 +202,7 @@ export class Settings {
     return undefined;
   }
 
-  /** Repeated flags accumulate. */
+  /** Adds to the gates that are already set, so that `--feature-gates` can be repeated. */
   #parseGates(text: string): string | undefined {
     const gates = parseGates(text);
     if (!gates.ok) return gates.reason;
@@ -212,5 +228,5 @@ function found<T>(map: ReadonlyMap<string, T>, name: string): T {
   return value;
 }
 
-/** Types of flags that need no value on the command line. */
+/** Returns whether flags of this type need no value on the command line. */
 export const isSwitch = (type: FlagType): boolean => type === 'bool';

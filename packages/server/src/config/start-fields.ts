@@ -1,13 +1,17 @@
-/** Settings that the line `starting an etcd server` shows beside those of the member, under etcd's names. */
+/**
+ * Collects settings for the log line `starting an etcd server`, under etcd's field names. The daemon adds the fields
+ * that it can read from the configuration.
+ */
 import { formatDuration } from '@kv/member';
 import type { LogFields } from '@kv/member';
-import type { FlagType, NameOf } from './flags/flag-spec.js';
+import type { FlagType } from './flags/flag-spec.js';
+import type { NameOf } from './flags/table.js';
 import type { Settings } from './settings.js';
 import { parseRetention } from './validate.js';
 
 type Named<T extends FlagType> = readonly NameOf<T>[];
 
-const durations: Named<'duration'> = [
+const DURATIONS: Named<'duration'> = [
   'discovery-dial-timeout',
   'discovery-request-timeout',
   'discovery-keepalive-time',
@@ -28,7 +32,7 @@ export function startFields(settings: Settings): LogFields {
     'auto-compaction-interval': retention,
     'discovery-token': settings.text('discovery-token'),
     'discovery-endpoints': endpoints.join(','),
-    ...Object.fromEntries(durations.map((name) => [name, duration(name)])),
+    ...Object.fromEntries(DURATIONS.map((name) => [name, duration(name)])),
     'discovery-insecure-transport': settings.isOn('discovery-insecure-transport'),
     'discovery-insecure-skip-tls-verify': settings.isOn('discovery-insecure-skip-tls-verify'),
     'discovery-cert': settings.text('discovery-cert'),

@@ -1,4 +1,4 @@
-/** Goal: settings of TLS that can not work stop the start, in etcd's words. Method: arguments, and what comes of them. */
+/** Goal: TLS settings that cannot work prevent the start, with etcd's messages, and valid ones reach the listeners. */
 import { describe, expect, it } from 'vitest';
 import { parseConfig } from './parse-config.js';
 import type { ParsedConfig } from './daemon-config.js';
@@ -46,7 +46,8 @@ describe('settings of TLS', () => {
   });
 
   it('clients can not be verified by nobody', () => {
-    const error = '--client-cert-auth needs --trusted-ca-file: who vouches for clients';
+    const error =
+      '--client-cert-auth needs --trusted-ca-file, the CA that signs client certificates';
     const problems = [{ type: 'invalid', error }];
     expect(parse(...files, '--client-cert-auth')).toMatchObject({ type: 'problems', problems });
   });
@@ -70,13 +71,21 @@ describe('settings of TLS', () => {
       '--tls-max-version=TLS1.2',
     );
     expect(daemon.clientTls).toEqual({
-      ...{ certFile: 'c', keyFile: 'k', trustedCaFile: 'ca', clientCertAuth: true },
-      ...{ crlFile: 'crl', allowedCommonNames: [], allowedHostnames: ['x', 'y'] },
-      ...{ cipherSuites: [suite], minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' },
+      certFile: 'c',
+      keyFile: 'k',
+      trustedCaFile: 'ca',
+      clientCertAuth: true,
+      crlFile: 'crl',
+      allowedCommonNames: [],
+      allowedHostnames: ['x', 'y'],
+      cipherSuites: [suite],
+      minVersion: 'TLSv1.2',
+      maxVersion: 'TLSv1.2',
     });
     expect(daemon.clientAutoTls).toBeUndefined();
     expect(run(...files, '--tls-min-version=').daemon.clientTls).toMatchObject({
-      ...{ minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3' },
+      minVersion: 'TLSv1.2',
+      maxVersion: 'TLSv1.3',
     });
   });
 
@@ -100,7 +109,10 @@ describe('settings of TLS', () => {
     const { daemon } = run('--auto-tls', '--data-dir=/d', '--self-signed-cert-validity=3');
     const directory = '/d/fixtures/client';
     expect(daemon.clientAutoTls).toEqual({
-      ...{ directory, hosts: ['127.0.0.1'], alsoClient: false, validityYears: 3 },
+      directory,
+      hosts: ['127.0.0.1'],
+      alsoClient: false,
+      validityYears: 3,
     });
     const given = run('--auto-tls', ...files);
     expect(given.daemon.clientAutoTls).toBeUndefined();
@@ -123,9 +135,17 @@ describe('settings of TLS', () => {
       '--peer-client-key-file=ck',
     );
     expect(daemon.peerTls).toEqual({
-      ...{ certFile: 'pc', keyFile: 'pk', trustedCaFile: 'ca', clientCertAuth: true },
-      ...{ crlFile: 'crl', allowedCommonNames: ['x'], allowedHostnames: [], cipherSuites: [] },
-      ...{ verifyRemoteAddress: true, minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3' },
+      certFile: 'pc',
+      keyFile: 'pk',
+      trustedCaFile: 'ca',
+      clientCertAuth: true,
+      crlFile: 'crl',
+      allowedCommonNames: ['x'],
+      allowedHostnames: [],
+      cipherSuites: [],
+      verifyRemoteAddress: true,
+      minVersion: 'TLSv1.2',
+      maxVersion: 'TLSv1.3',
     });
     expect(daemon.peerClientFiles).toEqual({ certFile: 'cc', keyFile: 'ck' });
     const skipping = run(...files, '--peer-skip-client-san-verification');
@@ -135,8 +155,10 @@ describe('settings of TLS', () => {
   it('of members can be made, too', () => {
     const auto = ['--listen-peer-urls=https://127.0.0.1:3', '--peer-auto-tls', '--data-dir=/d'];
     expect(run(...files, ...auto).daemon.peerAutoTls).toEqual({
-      ...{ directory: '/d/fixtures/peer', hosts: ['127.0.0.1'] },
-      ...{ alsoClient: true, validityYears: 1 },
+      directory: '/d/fixtures/peer',
+      hosts: ['127.0.0.1'],
+      alsoClient: true,
+      validityYears: 1,
     });
   });
 

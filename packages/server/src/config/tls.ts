@@ -1,18 +1,18 @@
-/** The settings of TLS: what must hold between them, and what listeners are given of them. */
+/** Validates the TLS flags, and determines which self-signed certificates the daemon must generate. */
 import { join } from 'node:path';
 import { opensslCipher } from '../tls/tls-settings.js';
-import type { AutoTls, TlsSettings } from '../tls/tls-settings.js';
+import type { AutoTls } from '../tls/tls-settings.js';
 import { isSecure, quote } from '@kv/member';
 import type { EtcdUrl } from '@kv/member';
 import { invalid } from './report.js';
 import type { Problem } from './report.js';
 import type { Settings } from './settings.js';
 
-const versions = ['', 'TLS1.2', 'TLS1.3'];
-/** Certificates that outlive their makers are a typing error; and dates have four digits. */
+const VERSIONS = ['', 'TLS1.2', 'TLS1.3'];
+/** A longer validity is almost certainly a typing error, and the year in a certificate has only four digits. */
 const VALIDITY_YEARS_MAX = 1000n;
 
-/** What etcd finds only while it starts, and reports in this line. */
+/** Builds a problem that etcd detects only later in its start, where it logs every error as `discovery failed`. */
 const startProblem = (error: string): Problem => ({
   type: 'fatal',
   message: 'discovery failed',
@@ -33,7 +33,7 @@ function checkVersions(settings: Settings, problems: Problem[]): void {
   const min = settings.text('tls-min-version');
   const max = settings.text('tls-max-version');
   for (const version of [min, max]) {
-    if (versions.includes(version)) continue;
+    if (VERSIONS.includes(version)) continue;
     problems.push(
       invalid(`unexpected TLS version ${quote(version)} (must be one of: TLS1.2, TLS1.3)`),
     );
@@ -72,8 +72,11 @@ function checkClientMaterial(settings: Settings, problems: Problem[]): void {
     problems,
   );
   if (settings.isOn('client-cert-auth') && settings.text('trusted-ca-file') === '') {
-    // Go takes the authorities of the system then: anybody on the internet can get a certificate of one of them.
-    problems.push(invalid('--client-cert-auth needs --trusted-ca-file: who vouches for clients'));
+    // Without a CA file, etcd would trust the CAs of the system, and anybody on the internet can get a certificate from
+    // one of those. So we refuse to start.
+    problems.push(
+      invalid('--client-cert-auth needs --trusted-ca-file, the CA that signs client certificates'),
+    );
   }
 }
 
@@ -113,12 +116,13 @@ function checkPeerMaterial(settings: Settings, problems: Problem[]): void {
     problems,
   );
   if (settings.isOn('peer-client-cert-auth') && settings.text('peer-trusted-ca-file') === '') {
-    const error = '--peer-client-cert-auth needs --peer-trusted-ca-file: who vouches for members';
+    const error =
+      '--peer-client-cert-auth needs --peer-trusted-ca-file, the CA that signs peer certificates';
     problems.push(invalid(error));
   }
 }
 
-/** Of certificates either the common name is compared, or the names that they are valid for. */
+/** A listener can restrict certificates by common name or by host name, but not by both. */
 function checkNames(
   commonNames: readonly string[],
   hosts: readonly string[],
@@ -130,47 +134,14 @@ function checkNames(
   problems.push(startProblem(`AllowedCNs and AllowedHostnames are mutually exclusive ${given}`));
 }
 
-const version = (text: string, otherwise: TlsSettings['minVersion']): TlsSettings['minVersion'] =>
-  text === 'TLS1.2' ? 'TLSv1.2' : text === 'TLS1.3' ? 'TLSv1.3' : otherwise;
-
-/** For listeners of clients and of metrics. */
-export function clientTls(settings: Settings): TlsSettings {
-  return Object.freeze({
-    certFile: settings.text('cert-file'),
-    keyFile: settings.text('key-file'),
-    trustedCaFile: settings.text('trusted-ca-file'),
-    clientCertAuth: settings.isOn('client-cert-auth'),
-    crlFile: settings.text('client-crl-file'),
-    allowedCommonNames: settings.list('client-cert-allowed-cn'),
-    allowedHostnames: settings.list('client-cert-allowed-hostname'),
-    cipherSuites: settings.list('cipher-suites'),
-    minVersion: version(settings.text('tls-min-version'), 'TLSv1.2'),
-    maxVersion: version(settings.text('tls-max-version'), 'TLSv1.3'),
-  });
-}
-
 const hostsOf = (urls: readonly EtcdUrl[]): readonly string[] => [
   ...new Set(urls.map(({ host }) => host).filter((host) => host !== '')),
 ];
 
-/** For listeners of members, and for connecting to them. */
-export function peerTls(settings: Settings): TlsSettings {
-  return Object.freeze({
-    certFile: settings.text('peer-cert-file'),
-    keyFile: settings.text('peer-key-file'),
-    trustedCaFile: settings.text('peer-trusted-ca-file'),
-    clientCertAuth: settings.isOn('peer-client-cert-auth'),
-    crlFile: settings.text('peer-crl-file'),
-    allowedCommonNames: settings.list('peer-cert-allowed-cn'),
-    allowedHostnames: settings.list('peer-cert-allowed-hostname'),
-    verifyRemoteAddress: !settings.isOn('peer-skip-client-san-verification'),
-    cipherSuites: settings.list('cipher-suites'),
-    minVersion: version(settings.text('tls-min-version'), 'TLSv1.2'),
-    maxVersion: version(settings.text('tls-max-version'), 'TLSv1.3'),
-  });
-}
-
-/** What `--peer-auto-tls` makes; undefined when there is nothing to make, or nowhere to use it. */
+/**
+ * Describes the certificate that `--peer-auto-tls` generates. Returns undefined if the flag is off, certificate files
+ * are given, or no peer URL uses TLS.
+ */
 export function peerAutoTls(settings: Settings, dataDir: string): AutoTls | undefined {
   const urls = settings.urls('listen-peer-urls').filter(isSecure);
   if (!makesPeerCertificate(settings) || urls.length === 0) return undefined;
@@ -182,7 +153,10 @@ export function peerAutoTls(settings: Settings, dataDir: string): AutoTls | unde
   });
 }
 
-/** What `--auto-tls` makes; undefined when there is nothing to make, or nowhere to use it. */
+/**
+ * Describes the certificate that `--auto-tls` generates. Returns undefined if the flag is off, certificate files are
+ * given, or no client or metrics URL uses TLS.
+ */
 export function clientAutoTls(settings: Settings, dataDir: string): AutoTls | undefined {
   if (!makesCertificate(settings)) return undefined;
   const urls = [

@@ -1,23 +1,26 @@
-/** What must hold between settings, in the order and with the texts of etcd, all problems at once. */
+/**
+ * Validates the settings and collects all problems. The checks that etcd has are written out here, because they must
+ * run in etcd's order and use its messages. So are the checks that involve several flags. Any other check belongs in
+ * the declaration of its flag.
+ */
 import { isIP } from 'node:net';
-import { formatDuration, parseDuration, parseInitialCluster, quote } from '@kv/member';
+import {
+  formatDuration,
+  parseDuration,
+  parseInitialCluster,
+  parseInteger,
+  quote,
+} from '@kv/member';
 import type { EtcdUrl } from '@kv/member';
-import { backupProblems } from './backup.js';
+import { invariant } from '@kv/wire';
+import type { Derived } from './derived.js';
 import { effectiveGates } from './feature-gates.js';
+import type { FlagSpec } from './flags/flag-spec.js';
+import { ALL_FLAGS } from './flags/table.js';
 import { invalid } from './report.js';
 import type { Note, Problem } from './report.js';
 import type { Settings } from './settings.js';
-import { storageEngineProblem } from './storage-engine.js';
 import { checkTls } from './tls.js';
-
-/** What several rules need besides the settings. */
-export interface Derived {
-  readonly fromFile: boolean;
-  readonly advertiseClientUrls: readonly EtcdUrl[];
-  readonly initialCluster: string;
-  /** Whether `initialCluster` was computed, not chosen. */
-  readonly initialClusterDefaulted: boolean;
-}
 
 interface Findings {
   readonly problems: Problem[];
@@ -27,11 +30,11 @@ interface Findings {
 const ELECTION_TIMEOUT_MS_MAX = 50_000n;
 const HEARTBEATS_PER_ELECTION_MIN = 5n;
 const SAMPLES_PER_MILLION_MAX = 1_000_000n;
-const IO_THREADS_MAX = 64;
-/** More often, and the log would be full of them. */
-const REVISION_TIMES_NS_MIN = 100_000_000n;
 
-/** Checks everything; what comes back is added to `findings`, the first problem being etcd's. */
+/**
+ * Runs all checks and adds their problems and warnings to `findings`. The first problem is the one that etcd would
+ * report.
+ */
 export function validate(settings: Settings, derived: Derived, findings: Findings): void {
   checkUrls(settings, derived, findings);
   checkBootstrapChoice(settings, derived, findings.problems);
@@ -41,18 +44,34 @@ export function validate(settings: Settings, derived: Derived, findings: Finding
   checkCompaction(settings, findings.problems);
   checkTracing(settings, findings.problems);
   checkGates(settings, findings);
-  checkRevisionTimes(settings, findings);
-  checkIoThreads(settings, findings.problems);
-  checkBackup(settings, findings);
+  checkDeclaredRules(settings, findings.problems);
+  checkBackup(settings, findings.problems);
   checkName(settings, findings);
   checkTls(settings, findings.problems);
 }
 
-function checkIoThreads(settings: Settings, problems: Problem[]): void {
-  const threads = settings.count('io-threads');
-  if (threads <= IO_THREADS_MAX) return;
-  const bound = `more than ${String(IO_THREADS_MAX)} threads help nobody`;
-  problems.push(invalid(`--io-threads ${String(threads)}: ${bound}`));
+/** Applies the `min` and the `check` of each flag's declaration. */
+function checkDeclaredRules(settings: Settings, problems: Problem[]): void {
+  for (const flag of ALL_FLAGS) {
+    const error = minimumError(flag, settings) ?? flag.check?.(settings.value(flag));
+    if (error !== undefined) problems.push(invalid(error));
+  }
+}
+
+function minimumError(flag: FlagSpec, settings: Settings): string | undefined {
+  const { name, min, allowsZero = false } = flag;
+  if (min === undefined) return undefined;
+  const isDuration = flag.type === 'duration';
+  const bound = isDuration ? parseDuration(min) : parseInteger(min, 'i64');
+  const value = settings.value(flag);
+  invariant(
+    bound.ok && typeof value === 'bigint',
+    'only integers and durations have a minimum, and it parses',
+    { name },
+  );
+  if (value >= bound.value || (allowsZero && value === 0n)) return undefined;
+  const given = isDuration ? formatDuration(value) : value.toString();
+  return `--${name} must be ${allowsZero ? '0 or ' : ''}at least ${min} (set to ${given})`;
 }
 
 const listed = (urls: readonly EtcdUrl[]): string => urls.map((url) => url.text).join(',');
@@ -160,7 +179,10 @@ function checkAdvertised(settings: Settings, derived: Derived, problems: Problem
   }
 }
 
-/** Nanoseconds, revisions, or why the retention is neither. A bare number counts hours, or revisions. */
+/**
+ * Parses `--auto-compaction-retention` to a number of revisions in revision mode, and to nanoseconds otherwise. In
+ * periodic mode a number without a unit means hours.
+ */
 export function parseRetention(
   mode: string,
   text: string,
@@ -174,7 +196,7 @@ export function parseRetention(
   const duration = parseDuration(text);
   if (!duration.ok) return duration;
   if (mode === 'revision' && duration.value !== 0n) {
-    // etcd takes the nanoseconds for revisions, which keeps history for ever.
+    // etcd would use the duration's nanoseconds as a number of revisions, and so in effect never compact.
     return {
       ok: false,
       reason: `a number of revisions is expected, not the duration ${quote(text)}`,
@@ -236,17 +258,13 @@ function checkGates(settings: Settings, { problems, notes }: Findings): void {
   }
 }
 
-function checkBackup(settings: Settings, { problems }: Findings): void {
-  for (const problem of backupProblems(settings)) problems.push(invalid(problem));
-  const engine = storageEngineProblem(settings);
-  if (engine !== undefined) problems.push(invalid(engine));
-}
-
-function checkRevisionTimes(settings: Settings, { problems }: Findings): void {
-  const interval = settings.durationNs('revision-times');
-  if (interval === 0n || interval >= REVISION_TIMES_NS_MIN) return;
-  const value = formatDuration(interval);
-  problems.push(invalid(`--revision-times must be 0 or at least 100ms (set to ${value})`));
+function checkBackup(settings: Settings, problems: Problem[]): void {
+  const full = settings.durationNs('backup-full-interval');
+  if (full >= settings.durationNs('backup-interval')) return;
+  const value = formatDuration(full);
+  problems.push(
+    invalid(`--backup-full-interval must be at least --backup-interval (set to ${value})`),
+  );
 }
 
 function checkName(settings: Settings, { problems, notes }: Findings): void {

@@ -1,25 +1,28 @@
-/** What `--version` prints. It imports nothing, so that the daemon can print it without loading a member. */
+/**
+ * Builds the output of `--version`. This file imports nothing, so that the daemon can print the version without loading
+ * a member.
+ */
 
-/** The API that this server speaks, which is etcd's version. */
+/** The version of etcd whose API this server implements. */
 export const etcdVersion = '3.7.1';
 
-/** The process that runs, as `--version` tells of it. */
+/** The facts about the running process that `--version` prints. */
 export interface Runtime {
   readonly packageVersion: string;
-  /** As Node prints its own: `v26.10.0`. */
+  /** The version in the format of `process.version`, such as `v26.10.0`. */
   readonly nodeVersion: string;
   readonly platform: string;
   readonly arch: string;
 }
 
-const goArch: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386', ppc64: 'ppc64le' };
-const goPlatform: Readonly<Record<string, string>> = { win32: 'windows' };
+const GO_ARCH: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386', ppc64: 'ppc64le' };
+const GO_PLATFORM: Readonly<Record<string, string>> = { win32: 'windows' };
 
-/** The name that etcd has for this processor, which decides whether it is supported. */
-export const goArchOf = (arch: string): string => goArch[arch] ?? arch;
-export const goPlatformOf = (platform: string): string => goPlatform[platform] ?? platform;
+/** Translates Node's name of a CPU architecture to Go's. etcd lists its supported architectures under Go's names. */
+export const goArchOf = (arch: string): string => GO_ARCH[arch] ?? arch;
+export const goPlatformOf = (platform: string): string => GO_PLATFORM[platform] ?? platform;
 
-/** etcd's four lines, and one about ourselves. */
+/** Returns the four lines that etcd prints, and a fifth with the version of this package. */
 export function versionText(runtime: Runtime): string {
   const { packageVersion, nodeVersion, platform, arch } = runtime;
   return [

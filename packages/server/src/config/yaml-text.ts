@@ -1,9 +1,12 @@
-/** The bytes of a configuration file as text: UTF-8, or UTF-16 with a byte-order mark. Anything else is an error with its line. */
+/**
+ * Decodes the bytes of a configuration file as UTF-8, or as UTF-16 if they start with its byte-order mark. Invalid
+ * bytes are reported with their line number.
+ */
 
-/** Why a file can not be read, where, and what to do about it. */
+/** An error in the configuration file, with its line and a hint on how to fix it. */
 export class YamlProblem {
   readonly what: string;
-  /** From 1; undefined for what the whole file is. */
+  /** The line number, starting at 1. Undefined if the error concerns the whole file. */
   readonly line: number | undefined;
   readonly hint: string | undefined;
 
@@ -16,15 +19,18 @@ export class YamlProblem {
 
 const lineAt = (text: string, at: number): number => text.slice(0, at).split(/\r\n|\r|\n/).length;
 
-/** Tabs and line ends are fine. The breaks of old systems would end a line for etcd, and not for others. */
+/**
+ * Matches forbidden control characters; tab, CR and LF are allowed. The Unicode line breaks U+0085, U+2028 and U+2029
+ * are forbidden too, because they end a line in etcd's YAML parser but not in others.
+ */
 // eslint-disable-next-line no-control-regex -- these are what is looked for
-const forbidden = /[\0-\x08\v\f\x0e-\x1f\x7f-\x9f\u2028\u2029\ufffe\uffff]/;
+const FORBIDDEN = /[\0-\x08\v\f\x0e-\x1f\x7f-\x9f\u2028\u2029\ufffe\uffff]/;
 
-/** With `\n` at the end of each line. */
+/** Returns the text of the file, with all line endings converted to `\n`. */
 export function yamlText(bytes: Uint8Array): string | YamlProblem {
   const text = decode(bytes);
   if (text instanceof YamlProblem) return text;
-  const at = text.search(forbidden);
+  const at = text.search(FORBIDDEN);
   if (at >= 0) {
     const code = text.charCodeAt(at).toString(16).toUpperCase().padStart(4, '0');
     const hint = `remove the character U+${code}, or save the file as UTF-8`;

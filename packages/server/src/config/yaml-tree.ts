@@ -1,4 +1,4 @@
-/** A configuration file as a tree in which each value knows its line. */
+/** Parses the configuration file into a tree in which every value carries its line number. */
 import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
 import type { Document, Scalar as ScalarNode, YAMLMap } from 'yaml';
@@ -6,14 +6,15 @@ import { scalarOf, type Scalar } from './yaml-scalar.js';
 import { YamlProblem } from './yaml-text.js';
 
 const require = createRequire(import.meta.url);
-/** Loaded for the first file: most members have none. */
+/** Loads the YAML library on first use, because most members have no configuration file. */
 const library = (): typeof Yaml => require('yaml') as typeof Yaml;
 
 export type Tree = { readonly line: number } & (
   | {
       readonly type: 'scalar';
       readonly value: Scalar;
-      /** As it was written. */ readonly source: string;
+      /** The text of the scalar before it was interpreted. */
+      readonly source: string;
     }
   | { readonly type: 'list'; readonly items: readonly Tree[] }
   | { readonly type: 'map'; readonly entries: readonly Entry[] }
@@ -25,30 +26,33 @@ export interface Entry {
   readonly value: Tree;
 }
 
-/** No configuration needs more; nine aliases in nine lists, nine levels deep, would fill the memory. */
+/**
+ * These limits stop a "billion laughs" file, whose nested aliases would expand until memory runs out. No real
+ * configuration comes near them.
+ */
 const ALIASES_MAX = 10;
 const DEPTH_MAX = 20;
 
 export interface ParsedYaml {
-  /** Undefined when there is nothing in the file. */
+  /** Undefined if the file has no content. */
   readonly tree: Tree | undefined;
-  /** The line at which a further document begins, which is not read. */
+  /** The line at which a second YAML document begins, if there is one. Only the first document is read. */
   readonly ignoredFrom: number | undefined;
   readonly repeated: readonly RepeatedKey[];
 }
 
-/** A key that is there twice, which is no error for etcd. */
+/** A key that appears twice in one mapping. etcd accepts that, so it causes only a warning. */
 export interface RepeatedKey {
   readonly key: string;
   readonly line: number;
-  /** Where it was before. */
+  /** The line of the key's previous occurrence. */
   readonly before: number;
 }
 
 export function parseYaml(text: string): ParsedYaml | YamlProblem {
   const { LineCounter, parseDocument, visit } = library();
   const lines = new LineCounter();
-  // Words stay as they are written: what they mean is decided here, by the rules of etcd.
+  // The failsafe schema leaves every scalar a string, so that `scalarOf` can interpret it by etcd's rules.
   const document = parseDocument(text, {
     lineCounter: lines,
     schema: 'failsafe',
@@ -83,7 +87,10 @@ export function parseYaml(text: string): ParsedYaml | YamlProblem {
   }
 }
 
-/** A value that begins with a character that has a meaning in YAML is the usual mistake. */
+/**
+ * Suggests quotes if the value on this line starts with a character that is special in YAML, which is the most common
+ * syntax error.
+ */
 function hintFor(text: string, line: number): string | undefined {
   const [, value = ''] =
     /^[^:#]+:\s+([*&!%@`{[|>?-].*)$/.exec(text.split('\n')[line - 1] ?? '') ?? [];
@@ -99,7 +106,7 @@ class Stop extends Error {
   }
 }
 
-const core = 'tag:yaml.org,2002:';
+const CORE = 'tag:yaml.org,2002:';
 
 class Reader {
   readonly repeated: RepeatedKey[] = [];
@@ -150,11 +157,11 @@ class Reader {
     const line = this.#line(node);
     const source = typeof node.value === 'string' ? node.value : '';
     const tag = node.tag ?? '';
-    const isText = (node.type !== 'PLAIN' && tag === '') || tag === `${core}str`;
+    const isText = (node.type !== 'PLAIN' && tag === '') || tag === `${CORE}str`;
     if (isText) return { type: 'scalar', line, value: source, source };
-    if (tag === '' || ['int', 'float', 'bool', 'null'].includes(tag.slice(core.length))) {
+    if (tag === '' || ['int', 'float', 'bool', 'null'].includes(tag.slice(CORE.length))) {
       const value = scalarOf(source);
-      if (tag === `${core}null` && value !== null) {
+      if (tag === `${CORE}null` && value !== null) {
         throw new Stop(new YamlProblem(`${source} is not null`, line, 'remove the tag'));
       }
       if (typeof value !== 'number' || Number.isFinite(value)) {
@@ -166,14 +173,17 @@ class Reader {
     throw new Stop(new YamlProblem(`Unresolved tag: ${tag}`, line, hint));
   }
 
-  /** In the order in which they count: what `<<` merges comes first, and the last of two equal keys replaces the other. */
+  /**
+   * Returns the entries of a mapping in the order in which they must be applied: those merged by `<<` first, then its
+   * own. Of two equal keys, the later one replaces the earlier.
+   */
   #entries(map: YAMLMap, depth: number): readonly Entry[] {
     const merged: Entry[] = [];
     const own = new Map<string, Entry>();
     const lines = new Map<string, number>();
     for (const { key, value } of map.items) {
       const name = this.tree(key, depth + 1);
-      const tree = value === null ? { ...nothing, line: name.line } : this.tree(value, depth + 1);
+      const tree = value === null ? { ...NOTHING, line: name.line } : this.tree(value, depth + 1);
       if (name.type !== 'scalar') {
         throw new Stop(
           new YamlProblem('invalid map key', name.line, 'keys are the names of flags'),
@@ -192,7 +202,8 @@ class Reader {
     }
     const others = merged.filter(({ key }) => !lines.has(key.toLowerCase()));
     const entries = [...own.values()];
-    // Letter case makes no difference to a key. Of two spellings etcd reads the one last that is greater by its bytes.
+    // Keys are case-insensitive. If a key appears in two spellings, etcd applies them in byte order, so the greater
+    // spelling wins.
     if (own.size > lines.size) entries.sort((a, b) => (a.key < b.key ? -1 : 1));
     return [...others, ...entries];
   }
@@ -205,4 +216,4 @@ class Reader {
   }
 }
 
-const nothing = { type: 'scalar', value: null, source: '' } as const;
+const NOTHING = { type: 'scalar', value: null, source: '' } as const;

@@ -1,4 +1,7 @@
-/** How a member that was not told its cluster finds it: before it founds or joins anything, once. */
+/**
+ * Cluster discovery: finds the initial members by DNS SRV records or through a discovery service. It runs once, before
+ * a new member founds or joins a cluster.
+ */
 import { MemberError, foundingMemberId, initialClusterText } from '@kv/member';
 import type { Clock, Logger, MemberConfig } from '@kv/member';
 import type { TlsSettings } from '../tls/tls-settings.js';
@@ -7,15 +10,18 @@ import { discoverBySrv, type Resolver, type SrvDiscovery } from './srv-discovery
 import { discoverByToken } from './token-discovery.js';
 
 export type Discovery =
-  /** The cluster is told by `--initial-cluster`. */
+  /** No discovery: `--initial-cluster` lists the members. */
   | { readonly type: 'none' }
   | ({ readonly type: 'srv' } & SrvDiscovery)
   | ({ readonly type: 'token' } & TokenDiscovery);
 
 /**
- * The name that certificates of members must be valid for, where SRV records have told of https addresses and no authority of the
- * operator's own vouches for them: whoever can change the records could name any host that has a certificate (etcd v3.7.1
- * server/embed/config.go `PeerURLsMapAndToken`). Undefined: the host of each address, as always.
+ * Returns the name for which the certificates of peers must be valid, or undefined to check each against the host in
+ * its URL, as usual.
+ *
+ * The name is the discovery domain if SRV records returned https URLs and the operator has configured no trusted CA.
+ * Otherwise anyone who can forge the records could name any host that has a publicly trusted certificate (etcd v3.7.1
+ * server/embed/config.go `PeerURLsMapAndToken`).
  */
 export function expectedServerName(
   discovery: Discovery,
@@ -33,7 +39,10 @@ export interface DiscoverPorts {
   readonly logger: Logger;
 }
 
-/** The configuration with its initial cluster. Throws `bootstrap_failed` or `discovery_failed`. */
+/**
+ * Returns the configuration with the discovered initial cluster filled in. Throws a `MemberError` with the code
+ * `bootstrap_failed`, `discovery_failed` or `discovery_denied`.
+ */
 export async function discover(
   config: MemberConfig,
   discovery: Discovery,
@@ -65,7 +74,7 @@ async function withToken(
   const { token } = discovery;
   const { name, initialAdvertisePeerUrls: urls } = config;
   const self = { id: foundingMemberId(urls, token), text: initialClusterText(name, urls) };
-  // Brings grpc-js along, which nothing else of a member needs.
+  // Import the client lazily, because it loads grpc-js, which a member does not otherwise need by default.
   const { DiscoveryClient } = await import('./discovery-client.js');
   const service = new DiscoveryClient(discovery, clock);
   try {

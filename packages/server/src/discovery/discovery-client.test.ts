@@ -1,7 +1,7 @@
 /**
- * How the discovery service is called. Goal: TLS exactly where etcd's client speaks it (v3.7.1 client/v3/config.go, client.go), and clear
- * reasons where it can not. Method: endpoints and settings in, what grpc-js is given out; calls against a real service are in the
- * daemon's e2e tests.
+ * Tests that the discovery client uses TLS exactly where etcd's client does (v3.7.1 client/v3/config.go, client.go),
+ * and gives clear errors for unusable settings. The tests inspect the options that are passed to grpc-js. Calls to a
+ * real service are in the daemon's e2e tests.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -20,10 +20,21 @@ afterAll(() => {
 });
 
 const defaults: TokenDiscovery = {
-  ...{ token: 't', endpoints: ['127.0.0.1:1'], insecureTransport: true },
-  ...{ dialTimeoutMs: 2000, requestTimeoutMs: 5000, keepaliveTimeMs: 0, keepaliveTimeoutMs: 0 },
-  ...{ insecureSkipTlsVerify: false, certFile: '', keyFile: '', caFile: '', serverName: '' },
-  ...{ user: '', password: '', authToken: '' },
+  token: 't',
+  endpoints: ['127.0.0.1:1'],
+  insecureTransport: true,
+  dialTimeoutMs: 2000,
+  requestTimeoutMs: 5000,
+  keepaliveTimeMs: 0,
+  keepaliveTimeoutMs: 0,
+  insecureSkipTlsVerify: false,
+  certFile: '',
+  keyFile: '',
+  caFile: '',
+  serverName: '',
+  user: '',
+  password: '',
+  authToken: '',
 };
 
 describe('an endpoint', () => {

@@ -1,6 +1,6 @@
 /**
- * The few calls that discovery makes to another cluster, by grpc-js, which the second transport needs anyhow: the client's package
- * stands above this one.
+ * A minimal client for the etcd cluster that acts as the discovery service. It uses grpc-js, which the second transport
+ * needs anyway, because the package order does not allow this package to import `@kv/client`.
  */
 import {
   Client,
@@ -24,27 +24,30 @@ import { denied, discoveryAccess, type DiscoveryTls } from './discovery-credenti
 import { discoveryEndpoint, type DiscoveryEndpoint } from './discovery-endpoint.js';
 import type { DiscoveryService, FoundRecord } from './token-discovery.js';
 
-/** `--discovery-*`, as given. */
+/** The values of the `--discovery-*` flags. */
 export interface TokenDiscovery extends DiscoveryTls {
   readonly token: string;
-  /** `host:port`, with or without a scheme. */
+  /** The endpoints of the discovery service, each as `host:port` with or without a scheme. */
   readonly endpoints: readonly string[];
-  /** How long an endpoint may take until it is connected, and until it has taken user and password; 0: no bound. */
+  /** The timeout for connecting to an endpoint, and for logging in to it. With 0, only the request timeout applies. */
   readonly dialTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  /** Between pings while a call waits; 0: none. */
+  /** The interval between keepalive pings while a call is pending. With 0, no pings are sent. */
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** Both empty for none. */
+  /** The user name for the discovery service. If it or the password is empty, the client does not log in. */
   readonly user: string;
   readonly password: string;
-  /** Instead of user and password; empty for none. */
+  /** An authentication token to use instead of user name and password. Empty if there is none. */
   readonly authToken: string;
 }
 
-/** What the service answers to who logs in, and to a token. */
+/**
+ * The gRPC status codes with which the service rejects a login (authentication disabled, wrong password) or an expired
+ * token.
+ */
 const NOT_ENABLED: number = status.FAILED_PRECONDITION;
-const NOT_LET_IN: number = status.INVALID_ARGUMENT;
+const LOGIN_REJECTED: number = status.INVALID_ARGUMENT;
 const TOKEN_UNKNOWN: number = status.UNAUTHENTICATED;
 
 interface Connection {
@@ -52,15 +55,18 @@ interface Connection {
   readonly client: Client;
 }
 
-/** Asks one endpoint after the other until one answers, beginning with the one that answered last. */
+/** Sends each request to the endpoints in order until one responds, starting with the endpoint that responded last. */
 export class DiscoveryClient implements DiscoveryService {
   readonly #settings: TokenDiscovery;
   readonly #clock: Pick<Clock, 'wallMs' | 'after'>;
   #connections: readonly Connection[];
-  /** What the service has given for user and password; empty when it asks nobody who he is. */
+  /**
+   * The token from the last login. It is empty if the service has authentication disabled, and undefined if a login is
+   * still needed.
+   */
   #token: string | undefined;
 
-  /** Throws `discovery_denied` when the settings contradict each other, or their files can not be read. */
+  /** Throws `discovery_denied` if the settings contradict each other or the TLS files cannot be read. */
   constructor(settings: TokenDiscovery, clock: Pick<Clock, 'wallMs' | 'after'>) {
     if (settings.authToken !== '' && (settings.user !== '' || settings.password !== '')) {
       throw denied('Username/Password and Token configurations are mutually exclusive');
@@ -84,7 +90,10 @@ export class DiscoveryClient implements DiscoveryService {
     return record?.value;
   }
 
-  /** The end of a prefix is the prefix with its last byte raised: these end in ASCII. */
+  /**
+   * Lists the keys with a prefix. The range end is the prefix with its last byte incremented, which cannot overflow
+   * because our prefixes end in ASCII.
+   */
   list(prefix: string): Promise<readonly FoundRecord[]> {
     const key = utf8(prefix);
     const rangeEnd = Buffer.from(key);
@@ -126,7 +135,7 @@ export class DiscoveryClient implements DiscoveryService {
     throw errorOf(last);
   }
 
-  /** A token that the service does not know any more is replaced, once. */
+  /** Makes an authenticated call. If the service no longer accepts the token, logs in again and retries once. */
   async #callAs<Q, R>(
     connection: Connection,
     method: UnaryMethod<Q, R>,
@@ -149,7 +158,7 @@ export class DiscoveryClient implements DiscoveryService {
   async #tokenFor(connection: Connection): Promise<string> {
     const { authToken, user, password } = this.#settings;
     if (authToken !== '') return authToken;
-    // As in etcd, which takes half of it for nothing.
+    // As in etcd, a user name without a password, or a password without a user name, is ignored.
     if (user === '' || password === '') return '';
     this.#token ??= await this.#logIn(connection);
     return this.#token;
@@ -165,9 +174,9 @@ export class DiscoveryClient implements DiscoveryService {
       return token;
     } catch (error) {
       const code = codeOf(error);
-      // Authentication is not enabled.
+      // The service has authentication disabled, so no token is needed.
       if (code === NOT_ENABLED) return '';
-      if (code === NOT_LET_IN) throw denied(errorOf(error).message, error);
+      if (code === LOGIN_REJECTED) throw denied(errorOf(error).message, error);
       throw error;
     }
   }
@@ -215,7 +224,7 @@ const pingOptions = ({ keepaliveTimeMs, keepaliveTimeoutMs }: TokenDiscovery): C
         'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
       };
 
-/** The status of a call that the service has refused, or that did not reach it. */
+/** Returns the gRPC status code of a failed call, or undefined if the error has none. */
 const codeOf = (error: unknown): number | undefined =>
   error instanceof Error && 'code' in error && typeof error.code === 'number'
     ? error.code

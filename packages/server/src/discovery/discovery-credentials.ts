@@ -1,4 +1,7 @@
-/** With what the discovery service is called: TLS or not, whose certificate, which authority (etcd v3.7.1 client/v3/config.go). */
+/**
+ * Builds the TLS credentials for the discovery service: whether TLS is used, with which client certificate and which CA
+ * (etcd v3.7.1 client/v3/config.go).
+ */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
@@ -10,40 +13,43 @@ import { systemText } from '../logging/sink.js';
 import type { DiscoveryEndpoint } from './discovery-endpoint.js';
 
 export interface DiscoveryTls {
-  /** No TLS, unless something below asks for it. */
+  /** If true, connections use no TLS unless one of the other TLS settings is given. */
   readonly insecureTransport: boolean;
   readonly insecureSkipTlsVerify: boolean;
-  /** Files; empty for none. */
+  /** The paths of the client certificate, its key and the CA bundle. Each is empty if it is not configured. */
   readonly certFile: string;
   readonly keyFile: string;
   readonly caFile: string;
-  /** What the certificate of the service must be valid for; empty: the host that is called. */
+  /** The name for which the service's certificate must be valid. If empty, the host of the endpoint is used. */
   readonly serverName: string;
 }
 
-/** How an endpoint is called. */
+/** The grpc-js credentials and channel options for one endpoint. */
 export interface DiscoveryAccess {
   readonly credentials: ChannelCredentials;
   readonly options: ChannelOptions;
 }
 
 /**
- * What is sent as the name of a server that is called by its address: grpc-js would send the address, which RFC 6066 §3 forbids and Node 26
- * refuses. It is the address that is verified.
+ * The placeholder that is sent as the TLS server name (SNI) when the endpoint is an IP address. grpc-js would send the
+ * address, which RFC 6066 §3 forbids and Node 26 refuses. The certificate is still verified against the address.
  */
 const NAME_OF_ADDRESS = 'address.invalid';
 
-/** Throws `discovery_denied` when the files can not be used. */
+/**
+ * Returns a function that gives the credentials for each endpoint. Throws `discovery_denied` if the TLS files are
+ * unusable.
+ */
 export function discoveryAccess(
   settings: DiscoveryTls,
 ): (endpoint: DiscoveryEndpoint) => DiscoveryAccess {
   const files = readFiles(settings);
   const otherwise = wantsTls(settings) ? 'tls' : 'plain';
-  return ({ security, serverName: called }) => {
+  return ({ security, serverName: endpointName }) => {
     if ((security === 'either' ? otherwise : security) === 'plain') {
       return { credentials: credentials.createInsecure(), options: {} };
     }
-    const serverName = settings.serverName === '' ? called : settings.serverName;
+    const serverName = settings.serverName === '' ? endpointName : settings.serverName;
     const sent = isIP(serverName) === 0 ? serverName : NAME_OF_ADDRESS;
     return {
       credentials: tlsOf(files, settings, serverName),
@@ -52,7 +58,10 @@ export function discoveryAccess(
   };
 }
 
-/** `insecureTransport` is the default, and yields to whoever names a file or a name. */
+/**
+ * Returns whether the settings ask for TLS. `insecureTransport` is on by default, so any explicit TLS setting overrides
+ * it.
+ */
 const wantsTls = (settings: DiscoveryTls): boolean => {
   const { certFile, keyFile, caFile, serverName } = settings;
   const isNamed = [certFile, keyFile, caFile, serverName].some((text) => text !== '');

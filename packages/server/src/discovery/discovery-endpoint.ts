@@ -1,17 +1,20 @@
-/** Where a discovery service is, and whether TLS is spoken to it, in the words of etcd's client (client/v3/internal/endpoint/endpoint.go). */
+/**
+ * Parses an endpoint of the discovery service into an address and a TLS mode, with the syntax of etcd's client
+ * (client/v3/internal/endpoint/endpoint.go).
+ */
 
 export interface DiscoveryEndpoint {
-  /** As it was given. */
+  /** The endpoint as the operator wrote it. */
   readonly text: string;
-  /** As gRPC names it: `host:port`, or `unix:path`. */
+  /** The gRPC target: `host:port` or `unix:path`. */
   readonly target: string;
-  /** `either`: as the other settings say. */
+  /** Whether the endpoint's scheme requires or forbids TLS. With `either`, the TLS flags decide. */
   readonly security: 'plain' | 'tls' | 'either';
-  /** What its certificate must be valid for: the host, or the name of the file of a socket. */
+  /** The name for which the server's certificate must be valid: the host, or the file name of a Unix socket. */
   readonly serverName: string;
 }
 
-/** Any text is an endpoint; one that is none is found when it is called. */
+/** Parses an endpoint. This never fails: an invalid endpoint causes an error only when the client connects to it. */
 export function discoveryEndpoint(text: string): DiscoveryEndpoint {
   const socket = /^(unixs?):(?:\/\/)?(.+)$/.exec(text);
   if (socket !== null) {
@@ -21,12 +24,12 @@ export function discoveryEndpoint(text: string): DiscoveryEndpoint {
     return { text, target: `unix:${path}`, security, serverName };
   }
   const [, scheme = '', rest = text] = /^([a-z]+):\/\/([^/]*)/i.exec(text) ?? [];
-  const security = securities[scheme.toLowerCase()] ?? 'either';
+  const security = SECURITIES[scheme.toLowerCase()] ?? 'either';
   const serverName = rest.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
   return { text, target: rest, security, serverName };
 }
 
-const securities: Readonly<Record<string, DiscoveryEndpoint['security']>> = {
+const SECURITIES: Readonly<Record<string, DiscoveryEndpoint['security']>> = {
   http: 'plain',
   https: 'tls',
 };

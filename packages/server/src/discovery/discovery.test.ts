@@ -1,6 +1,6 @@
 /**
- * Clusters that find themselves, by DNS and by a token. Goal: the members that etcd would find, in its
- * order and with its names, or its reasons. Method: records and a store that the test holds.
+ * Tests discovery by DNS and by token, with a fake resolver and a fake discovery service. The result must be the
+ * members that etcd would find, in the same order and with the same names, or etcd's error.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '@kv/member';
@@ -50,7 +50,7 @@ describe('by DNS', () => {
     { target: 'a.example.', port: 2380 },
   ];
 
-  it('the own record is known by its address, the others are counted', async () => {
+  it('the record of this member is recognized by its address, and the others are numbered', async () => {
     records.set('_etcd-server._tcp.example', two);
     expect(await find('http://10.0.0.1:2380')).toEqual([
       '0=http://b.example:2380',
@@ -106,7 +106,7 @@ describe('the name that certificates of members must be valid for', () => {
 describe('by a token', () => {
   let store: Map<string, { readonly value: string; readonly createRevision: bigint }>;
   let clock: FakeClock;
-  /** How many of the next calls fail. */
+  /** The number of upcoming calls to the discovery service that will fail. */
   let failures: number;
   let calls: number;
 
@@ -162,7 +162,7 @@ describe('by a token', () => {
       code: 'discovery_failed',
       message: 'failed to join discovery cluster (discovery: cluster is full)',
     });
-    // One of them may ask again.
+    // A member that is already registered may run discovery again.
     expect(await join(0xan, 'a=http://a:1')).toHaveLength(3);
   });
 
@@ -178,7 +178,7 @@ describe('by a token', () => {
     );
   });
 
-  it('addresses that are none end it', async () => {
+  it('invalid peer URLs fail the discovery', async () => {
     write('/_etcd/registry/t/_config/size', '1');
     await expect(join(1n, 'a=nowhere')).rejects.toThrow('discovery: invalid peer URL');
   });

@@ -1,5 +1,5 @@
 /**
- * Founding members from DNS SRV records (etcd v3.7.1 client/pkg/srv/srv.go, server/embed/config.go
+ * Finds the initial members of a cluster in DNS SRV records (etcd v3.7.1 client/pkg/srv/srv.go, server/embed/config.go
  * `GetDNSClusterNames`).
  */
 import { isIP } from 'node:net';
@@ -7,21 +7,21 @@ import { MemberError, errorOf, parseGoUrl, parseInitialCluster } from '@kv/membe
 import type { Logger, MemberConfig } from '@kv/member';
 
 export interface SrvRecord {
-  /** The host; DNS servers give it a dot at its end. */
+  /** The host name. DNS servers return it with a trailing dot. */
   readonly target: string;
   readonly port: number;
 }
 
 export interface Resolver {
-  /** The records of `_service._tcp.domain`. Rejects when there are none. */
+  /** Looks up the SRV records of a name such as `_service._tcp.domain`. Rejects if there are none. */
   srv(name: string): Promise<readonly SrvRecord[]>;
-  /** The first address of a host, as an IP. Rejects when there is none. */
+  /** Returns the first IP address of a host. Rejects if the host has none. */
   resolve(host: string): Promise<string>;
 }
 
 export interface SrvDiscovery {
   readonly domain: string;
-  /** Enters the names of the services: `-<suffix>`; empty for none. */
+  /** A suffix that is appended to the SRV service names as `-<suffix>`. Empty for no suffix. */
   readonly suffix: string;
 }
 
@@ -30,7 +30,9 @@ interface Service {
   readonly scheme: 'http' | 'https';
 }
 
-/** The founding members. Throws `bootstrap_failed` with the reason why there are none, or not this one among them. */
+/**
+ * Returns the initial members. Throws `bootstrap_failed` if DNS lists no members, or if this member is not among them.
+ */
 export async function discoverBySrv(
   { domain, suffix }: SrvDiscovery,
   config: Pick<MemberConfig, 'name' | 'initialAdvertisePeerUrls'>,
@@ -77,7 +79,10 @@ function foundersOf(found: readonly string[], name: string): MemberConfig['initi
   throw failed(`cannot find local etcd member "${name}" in SRV records`);
 }
 
-/** `name=url` for each record. A record that is this member's is called by its name, others are counted. */
+/**
+ * Returns `name=url` for each SRV record of a service. This member's record gets the member's name, and the others are
+ * numbered from 0.
+ */
 async function lookUp(
   { name: service, scheme }: Service,
   domain: string,
@@ -94,12 +99,12 @@ async function lookUp(
     const url = `${scheme}://${host}:${port.toString()}`;
     try {
       const advertised = own.get(await addressOf(url, resolver));
-      const called = advertised === undefined ? (unnamed++).toString() : name;
+      const memberName = advertised === undefined ? (unnamed++).toString() : name;
       if (advertised !== undefined && !advertised.startsWith(`${scheme}:`)) {
         problem = new Error(
           `bootstrap at ${url} from DNS for ${service} has scheme mismatch with expected peer ${advertised}`,
         );
-      } else members.push(`${called}=${url}`);
+      } else members.push(`${memberName}=${url}`);
     } catch (error) {
       problem = error;
     }
@@ -108,7 +113,7 @@ async function lookUp(
   return members;
 }
 
-/** `ip:port`. */
+/** Resolves the host of a URL and returns `ip:port`. */
 async function addressOf(url: string, resolver: Resolver): Promise<string> {
   const parsed = parseGoUrl(url);
   const text = parsed.ok ? parsed.value.host : '';

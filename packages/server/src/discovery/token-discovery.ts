@@ -1,15 +1,16 @@
 /**
- * Founding members that find each other through a token in another cluster (etcd v3.7.1
- * server/etcdserver/api/v3discovery): each writes its own addresses there, and the first ones, as many as somebody has written
- * beforehand, are the cluster.
+ * Finds the initial members through a discovery token in another etcd cluster (etcd v3.7.1
+ * server/etcdserver/api/v3discovery). The operator stores the cluster size under the token beforehand. Each member
+ * registers its peer URLs there, and the first members to register, up to that size, form the cluster.
  *
- * The others are looked for again and again instead of watched: it takes a few seconds once in the life of a cluster.
+ * A member polls for the others instead of watching. That is sufficient, because discovery takes a few seconds once in
+ * the life of a cluster.
  */
 import { MemberError, errorOf, hexOf, parseInitialCluster } from '@kv/member';
 import type { Clock, Logger, MemberConfig, MemberId } from '@kv/member';
 
 const POLL_MS = 500;
-/** Pauses after failures: 2 s, 4 s, and so on to the eighth. */
+/** The delay after a failure doubles from 2 s up to 2 to the power of this number, in seconds. */
 const BACKOFFS_MAX = 8;
 
 export interface FoundRecord {
@@ -18,17 +19,17 @@ export interface FoundRecord {
   readonly createRevision: bigint;
 }
 
-/** The cluster that knows. Each rejects when it does not answer. */
+/** The etcd cluster that acts as the discovery service. Each method rejects if the service does not respond. */
 export interface DiscoveryService {
   get(key: string): Promise<string | undefined>;
-  /** All keys that begin so. */
+  /** Returns all keys that start with the prefix. */
   list(prefix: string): Promise<readonly FoundRecord[]>;
   put(key: string, value: string): Promise<void>;
 }
 
 export interface DiscoveringMember {
   readonly id: MemberId;
-  /** `name=url`, for each of its addresses. */
+  /** The member in the syntax of `--initial-cluster`: `name=url` for each of its peer URLs. */
   readonly text: string;
 }
 
@@ -38,12 +39,13 @@ interface DiscoveryPorts {
   readonly logger: Logger;
 }
 
-/** As in etcd, which makes a path of them. */
+/** Returns the key prefix under which etcd's discovery protocol stores the data of a token. */
 const prefixOf = (token: string): string => `/_etcd/registry/${token}`;
 
 /**
- * The founding members, in the order in which they came; waits for them without bound. Throws `discovery_failed`: the token
- * is not known, or belongs to a cluster that is complete.
+ * Registers this member and returns the initial members in the order of their registration. It waits for them without a
+ * timeout. Throws `discovery_failed` if the token is unknown, or if its cluster is already complete without this
+ * member.
  */
 export async function discoverByToken(
   token: string,
@@ -77,7 +79,7 @@ export async function discoverByToken(
 
 interface Found {
   readonly size: number;
-  /** By the order in which they came. */
+  /** The registered members, in the order of their registration. */
   readonly members: readonly FoundRecord[];
 }
 
@@ -101,7 +103,10 @@ async function findCluster(
   return { size, members };
 }
 
-/** Tries for ever, unless the service has said what can not change. */
+/**
+ * Retries an operation forever with exponential backoff. A `MemberError` is not retried, because it reports a permanent
+ * failure.
+ */
 class Backoff {
   readonly #ports: DiscoveryPorts;
   #failures = 0;

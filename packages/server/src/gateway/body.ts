@@ -1,4 +1,7 @@
-/** The messages in the body of a gateway request: one JSON value, or one after the other. Large ones are parsed in steps. */
+/**
+ * Parses the JSON body of a gateway request into protobuf messages. A body holds one JSON value, or a sequence of them
+ * for a stream. Large values are parsed in steps, so that other requests can run in between.
+ */
 import { RpcCode, RpcError } from '@kv/rpc';
 import { SMALL_STEP_BYTES } from '../http/pacer.js';
 import type { Pacer } from '../http/pacer.js';
@@ -8,13 +11,19 @@ import { STEP_CHARS, parseMessage } from './json/request.js';
 import { JsonScanner, JsonSyntaxError } from './json/scanner.js';
 import { JsonValueError } from './json/text-cursor.js';
 
-/** While a value is parsed, it is there as bytes, as text, and as a message in a buffer that doubles. */
+/**
+ * Parsing a value needs about this multiple of its size in memory: the bytes, the same as a string, and the growing
+ * buffer of the encoded message.
+ */
 const PARSING_COPIES = 3;
 
 const tooLarge = (bytesMax: number): RpcError =>
   new RpcError(RpcCode.resourceExhausted, `a JSON request may have ${String(bytesMax)} bytes`);
 
-/** The message of a whole body. Throws `RpcError` for a body of more than `bytesMax`, and for one that is no such message. */
+/**
+ * Reads the whole body and returns the encoded message. Throws `RpcError` if the body exceeds `bytesMax` or is not
+ * valid JSON for this message type.
+ */
 export async function readMessage(
   table: MessageTable,
   body: AsyncIterable<Uint8Array>,
@@ -27,7 +36,7 @@ export async function readMessage(
 }
 
 async function parse(table: MessageTable, json: Buffer, pacer: Pacer): Promise<Uint8Array> {
-  // A small request is parsed in the step that began it.
+  // A small request is parsed immediately, without waiting in the HTTP work queue again.
   if (json.length > SMALL_STEP_BYTES) await pacer.step(json.length);
   pacer.holdRequest(PARSING_COPIES * json.length);
   try {
@@ -35,7 +44,8 @@ async function parse(table: MessageTable, json: Buffer, pacer: Pacer): Promise<U
     for (;;) {
       const step = steps.next();
       if (step.done === true) {
-        // A request that waits for long, as for a lock, is not stalled. It is counted only if it is large.
+        // Charge the parsed message to the memory budget only if it is large. A request that blocks for a long time, as
+        // Lock does, would otherwise look like a stalled client.
         pacer.holdRequest(step.value.length > SMALL_STEP_BYTES ? step.value.length : 0);
         return step.value;
       }
@@ -49,8 +59,9 @@ async function parse(table: MessageTable, json: Buffer, pacer: Pacer): Promise<U
 }
 
 /**
- * The message of each JSON value of a body, as it arrives. Each byte is scanned once, whatever pieces it comes in. Throws
- * `JsonSyntaxError` for what is no JSON, and `RpcError` for a value of more than `bytesMax` and for one that is no such message.
+ * Yields the encoded message for each JSON value of a streamed body, as it arrives. Each byte is scanned once, however
+ * the body is split into pieces. Throws `JsonSyntaxError` for invalid JSON, and `RpcError` for a value that exceeds
+ * `bytesMax` or does not fit the message type.
  */
 export async function* readMessages(
   table: MessageTable,
@@ -79,7 +90,7 @@ export async function* readMessages(
         yield message;
       }
     }
-    // White space between values is not kept.
+    // Discard whitespace between values, so that it does not accumulate.
     if (!scanner.begun) value.take();
     pacer.holdRequest(value.heldBytes);
   }

@@ -1,10 +1,17 @@
-/** What a request's header fields say to the call that is made for it (grpc-gateway v2, runtime/context.go). */
+/**
+ * Derives the gRPC metadata and deadline of a gateway call from its HTTP headers, as grpc-gateway v2 does in
+ * runtime/context.go.
+ */
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { InProcessOptions, Metadata } from '@kv/rpc';
 import type { HttpRequest } from '../http/exchange.js';
+import { IDEMPOTENCY_HEADERS, idempotencyHeader } from '../http/idempotency.js';
 
-/** Fields that are passed on with a prefix: what the IANA lists as permanent. */
-const permanent = new Set([
+/**
+ * The HTTP headers that become metadata with the prefix `grpcgateway-`. They are the ones that grpc-gateway treats as
+ * IANA's permanent headers.
+ */
+const PERMANENT = new Set([
   'accept',
   'accept-charset',
   'accept-language',
@@ -34,7 +41,11 @@ const permanent = new Set([
 const PERMANENT_PREFIX = 'grpcgateway-';
 const OWN_PREFIX = 'grpc-metadata-';
 
-const unitMs: Readonly<Record<string, number>> = {
+const OWN_IDEMPOTENCY_HEADERS: ReadonlyMap<string, string> = new Map(
+  IDEMPOTENCY_HEADERS.map((name) => [name, OWN_PREFIX + name]),
+);
+
+const UNIT_MS: Readonly<Record<string, number>> = {
   H: 3_600_000,
   M: 60_000,
   S: 1000,
@@ -43,7 +54,7 @@ const unitMs: Readonly<Record<string, number>> = {
   n: 0.000_001,
 };
 
-/** Reads the fields when it is asked: most calls ask for few. */
+/** Presents HTTP headers as gRPC metadata. Each key is looked up on demand, because most calls read only a few. */
 class HeaderMetadata implements Metadata {
   readonly #request: HttpRequest;
 
@@ -58,12 +69,15 @@ class HeaderMetadata implements Metadata {
     }
     if (key.startsWith(PERMANENT_PREFIX)) {
       const name = key.slice(PERMANENT_PREFIX.length);
-      return permanent.has(name) ? headers[name] : undefined;
+      return PERMANENT.has(name) ? headers[name] : undefined;
     }
     if (key === 'x-forwarded-host') return headers[key] ?? headers['host'];
     if (key === 'x-forwarded-for') return this.#forwardedFor();
+    // The member refuses a malformed key. Treating it as absent would apply the write without protection.
+    const ownName = OWN_IDEMPOTENCY_HEADERS.get(key);
+    if (ownName !== undefined) return idempotencyHeader(this.#request, key) ?? headers[ownName];
     const value = headers[OWN_PREFIX + key];
-    // No other character travels in metadata.
+    // gRPC metadata may contain only printable ASCII, so any other value is treated as absent.
     return value === undefined || /[^ -~]/.test(value) ? undefined : value;
   }
 
@@ -80,11 +94,14 @@ class HeaderMetadata implements Metadata {
   }
 }
 
-/** Undefined without a timeout. Throws `RpcError` for what is none. */
+/**
+ * Converts a `grpc-timeout` header into a deadline. Returns undefined if there is no timeout, and throws `RpcError` if
+ * the header is malformed.
+ */
 function deadlineOf(text: string | undefined): number | undefined {
   if (text === undefined || text === '') return undefined;
   const match = /^([+-]?\d{1,18})([HMSmun])$/.exec(text);
-  const unit = unitMs[match?.[2] ?? ''];
+  const unit = UNIT_MS[match?.[2] ?? ''];
   if (unit === undefined) {
     throw new RpcError(RpcCode.invalidArgument, `invalid grpc-timeout: ${text}`);
   }
@@ -92,7 +109,10 @@ function deadlineOf(text: string | undefined): number | undefined {
   return timeoutMs === 0 ? undefined : performance.now() + timeoutMs;
 }
 
-/** A client certificate names nobody here: a gateway of etcd's calls with a certificate of its own. */
+/**
+ * Returns the options for the in-process call. The client's certificate is deliberately not passed on: in etcd it
+ * cannot authenticate a gateway request either, because etcd's gateway connects with its own certificate.
+ */
 export function callOptionsOf(request: HttpRequest): InProcessOptions {
   return {
     metadata: new HeaderMetadata(request),

@@ -1,9 +1,12 @@
-/** How a failed call looks over HTTP: a status for the code, and both code and text in the body. */
+/**
+ * Converts a gRPC error into a gateway response. The gRPC code determines the HTTP status, and the JSON body holds the
+ * code and the message.
+ */
 import { RpcCode } from '@kv/rpc';
 import type { RpcError } from '@kv/rpc';
 import type { HttpReply } from '../http/exchange.js';
 
-const statuses: Readonly<Record<RpcCode, number>> = {
+const STATUSES: Readonly<Record<RpcCode, number>> = {
   [RpcCode.ok]: 200,
   [RpcCode.cancelled]: 499,
   [RpcCode.unknown]: 500,
@@ -23,13 +26,18 @@ const statuses: Readonly<Record<RpcCode, number>> = {
   [RpcCode.unauthenticated]: 401,
 };
 
-export const jsonHeaders: Readonly<Record<string, string>> = { 'Content-Type': 'application/json' };
+export const JSON_HEADERS: Readonly<Record<string, string>> = {
+  'Content-Type': 'application/json',
+};
 
-/** An empty text is left out, as any field without a value. */
+/** Returns the JSON for an error. An empty message is omitted, like any protobuf field that has its default value. */
 const bodyOf = ({ code, message }: RpcError): string =>
   JSON.stringify(message === '' ? { code } : { code, message });
 
-/** Go's encoder writes these so that a browser does not take a text for a page; only lines of streams pass through it. */
+/**
+ * Escapes the characters that Go's JSON encoder escapes to keep browsers from reading JSON as HTML. In etcd, only the
+ * lines of streams pass through that encoder.
+ */
 const escapeHtml = (json: string): string =>
   json.replace(
     /[<>&\u2028\u2029]/g,
@@ -41,12 +49,15 @@ export function replyError(reply: HttpReply, error: RpcError): void {
     error.code === RpcCode.unauthenticated
       ? { 'WWW-Authenticate': error.message.replace(/[^ -~]/g, ' ') }
       : {};
-  reply.start(statuses[error.code], { ...jsonHeaders, ...challenge });
+  reply.start(STATUSES[error.code], { ...JSON_HEADERS, ...challenge });
   reply.end(bodyOf(error));
 }
 
-/** Ends a stream of lines with the error as its last one; its code is the status if there were no others. */
+/**
+ * Ends a streamed response with the error as its last line. If no line was sent before (`isFirst`), the error also
+ * determines the HTTP status.
+ */
 export function endWithError(reply: HttpReply, error: RpcError, isFirst: boolean): void {
-  if (isFirst) reply.start(statuses[error.code], jsonHeaders);
+  if (isFirst) reply.start(STATUSES[error.code], JSON_HEADERS);
   reply.end(`{"error":${escapeHtml(bodyOf(error))}}\n`);
 }

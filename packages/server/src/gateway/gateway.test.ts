@@ -1,6 +1,7 @@
 /**
- * Goal: the gateway keeps the bounds and the order of HTTP and of calls; what it answers to which request is compared with etcd
- * (`apps/etcd/conformance/gateway.test.ts`). Method: services of our own behind it, called in memory.
+ * Goal: the gateway respects the size limits and the ordering of HTTP and of gRPC calls. Method: in-memory requests to
+ * a gateway in front of test services. Its responses are compared with etcd's in
+ * `apps/etcd/conformance/gateway.test.ts`.
  */
 import { describe, expect, it } from 'vitest';
 import { PutRequest, PutResponse, RangeResponse, WatchResponse } from '@kv/proto';
@@ -72,10 +73,11 @@ describe('a unary request', () => {
     const reply = await answer('/v3/kv/put', {
       body: '{"key":"aGk=","value":"eW91"}',
       headers: { authorization: 'T', 'grpc-metadata-hasleader': 'true', accept: '*/*' },
-      ...{ secure: true, commonName: 'root' },
+      secure: true,
+      commonName: 'root',
     });
     expect(reply).toMatchObject({ status: 200, body: '{}' });
-    // No certificate logs in here.
+    // A client certificate does not authenticate a gateway request.
     expect(seen).toEqual(['hi', 'you', 'T', 'true', '*/*', '127.0.0.1', undefined]);
   });
 
@@ -114,8 +116,12 @@ describe('a unary request', () => {
 
   it('has a large answer sent in pieces, as fast as the client reads', async () => {
     const kvs = Array.from({ length: 20_000 }, (_, n) => ({
-      ...{ key: Buffer.from(`key ${String(n)}`), value: Buffer.alloc(50), lease: 0n },
-      ...{ createRevision: 2n, modRevision: 2n, version: 1n },
+      key: Buffer.from(`key ${String(n)}`),
+      value: Buffer.alloc(50),
+      lease: 0n,
+      createRevision: 2n,
+      modRevision: 2n,
+      version: 1n,
     }));
     const message = encodeMessage(RangeResponse, RangeResponse.create({ kvs, count: 20_000n }));
     const { open } = gateway({
@@ -146,7 +152,7 @@ describe('a stream', () => {
     });
     const [next, end] = [deferred(), deferred()];
     async function* body(): AsyncGenerator<Uint8Array> {
-      // Two values, one of them cut.
+      // The body holds two JSON values, and the second is split across chunks.
       yield Buffer.from('{"create_request":{}}{"create_');
       await next.promise;
       yield Buffer.from('request":{}}');

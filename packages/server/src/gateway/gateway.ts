@@ -1,6 +1,7 @@
 /**
- * etcd's API as JSON over HTTP, for clients without gRPC: a POST to the path of a method calls that method inside the process. Streams
- * answer in lines, each flushed at once. A large response is converted as it arrives, no faster than the client reads.
+ * The JSON gateway, which serves etcd's API over HTTP to clients without gRPC. A POST to a method's path calls that
+ * method in-process. A streaming method responds with one line of JSON per message, each flushed immediately. A large
+ * response is converted as it arrives, no faster than the client reads.
  */
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { CallerStream, InProcessCalls, InProcessOptions, MemoryBudget } from '@kv/rpc';
@@ -8,7 +9,7 @@ import type { HttpHandler, HttpReply, HttpRequest } from '../http/exchange.js';
 import { Pacer, STEP_BYTES } from '../http/pacer.js';
 import { readMessage, readMessages } from './body.js';
 import { callOptionsOf } from './call-context.js';
-import { endWithError, jsonHeaders, replyError } from './errors.js';
+import { endWithError, JSON_HEADERS, replyError } from './errors.js';
 import type { MessageTable } from './json/message-table.js';
 import { JsonOfParts } from './json/response-parts.js';
 import { jsonOfMessage } from './json/response.js';
@@ -20,11 +21,14 @@ export interface GatewayOptions {
   readonly budget?: MemoryBudget | undefined;
 }
 
-/** Base64 makes a JSON value longer than its message; white space is for the client to spare. */
+/**
+ * Returns the size limit for a JSON request, which is twice the limit for a gRPC message. That leaves room for base64,
+ * but not for unlimited whitespace.
+ */
 export const jsonBytesMax = ({ receiveMessageBytesMax }: GatewayOptions['calls']): number =>
   2 * receiveMessageBytesMax;
 
-const SUCCESS_HEADERS = { ...jsonHeaders, 'Grpc-Metadata-Content-Type': 'application/grpc' };
+const SUCCESS_HEADERS = { ...JSON_HEADERS, 'Grpc-Metadata-Content-Type': 'application/grpc' };
 
 export function gatewayHandler(options: GatewayOptions): HttpHandler {
   return (request, reply) => {
@@ -47,7 +51,10 @@ class GatewayCall {
   readonly #reply: HttpReply;
   readonly #pacer: Pacer;
   #hasStarted = false;
-  /** Whether a message is partly written. An error cannot be reported then, so the reply is cut. */
+  /**
+   * Whether a response message is partly written. An error cannot be reported in the middle of a message, so the HTTP
+   * response is aborted instead.
+   */
   #isInMessage = false;
 
   constructor(
@@ -91,10 +98,10 @@ class GatewayCall {
     const { method, response: table } = this.#route;
     const response = await this.#calls.unaryInParts(method, message, context);
     if (response.whole !== undefined && response.byteLength <= STEP_BYTES) {
-      const turn = this.#pacer.step(response.byteLength);
-      if (turn !== undefined) {
+      const scheduled = this.#pacer.step(response.byteLength);
+      if (scheduled !== undefined) {
         this.#pacer.holdResponse(response.byteLength);
-        await turn;
+        await scheduled;
       }
       this.#start();
       this.#reply.end(jsonOfMessage(table, response.whole));
@@ -107,7 +114,10 @@ class GatewayCall {
     this.#reply.end(last);
   }
 
-  /** Nothing is sent before the first message: its status says how the call went until then. */
+  /**
+   * Writes each message of the stream as one line. The HTTP status is not sent before the first message, so that an
+   * early error can still determine it.
+   */
   async #replyLines(stream: CallerStream): Promise<void> {
     try {
       for await (const message of stream) await this.#writeLine(this.#route.response, message);
@@ -161,14 +171,14 @@ function streamOf(stream: CallerStream, message: Uint8Array): CallerStream {
 }
 
 /**
- * Sends the messages of a body as they arrive. Whatever is wrong with the body ends it and is not reported, as in etcd: responses may be
- * under way already.
+ * Sends the messages of the request body to the stream as they arrive. As in etcd, an error in the body only ends the
+ * client's side of the stream and is not reported, because responses may already have been sent.
  */
 async function sendAll(stream: CallerStream, messages: AsyncIterable<Uint8Array>): Promise<void> {
   try {
     for await (const message of messages) await stream.send(message);
   } catch {
-    // The end of the body.
+    // Treat any error as the end of the body.
   }
   stream.finish();
 }

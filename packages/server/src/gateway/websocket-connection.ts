@@ -1,4 +1,7 @@
-/** An open WebSocket as the body and the reply of a request, with backpressure in both directions and counted in the memory budget. */
+/**
+ * Adapts an open WebSocket to the body and the response of an HTTP request. It applies backpressure in both directions
+ * and charges its buffers to the memory budget.
+ */
 import type { Socket } from 'node:net';
 import type { MemoryBudget } from '@kv/rpc';
 import type { WebSocket } from 'ws';
@@ -14,27 +17,30 @@ import type { CarriedReply } from '../http/run-handler.js';
 
 /** The gateway gets backpressure while more than this is queued for the client. */
 const UNSENT_BYTES_MAX = 64 * 1024;
-/** Two bytes and a mask. */
+/** The size of a client's control frame without its payload: two header bytes and a four-byte mask. */
 const CONTROL_FRAME_HEAD_BYTES = 6;
 
 const NEWLINE = Buffer.from('\n');
 
 export class WebSocketConnection implements SocketReader, CarriedReply {
   started: boolean = false;
-  /** The messages that the handler has not taken. */
+  /** The memory of the received messages that the handler has not read yet. */
   heldBytes: number = 0;
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
   readonly #meter: MeteredSocket;
   readonly #messages: Buffer[] = [];
-  /** Bytes and slices that have arrived since the last complete message. */
+  /**
+   * The number of bytes that have arrived since the last complete message, and the number of slices in which they were
+   * fed to the WebSocket parser.
+   */
   #receivedBytes = 0;
   #slices = 0;
-  /** The latest ping that has not been answered. */
+  /** The payload of the latest ping that has not been answered with a pong yet. */
   #ping: Buffer | undefined;
   #isPongUnsent = false;
   #takesMessages = true;
-  /** Whether some fragments of a message have been sent, and not its last. */
+  /** Whether an outgoing message is incomplete: some of its fragments have been sent, but not the final one. */
   #isInLine = false;
   #wakeReader: () => void = () => undefined;
   #wakeWriter: () => void = () => undefined;
@@ -55,7 +61,8 @@ export class WebSocketConnection implements SocketReader, CarriedReply {
       this.heldBytes += message.length + BUFFER_OVERHEAD_BYTES;
       this.#wakeReader();
     });
-    // These may come between the fragments of a message, and are not kept.
+    // Control frames can arrive between the fragments of a message. `ws` does not retain them, so subtract them from
+    // the count.
     const onControlFrame = ({ length }: Buffer): void => {
       this.#receivedBytes = Math.max(0, this.#receivedBytes - CONTROL_FRAME_HEAD_BYTES - length);
     };
@@ -70,7 +77,7 @@ export class WebSocketConnection implements SocketReader, CarriedReply {
     });
   }
 
-  /** What `ws` holds of a message that has not fully arrived. */
+  /** The estimated memory that `ws` holds for a message that has not fully arrived. */
   get partialBytes(): number {
     return this.#receivedBytes + this.#slices * BUFFER_OVERHEAD_BYTES;
   }
@@ -85,7 +92,10 @@ export class WebSocketConnection implements SocketReader, CarriedReply {
     this.#slices = this.#receivedBytes === 0 ? 0 : this.#slices + 1;
   }
 
-  /** Each message, followed by a newline. `isEndless`: the client may send more after the first, which is otherwise the whole request. */
+  /**
+   * Yields the request body: each message, followed by a newline. Unless `isEndless` is set, the body ends after the
+   * first message.
+   */
   async *body(isEndless: boolean): AsyncGenerator<Uint8Array> {
     try {
       for (;;) {
@@ -111,7 +121,7 @@ export class WebSocketConnection implements SocketReader, CarriedReply {
   }
 
   start(): void {
-    // There is no place for a status; errors have their code in the text.
+    // A WebSocket cannot carry an HTTP status. The client finds the code of an error in its JSON.
     this.started = true;
   }
 
@@ -132,7 +142,10 @@ export class WebSocketConnection implements SocketReader, CarriedReply {
     this.#sendLines(chunk, true);
   }
 
-  /** The last fragment is never sent, so the client gets no message of a line that was begun. */
+  /**
+   * Aborts the connection without sending the final fragment, so that the client never receives an incomplete line as a
+   * message.
+   */
   cut(): void {
     this.#webSocket.terminate();
   }
@@ -141,13 +154,13 @@ export class WebSocketConnection implements SocketReader, CarriedReply {
     abortSocket(this.#socket);
   }
 
-  /** Begins the closing handshake. */
+  /** Starts the WebSocket closing handshake. */
   close(): void {
     this.#dropMessages();
     this.#webSocket.close();
   }
 
-  /** The socket is still read, for the client's close frame. */
+  /** Discards all received and future messages. The socket is still read, so that the client's close frame arrives. */
   #dropMessages(): void {
     this.#takesMessages = false;
     this.#messages.length = 0;
@@ -167,7 +180,10 @@ export class WebSocketConnection implements SocketReader, CarriedReply {
     return this.#webSocket.bufferedAmount <= UNSENT_BYTES_MAX;
   }
 
-  /** Each line is one message. A line that is written in pieces goes out in fragments, so that it is never held as a whole. */
+  /**
+   * Sends each line as one WebSocket message. A line that is written in pieces goes out as fragments, so that it is
+   * never in memory as a whole.
+   */
   #sendLines(chunk: Uint8Array | string, isLast: boolean): void {
     let rest = typeof chunk === 'string' ? Buffer.from(chunk) : bufferOf(chunk);
     for (let end = rest.indexOf(NEWLINE); end >= 0; end = rest.indexOf(NEWLINE)) {

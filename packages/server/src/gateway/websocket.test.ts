@@ -1,6 +1,7 @@
 /**
- * Goal: a WebSocket is served behind the rules for all requests, and ends with its client. Method: a listener on a real socket, and Node's
- * client; what is said on it is compared with etcd (`apps/etcd/conformance/gateway.test.ts`).
+ * Goal: a WebSocket passes the same access checks as other requests, and ends when its client leaves. Method: a
+ * listener on a real socket and Node's WebSocket client. The messages are compared with etcd's in
+ * `apps/etcd/conformance/gateway.test.ts`.
  */
 import { once } from 'node:events';
 import { request } from 'node:http';
@@ -11,6 +12,7 @@ import { silentLogger } from '@kv/member';
 import { replyText } from '../http/answers.js';
 import type { HttpHandler, HttpRequest } from '../http/exchange.js';
 import { Listener } from '../transport/listener.js';
+import { BIDI_PATHS } from './routes.js';
 import { webSocketListener } from './websocket.js';
 
 const stops: (() => Promise<void>)[] = [];
@@ -18,7 +20,7 @@ afterEach(async () => {
   for (const stop of stops.splice(0)) await stop();
 });
 
-/** Serves both ways to a handler, for those who say that their host is `good`. */
+/** Serves the handler over both HTTP and WebSockets, but only to requests whose host is `good`. */
 async function serve(gateway: HttpHandler): Promise<number> {
   const guard =
     (next: HttpHandler): HttpHandler =>
@@ -28,12 +30,19 @@ async function serve(gateway: HttpHandler): Promise<number> {
     };
   const listener = await Listener.open({
     address: { host: '127.0.0.1', port: 0 },
-    ...{ logger: silentLogger, connectionsMax: 10 },
+    logger: silentLogger,
+    connectionsMax: 10,
   });
   stops.push(() => listener.close());
   listener.serve({
     handler: guard(gateway),
-    upgrade: webSocketListener({ gateway, guard, messageBytesMax: 1000, logger: silentLogger }),
+    upgrade: webSocketListener({
+      gateway,
+      guard,
+      messageBytesMax: 1000,
+      bidiPaths: BIDI_PATHS,
+      logger: silentLogger,
+    }),
   });
   return listener.port;
 }
@@ -67,7 +76,7 @@ it('is no reason to refuse clients that offer another protocol', async () => {
   ]);
 });
 
-it('takes token, origin and messages of its client, and ends with it', async () => {
+it('takes token, metadata and messages of its client, and ends with it', async () => {
   const seen: HttpRequest[] = [];
   const gone = { abort: (): void => undefined };
   const aborted = new Promise<void>((resolve) => {
@@ -79,15 +88,36 @@ it('takes token, origin and messages of its client, and ends with it', async () 
     reply.start(200, {});
     for await (const piece of asked.body) reply.write(piece);
   });
-  const socket = new WebSocket(`ws://127.0.0.1:${String(port)}/v3beta/watch`, ['Bearer', 'T.1']);
+  const query = 'grpc-metadata-hasleader=true&x-forwarded-for=other&authorization=other';
+  const socket = new WebSocket(`ws://127.0.0.1:${String(port)}/v3beta/watch?${query}`, [
+    'Bearer',
+    'T.1',
+  ]);
   await once(socket, 'open');
   socket.send('a');
   const [event] = (await once(socket, 'message')) as [MessageEvent];
   expect(event.data).toBe('a');
   expect(seen[0]).toMatchObject({ method: 'POST', path: '/v3/watch' });
-  expect(seen[0]?.headers).toMatchObject({ authorization: 'Bearer T.1' });
+  expect(seen[0]?.headers).toEqual({
+    authorization: 'Bearer T.1',
+    'grpc-metadata-hasleader': 'true',
+  });
   socket.close();
   await aborted;
+});
+
+it('serves calls in turn, each with its own metadata, if it is opened for reuse', async () => {
+  const port = await serve((asked, reply) => {
+    reply.write(`${asked.headers['grpc-metadata-note'] ?? 'none'} `);
+    return echo(asked, reply);
+  });
+  const socket = new WebSocket(`ws://127.0.0.1:${String(port)}/v3/kv/put?reuse`);
+  const responses: unknown[] = [];
+  socket.onmessage = ({ data }) => responses.push(data);
+  await once(socket, 'open');
+  for (const message of ['grpc-metadata-note=a+b', 'one', '', 'two']) socket.send(message);
+  await expect.poll(() => responses).toEqual(['a b one', 'none two']);
+  socket.close();
 });
 
 it('ends when its answer does, or when a message is too long', async () => {

@@ -1,10 +1,12 @@
 /**
- * The gateway over a WebSocket, by which browsers can send while they receive: each message is a piece of the request's body, each line of
- * the reply a message. What happens inside is a POST to the same path (grpc-websocket-proxy, as etcd has it).
+ * Serves the JSON gateway over WebSockets, which let a browser send and receive at the same time. Internally a
+ * WebSocket becomes a POST to the same path: each incoming message is a piece of the request body, and each line of the
+ * response is an outgoing message. etcd does the same with grpc-websocket-proxy.
  */
 import { createRequire } from 'node:module';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
+import { Readable } from 'node:stream';
 import type { Logger } from '@kv/member';
 import type { MemoryBudget } from '@kv/rpc';
 import type * as Ws from 'ws';
@@ -15,33 +17,46 @@ import { requestListener, targetOf } from '../http/http1.js';
 import { abortSocket } from '../http/metered-socket.js';
 import { NO_ROOM_FOR_STREAM, STREAM_BYTES } from '../http/pacer.js';
 import { unescaped, withCurrentPrefix } from '../http/paths.js';
+import { bufferOf } from '../http/read-body.js';
 import { runHandler } from '../http/run-handler.js';
-import { gatewayRoutes } from './routes.js';
 import { WebSocketConnection } from './websocket-connection.js';
 
-/** What serves WebSockets, wherever their sockets are. */
+/**
+ * The handlers and the message size limit for WebSockets. They are the same whether the sockets are in the main thread
+ * or in an I/O thread.
+ */
 export interface WebSocketParts {
   readonly gateway: HttpHandler;
-  /** The rules for all requests of clients, in front of a handler. */
+  /** Wraps a handler in the access checks that apply to all HTTP requests of clients. */
   readonly guard: (next: HttpHandler) => HttpHandler;
   readonly messageBytesMax: number;
 }
 
 export interface WebSocketOptions extends WebSocketParts {
+  /** `BIDI_PATHS` of `routes.ts`. It is passed in because importing that file would load the whole member into each I/O thread. */
+  readonly bidiPaths: readonly string[];
   readonly logger: Logger;
-  /** The budget of the thread that has the sockets. */
+  /** The memory budget of the thread that owns the sockets. */
   readonly budget?: MemoryBudget | undefined;
 }
 
 const require = createRequire(import.meta.url);
 
-/** `ws` keeps a buffer for each fragment of a message, so their number is limited: the largest message may come in fragments of this size. */
+/**
+ * The largest allowed message may be split into fragments as small as this. It sets the limit on the number of
+ * fragments, which is needed because `ws` keeps a buffer for each.
+ */
 const FRAGMENT_BYTES_MIN = 1024;
 
-/** Serves connections whose request asks for a WebSocket. */
+const METADATA_BYTES_MAX = 16 * 1024;
+
+/** Handles a connection whose HTTP request asks to upgrade to a WebSocket. */
 export type UpgradeListener = (message: IncomingMessage, socket: Socket, head: Buffer) => void;
 
-/** Whether a request is for {@link webSocketListener}; other protocols that a client offers are declined by an ordinary answer. */
+/**
+ * Returns whether a request should go to {@link webSocketListener}. A request to upgrade to any other protocol gets an
+ * ordinary HTTP response.
+ */
 export function wantsWebSocket({ url = '', headers }: IncomingMessage): boolean {
   const hasBody =
     headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0;
@@ -49,10 +64,10 @@ export function wantsWebSocket({ url = '', headers }: IncomingMessage): boolean 
 }
 
 export function webSocketListener(options: WebSocketOptions): UpgradeListener {
-  const { gateway, guard, messageBytesMax, logger, budget } = options;
+  const { gateway, guard, messageBytesMax, bidiPaths, logger, budget } = options;
   let server: Ws.WebSocketServer | undefined;
   return (message, socket, head) => {
-    // For those who are turned away.
+    // This response is used only if the upgrade is refused.
     const response = new (process.getBuiltinModule('node:http').ServerResponse)(message);
     response.assignSocket(socket);
     response.once('finish', () => {
@@ -71,7 +86,7 @@ export function webSocketListener(options: WebSocketOptions): UpgradeListener {
         webSocket.once('close', () => {
           gone.abort();
         });
-        // 'close' follows.
+        // Errors need no handling here, because `ws` emits 'close' after each.
         webSocket.on('error', () => undefined);
         const connection = new WebSocketConnection(
           webSocket,
@@ -80,15 +95,20 @@ export function webSocketListener(options: WebSocketOptions): UpgradeListener {
           budget,
         );
         const path = withCurrentPrefix(unescaped(targetOf(message.url ?? '/').path));
+        const isBidi = bidiPaths.includes(path);
+        const isReused = !isBidi && request.query === 'reuse';
         const inner: HttpRequest = {
           ...request,
           method: 'POST',
           path,
           headers: headersOf(request),
-          body: connection.body(gatewayRoutes.get(path)?.kind === 'bidi'),
+          body: connection.body(isBidi || isReused),
           signal: gone.signal,
         };
-        void runHandler(gateway, inner, connection, logger).then(() => {
+        const serve = (call: HttpRequest): Promise<void> =>
+          runHandler(gateway, call, connection, logger);
+        const served = isReused ? serveInTurn(request, inner, serve) : serve(inner);
+        void served.then(() => {
           connection.close();
         });
       });
@@ -97,7 +117,43 @@ export function webSocketListener(options: WebSocketOptions): UpgradeListener {
   };
 }
 
-/** The library is loaded with the first WebSocket: most members never see one. */
+/**
+ * Serves one call after another on a WebSocket that was opened with `?reuse`, which saves the browser client a handshake
+ * for each write. A call is two messages: its metadata in the form of a query, and its request.
+ */
+async function serveInTurn(
+  upgrade: HttpRequest,
+  inner: HttpRequest,
+  serve: (call: HttpRequest) => Promise<void>,
+): Promise<void> {
+  let query: string | undefined;
+  let isNewline = true;
+  // The loop reads on while a call runs, so that it notices a client that leaves.
+  let serving: Promise<void> | undefined;
+  for await (const piece of inner.body) {
+    // The body has a newline after each message.
+    isNewline = !isNewline;
+    if (isNewline) continue;
+    if (query === undefined) {
+      if (piece.length > METADATA_BYTES_MAX) return;
+      query = bufferOf(piece).toString();
+      await serving;
+    } else {
+      serving = serve({
+        ...inner,
+        headers: headersOf({ ...upgrade, query }),
+        body: Readable.from([piece]),
+      });
+      query = undefined;
+    }
+  }
+  await serving;
+}
+
+/**
+ * Loads `ws` and creates its server. That happens only when the first WebSocket arrives, because most members never get
+ * one.
+ */
 function openServer(messageBytesMax: number): Ws.WebSocketServer {
   const { WebSocketServer } = require('ws') as typeof Ws;
   return new WebSocketServer({
@@ -111,7 +167,7 @@ function openServer(messageBytesMax: number): Ws.WebSocketServer {
   });
 }
 
-/** Counts an open WebSocket until its socket closes. False if there is no room for it. */
+/** Charges a WebSocket to the memory budget until its socket closes. Returns false if the budget has no room for it. */
 function reserveFor(socket: Socket, client: string, budget: MemoryBudget | undefined): boolean {
   const shed = (): void => {
     abortSocket(socket);
@@ -123,12 +179,19 @@ function reserveFor(socket: Socket, client: string, budget: MemoryBudget | undef
   return held.reserve(STREAM_BYTES);
 }
 
-/** A browser cannot set headers; the token comes as a sub-protocol (`Bearer, TOKEN`) or a cookie, which wins. */
-function headersOf({ headers }: HttpRequest): HttpRequest['headers'] {
+/**
+ * Returns the headers for the inner request. A browser cannot set headers on a WebSocket, so the token comes as a
+ * subprotocol (`Bearer, TOKEN`) or as a cookie. The cookie takes precedence. Other metadata comes in the query, under the
+ * names of its headers; etcd ignores it there.
+ */
+function headersOf({ headers, query }: HttpRequest): HttpRequest['headers'] {
   const { origin, referer } = headers;
   const protocol = /Bearer,(.*)/.exec(headers['sec-websocket-protocol'] ?? '')?.[1]?.trim();
   const cookie = /(?:^|;)\s*token=([^;]*)/.exec(headers['cookie'] ?? '')?.[1]?.trim();
   const token = cookie ?? protocol;
   const authorization = token === undefined ? undefined : `Bearer ${token}`;
-  return { origin, referer, authorization };
+  const metadata = [...new URLSearchParams(query)].filter(([name]) =>
+    name.startsWith('grpc-metadata-'),
+  );
+  return { ...Object.fromEntries(metadata), origin, referer, authorization };
 }

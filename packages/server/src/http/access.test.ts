@@ -1,4 +1,7 @@
-/** Goal: a page that somebody happens to visit reaches only what the operator has opened to it. Method: the headers that browsers send. */
+/**
+ * Tests that a web page can reach only the routes that the operator has opened to its origin. The requests carry the
+ * headers that browsers send.
+ */
 import { describe, expect, it } from 'vitest';
 import { noMetrics, silentLogger } from '@kv/member';
 import { Access } from './access.js';
@@ -48,7 +51,7 @@ function server(rules: Partial<AccessRules>, handlerOf = clientHandler) {
   });
   const ask = (path: string, headers: Record<string, string>, more: MemoryRequest = {}) =>
     answerInMemory(handler, path, { headers: { host, ...headers }, ...more });
-  /** The distinct statuses of several paths. */
+  /** Requests several paths and returns the distinct response statuses. */
   const statuses = async (
     paths: readonly string[],
     headers: Record<string, string>,
@@ -73,7 +76,7 @@ describe('origins', () => {
   ])('%s', async (_, headers, status) => {
     const named = server({ corsOrigins: ['https://app.example'] });
     expect(await named.statuses([...ETCD_PATHS, ...OWN_PATHS], headers)).toEqual([status]);
-    // By default only our own routes are closed.
+    // By default, only the routes that etcd does not have refuse other origins.
     expect(await server({}).statuses(OWN_PATHS, headers)).toEqual([status]);
     expect(await server({}).statuses(ETCD_PATHS, headers)).toEqual([200]);
   });

@@ -1,4 +1,6 @@
-/** The one place that checks the host and the origin of HTTP requests, for every route and for WebSocket. */
+/**
+ * Checks the `Host` and `Origin` headers of HTTP requests. All routes and WebSocket upgrades go through this one check.
+ */
 import { isIP } from 'node:net';
 import type { Logger } from '@kv/member';
 import { replyText } from './answers.js';
@@ -7,24 +9,28 @@ import { hostOf, isLoopback, normalizedOrigin } from './origins.js';
 import { ReplyWithFields } from './reply-with-fields.js';
 
 export interface AccessRules {
-  /** Empty or with `*`: all. */
+  /** The host names of `--host-whitelist`. An empty list, or one that contains `*`, allows every host. */
   readonly hostWhitelist: readonly string[];
-  /** Empty or with `*`: all. */
+  /** The origins of `--cors`. An empty list, or one that contains `*`, allows every origin on etcd's routes. */
   readonly corsOrigins: readonly string[];
   readonly logger: Logger;
-  /** Present if the member listens on loopback without TLS: the names by which it is known, besides `localhost` and IP addresses. */
+  /**
+   * The host names by which the member is known, besides `localhost` and IP addresses. Present only if the member
+   * listens on a loopback address without TLS.
+   */
   readonly loopbackNames?: readonly string[];
-  /** Whether the name in a client certificate would log in to gRPC now. */
+  /** Returns whether gRPC currently authenticates users by the common name in their client certificate. */
   readonly certificatesLogIn?: () => boolean;
 }
 
 /**
- * The rules that a route is subject to. If `--cors` names origins, all of them refuse pages of other origins.
+ * The access rules that apply to a route. If `--cors` lists origins, every guard refuses web pages from other origins.
  *
- * - `etcd`: a route that etcd has. By default it is open to all pages, as in etcd.
- * - `gateway`: the same, and a client certificate with a name is refused, because the gateway would ignore it.
- * - `own`: a route that etcd does not have. `*` does not open it to other origins: any page that somebody visits could otherwise read and
- *   write the store on the visitor's machine.
+ * - `etcd`: a route that etcd also has. By default any web page may use it, as in etcd.
+ * - `gateway`: like `etcd`, but a client certificate with a common name is refused, because the gateway would ignore
+ * the name.
+ * - `own`: a route that etcd does not have. `--cors=*` does not open it to other origins. Otherwise any web page could
+ * read and write the store on its visitor's machine.
  * - `metrics`: a route of `--listen-metrics-urls`. As in etcd, it accepts any host and sends no CORS headers.
  */
 export type Guard = 'etcd' | 'gateway' | 'own' | 'metrics';
@@ -42,12 +48,12 @@ const ETCD_CORS: Fields = {
 const OWN_CORS: Fields = {
   'Access-Control-Allow-Methods': OWN_METHODS,
   'Access-Control-Allow-Headers':
-    'authorization, content-type, if-match, if-none-match, last-event-id',
+    'authorization, content-type, if-match, if-none-match, last-event-id, idempotency-key, idempotency-since, idempotency-retry',
   'Access-Control-Expose-Headers': 'ETag, X-Etcd-Lease, X-Etcd-Revision',
   'Access-Control-Max-Age': '600',
 };
 
-/** etcd's text. */
+/** The text with which etcd refuses a gateway request whose client certificate has a common name. */
 const NAMED_CERTIFICATE =
   'CommonName of client sending a request against gateway will be ignored and not used as expected\n';
 
@@ -70,8 +76,18 @@ export class Access {
     this.#loopbackNames = loopbackNames && new Set(names.map((name) => name.toLowerCase()));
   }
 
-  /** Returns the reply for the route's handler, or undefined after answering the request: a refusal, or OPTIONS. */
+  /**
+   * Applies a guard to a request. Returns the reply that the route's handler must use. Returns undefined if this method
+   * has already responded, because the request was refused or is an OPTIONS request.
+   */
   admit(guard: Guard, request: HttpRequest, reply: HttpReply): HttpReply | undefined {
+    const fields = this.admittedFields(guard, request, reply);
+    if (fields === undefined) return undefined;
+    return guard === 'metrics' ? reply : new ReplyWithFields(reply, fields);
+  }
+
+  /** Like {@link admit}, but returns the CORS headers that the response must have. */
+  admittedFields(guard: Guard, request: HttpRequest, reply: HttpReply): Fields | undefined {
     if (guard !== 'metrics' && !this.#isKnownHost(guard, request)) {
       this.#refuseHost(request, reply);
       return undefined;
@@ -86,9 +102,11 @@ export class Access {
       refuseOrigin(reply, request.headers['origin']);
       return undefined;
     }
-    if (guard === 'metrics') return reply;
-    const allowed = new ReplyWithFields(reply, fields);
-    if (request.method !== 'OPTIONS') return allowed;
+    if (guard === 'metrics' || request.method !== 'OPTIONS') return fields;
+    const allowed = new ReplyWithFields(
+      reply,
+      guard === 'gateway' ? withMetadataAllowed(fields, request) : fields,
+    );
     if (guard === 'own') allowed.start(204, { Allow: OWN_METHODS });
     else allowed.start(200, {});
     allowed.end();
@@ -96,15 +114,17 @@ export class Access {
   }
 
   #isKnownHost(guard: Guard, request: HttpRequest): boolean {
-    // A browser that was lured here by another name would not accept the certificate.
+    // DNS rebinding does not work over TLS: the browser would reject our certificate, which is not valid for the
+    // attacker's name.
     if (request.secure) return true;
     if (this.#allowsAnyHost) return guard !== 'own' || !this.#mayBeRebound(request);
     return this.#rules.hostWhitelist.includes(hostOf(request.headers['host'] ?? ''));
   }
 
   /**
-   * Whether the request came over loopback under a name that is not the member's. In DNS rebinding, a site points its own name at
-   * 127.0.0.1, so that the browser takes the member for a part of that site.
+   * Returns whether the request came over loopback with a `Host` header that is not one of the member's names. This
+   * indicates DNS rebinding: a web site points its own name at 127.0.0.1, so that the browser treats the member as part
+   * of that site.
    */
   #mayBeRebound({ secure, headers, remoteAddress }: HttpRequest): boolean {
     if (secure || this.#loopbackNames === undefined) return false;
@@ -113,12 +133,14 @@ export class Access {
     return !this.#loopbackNames.has(host) && isLoopback(hostOf(remoteAddress));
   }
 
-  /** The CORS headers of the response, or undefined if the page that sent the request is refused. */
+  /** Returns the CORS headers for the response, or undefined if the web page that sent the request must be refused. */
   #corsFields(guard: Guard, request: HttpRequest): Fields | undefined {
     if (guard !== 'own' && this.#allowsAnyOrigin) return ETCD_CORS;
     const { origin, host = '' } = request.headers;
     if (origin === undefined || origin === '') {
-      // Images, scripts and links come without an origin. A link to etcd's pages, as Prometheus shows one, gives its page nothing.
+      // Browsers send no `Origin` header for images, scripts and links, so `Sec-Fetch-Site` decides. Following a link
+      // to one of etcd's routes (Prometheus shows such links) is allowed, because the linking page cannot read the
+      // response.
       const isForeign = /^(cross|same)-site$/.test(request.headers['sec-fetch-site'] ?? '');
       const isLink = guard !== 'own' && request.headers['sec-fetch-mode'] === 'navigate';
       return isForeign && !isLink ? undefined : VARY;
@@ -133,7 +155,7 @@ export class Access {
   }
 
   #refuseHost({ headers }: HttpRequest, reply: HttpReply): void {
-    // No host name is longer, and the header may have a megabyte.
+    // Truncate the name for the log: the header can be a megabyte long, and no valid host name exceeds 255 characters.
     const host = hostOf(headers['host'] ?? '').slice(0, 255);
     const message = 'rejecting HTTP request to prevent DNS rebinding attacks';
     this.#rules.logger.log('warn', message, { host });
@@ -146,6 +168,17 @@ export class Access {
   }
 }
 
+/** Extends the response to a CORS preflight, so that a page that may use the gateway may also send it gRPC metadata. */
+function withMetadataAllowed(fields: Fields, { headers }: HttpRequest): Fields {
+  const allowed = fields['Access-Control-Allow-Headers'];
+  const metadata = (headers['access-control-request-headers'] ?? '')
+    .split(',')
+    .map((name) => name.trim().toLowerCase())
+    .filter((name) => /^(grpc-metadata-[\w.-]+|idempotency-(key|since|retry))$/.test(name));
+  if (allowed === undefined) return fields;
+  return { ...fields, 'Access-Control-Allow-Headers': [allowed, ...metadata].join(', ') };
+}
+
 function refuseOrigin(reply: HttpReply, origin: string | undefined): void {
   const canBeNamed = origin !== undefined && /^https?:\/\/[^/]{1,300}$/i.test(origin);
   const who = canBeNamed ? origin : 'another site';
@@ -154,7 +187,7 @@ function refuseOrigin(reply: HttpReply, origin: string | undefined): void {
   replyText(reply, 403, text, VARY);
 }
 
-/** A handler behind the rules for etcd's routes. */
+/** Wraps a handler in the access rules that apply to etcd's own routes. */
 export function guarded(rules: AccessRules, next: HttpHandler): HttpHandler {
   const access = new Access(rules);
   return (request, reply) => {

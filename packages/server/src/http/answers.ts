@@ -1,7 +1,7 @@
-/** Short replies that recur on every listener, as Go's net/http writes them: scripts compare their text. */
+/** Short HTTP responses that all listeners use. They match those of Go's net/http, because scripts compare the text. */
 import type { HttpHandler, HttpReply } from './exchange.js';
 
-/** Plain text; what is not of status 200 ends with a newline. */
+/** Sends a plain-text response. Callers end the text of an error response with a newline, as Go does. */
 export function replyText(
   reply: HttpReply,
   status: number,
@@ -25,7 +25,7 @@ export const notFound: HttpHandler = (_, reply) => {
   replyText(reply, 404, '404 page not found\n');
 };
 
-/** Answers all but GET with 405. */
+/** Wraps a handler so that every method other than GET is refused with status 405. */
 export function onlyGet(handler: HttpHandler): HttpHandler {
   return (request, reply) => {
     if (request.method === 'GET') return handler(request, reply);

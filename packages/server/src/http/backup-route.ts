@@ -1,4 +1,4 @@
-/** `GET /backup`: what this member knows of the continuous backup. */
+/** `GET /backup`: returns the status of the continuous backup, as this member sees it. */
 import { onlyGet, replyJson } from './answers.js';
 import type { HttpHandler } from './exchange.js';
 

@@ -1,4 +1,7 @@
-/** `/debug/vars`: what Go's expvar shows of etcd, with the memory of this runtime under the names that scripts read. */
+/**
+ * `/debug/vars`: the variables that etcd publishes through Go's expvar. Node's memory statistics appear under Go's
+ * field names, because scripts read those.
+ */
 import { hexOf } from '@kv/member';
 import type { Member } from '@kv/member';
 import { withoutSecrets } from '../config/secrets.js';
@@ -16,7 +19,11 @@ function raftStatus(source: RaftStatusSource): unknown {
     { match, next, state: `State${capitalized(state)}` },
   ]);
   return {
-    ...{ id: hexOf(id), term, vote: hexOf(vote), commit, lead: hexOf(leader) },
+    id: hexOf(id),
+    term,
+    vote: hexOf(vote),
+    commit,
+    lead: hexOf(leader),
     raftState: `State${capitalized(role)}`,
     applied,
     progress: Object.fromEntries(members) as unknown,
@@ -29,8 +36,12 @@ const capitalized = (word: string): string => `${word.charAt(0).toUpperCase()}${
 function memory(): Readonly<Record<string, number>> {
   const { heapTotal, heapUsed, external, rss } = process.memoryUsage();
   return {
-    ...{ Alloc: heapUsed + external, HeapAlloc: heapUsed, HeapSys: heapTotal },
-    ...{ HeapInuse: heapUsed, HeapIdle: heapTotal - heapUsed, Sys: rss },
+    Alloc: heapUsed + external,
+    HeapAlloc: heapUsed,
+    HeapSys: heapTotal,
+    HeapInuse: heapUsed,
+    HeapIdle: heapTotal - heapUsed,
+    Sys: rss,
   };
 }
 

@@ -1,4 +1,4 @@
-/** Goal: what operators of etcd look up below `/debug/`. Method: calls in memory, to a member that leads alone. */
+/** Tests the pages below `/debug/` that etcd's operators use, with in-memory requests to a single-member cluster. */
 import { expect, it } from 'vitest';
 import { MemoryMember } from '@kv/member/testing';
 import { debugVars } from './debug-vars.js';
@@ -15,14 +15,17 @@ it('/debug/vars shows Raft, memory and the command line under the names of etcd'
     file_descriptor_limit: expect.any(Number) as unknown,
     memstats: { HeapAlloc: expect.any(Number) as unknown },
     'raft.status': {
-      ...{ id, lead: id, raftState: 'StateLeader', leadtransferee: '0' },
+      id,
+      lead: id,
+      raftState: 'StateLeader',
+      leadtransferee: '0',
       progress: { [id]: { state: 'StateReplicate' } },
     },
   });
   await m.stop();
 });
 
-it('/debug/pprof/ gives profiles that V8 can honestly take, one at a time', async () => {
+it('/debug/pprof/ serves the profiles that V8 supports, one at a time', async () => {
   const handler = profilesHandler();
   const ask = (path: string) => answerInMemory(handler, `/debug/pprof/${path}`);
   const { status, headers } = await answerInMemory(handler, '/debug/pprof');

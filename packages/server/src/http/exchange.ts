@@ -1,41 +1,62 @@
 /**
- * The one form of an HTTP handler: a function of a request and its reply, free of what carried them. HTTP/1.1, HTTP/2 and tests call
- * it alike.
+ * The interface of every HTTP handler: a function of a request and a reply, independent of the protocol version.
+ * HTTP/1.1, HTTP/2 and tests all call handlers in the same way.
  */
 
-/** One request. */
+/** An HTTP request, as a handler sees it. */
 export interface HttpRequest {
   readonly method: string;
-  /** As the client wrote it: percent-encoded, never cleaned, without the query. */
+  /** The path exactly as the client sent it: still percent-encoded, not normalized, and without the query string. */
   readonly path: string;
-  /** What follows `?`, without it; empty when there is none. */
+  /** The query string without the leading `?`. Empty if the request has none. */
   readonly query: string;
-  /** By lower-case name; values of repeated fields are joined as Node does. */
+  /** The request headers, keyed by lower-case name. The values of a repeated header are joined as Node joins them. */
   readonly headers: Readonly<Record<string, string | undefined>>;
-  /** Whether the connection is encrypted. */
+  /** Whether the connection uses TLS. */
   readonly secure: boolean;
-  /** `127.0.0.1:51234`, or `unix`. */
+  /** The client's address, such as `127.0.0.1:51234`, or `unix` for a Unix socket. */
   readonly remoteAddress: string;
-  /** Common name of a verified client certificate. */
+  /** The common name in the client's certificate, if the client presented one and it was verified. */
   readonly commonName?: string;
-  /** Ends with the body; a client that leaves ends it with an error. Once. */
+  /**
+   * The request body. It can be iterated only once. The iteration throws if the client disconnects before the body is
+   * complete.
+   */
   readonly body: AsyncIterable<Uint8Array>;
-  /** Aborted when the client is gone; it may be after the reply has ended. */
+  /** Aborted when the client disconnects, which may happen after the reply has ended. */
   readonly signal: AbortSignal;
 }
 
-/** The reply to one request. */
+/** The interface through which a handler sends its response. */
 export interface HttpReply {
-  /** Status and fields; sent with the first bytes of the body, or at the end. Once, before anything else. */
+  /**
+   * Sets the status and headers. Call it exactly once, before any other method. They are sent with the first bytes of
+   * the body, or by `end`.
+   */
   start(status: number, headers: Readonly<Record<string, string>>): void;
-  /** False: the client does not keep up; write no more until `drained`. */
+  /**
+   * Writes part of the body. Returns false if the client is not keeping up; the handler must then wait for `drained`
+   * before it writes more.
+   */
   write(chunk: Uint8Array | string): boolean;
-  /** Resolves when more may be written, and when the client is gone. */
+  /** Resolves when the handler may write again, or when the client has disconnected. */
   drained(): Promise<void>;
   end(chunk?: Uint8Array | string): void;
-  /** Ends the request at once and drops what is unsent. The client sees that the reply is incomplete, and `signal` is aborted. */
+  /**
+   * Ends the request immediately and drops unsent data. The client sees an incomplete response, and the request's
+   * `signal` is aborted.
+   */
   abort?(): void;
 }
 
-/** A rejection before `start` is answered with 500, one after it cuts the reply; both are logged. */
+/**
+ * Handles one request. If the handler throws before `start`, the client gets status 500. If it throws later, the
+ * response is cut off. Both cases are logged.
+ */
 export type HttpHandler = (request: HttpRequest, reply: HttpReply) => void | Promise<void>;
+
+/**
+ * The reason with which a request's signal is aborted. All requests share one error, because a stack trace costs 50 µs,
+ * and one disconnecting client can end tens of thousands of requests.
+ */
+export const CLIENT_GONE: Error = new Error('the client is gone');

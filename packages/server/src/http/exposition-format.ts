@@ -1,19 +1,23 @@
 /**
- * The two text forms of metrics: Prometheus exposition 0.0.4, and OpenMetrics 1.0.
+ * The two text formats for metrics: Prometheus exposition format 0.0.4 and OpenMetrics 1.0.
  *
- * A metric has the same name in both, as dashboards ask for names. In OpenMetrics a counter must end in `_total`; etcd has some that do
- * not, and those are of type `unknown` there. Times of creation are left out: they are optional, and would double what is stored.
+ * A metric has the same name in both formats, because dashboards query by name. OpenMetrics requires the name of a
+ * counter to end in `_total`. Some of etcd's counters do not, so they get the type `unknown` in that format. The
+ * optional `_created` samples are omitted, because they would double the number of stored series.
  */
 
 export type ExpositionForm = 'prometheus' | 'openMetrics';
 export type MetricType = 'counter' | 'gauge' | 'histogram' | 'summary';
 
-export const contentTypes: Readonly<Record<ExpositionForm, string>> = {
+export const CONTENT_TYPES: Readonly<Record<ExpositionForm, string>> = {
   prometheus: 'text/plain; version=0.0.4; charset=utf-8',
   openMetrics: 'application/openmetrics-text; version=1.0.0; charset=utf-8',
 };
 
-/** Shortest decimal form; exponents from 1e+06 on and below 1e-04, two digits at least, as Go prints them. */
+/**
+ * Formats a number as Go does: the shortest decimal form, with an exponent of at least two digits for magnitudes from
+ * 1e+06 upwards and below 1e-04.
+ */
 export function formatNumber(value: number): string {
   if (value === Infinity) return '+Inf';
   if (value === -Infinity) return '-Inf';
@@ -24,7 +28,7 @@ export function formatNumber(value: number): string {
   return `${digits}e${exponent.slice(0, 1)}${exponent.slice(1).padStart(2, '0')}`;
 }
 
-/** The bound of a bucket: OpenMetrics writes whole numbers with a fraction. */
+/** Formats the upper bound of a histogram bucket. OpenMetrics writes whole numbers with a fraction, such as `1.0`. */
 export function formatBound(bound: number, form: ExpositionForm): string {
   const text = formatNumber(bound);
   return form === 'openMetrics' && /^\d+$/.test(text) ? `${text}.0` : text;
@@ -34,7 +38,7 @@ const escapeLabel = (text: string): string =>
   text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n').replaceAll('"', '\\"');
 const escapeHelp = (text: string): string => text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
 
-/** `a="1",b="2"` with the names sorted; empty without labels. */
+/** Formats labels as `a="1",b="2"`, sorted by name. Returns an empty string if there are no labels. */
 export function labelText(names: readonly string[], values: readonly string[]): string {
   return names
     .map((name, index) => `${name}="${escapeLabel(values[index] ?? '')}"`)
@@ -42,13 +46,13 @@ export function labelText(names: readonly string[], values: readonly string[]): 
     .join(',');
 }
 
-/** `name{labels} value` and the end of the line. */
+/** Formats one sample as `name{labels} value`, followed by a newline. */
 export const line = (name: string, labels: string, value: number): string =>
   labels === ''
     ? `${name} ${formatNumber(value)}\n`
     : `${name}{${labels}} ${formatNumber(value)}\n`;
 
-/** The lines that say what a family is. */
+/** Formats the `# HELP` and `# TYPE` lines of a metric family. */
 export function head(name: string, help: string, type: MetricType, form: ExpositionForm): string {
   if (form === 'prometheus') return `# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`;
   const isCounter = type === 'counter';
@@ -59,5 +63,5 @@ export function head(name: string, help: string, type: MetricType, form: Exposit
   return `# HELP ${family} ${text}\n# TYPE ${family} ${kind}\n`;
 }
 
-/** What ends an exposition. */
+/** Returns the terminator of a metrics response: `# EOF` for OpenMetrics, nothing for the Prometheus format. */
 export const ending = (form: ExpositionForm): string => (form === 'openMetrics' ? '# EOF\n' : '');

@@ -1,18 +1,21 @@
 /**
- * Metrics as plain numbers. Counting touches one number; all other work is done when somebody looks, in pieces: one for each
- * combination of labels.
+ * Metric families that store their values as plain numbers. Updating a metric only changes a number. All formatting
+ * happens during a scrape, in small pieces: one for each combination of label values.
  */
 import { formatBound, head, labelText, line } from './exposition-format.js';
 import type { ExpositionForm, MetricType } from './exposition-format.js';
 
 export { formatNumber } from './exposition-format.js';
 
-/** One line's value. Holders keep it and add to it. */
+/** The value of one time series. Code that counts often keeps this object and adds to `value` directly. */
 export interface Sample {
   value: number;
 }
 
-/** Bounds are upper, inclusive and rising; `counts` has one more, for what is above the last. */
+/**
+ * The data of one histogram series. `counts[i]` counts the observations in bucket i, whose upper bound is inclusive.
+ * One extra element counts the observations above the highest bound.
+ */
 export interface HistogramSample {
   readonly counts: number[];
   sum: number;
@@ -20,26 +23,35 @@ export interface HistogramSample {
 
 export interface Family {
   readonly name: string;
-  /** The family's lines, with `# HELP` and `# TYPE`; empty when there is nothing to show. */
+  /**
+   * Returns the family in the Prometheus text format, including `# HELP` and `# TYPE`. Empty if the family has no
+   * samples.
+   */
   text(): string;
-  /** The same in either form, made piece by piece. A family without it has `text` for both. */
+  /**
+   * Produces the family's text piece by piece, in the given format. If a family lacks this method, `text` is used for
+   * both formats.
+   */
   pieces?(form: ExpositionForm): Iterable<string>;
 }
 
 interface Child<T> {
   readonly values: readonly string[];
-  /** As they are printed, made when they first are. */
+  /** The formatted labels. They are computed at the first scrape and cached here. */
   labels: string | undefined;
   readonly of: T;
 }
 
-/** Children of a family, one for each combination of label values that was used. */
+/** A metric family with one child (one time series) for each combination of label values that has been used. */
 abstract class Labelled<T> implements Family {
   readonly name: string;
   protected readonly help: string;
   protected readonly labelNames: readonly string[];
   readonly #children = new Map<string, Child<T>>();
-  /** The child that was asked for last: who counts often mostly counts the same, and needs no key to find it. */
+  /**
+   * The most recently used child. Hot paths usually update the same series again, and this cache saves them from
+   * building a map key.
+   */
   #last: Child<T> | undefined;
 
   constructor(name: string, help: string, labelNames: readonly string[]) {
@@ -48,7 +60,10 @@ abstract class Labelled<T> implements Family {
     this.labelNames = labelNames;
   }
 
-  /** The numbers of these label values, in the order of the label names. */
+  /**
+   * Returns the series with these label values, which are given in the order of the label names. Creates the series if
+   * necessary.
+   */
   child(...values: readonly string[]): T {
     if (this.#last !== undefined && areSame(this.#last.values, values)) return this.#last.of;
     const key = values.length === 1 ? (values[0] ?? '') : values.join('\u0000');
@@ -66,7 +81,7 @@ abstract class Labelled<T> implements Family {
   }
 
   *pieces(form: ExpositionForm): Generator<string> {
-    // A family without labels shows its zero from the start.
+    // A family without labels is exposed with the value zero even before its first update.
     if (this.labelNames.length === 0) this.child();
     if (this.#children.size === 0) return;
     yield head(this.name, this.help, this.type, form);
@@ -139,7 +154,7 @@ export class HistogramFamily extends Labelled<HistogramSample> {
   }
 }
 
-/** Adds one observation. */
+/** Records one observation in a histogram. */
 export function observe(bounds: readonly number[], sample: HistogramSample, value: number): void {
   let index = 0;
   while (index < bounds.length && value > (bounds[index] ?? Infinity)) index += 1;
@@ -147,8 +162,8 @@ export function observe(bounds: readonly number[], sample: HistogramSample, valu
   sample.sum += value;
 }
 
-/** A number that is asked for when somebody looks. */
-export class AskedFamily implements Family {
+/** A metric without labels whose value is read from a callback at each scrape. */
+export class CallbackFamily implements Family {
   readonly name: string;
   readonly #type: 'counter' | 'gauge';
   readonly #help: string;

@@ -1,4 +1,4 @@
-/** Counts of gRPC calls by service and method, under the names that etcd's dashboards query. */
+/** Counts gRPC calls by service and method, under the metric names that etcd's dashboards query. */
 import { RpcCode } from '@kv/rpc';
 import type { CallType, MethodObserver } from '@kv/rpc';
 import type { Histogram } from '@kv/member';
@@ -6,8 +6,8 @@ import { ValueFamily } from './exposition.js';
 import type { Sample } from './exposition.js';
 import type { PrometheusMetrics } from './prometheus.js';
 
-/** Codes as Go's gRPC library names them. */
-const codeNames: Readonly<Record<RpcCode, string>> = {
+/** The names that grpc-go gives to the status codes. They are the values of the label `grpc_code`. */
+const CODE_NAMES: Readonly<Record<RpcCode, string>> = {
   [RpcCode.ok]: 'OK',
   [RpcCode.cancelled]: 'Canceled',
   [RpcCode.unknown]: 'Unknown',
@@ -29,31 +29,34 @@ const codeNames: Readonly<Record<RpcCode, string>> = {
 
 export type ObserveMethod = (service: string, method: string, type: CallType) => MethodObserver;
 
-/** Streams whose failures are counted by themselves, under the names that etcd gives them. */
-const countedStreams: Readonly<Record<string, string>> = {
+/**
+ * The streaming methods whose failures have a metric of their own, with the value that etcd uses for the label `API`.
+ */
+const COUNTED_STREAMS: Readonly<Record<string, string>> = {
   'etcdserverpb.Watch/Watch': 'watch',
   'etcdserverpb.Lease/LeaseKeepAlive': 'lease-keepalive',
 };
 
 /**
- * With these a counted stream ends because of a message that can not be taken: it is none, is too large, or is packed in a way that
- * nobody knows. Sending fails with the client only, which is no failure of the stream (etcd v3.7.1 server/etcdserver/api/v3rpc/watch.go,
- * lease.go, util.go).
+ * The status codes with which a stream ends when a client's message cannot be received: the message is malformed, is
+ * too large, or uses an unknown compression. Send failures are not counted, because a send fails only when the client
+ * has gone, which etcd does not count either (etcd v3.7.1 server/etcdserver/api/v3rpc/watch.go, lease.go, util.go).
  */
-const receiveFailures: readonly RpcCode[] = [
+const RECEIVE_FAILURES: readonly RpcCode[] = [
   RpcCode.internal,
   RpcCode.resourceExhausted,
   RpcCode.unimplemented,
 ];
 
-/** Upper bounds in seconds, those of Go's library. */
+/** The upper bounds of the duration buckets, in seconds. They are the defaults of the Prometheus client for Go. */
 const DURATION_BOUNDS: readonly number[] = [
   0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 ];
 
 /**
- * Registers the families and returns what transports ask for each of their methods; every method shows zeros from then on.
- * `extensive`: also how long calls last (`--metrics=extensive`).
+ * Registers the gRPC metrics. Returns the function that a transport calls once per method to get that method's
+ * observer; from then on the method's counters are exposed, starting at zero. With `extensive` (`--metrics=extensive`),
+ * call durations are recorded as well.
  */
 export function grpcMetrics(
   metrics: PrometheusMetrics,
@@ -62,41 +65,50 @@ export function grpcMetrics(
   const labels = ['grpc_type', 'grpc_service', 'grpc_method'];
   const family = (name: string, help: string, names: readonly string[]): ValueFamily =>
     metrics.register(new ValueFamily('counter', name, help, names));
-  const started = family('grpc_server_started_total', 'Calls that began.', labels);
-  const handled = family('grpc_server_handled_total', 'Calls that ended, by their status.', [
-    ...labels,
-    'grpc_code',
-  ]);
-  const received = family('grpc_server_msg_received_total', 'Request messages.', labels);
-  const sent = family('grpc_server_msg_sent_total', 'Response messages.', labels);
+  const started = family('grpc_server_started_total', 'Number of gRPC calls started.', labels);
+  const handled = family(
+    'grpc_server_handled_total',
+    'Number of gRPC calls completed, by status code.',
+    [...labels, 'grpc_code'],
+  );
+  const received = family(
+    'grpc_server_msg_received_total',
+    'Number of gRPC messages received from clients.',
+    labels,
+  );
+  const sent = family(
+    'grpc_server_msg_sent_total',
+    'Number of gRPC messages sent to clients.',
+    labels,
+  );
   const bytesIn = family(
     'etcd_network_client_grpc_received_bytes_total',
-    'Bytes of request messages of clients.',
+    'Bytes received from clients in gRPC messages.',
     [],
   ).child();
   const bytesOut = family(
     'etcd_network_client_grpc_sent_bytes_total',
-    'Bytes of response messages to clients.',
+    'Bytes sent to clients in gRPC messages.',
     [],
   ).child();
   const streamFailures = family(
     'etcd_network_server_stream_failures_total',
-    'Streams that ended because a message of the client could not be taken.',
+    'Number of streams that failed because a message from the client could not be received.',
     ['Type', 'API'],
   );
   const durations = extensive
     ? metrics.histogram(
         'grpc_server_handling_seconds',
-        'Time from the beginning of a call to its end.',
+        'Duration of gRPC calls in seconds.',
         DURATION_BOUNDS,
         labels,
       )
     : undefined;
   return (service, method, type) => {
-    const api = countedStreams[`${service}/${method}`];
+    const api = COUNTED_STREAMS[`${service}/${method}`];
     const of = [type, service, method];
     const codes: Sample[] = [];
-    for (const [code, name] of Object.entries(codeNames)) {
+    for (const [code, name] of Object.entries(CODE_NAMES)) {
       codes[Number(code)] = handled.child(...of, name);
     }
     const counter = new MethodCounter(
@@ -114,7 +126,7 @@ export function grpcMetrics(
   };
 }
 
-/** The same observer, which is also told how long calls last. */
+/** Extends an observer so that it also records the duration of each call. */
 const timed = (observer: MethodObserver, durations: ReturnType<Histogram['of']>): MethodObserver =>
   Object.assign(observer, {
     lasted: (durationMs: number) => {
@@ -166,6 +178,6 @@ class MethodCounter implements MethodObserver {
   handled(code: RpcCode): void {
     const sample = this.#handled[code];
     if (sample !== undefined) sample.value += 1;
-    if (receiveFailures.includes(code)) this.#receiveFailed();
+    if (RECEIVE_FAILURES.includes(code)) this.#receiveFailed();
   }
 }

@@ -1,12 +1,13 @@
 /**
- * Writes a gzip stream (RFC 1952) piece by piece, keeping no compressor between two pieces. A zlib stream would hold 256 KiB for each slow
- * client, and would run in the thread pool, where a flood of requests delays the syncs of the WAL.
+ * Writes a gzip stream (RFC 1952) piece by piece, without keeping a compressor between pieces. A zlib stream would hold
+ * 256 KiB for each slow client. It would also run in libuv's thread pool, where a flood of requests would delay the
+ * fsyncs of the WAL.
  */
 import { constants, crc32, deflateRawSync } from 'node:zlib';
 
-/** The magic number, the method deflate, no flags, no time, an unknown system. */
+/** The gzip header: magic number, method deflate, no flags, no timestamp, unknown operating system. */
 const HEADER = Buffer.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff);
-/** An empty deflate block that is marked as the last. */
+/** An empty deflate block with the "final block" bit set. */
 const LAST_BLOCK = Buffer.of(3, 0);
 
 export class GzipPieces {
@@ -18,7 +19,7 @@ export class GzipPieces {
     const plain = Buffer.from(text);
     this.#checksum = crc32(plain, this.#checksum);
     this.#bytes += plain.length;
-    // A sync flush ends on a byte boundary without marking a last block, so the next piece can follow.
+    // A sync flush ends on a byte boundary and does not mark a final block, so the next piece can be appended.
     return this.#withHeader(deflateRawSync(plain, { finishFlush: constants.Z_SYNC_FLUSH }));
   }
 

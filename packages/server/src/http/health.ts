@@ -1,38 +1,45 @@
-/** Is this member well? `/health`, `/livez` and `/readyz`, answered from the member's own view and reads. */
+/**
+ * The health endpoints `/health`, `/livez` and `/readyz`. They are answered from the member's local state and from
+ * linearizable reads.
+ */
 import type { Counter, Gauge, Logger, Metrics } from '@kv/member';
 import { replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';
 
-/** A member, as far as health asks: cheap, and never older than this turn. */
+/**
+ * The part of a member's state that health checks use. Reading it is cheap, and it is never older than the current
+ * event-loop iteration.
+ */
 export interface HealthView {
-  /** 0n when no leader is known. */
+  /** The ID of the current leader, or 0n if no leader is known. */
   readonly leaderId: bigint;
   readonly isLearner: boolean;
-  /** Active alarms, of any member. */
+  /** The active alarms of all members of the cluster. */
   readonly alarms: readonly { readonly type: 'nospace' | 'corrupt' }[];
 }
 
 export interface HealthSource {
   view(): HealthView;
-  /** Resolves when a linearizable read would be served now; rejects as such a read would fail. */
+  /** Resolves when the member could serve a linearizable read. Rejects with the error that such a read would get. */
   linearizableRead(signal: AbortSignal): Promise<void>;
 }
 
 type CheckName = 'data_corruption' | 'serializable_read' | 'linearizable_read' | 'non_learner';
 
-/** undefined: passed. */
+/** A health check. It resolves with the reason for its failure, or with undefined if it passed. */
 type Check = (source: HealthSource, signal: AbortSignal) => Promise<string | undefined>;
 
 const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-const checks: Readonly<Record<CheckName, Check>> = {
+const CHECKS: Readonly<Record<CheckName, Check>> = {
   data_corruption: (source) =>
     Promise.resolve(
       source.view().alarms.some((alarm) => alarm.type === 'corrupt')
         ? 'alarm activated: CORRUPT'
         : undefined,
     ),
-  // A local read of an empty key touches no data; it fails when the member itself can not answer.
+  // etcd checks this with a serializable read of the empty key, which touches no data. Reading the member's state is
+  // equivalent: it fails only if the member itself cannot respond.
   serializable_read: (source) => {
     source.view();
     return Promise.resolve(undefined);
@@ -45,12 +52,12 @@ const checks: Readonly<Record<CheckName, Check>> = {
     Promise.resolve(source.view().isLearner ? 'not supported for learner' : undefined),
 };
 
-const endpoints: Readonly<Record<'livez' | 'readyz', readonly CheckName[]>> = {
+const ENDPOINTS: Readonly<Record<'livez' | 'readyz', readonly CheckName[]>> = {
   livez: ['serializable_read'],
   readyz: ['data_corruption', 'serializable_read', 'linearizable_read', 'non_learner'],
 };
 
-/** The handlers of health, and what they count. */
+/** The handlers of the health endpoints, and their metrics. */
 export class Health {
   readonly #source: HealthSource;
   readonly #logger: Logger;
@@ -62,25 +69,32 @@ export class Health {
   constructor(source: HealthSource, metrics: Metrics, logger: Logger) {
     this.#source = source;
     this.#logger = logger;
-    this.#success = metrics.counter('etcd_server_health_success', 'Answers "true" of /health.');
-    this.#failures = metrics.counter('etcd_server_health_failures', 'Answers "false" of /health.');
-    this.#last = metrics.gauge('etcd_server_healthcheck', 'Result of the last run of a check.', [
-      'type',
-      'name',
-    ]);
-    this.#runs = metrics.counter('etcd_server_healthchecks_total', 'Runs of a check.', [
-      'type',
-      'name',
-      'status',
-    ]);
+    this.#success = metrics.counter(
+      'etcd_server_health_success',
+      'Number of /health requests that succeeded.',
+    );
+    this.#failures = metrics.counter(
+      'etcd_server_health_failures',
+      'Number of /health requests that failed.',
+    );
+    this.#last = metrics.gauge(
+      'etcd_server_healthcheck',
+      'Latest result of each /livez and /readyz check: 1 if it passed, 0 if it failed.',
+      ['type', 'name'],
+    );
+    this.#runs = metrics.counter(
+      'etcd_server_healthchecks_total',
+      'Number of times that each /livez and /readyz check has run, by result.',
+      ['type', 'name', 'status'],
+    );
   }
 
-  /** What answers a path; undefined when it is none of health. */
+  /** Returns the handler for a path, or undefined if the path is not a health endpoint. */
   find(path: string): HttpHandler | undefined {
     if (path === '/health') return (request, reply) => this.#serveHealth(request, reply);
     const [, type = '', single, ...more] = path.split('/');
     if ((type !== 'livez' && type !== 'readyz') || more.length > 0) return undefined;
-    const all = endpoints[type];
+    const all = ENDPOINTS[type];
     const only = single === undefined ? undefined : all.find((name) => name === single);
     if (single !== undefined && only === undefined) return undefined;
     return ({ query, signal }, reply) => {
@@ -132,7 +146,7 @@ export class Health {
     name: CheckName,
     signal: AbortSignal,
   ): Promise<{ readonly name: CheckName; readonly error: string | undefined }> {
-    const error = await runCheck(checks[name], this.#source, signal);
+    const error = await runCheck(CHECKS[name], this.#source, signal);
     this.#last.set(error === undefined ? 1 : 0, type, name);
     this.#runs.inc(1, type, name, error === undefined ? 'success' : 'error');
     return { name, error };
@@ -151,9 +165,9 @@ async function runCheck(
   }
 }
 
-const alarmNames = { nospace: 'NOSPACE', corrupt: 'CORRUPT' } as const;
+const ALARM_NAMES = { nospace: 'NOSPACE', corrupt: 'CORRUPT' } as const;
 
-/** Why the member is not healthy; the first failure decides. */
+/** Returns the reason of the first failed check of `/health`, or undefined if the member is healthy. */
 async function healthReason(
   source: HealthSource,
   query: URLSearchParams,
@@ -162,10 +176,10 @@ async function healthReason(
   const excluded = query.getAll('exclude');
   const serializable = query.get('serializable') === 'true';
   const { alarms, leaderId } = source.view();
-  const alarm = alarms.find(({ type }) => !excluded.includes(alarmNames[type]));
-  if (alarm !== undefined) return `ALARM ${alarmNames[alarm.type]}`;
+  const alarm = alarms.find(({ type }) => !excluded.includes(ALARM_NAMES[type]));
+  if (alarm !== undefined) return `ALARM ${ALARM_NAMES[alarm.type]}`;
   if (serializable) return undefined;
   if (leaderId === 0n) return 'RAFT NO LEADER';
-  const error = await runCheck(checks.linearizable_read, source, signal);
+  const error = await runCheck(CHECKS.linearizable_read, source, signal);
   return error === undefined ? undefined : `RANGE ERROR:${error}`;
 }

@@ -1,16 +1,20 @@
-/** The memory that one HTTP connection or request holds, as an account of the memory budget that is opened only when it is needed. */
+/**
+ * Charges the memory that one HTTP connection or request holds to the memory budget, which limits the memory held on
+ * behalf of all clients. Its account (its entry in the budget) is opened only when there is something to charge.
+ */
 import type { BudgetAccount, BudgetHolder, MemoryBudget } from '@kv/rpc';
 
 /**
- * Amounts up to this are not counted. Otherwise a quiet watch with one unread newline would be the first to be shed, and shedding it
- * would free nothing.
+ * Amounts up to this size are not charged. Otherwise an idle watch with one unread newline would look like the
+ * longest-stalled client and be disconnected first, although that would free no memory.
  */
 const UNCOUNTED_BYTES_MAX = 1024;
-/** A request up to this size is read even when the budget is tight. */
+/** A request of up to this size is read even when the memory budget is nearly used up. */
 export const SMALL_REQUEST_BYTES: number = 16 * 1024;
 /**
- * How long a large request waits for room. Stalled clients can keep the budget tight without ever exceeding it. The request then goes on,
- * so that the budget is exceeded and they are shed.
+ * The longest time that a large request waits for free memory. Stalled clients can keep the budget nearly full without
+ * ever exceeding it, so an unbounded wait might never end. After this time the request proceeds. The budget is then
+ * exceeded, which disconnects the stalled clients.
  */
 const ROOM_WAIT_MS_MAX = 1000;
 
@@ -21,7 +25,7 @@ export class HeldBytes {
   #stopWaiting: (() => void) | undefined;
   #isClosed = false;
 
-  /** Without a budget nothing is counted. */
+  /** If `budget` is undefined, no memory is charged. */
   constructor(budget: MemoryBudget | undefined, holder: BudgetHolder) {
     this.#budget = budget;
     this.#holder = holder;
@@ -40,17 +44,26 @@ export class HeldBytes {
     this.#account?.progress();
   }
 
-  /** Counts the standing state of a stream until `close`. False if there is no room for it. */
+  /**
+   * Reserves memory for the long-lived state of a stream, until `close`. Returns false if the budget has no room for
+   * it.
+   */
   reserve(bytes: number): boolean {
     return this.#open()?.reserve(bytes) ?? true;
   }
 
-  /** A connection between two requests is the first to make room for others. */
+  /**
+   * Marks a connection as idle (between two requests). Idle connections are closed first when other clients need
+   * memory.
+   */
   setIdle(isIdle: boolean): void {
     this.#account?.setIdle(isIdle);
   }
 
-  /** Calls back once: when the budget has room, after a second, or at `close`. One wait at a time. */
+  /**
+   * Calls `callback` once: when the budget has room again, after one second, or at `close`, whichever comes first. Only
+   * one wait may be pending at a time.
+   */
   waitForRoom(callback: () => void): void {
     const done = (): void => {
       this.#stopWaiting = undefined;

@@ -1,4 +1,7 @@
-/** Health, access and exposition by real HTTP requests against a member that is told how it is. */
+/**
+ * Tests health checks, access rules and metrics with real HTTP requests. The member is a stub whose state each test
+ * sets.
+ */
 import { createServer } from 'node:http';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -78,7 +81,7 @@ describe('/kv/revision', () => {
     ['2026-12-22t15:00:00.1239z', '2026-12-22T15:00:00.123Z'],
     ['2026-12-22T15:00:00-01:30', '2026-12-22T16:30:00.000Z'],
     ['2026-12-22T15:00:00%2B01:00', '2026-12-22T14:00:00.000Z'],
-    // As it is typed without thinking of queries.
+    // The `+` is not percent-encoded, as when a user types the time into a URL.
     ['2026-12-22T15:00:00+01:00', '2026-12-22T14:00:00.000Z'],
   ])('answers for %s', async (time, utc) => {
     expect(await ask(`?time=${time}`)).toEqual([200, `{"revision":"123","time":"${utc}"}\n`]);
@@ -86,19 +89,26 @@ describe('/kv/revision', () => {
   });
 
   it.each([
-    ...['', '?time=', '?time=yesterday', '?time=1700000000', '?time=2026-12-22'],
-    ...['?time=2026-12-22T15:00:00', '?time=2026-02-30T15:00:00Z', '?time=2026-12-22T25:00:00Z'],
-    ...['?time=2026-12-22T15:00:00%2B25:00', '?at=2026-12-22T15:00:00Z'],
+    '',
+    '?time=',
+    '?time=yesterday',
+    '?time=1700000000',
+    '?time=2026-12-22',
+    '?time=2026-12-22T15:00:00',
+    '?time=2026-02-30T15:00:00Z',
+    '?time=2026-12-22T25:00:00Z',
+    '?time=2026-12-22T15:00:00%2B25:00',
+    '?at=2026-12-22T15:00:00Z',
   ])('refuses %j', async (query) => {
     const [status, text] = await ask(query);
     expect([status, text]).toEqual([400, expect.stringContaining('RFC 3339')]);
   });
 
   it.each([
-    [{ type: 'unknown' }, 404, 'the first revision whose time was recorded is newer than that'],
-    [{ type: 'future' }, 404, 'still to come'],
+    [{ type: 'unknown' }, 404, 'that time is before the first revision whose time was recorded'],
+    [{ type: 'future' }, 404, 'in the future'],
     [{ type: 'compacted' }, 404, 'compacted'],
-    [{ type: 'waiting' }, 501, 'a release that does not know how to'],
+    [{ type: 'waiting' }, 501, 'a release that does not support them'],
     [{ type: 'off' }, 501, '--revision-times=10s'],
     [new RpcError(RpcCode.unavailable, 'etcdserver: no leader'), 503, 'etcdserver: no leader'],
   ] as const)('says why there is none: %j', async (answer, status, part) => {
@@ -107,7 +117,7 @@ describe('/kv/revision', () => {
   });
 });
 
-it('/kv/revision asks who wants to know, as the member says, and tells nobody else', async () => {
+it('/kv/revision authenticates the caller through the member, and refuses other callers', async () => {
   const metrics = new PrometheusMetrics();
   const member = { view: () => well, linearizableRead: () => Promise.resolve() };
   const health = healthRoutes(member, metrics, silentLogger);
@@ -199,7 +209,7 @@ describe('other paths', () => {
     });
   });
 
-  it('peer listeners tell the version, and hand on all else', async () => {
+  it('peer listeners serve /version, and pass all other paths on', async () => {
     const says =
       (text: string) =>
       (_: IncomingMessage, response: ServerResponse): void => {
@@ -287,7 +297,7 @@ describe('metrics', () => {
     expect(await metrics.expose()).not.toContain('stream_failures_total');
   });
 
-  it('are compressed for those who can read that', async () => {
+  it('are compressed for clients that accept gzip', async () => {
     const metrics = new PrometheusMetrics({ withProcess: true });
     const source = { view: () => well, linearizableRead: () => Promise.resolve() };
     const health = healthRoutes(source, metrics, silentLogger);

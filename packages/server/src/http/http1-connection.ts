@@ -1,4 +1,7 @@
-/** One HTTP/1.1 connection of a client. Its requests are served one at a time: the next starts when the last response has left the process. */
+/**
+ * One HTTP/1.1 client connection. Its requests are served one at a time: the next one starts when the previous response
+ * has been handed to the kernel.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { remoteAddressOf } from '@kv/rpc';
@@ -14,13 +17,19 @@ import {
 } from './metered-socket.js';
 import type { SocketReader } from './metered-socket.js';
 
-/** An estimate of the HTTP/1.1 state of an open connection. The listener charges its socket. */
+/** The estimated memory for the HTTP/1.1 state of an open connection. The socket itself is charged by the listener. */
 const CONNECTION_BYTES = 6 * 1024;
-/** An estimate of Node's objects for one request and its response. */
+/** The estimated memory of Node's objects for one request and its response. */
 const EXCHANGE_BYTES = 4096;
-/** Node's parser copies a large head each time that it grows. Its resident memory was measured at three times its size. */
+/**
+ * Node's parser copies a large request head (request line and headers) each time it grows. The measured resident memory
+ * is three times the size of the head.
+ */
 const HEAD_COPIES = 3;
-/** The shortest chunk of a chunked body has six bytes, and each chunk becomes a buffer. */
+/**
+ * The most chunks of a chunked body that fit into one slice of input (the bytes that the parser is fed at once). The
+ * shortest chunk takes six bytes, and Node allocates a buffer for each.
+ */
 const CHUNKS_PER_SLICE_MAX = Math.ceil(SLICE_BYTES / 6);
 
 export type ServeRequest = (
@@ -37,42 +46,53 @@ interface Exchange {
 }
 
 export class Http1Connection implements SocketReader {
-  /** Bytes that the parser took and that have not come out yet: a head, or the trailers of a body. */
+  /**
+   * The number of bytes that the parser has consumed without producing anything yet: an incomplete request head, or the
+   * trailers of a body.
+   */
   partialBytes: number = 0;
   readonly #socket: Socket;
   readonly #meter: MeteredSocket;
-  /** Requests that came in the same slice as an earlier one. Nothing more is read while there are any. */
+  /**
+   * Pipelined requests that were parsed from the same slice of input as an earlier request. The socket is not read
+   * while any are waiting.
+   */
   readonly #waiting: Exchange[] = [];
   #waitingBytes = 0;
   #active: Exchange | undefined;
-  /** The newest request, until its body has fully arrived. */
+  /** The most recently parsed request, as long as its body has not fully arrived. */
   #incoming: IncomingMessage | undefined;
-  /** Bytes of a body that arrived after its response. */
+  /** The number of body bytes that arrived after the response to their request was sent. */
   #discardedBytes = 0;
-  /** Node's parser keeps the memory of a head until the connection closes, so the largest one stays counted. */
+  /**
+   * The size of the largest request head so far. It stays charged, because Node's parser keeps that memory until the
+   * connection closes.
+   */
   #largestHeadBytes = 0;
   #isUpgraded = false;
   readonly #unreservedBytes: number;
 
-  /** Node's server has the socket already. */
+  /** The socket must already have been handed to Node's HTTP server. */
   constructor(socket: Socket, budget: MemoryBudget | undefined) {
     this.#socket = socket;
     const client = remoteAddressOf(socket) ?? 'unix';
     const what = 'HTTP/1.1 requests and unread responses';
     this.#meter = new MeteredSocket(socket, this, { client, what }, budget);
-    // A probe must get through even if streams have taken all the room. Its connection then counts as bytes in transit.
+    // A health probe must get through even if streams have reserved all the memory that can be reserved. If the
+    // reservation fails, the connection is therefore accepted anyway and charged like buffered data.
     this.#unreservedBytes = this.#meter.held.reserve(CONNECTION_BYTES) ? 0 : CONNECTION_BYTES;
     this.#meter.held.setIdle(true);
   }
 
-  /** Whether a response is under way or due. */
+  /** Whether a request is being served or is waiting to be served. */
   get isBusy(): boolean {
     return this.#active !== undefined || this.#waiting.length > 0;
   }
 
   get heldBytes(): number {
     const active = this.#active;
-    // A request of usual size is not counted while it is served: a lock or a watch waits for long, and is not stalled.
+    // A request head of ordinary size is not charged while the request is served. A lock or a watch request waits for a
+    // long time, and must not be mistaken for a stalled client.
     const head = this.#largestHeadBytes > SMALL_REQUEST_BYTES ? this.#largestHeadBytes : 0;
     const body = active === undefined ? 0 : unreadBodyBytes(active.message);
     const copies =
@@ -81,7 +101,7 @@ export class Http1Connection implements SocketReader {
     return this.#unreservedBytes + this.#waitingBytes + heads + body;
   }
 
-  /** The parser has found a request. */
+  /** Queues a request that the parser has just produced. */
   add(message: IncomingMessage, response: ServerResponse, serve: ServeRequest): void {
     const headBytes = this.partialBytes;
     this.partialBytes = 0;
@@ -91,7 +111,7 @@ export class Http1Connection implements SocketReader {
     this.#waitingBytes += EXCHANGE_BYTES + headBytes;
   }
 
-  /** The parser has found a request for another protocol, which takes the socket. */
+  /** Called when the parser has found an upgrade request. The new protocol (WebSocket) takes over the socket. */
   upgrade(): void {
     this.#isUpgraded = true;
     this.#largestHeadBytes = Math.max(this.#largestHeadBytes, this.partialBytes);
@@ -103,7 +123,8 @@ export class Http1Connection implements SocketReader {
   wantedBytes(): number {
     if (this.#waiting.length > 0) return 0;
     if (this.#incoming === undefined) {
-      // A small slice holds few requests. But Node copies an unfinished header with each slice, so a large head gets large ones.
+      // Small slices limit how many pipelined requests are parsed at once. But Node copies an unfinished header for
+      // each slice, so a head that is already large is fed in large slices.
       return this.partialBytes < SLICE_BYTES ? SMALL_SLICE_BYTES : SLICE_BYTES;
     }
     if (this.#active !== undefined) return this.#incoming.readableLength > 0 ? 0 : SLICE_BYTES;
@@ -124,7 +145,8 @@ export class Http1Connection implements SocketReader {
       if (this.#discardedBytes > UNREAD_BYTES_MAX) this.#socket.destroySoon();
     }
     if (this.#incoming?.complete === true) this.#incoming = undefined;
-    // Not from inside the parser: Node would pause itself if a response filled the socket's buffer before the slice has ended.
+    // Start the next request only now, outside the parser. If a response filled the socket's write buffer while the
+    // slice was still being parsed, Node would pause its parser.
     this.#startNext();
   }
 
@@ -137,7 +159,8 @@ export class Http1Connection implements SocketReader {
     this.#largestHeadBytes = Math.max(this.#largestHeadBytes, exchange.headBytes);
     this.#active = exchange;
     exchange.serve(exchange.message, exchange.response, this.#meter);
-    // After the listeners of `serve`, which may end the connection. A response never closes synchronously.
+    // Register this listener after those of `serve`, which may close the connection. That is not too late, because a
+    // response never closes synchronously.
     exchange.response.on('close', this.#onResponseClosed);
   }
 

@@ -1,4 +1,4 @@
-/** Goal: what a handler may rely on over HTTP/1.1. Method: real requests of Node's client against small handlers. */
+/** Tests the guarantees that a handler gets over HTTP/1.1, with real requests from Node's client to small handlers. */
 import { createServer, request as connect } from 'node:http';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -46,10 +46,10 @@ it('path and query come as the client wrote them, and a short reply says how lon
   const { headers, statusCode } = await response;
   const body = await text(await response);
   expect([statusCode, headers['content-length']]).toEqual([200, String(body.length)]);
-  expect(JSON.parse(body)).toEqual([...['GET', '/kv//a/../%2F', 'x=1?2', '127.0.0.1:', false]]);
+  expect(JSON.parse(body)).toEqual(['GET', '/kv//a/../%2F', 'x=1?2', '127.0.0.1:', false]);
 });
 
-it('a reply begins while the request is still being sent, and each hears the other', async () => {
+it('a response can start while the request is still being sent, and both keep flowing', async () => {
   const { request, response } = await open(
     async ({ body }, reply) => {
       reply.start(200, {});

@@ -1,4 +1,4 @@
-/** Serves a handler over HTTP/1.1, by Node's server. */
+/** Adapts an `HttpHandler` to Node's HTTP/1.1 server. */
 import { setMaxListeners } from 'node:events';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
@@ -9,17 +9,24 @@ import type { HttpHandler, HttpRequest } from './exchange.js';
 import { abortSocket } from './metered-socket.js';
 import { runHandler } from './run-handler.js';
 import type { CarriedReply } from './run-handler.js';
+import { CLIENT_GONE } from './exchange.js';
 
-/** What of a body is read after its reply has ended, so that the connection can go on; one that is longer ends it (Go's number). */
+/**
+ * How much of an unread request body is discarded after the response has ended, so that the connection can be reused.
+ * If the body is longer, the connection is closed. Go uses the same limit.
+ */
 export const UNREAD_BYTES_MAX: number = 256 * 1024;
 
-/** What a request reports to a connection that is read in slices and counted in the memory budget. */
+/**
+ * The callbacks by which a request reports its progress to its connection, which reads the socket in slices and charges
+ * the memory budget.
+ */
 export interface ConnectionFlow {
-  /** The handler has taken a piece of the body. */
+  /** Called when the handler has consumed a piece of the request body, so that more can be read. */
   readonly wake: () => void;
-  /** The handler has written something. */
+  /** Called when the handler has written to the response, so that the buffered bytes are charged. */
   count(): void;
-  /** What it wrote has left the process. */
+  /** Called when data that the handler wrote has been handed to the kernel. */
   readonly onWritten: () => void;
 }
 
@@ -44,7 +51,7 @@ export function serveRequest(
   );
 }
 
-/** Path and query of a request line, which may also name the host (RFC 9112 §3.2.2). */
+/** Splits a request target into path and query string. The target may be an absolute URL (RFC 9112 §3.2.2). */
 export function targetOf(url: string): { readonly path: string; readonly query: string } {
   const local = url.startsWith('/') ? url : url.replace(/^https?:\/\/[^/?]*/i, '');
   const mark = local.indexOf('?');
@@ -56,7 +63,7 @@ type Connection = Pick<HttpRequest, 'secure' | 'remoteAddress' | 'commonName' | 
 
 const connections = new WeakMap<Socket, Connection>();
 
-/** What all requests of a connection share. */
+/** Returns the properties that all requests on one connection share. They are computed once per socket. */
 function connectionOf(socket: Socket): Connection {
   const known = connections.get(socket);
   if (known !== undefined) return known;
@@ -65,10 +72,11 @@ function connectionOf(socket: Socket): Connection {
   const common: unknown =
     secure && socket.authorized ? socket.getPeerCertificate().subject.CN : undefined;
   const gone = new AbortController();
-  // Requests that a client sends without waiting for answers share it.
+  // All pipelined requests of the connection listen to this signal, so Node's warning about many listeners does not
+  // apply.
   setMaxListeners(0, gone.signal);
   socket.once('close', () => {
-    gone.abort(new Error('the client is gone'));
+    gone.abort(CLIENT_GONE);
   });
   const connection = {
     secure,
@@ -96,7 +104,10 @@ function requestOf(message: IncomingMessage, flow: ConnectionFlow | undefined): 
   return commonName === undefined ? request : { ...request, commonName };
 }
 
-/** Node joins the values of all fields but one, which no request should have. */
+/**
+ * Returns the headers with one string per name. Node has already joined all repeated headers except `Set-Cookie`, which
+ * does not belong in a request.
+ */
 function fieldsOf({ headers }: IncomingMessage): HttpRequest['headers'] {
   const cookies = headers['set-cookie'];
   const joined = headers as HttpRequest['headers'];
@@ -104,8 +115,9 @@ function fieldsOf({ headers }: IncomingMessage): HttpRequest['headers'] {
 }
 
 /**
- * The body as it comes. Node's iterator sets up a dozen listeners and callbacks for each request, also for one whose body came with its head.
- * A handler that stops reading still has to answer, on the same socket.
+ * Iterates over a request body as it arrives. This replaces Node's own iterator, which sets up a dozen listeners and
+ * callbacks for each request, even if the body arrived together with the headers. Leaving the iteration early does not
+ * close the socket, because the handler still has to respond on it.
  */
 class Body implements AsyncIterableIterator<Uint8Array, undefined> {
   readonly #message: IncomingMessage;
@@ -122,7 +134,8 @@ class Body implements AsyncIterableIterator<Uint8Array, undefined> {
 
   async next(): Promise<IteratorResult<Uint8Array, undefined>> {
     const message = this.#message;
-    // What came with the head is there after this turn of the parser.
+    // Wait for the parser to finish its current input. Body bytes that arrived together with the headers are available
+    // after that.
     await Promise.resolve();
     for (;;) {
       const piece: unknown = message.read();
@@ -131,13 +144,14 @@ class Body implements AsyncIterableIterator<Uint8Array, undefined> {
         return { done: false, value: piece };
       }
       if (message.complete) return { done: true, value: undefined };
-      if (message.destroyed) throw new Error('the client left in the middle of its request');
-      await more(message);
+      if (message.destroyed)
+        throw new Error('the client disconnected in the middle of its request');
+      await bodyProgress(message);
     }
   }
 }
 
-function more(message: IncomingMessage): Promise<void> {
+function bodyProgress(message: IncomingMessage): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       for (const event of ['readable', 'end', 'close']) message.off(event, done);
@@ -147,7 +161,7 @@ function more(message: IncomingMessage): Promise<void> {
   });
 }
 
-function passUnread(message: IncomingMessage): void {
+function discardUnreadBody(message: IncomingMessage): void {
   if (message.readableEnded || message.destroyed) return;
   let bytes = 0;
   message.removeAllListeners('readable');
@@ -157,7 +171,7 @@ function passUnread(message: IncomingMessage): void {
   });
 }
 
-/** Replies that end with their fields. */
+/** Returns whether responses with this status never have a body. */
 export const hasNoBody = (status: number): boolean =>
   status < 200 || status === 204 || status === 304;
 
@@ -167,7 +181,10 @@ class NodeReply implements CarriedReply {
   readonly #response: ServerResponse;
   readonly #flow: ConnectionFlow | undefined;
   #status = 200;
-  /** Names and values in turn, until they are written: Node takes them so with the least work. */
+  /**
+   * The headers that have not been written yet, as a flat list of alternating names and values. Node processes this
+   * form fastest.
+   */
   #fields: string[] | undefined;
 
   constructor(
@@ -178,7 +195,7 @@ class NodeReply implements CarriedReply {
     this.#flow = flow;
     this.#request = request;
     this.#response = response;
-    // The loss of the client is told by the request's signal.
+    // Ignore errors here. The handler learns of a disconnected client through the request's abort signal.
     response.on('error', () => undefined);
   }
 
@@ -214,14 +231,14 @@ class NodeReply implements CarriedReply {
 
   end(chunk: Uint8Array | string = ''): void {
     const response = this.#response;
-    // Node leaves the body out of answers to HEAD, but not its length.
+    // Node omits the body from a response to HEAD, but still sends the `Content-Length` that is set here.
     if (!hasNoBody(this.#status) && this.#fields?.some(isContentLength) === false) {
       this.#fields.push('Content-Length', String(Buffer.byteLength(chunk)));
     }
     this.#writeHead();
     if (!this.#request.complete) {
       response.once('finish', () => {
-        passUnread(this.#request);
+        discardUnreadBody(this.#request);
       });
     }
     response.end(chunk);
@@ -230,7 +247,8 @@ class NodeReply implements CarriedReply {
 
   cut(): void {
     const { socket, httpVersion } = this.#request;
-    // What was written in this iteration still goes out; the last chunk does not. HTTP/1.0 has no chunks, so only a reset can tell.
+    // Data that was written in this event-loop iteration is still sent, but the terminating chunk is not, so the client
+    // sees an incomplete response. HTTP/1.0 has no chunks, so there only a TCP reset can signal that.
     process.nextTick(() => {
       if (httpVersion === '1.0' || socket.writableLength > 0) abortSocket(socket);
       else socket.destroySoon();

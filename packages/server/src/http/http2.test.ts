@@ -1,4 +1,7 @@
-/** Goal: what a handler may rely on over HTTP/2. Method: Node's client against small handlers behind our transport. */
+/**
+ * Tests the guarantees that a handler gets over HTTP/2, with Node's client and small handlers behind our gRPC
+ * transport.
+ */
 import { connect, constants } from 'node:http2';
 import type { ClientHttp2Session, OutgoingHttpHeaders } from 'node:http2';
 import { createServer } from 'node:net';
@@ -96,7 +99,7 @@ it('a client that does not read holds its handler up, and aborts it by leaving',
   stream.on('error', () => undefined);
   await new Promise((resolve) => stream.once('response', resolve));
   stream.pause();
-  // Its window and 64 KiB beyond: a handful of pieces.
+  // The handler can write only a few pieces: the client's flow-control window plus 64 KiB.
   const other = await open((_, reply) => {
     reply.end('meanwhile');
   });

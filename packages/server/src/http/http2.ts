@@ -1,4 +1,6 @@
-/** Serves a handler over HTTP/2: for requests that reach the transport of gRPC and are none. */
+/**
+ * Adapts an `HttpHandler` to HTTP/2. It serves the requests that arrive at the gRPC transport but are not gRPC calls.
+ */
 import type { WebHandler, WebRequest } from '@kv/rpc';
 import { systemClock } from '@kv/member/ports';
 import type { Logger } from '@kv/member';
@@ -6,6 +8,7 @@ import type { HttpHandler, HttpRequest } from './exchange.js';
 import { hasNoBody, targetOf } from './http1.js';
 import { runHandler } from './run-handler.js';
 import type { CarriedReply } from './run-handler.js';
+import { CLIENT_GONE } from './exchange.js';
 
 export function webHandler(handler: HttpHandler, logger: Logger): WebHandler {
   return (web) => {
@@ -14,10 +17,21 @@ export function webHandler(handler: HttpHandler, logger: Logger): WebHandler {
   };
 }
 
-/** Names with one value in Node's HTTP/1.1: the first counts. */
-const single: ReadonlySet<string> = new Set([
-  ...['authorization', 'content-length', 'content-type', 'from', 'host', 'if-modified-since'],
-  ...['if-unmodified-since', 'max-forwards', 'referer', 'user-agent'],
+/**
+ * The headers of which Node's HTTP/1.1 server keeps only the first value when they are repeated. HTTP/2 requests are
+ * treated alike.
+ */
+const SINGLE: ReadonlySet<string> = new Set([
+  'authorization',
+  'content-length',
+  'content-type',
+  'from',
+  'host',
+  'if-modified-since',
+  'if-unmodified-since',
+  'max-forwards',
+  'referer',
+  'user-agent',
 ]);
 
 function headersOf({ fields }: WebRequest): Record<string, string | undefined> {
@@ -27,7 +41,7 @@ function headersOf({ fields }: WebRequest): Record<string, string | undefined> {
     if (name.startsWith(':')) continue;
     const before = headers[name];
     if (before === undefined) headers[name] = value;
-    else if (!single.has(name))
+    else if (!SINGLE.has(name))
       headers[name] = `${before}${name === 'cookie' ? '; ' : ', '}${value}`;
   }
   return headers;
@@ -39,7 +53,7 @@ function requestOf(web: WebRequest): HttpRequest {
   const { address, commonName } = web.peer;
   const gone = new AbortController();
   web.onGone(() => {
-    gone.abort(new Error('the client is gone'));
+    gone.abort(CLIENT_GONE);
   });
   return {
     method: pseudo(':method'),
@@ -65,15 +79,15 @@ class WebReply implements CarriedReply {
   #fields: (readonly [string, string])[] = [];
   #sent = false;
   #ended = false;
-  #waits = false;
-  #wake: (() => void)[] = [];
+  #isBlocked = false;
+  #drainWaiters: (() => void)[] = [];
 
   constructor(web: WebRequest, isHead: boolean) {
     this.#web = web;
     this.#isHead = isHead;
     web.onDrain(() => {
-      this.#waits = false;
-      for (const wake of this.#wake.splice(0)) wake();
+      this.#isBlocked = false;
+      for (const wake of this.#drainWaiters.splice(0)) wake();
     });
   }
 
@@ -86,14 +100,14 @@ class WebReply implements CarriedReply {
   write(chunk: Uint8Array | string): boolean {
     if (this.#ended) return false;
     this.#sendHead(false);
-    this.#waits = !this.#isHead && !this.#web.write(bytesOf(chunk));
-    return !this.#waits;
+    this.#isBlocked = !this.#isHead && !this.#web.write(bytesOf(chunk));
+    return !this.#isBlocked;
   }
 
   drained(): Promise<void> {
-    if (!this.#waits) return Promise.resolve();
+    if (!this.#isBlocked) return Promise.resolve();
     return new Promise((resolve) => {
-      this.#wake.push(resolve);
+      this.#drainWaiters.push(resolve);
     });
   }
 
@@ -119,7 +133,7 @@ class WebReply implements CarriedReply {
     this.#web.cut();
   }
 
-  /** True when that was all. */
+  /** Sends the status and headers unless they were already sent. Returns true if that also ended the response. */
   #sendHead(last: boolean): boolean {
     if (this.#sent) return false;
     this.#sent = true;

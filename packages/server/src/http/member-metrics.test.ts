@@ -1,4 +1,4 @@
-/** What a member's work adds to the numbers that it shows; their text form has its own tests (`http/http.test.ts`). */
+/** Tests how a member's activity changes its metrics. The text format is tested in `http/http.test.ts`. */
 import {
   CompactionRequest,
   kvService,
@@ -85,9 +85,14 @@ it('messages of other members for which there was no room', async () => {
   const data = new Uint8Array(INBOX_MESSAGE_BYTES_MAX / 2);
   const [index, term] = [toIndex(1), toTerm(1)];
   const append: MsgApp = {
-    ...{ type: 'MsgApp', from: 7n as MemberId, to: m.member.view().memberId as MemberId },
-    // Of a term that is over: Raft only says so.
-    ...{ term, index, logTerm: term, commit: index },
+    type: 'MsgApp',
+    from: 7n as MemberId,
+    to: m.member.view().memberId as MemberId,
+    // The message is from an old term, so Raft only responds with its current term.
+    term,
+    index,
+    logTerm: term,
+    commit: index,
     entries: [{ index, term, type: 'normal', data }],
   };
   for (let n = 0; n < 5; n++) receiver.receive(append);

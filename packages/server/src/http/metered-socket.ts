@@ -1,30 +1,37 @@
 /**
- * Feeds a socket's bytes to a parser that we do not own (Node's HTTP parser, or that of `ws`) in slices, and counts what the connection
- * holds in the memory budget.
+ * Feeds a socket's bytes in slices to a third-party parser (Node's HTTP parser, or that of `ws`), and charges the
+ * memory that the connection holds to the memory budget.
  *
- * Those parsers listen for `data` and parse all that they get: one read of 64 KiB can hold thousands of requests. While a stream has a
- * listener for `readable`, it emits `data` only for what `read` returns, whoever calls `resume`. So this class decides when they get how much.
+ * Those parsers listen for `data` events and parse everything they get, and one read of 64 KiB can contain thousands of
+ * requests. While a stream has a `readable` listener, Node emits `data` only for the bytes that `read` returns, even if
+ * the parser calls `resume`. This class uses that rule to control when the parser gets input, and how much.
  */
 import type { Socket } from 'node:net';
 import type { MemoryBudget } from '@kv/rpc';
 import { HeldBytes, SMALL_REQUEST_BYTES } from './held-bytes.js';
 import { httpWork } from './work-queue.js';
 
-/** If no more than this has arrived, it is parsed at once. So a health probe reaches its own share without waiting in another. */
+/**
+ * Input of up to this size is parsed immediately. A health probe thus gets the event-loop time that the work queue
+ * reserves for probes, without first waiting behind ordinary requests.
+ */
 export const SMALL_SLICE_BYTES: number = 1024;
 export const SLICE_BYTES: number = 16 * 1024;
-/** The cost of a buffer beside its bytes, which matters if a client sends one byte at a time. */
+/** The memory that a buffer costs in addition to its contents. It matters when a client sends one byte at a time. */
 export const BUFFER_OVERHEAD_BYTES: number = 256;
 
-/** The protocol on a socket. */
+/** The protocol (HTTP/1.1 or WebSocket) that consumes the input of a metered socket. */
 export interface SocketReader {
-  /** How many bytes it takes next. After returning 0, it calls `wake` when it takes more. */
+  /**
+   * Returns how many bytes the protocol can accept now. After returning 0, the protocol must call `wake` when it can
+   * accept more.
+   */
   wantedBytes(): number;
-  /** Calls `parse`, which gives so many bytes to the parser. */
+  /** Processes one slice of input. The implementation must call `parse`, which passes `bytes` bytes to the parser. */
   read(bytes: number, parse: () => void): void;
-  /** The bytes of a request head or message that has not fully arrived. */
+  /** The number of bytes received so far of a request head or message that is still incomplete. */
   readonly partialBytes: number;
-  /** All else that it holds. */
+  /** The memory that the protocol holds in addition to `partialBytes`. */
   readonly heldBytes: number;
 }
 
@@ -32,12 +39,12 @@ export class MeteredSocket {
   readonly #socket: Socket;
   readonly #client: string;
   readonly #reader: SocketReader;
-  /** The account of the connection. */
+  /** Tracks the memory that this connection has charged to the memory budget. */
   readonly held: HeldBytes;
-  /** `busy`: reading, or waiting for a turn or for room. */
+  /** The state is `busy` while input is being parsed, and while parsing waits in the work queue or for free memory. */
   #state: 'idle' | 'busy' | 'stopped' = 'idle';
   #hasWaitedForRoom = false;
-  /** How often bytes arrived since the socket's buffer was last empty. */
+  /** The number of buffers that have arrived since the socket's read buffer was last empty. */
   #unreadBuffers = 0;
   #sliceBytes = 0;
 
@@ -66,13 +73,16 @@ export class MeteredSocket {
     process.nextTick(this.wake);
   }
 
-  /** Reads what the protocol takes now, and counts again. */
+  /** Feeds the parser as much input as the protocol accepts now, and updates the charge to the memory budget. */
   readonly wake = (): void => {
     if (this.#state === 'idle') this.#pump(this.#socket.readableLength <= SMALL_SLICE_BYTES);
     else this.count();
   };
 
-  /** The callback for writes: the client has read something. */
+  /**
+   * The completion callback for writes. It records that the client is still reading, and updates the charge to the
+   * memory budget.
+   */
   readonly onWritten = (): void => {
     this.held.progress();
     this.count();
@@ -87,7 +97,10 @@ export class MeteredSocket {
     this.held.hold(unread + unsent + partialBytes + heldBytes);
   }
 
-  /** Hands the socket over to another protocol. What the reader holds stays counted until the socket closes. */
+  /**
+   * Stops reading, so that another protocol can take over the socket. The old protocol's memory stays charged until the
+   * socket closes.
+   */
   stop(): void {
     this.#state = 'stopped';
     this.#socket.off('readable', this.#onReadable);
@@ -105,27 +118,29 @@ export class MeteredSocket {
 
   readonly #parse = (): void => {
     const socket = this.#socket;
-    // Only a read without a size reports the end of the stream.
+    // Read without a size when the slice covers the whole buffer, because Node detects the end of the stream only in
+    // such a read.
     socket.read(this.#sliceBytes === socket.readableLength ? undefined : this.#sliceBytes);
   };
 
-  #pump(hasTurn: boolean): void {
+  #pump(isScheduled: boolean): void {
     this.#state = 'busy';
-    const isWaiting = this.#readSlices(hasTurn);
+    const isWaiting = this.#readSlices(isScheduled);
     if (this.#socket.readableLength === 0) this.#unreadBuffers = 0;
     if (!this.#isStopped()) {
-      // The parser may have called `resume`. If an earlier listener for `readable` was just removed, that would make the stream flow.
+      // Pause again, because the parser may have called `resume`. If an earlier `readable` listener was just removed,
+      // that call would switch the stream to flowing mode and bypass the slicing.
       this.#socket.pause();
       if (!isWaiting) this.#state = 'idle';
     }
     this.count();
   }
 
-  /** Returns whether it has arranged to be resumed. */
-  #readSlices(hasFirstTurn: boolean): boolean {
+  /** Feeds slices to the parser for as long as that is allowed. Returns true if a later continuation was scheduled. */
+  #readSlices(isFirstScheduled: boolean): boolean {
     const socket = this.#socket;
-    // A client that does not read its responses is not read either.
-    for (let hasTurn = hasFirstTurn; !socket.writableNeedDrain; hasTurn = false) {
+    // Backpressure: stop reading requests from a client that does not read its responses.
+    for (let isScheduled = isFirstScheduled; !socket.writableNeedDrain; isScheduled = false) {
       if (this.#isStopped() || socket.destroyed) return false;
       const available = socket.readableLength;
       const bytes = available === 0 ? 0 : Math.min(available, this.#reader.wantedBytes());
@@ -135,7 +150,7 @@ export class MeteredSocket {
         return true;
       }
       const share = available <= SLICE_BYTES ? 'requests' : 'bulk';
-      if (!hasTurn && !httpWork.mayRunNow(share)) {
+      if (!isScheduled && !httpWork.mayRunNow(share)) {
         httpWork.enqueue(share, this.#client, this.#resume);
         return true;
       }
@@ -146,7 +161,10 @@ export class MeteredSocket {
     return false;
   }
 
-  /** A head or message waits once, when it becomes large. */
+  /**
+   * Returns whether to wait for free memory before reading on. A request head or message waits at most once, at the
+   * point where it becomes large.
+   */
   #mustWaitForRoom(): boolean {
     const hadWaited = this.#hasWaitedForRoom;
     this.#hasWaitedForRoom = this.#reader.partialBytes > SMALL_REQUEST_BYTES;
@@ -159,8 +177,8 @@ export class MeteredSocket {
 }
 
 /**
- * Ends a connection and drops what it has not sent. A reset frees the kernel's buffers as well, and it tells a client of HTTP/1.0, whose
- * responses end with the connection, that its response is incomplete.
+ * Closes a connection and drops its unsent data. A TCP reset also frees the kernel's buffers. And it tells an HTTP/1.0
+ * client, for which a normal close marks the end of the response, that the response is incomplete.
  */
 export function abortSocket(socket: Socket): void {
   try {

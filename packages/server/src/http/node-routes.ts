@@ -1,8 +1,8 @@
-/** The handlers in the form of Node's HTTP server, for programs that bring a server of their own. */
+/** The member's HTTP routes as request listeners for `node:http`, for programs that run their own HTTP server. */
 import type { RequestListener, ServerResponse } from 'node:http';
 import { silentLogger } from '@kv/member';
 import type { Logger, Metrics, RevisionSource } from '@kv/member';
-import { guarded } from './access.js';
+import { Access } from './access.js';
 import type { AccessRules } from './access.js';
 import { notFound, onlyGet } from './answers.js';
 import type { HttpHandler } from './exchange.js';
@@ -15,7 +15,7 @@ import { clientHandler, metricsHandler, versionHandler } from './routes.js';
 import type { VersionSource } from './routes.js';
 
 export interface HealthRoutes {
-  /** Answers when the path is one of health; false otherwise. */
+  /** Responds and returns true if the URL is a health endpoint. Otherwise returns false. */
   serve(url: URL, response: ServerResponse): boolean;
 }
 
@@ -26,8 +26,8 @@ export function healthRoutes(source: HealthSource, metrics: Metrics, logger: Log
       const handler = health.find(pathname);
       if (handler === undefined) return false;
       const query = search.slice(1);
-      const asked: HttpHandler = (request, reply) => handler({ ...request, query }, reply);
-      requestListener(asked, logger)(response.req, response);
+      const withQuery: HttpHandler = (request, reply) => handler({ ...request, query }, reply);
+      requestListener(withQuery, logger)(response.req, response);
       return true;
     },
   };
@@ -37,9 +37,12 @@ export interface HttpSources {
   readonly member: VersionSource;
   readonly health: HealthRoutes;
   readonly metrics: PrometheusMetrics;
-  /** Whether `/v3/` would be the JSON gateway. */
+  /**
+   * Whether the JSON gateway is enabled. These routes do not include it, so they then respond to `/v3/` with status
+   * 501.
+   */
   readonly gateway: boolean;
-  /** Answers `/kv/revision`, where it is given. */
+  /** Looks up the revision at a given time, for `/kv/revision`. If it is absent, that route is not served. */
   readonly revisions?: RevisionSource;
 }
 
@@ -50,7 +53,10 @@ const noGateway: HttpHandler = (_, reply) => {
   );
 };
 
-/** Health by its own routes, which may be the program's; all else by the handler. */
+/**
+ * Sends health requests to `sources.health`, which the embedding program may have implemented itself, and all other
+ * requests to `handler`.
+ */
 function withHealth({ health }: HttpSources, handler: HttpHandler): RequestListener {
   const others = requestListener(handler, silentLogger);
   const otherMethods = requestListener(onlyGet(notFound), silentLogger);
@@ -75,7 +81,9 @@ export const metricsRoutes = (sources: HttpSources): RequestListener =>
 export function clientRoutes(sources: HttpSources): RequestListener {
   const { member, metrics, gateway, revisions } = sources;
   const parts = {
-    ...{ member, metrics, health: noHealth },
+    member,
+    metrics,
+    health: noHealth,
     ...(revisions === undefined ? {} : { revisions }),
     ...(gateway ? { gateway: noGateway } : {}),
   };
@@ -83,13 +91,13 @@ export function clientRoutes(sources: HttpSources): RequestListener {
 }
 
 export interface PeerSources extends Pick<HttpSources, 'member'> {
-  /** What is below `/raft`: the way of messages between members. */
+  /** Serves the paths below `/raft`, which carry Raft messages between members. */
   readonly raft: RequestListener;
-  /** Everything else that members ask one another. */
+  /** Serves all other requests between members, such as lease renewals and the member list. */
   readonly cluster: RequestListener;
 }
 
-/** The HTTP side of peer listeners: what members ask one another. */
+/** Returns the request listener for the peer URLs, which serves the requests of other members. */
 export function peerRoutes(sources: PeerSources): RequestListener {
   const version = requestListener(versionHandler(sources.member), silentLogger);
   const toCleanPath = requestListener((request, reply) => {
@@ -104,17 +112,20 @@ export function peerRoutes(sources: PeerSources): RequestListener {
   };
 }
 
-/** Lets through what the rules allow. */
+/** Wraps a request listener in the host and origin checks. Only requests that pass them reach `next`. */
 export function withAccess(rules: AccessRules, next: RequestListener): RequestListener {
+  const access = new Access(rules);
   return (request, response) => {
     if (request.url?.startsWith('/v3beta/') === true) {
       request.url = `/v3/${request.url.slice('/v3beta/'.length)}`;
     }
-    const admitted: HttpHandler = (_, reply) => {
-      // Leaves the fields of the rules with the response.
-      reply.start(200, {});
+    const checked: HttpHandler = (asked, reply) => {
+      const fields = access.admittedFields('etcd', asked, reply);
+      if (fields === undefined) return;
+      // `next` writes to Node's response and not to the reply, so the CORS headers are set there.
+      for (const [name, value] of Object.entries(fields)) response.setHeader(name, value);
       next(request, response);
     };
-    requestListener(guarded(rules, admitted), rules.logger)(request, response);
+    requestListener(checked, rules.logger)(request, response);
   };
 }

@@ -1,18 +1,27 @@
-/** Keeps the handler of one request within its share of the event loop and of the memory budget, whichever protocol carries the request. */
+/**
+ * Keeps the handler of one request within its share of event-loop time and of the memory budget. It works the same for
+ * every HTTP version.
+ */
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { BudgetHolder, MemoryBudget } from '@kv/rpc';
 import type { HttpReply, HttpRequest } from './exchange.js';
 import { HeldBytes, SMALL_REQUEST_BYTES } from './held-bytes.js';
 import { httpWork } from './work-queue.js';
 
-/** How many bytes of a response are converted in one step. */
+/** The number of response bytes that are converted to text in one step of the work queue. */
 export const STEP_BYTES: number = 64 * 1024;
-/** A step over at most so many bytes is as cheap as the start of a request. */
+/**
+ * A piece of work on at most this many bytes is scheduled in the work queue like a small request, because it costs
+ * about as much.
+ */
 export const SMALL_STEP_BYTES: number = 8 * 1024;
-/** An estimate of the objects that an open stream keeps alive. */
+/** The estimated memory of the objects that an open stream keeps alive. */
 export const STREAM_BYTES: number = 16 * 1024;
 
-/** One message is charged at most this part of the budget. A larger one would be shed each time, and so could never be delivered. */
+/**
+ * One response message is charged as at most this fraction of the memory budget. Without the cap, a very large message
+ * would get its client disconnected on every attempt, and could never be delivered.
+ */
 const MESSAGE_PART = 1 / 4;
 
 export const NO_ROOM_FOR_STREAM: string =
@@ -28,7 +37,7 @@ export class Pacer implements BudgetHolder {
   #responseBytes = 0;
   #isClosed = false;
 
-  /** The owner calls `close` when the handler has ended. */
+  /** The caller must call `close` when the handler has finished. */
   constructor(request: HttpRequest, reply: HttpReply, budget: MemoryBudget | undefined) {
     this.#request = request;
     this.#reply = reply;
@@ -40,15 +49,16 @@ export class Pacer implements BudgetHolder {
     return this.#request.remoteAddress;
   }
 
-  /** Counts a stream that stays open. Throws `RpcError` if there is no room for it. */
+  /** Reserves memory for a long-lived stream. Throws `RpcError` if the memory budget has no room for it. */
   openStream(): void {
     if (this.#held.reserve(STREAM_BYTES)) return;
     throw new RpcError(RpcCode.resourceExhausted, NO_ROOM_FOR_STREAM);
   }
 
   /**
-   * More of the request has arrived, and `bytes` of it are held now. A request waits for room only once, when it becomes large: if all
-   * partial requests waited for each other, none would finish.
+   * Records that more of the request body has arrived, and that it now occupies `bytes` bytes. Returns a promise if the
+   * caller must wait for free memory. A request waits only once, at the point where it becomes large. If partly
+   * received requests kept waiting for each other's memory, none of them would ever finish.
    */
   received(bytes: number): Promise<void> | undefined {
     const becomesLarge = this.#requestBytes <= SMALL_REQUEST_BYTES && bytes > SMALL_REQUEST_BYTES;
@@ -64,20 +74,25 @@ export class Pacer implements BudgetHolder {
     this.#count();
   }
 
-  /** Sets the bytes of the response that wait to be converted. */
+  /**
+   * Sets the number of response bytes that are waiting to be converted to text, and charges them to the memory budget.
+   */
   holdResponse(bytes: number): void {
     this.#responseBytes = Math.min(bytes, this.#responseBytesMax);
     this.#count();
   }
 
-  /** To be awaited before a step of work on `bytes` bytes. Throws or rejects when the request is over. */
+  /**
+   * Await this before each step of work on `bytes` bytes; it waits for a slot in the work queue. Throws or rejects if
+   * the request has ended.
+   */
   step(bytes: number): Promise<void> | undefined {
     if (this.#isClosed) throw new RpcError(RpcCode.unavailable, 'the request was ended');
     const share = bytes <= SMALL_STEP_BYTES ? 'requests' : 'bulk';
     return httpWork.mayRunNow(share) ? undefined : httpWork.turn(share, this.#request);
   }
 
-  /** Resolves when the client has room for more. */
+  /** Writes part of the response, and resolves when the client can accept more. */
   async write(text: string): Promise<void> {
     if (!this.#reply.write(text)) await this.#reply.drained();
     this.#held.progress();

@@ -1,8 +1,11 @@
-/** Treats the path of a request as Go's `http.ServeMux` does: a path that is not clean is redirected, and escapes do not hide a route. */
+/**
+ * Handles request paths as Go's `http.ServeMux` does: a path that is not in canonical form is redirected, and a route
+ * also matches if its characters are percent-encoded.
+ */
 import { posix } from 'node:path';
 import type { HttpReply, HttpRequest } from './exchange.js';
 
-/** Without empty segments, `.` and `..`. A slash at the end stays. */
+/** Returns the path without empty, `.` and `..` segments. A trailing slash is kept. */
 export function cleanPath(path: string): string {
   if (path.startsWith('/') && !path.includes('//') && !path.includes('/.')) return path;
   return posix.normalize(`/${path}`);
@@ -10,11 +13,14 @@ export function cleanPath(path: string): string {
 
 export const hasBrokenEscape = (path: string): boolean => /%(?![0-9a-f]{2})/i.test(path);
 
-/** `/v3beta/` was the gateway's prefix in etcd 3.3. */
+/** Rewrites the prefix `/v3beta/`, which the JSON gateway had in etcd 3.3, to `/v3/`. */
 export const withCurrentPrefix = (path: string): string =>
   path.startsWith('/v3beta/') ? `/v3/${path.slice('/v3beta/'.length)}` : path;
 
-/** Decodes the escapes of the characters that occur in routes. An escaped slash separates no segments, so it stays. */
+/**
+ * Decodes those percent escapes that stand for characters used in route names. An escaped slash stays escaped, because
+ * it does not separate segments.
+ */
 export function unescaped(path: string): string {
   if (!path.includes('%')) return path;
   return path.replace(/%([2-7][0-9a-f])/gi, (escape, hex: string) => {
@@ -31,9 +37,12 @@ const HTML_ESCAPES: Readonly<Record<string, string>> = {
   "'": '&#39;',
 };
 
-/** Status 307 with Go's headers and body. The client repeats its method and body at `path`. */
+/**
+ * Responds with a 307 redirect to `path`, with the same headers and body as Go. The client repeats the request there
+ * with the same method and body.
+ */
 export function redirect({ method, query }: HttpRequest, reply: HttpReply, path: string): void {
-  // Browsers read a backslash as a slash, so `/\host` would lead them to another site.
+  // Escape backslashes: browsers read them as slashes, so a redirect to `/\host` would lead to another site.
   const target = path.replace(/[\\"<>^`{|}]/g, percentEncoded) + (query === '' ? '' : `?${query}`);
   const location = target.replace(/[^!-~]/g, percentEncoded);
   const isRead = method === 'GET' || method === 'HEAD';

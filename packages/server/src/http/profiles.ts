@@ -1,6 +1,6 @@
 /**
- * `/debug/pprof/`: profiles of this runtime, by V8's inspector. Both sample; a snapshot of the heap would stop the member for longer
- * than its election timeout.
+ * `/debug/pprof/`: CPU and heap profiles, taken with V8's inspector. Both are sampling profiles, because a full heap
+ * snapshot would stop the member for longer than its election timeout.
  */
 import { Session } from 'node:inspector/promises';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -18,9 +18,9 @@ interface Kind {
   readonly run: (session: Session, during: () => Promise<void>) => Promise<object>;
 }
 
-const kinds: Readonly<Record<string, Kind>> = {
+const KINDS: Readonly<Record<string, Kind>> = {
   profile: {
-    about: 'where processor time goes',
+    about: 'CPU profile',
     file: 'etcd.cpuprofile',
     async run(session, during) {
       await session.post('Profiler.enable');
@@ -30,7 +30,7 @@ const kinds: Readonly<Record<string, Kind>> = {
     },
   },
   heap: {
-    about: 'where memory is allocated that is still in use at the end',
+    about: 'allocations during that time that are still in use at its end',
     file: 'etcd.heapprofile',
     async run(session, during) {
       await session.post('HeapProfiler.startSampling');
@@ -40,16 +40,16 @@ const kinds: Readonly<Record<string, Kind>> = {
   },
 };
 
-const index = [
-  'Profiles of V8, for the developer tools of a browser or an editor:',
+const INDEX = [
+  'V8 profiles, to be opened in the developer tools of a browser or an editor:',
   '',
-  ...Object.entries(kinds).map(([name, { about }]) => `${PREFIX}${name}?seconds=30   ${about}`),
+  ...Object.entries(KINDS).map(([name, { about }]) => `${PREFIX}${name}?seconds=30   ${about}`),
   '',
-  'This is no Go program: it has no goroutines, and "go tool pprof" does not read these files.',
+  'This is not a Go program: it has no goroutines, and "go tool pprof" cannot read these files.',
   '',
 ].join('\n');
 
-/** Answers `/debug/pprof` and below. One profile at a time. */
+/** Returns the handler for `/debug/pprof` and the paths below it. Only one profile can be taken at a time. */
 export function profilesHandler(): HttpHandler {
   let isBusy = false;
   return async ({ path, query, signal }, reply) => {
@@ -59,8 +59,8 @@ export function profilesHandler(): HttpHandler {
       return;
     }
     const name = path.slice(PREFIX.length);
-    const kind = Object.hasOwn(kinds, name) ? kinds[name] : undefined;
-    if (name === '') replyText(reply, 200, index);
+    const kind = Object.hasOwn(KINDS, name) ? KINDS[name] : undefined;
+    if (name === '') replyText(reply, 200, INDEX);
     else if (name === 'cmdline')
       replyText(reply, 200, withoutSecrets(process.argv.slice(1)).join('\0'));
     else if (kind === undefined) replyText(reply, 404, 'Unknown profile\n');
@@ -84,7 +84,7 @@ export function profilesHandler(): HttpHandler {
   };
 }
 
-/** As Go: what is no number counts as none. */
+/** Returns the duration of the profile from the parameter `seconds`. As in Go, an invalid value selects the default. */
 function secondsIn(query: string): number {
   const seconds = Number(new URLSearchParams(query).get('seconds') ?? '');
   return seconds > 0 ? Math.min(seconds, SECONDS_MAX) : SECONDS_DEFAULT;

@@ -1,26 +1,32 @@
-/** The `Metrics` port on plain numbers, joined with what prom-client knows about a Node process. */
+/**
+ * Implements the `Metrics` interface for Prometheus. Our own metrics are plain numbers; the metrics of the Node process
+ * come from prom-client.
+ */
 import { setImmediate } from 'node:timers/promises';
 import { Registry, collectDefaultMetrics } from 'prom-client';
 import { invariant } from '@kv/wire';
 import type { Counter, Gauge, Histogram, Metrics } from '@kv/member';
-import { contentTypes, ending, formatBound, head, labelText, line } from './exposition-format.js';
+import { CONTENT_TYPES, ending, formatBound, head, labelText, line } from './exposition-format.js';
 import type { ExpositionForm } from './exposition-format.js';
-import { AskedFamily, HistogramFamily, ValueFamily, observe } from './exposition.js';
+import { CallbackFamily, HistogramFamily, ValueFamily, observe } from './exposition.js';
 import type { Family, Sample } from './exposition.js';
 
-/** A turn of the event loop makes so much text of an exposition, and the rest of a line: about a millisecond's work. */
-export const TURN_CHARACTERS: number = 32 * 1024;
+/**
+ * The approximate number of characters of a scrape that are produced in one event-loop iteration. That takes about a
+ * millisecond.
+ */
+export const CHUNK_CHARACTERS: number = 32 * 1024;
 
 type ProcessMetric = Awaited<ReturnType<Registry['getMetricsAsJSON']>>[number];
 
 export class PrometheusMetrics implements Metrics {
-  /** What scrapers are told. */
-  readonly contentType: string = contentTypes.prometheus;
+  /** The `Content-Type` of the response to a scrape. */
+  readonly contentType: string = CONTENT_TYPES.prometheus;
   readonly #families = new Map<string, Family>();
   readonly #process: Registry | undefined;
   readonly #scrapes: ScrapeCounts | undefined;
 
-  /** `withProcess`: whether to show memory, descriptors and event loop of this process. */
+  /** With `withProcess`, the metrics of the Node process (memory, file descriptors, event loop) are exposed as well. */
   constructor(options: { readonly withProcess: boolean } = { withProcess: false }) {
     if (!options.withProcess) return;
     this.#process = new Registry();
@@ -47,11 +53,11 @@ export class PrometheusMetrics implements Metrics {
   }
 
   gaugeOf(name: string, help: string, read: () => number): void {
-    this.register(new AskedFamily('gauge', name, help, read));
+    this.register(new CallbackFamily('gauge', name, help, read));
   }
 
   counterOf(name: string, help: string, read: () => number): void {
-    this.register(new AskedFamily('counter', name, help, read));
+    this.register(new CallbackFamily('counter', name, help, read));
   }
 
   histogram(
@@ -77,32 +83,38 @@ export class PrometheusMetrics implements Metrics {
     };
   }
 
-  /** Adds a family that counts in its own way. */
+  /** Registers a metric family that the caller has created and updates directly. */
   register<T extends Family>(family: T): T {
     invariant(!this.#families.has(family.name), 'a metric is made once', { name: family.name });
     this.#families.set(family.name, family);
     return family;
   }
 
-  /** A scrape begins; what comes back ends it. Static, as programs have metrics of their own that know none of this. */
+  /**
+   * Counts the start of a scrape, and returns the function that counts its end. The method is static so that it is not
+   * part of the instance type, which embedding programs may implement themselves.
+   */
   static scraped(metrics: PrometheusMetrics): (status: 200 | 500) => void {
     const counts = metrics.#scrapes;
     if (counts === undefined) return () => undefined;
-    counts.underWay.value++;
+    counts.inFlight.value++;
     return (status) => {
-      counts.underWay.value--;
+      counts.inFlight.value--;
       counts.finished[status].value++;
     };
   }
 
-  /** The exposition, families sorted by name. */
+  /** Returns all metrics in the Prometheus text format, with the families sorted by name. */
   async expose(): Promise<string> {
     let text = '';
     for await (const chunk of PrometheusMetrics.chunks(this, 'prometheus')) text += chunk;
     return text;
   }
 
-  /** The exposition as it is made. There can be thousands of labels, so `pause` is awaited between two chunks. */
+  /**
+   * Produces the text of all metrics in chunks. There can be thousands of series, so `pause` is awaited between chunks
+   * to let other work run.
+   */
   static async *chunks(
     metrics: PrometheusMetrics,
     form: ExpositionForm,
@@ -112,7 +124,7 @@ export class PrometheusMetrics implements Metrics {
     for (const pieces of await metrics.#sorted(form)) {
       for (const piece of pieces()) {
         chunk += piece;
-        if (chunk.length < TURN_CHARACTERS) continue;
+        if (chunk.length < CHUNK_CHARACTERS) continue;
         yield chunk;
         chunk = '';
         await pause();
@@ -121,7 +133,7 @@ export class PrometheusMetrics implements Metrics {
     yield chunk + ending(form);
   }
 
-  /** What makes the pieces of each family, by its name. */
+  /** Returns one function per metric family, sorted by the family's name. Each produces the text of its family. */
   async #sorted(form: ExpositionForm): Promise<readonly (() => Iterable<string>)[]> {
     const all = new Map<string, () => Iterable<string>>();
     for (const metric of (await this.#process?.getMetricsAsJSON()) ?? []) {
@@ -135,28 +147,36 @@ export class PrometheusMetrics implements Metrics {
 }
 
 interface ScrapeCounts {
-  readonly underWay: Sample;
+  readonly inFlight: Sample;
   readonly finished: Readonly<Record<200 | 500, Sample>>;
 }
 
-/** Under the names of Go's handler, by which dashboards find failing scrapes. */
+/**
+ * Registers the scrape counters under the names of Go's promhttp handler, which dashboards use to detect failing
+ * scrapes.
+ */
 function scrapeCounts(metrics: PrometheusMetrics): ScrapeCounts {
   const name = 'promhttp_metric_handler_requests';
-  const underWay = new ValueFamily('gauge', `${name}_in_flight`, 'Scrapes under way.');
-  const finished = new ValueFamily('counter', `${name}_total`, 'Scrapes by status.', ['code']);
-  metrics.register(underWay);
+  const inFlight = new ValueFamily('gauge', `${name}_in_flight`, 'Number of scrapes in progress.');
+  const finished = new ValueFamily(
+    'counter',
+    `${name}_total`,
+    'Number of scrapes, by HTTP status code.',
+    ['code'],
+  );
+  metrics.register(inFlight);
   metrics.register(finished);
-  // A code that never comes here, which alerts add up with the others.
+  // We never count a 503, but the series must exist because alerts sum it with the other status codes.
   finished.child('503');
   return {
-    underWay: underWay.child(),
+    inFlight: inFlight.child(),
     finished: { 200: finished.child('200'), 500: finished.child('500') },
   };
 }
 
 function processText(metric: ProcessMetric, form: ExpositionForm): string {
-  // Its enumeration has the words of the exposition.
-  const type = metricTypes.find((known) => known === String(metric.type)) ?? 'gauge';
+  // The values of prom-client's type enumeration are the same strings that the text format uses.
+  const type = METRIC_TYPES.find((known) => known === String(metric.type)) ?? 'gauge';
   const lines = metric.values.map((sample) => {
     const name = 'metricName' in sample ? String(sample.metricName) : metric.name;
     const labels = Object.entries(sample.labels);
@@ -169,4 +189,4 @@ function processText(metric: ProcessMetric, form: ExpositionForm): string {
   return lines.length === 0 ? '' : head(metric.name, metric.help, type, form) + lines.join('');
 }
 
-const metricTypes = ['counter', 'gauge', 'histogram', 'summary'] as const;
+const METRIC_TYPES = ['counter', 'gauge', 'histogram', 'summary'] as const;

@@ -1,4 +1,4 @@
-/** Collects the bytes of a request in linear time and with little overhead, even if they arrive one at a time. */
+/** Collects a request body in linear time and with little memory overhead, even if its bytes arrive one at a time. */
 import type { Pacer } from './pacer.js';
 
 const NO_BYTES = Buffer.alloc(0);
@@ -6,7 +6,10 @@ const NO_BYTES = Buffer.alloc(0);
 export const bufferOf = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** A buffer that doubles. A list of the pieces would cost a hundred bytes for each, however small it is. */
+/**
+ * A byte buffer that doubles its capacity when it is full. A list of the received pieces would cost about a hundred
+ * bytes per piece, however small the pieces are.
+ */
 export class ByteCollector {
   #buffer: Buffer = NO_BYTES;
   #length = 0;
@@ -16,12 +19,15 @@ export class ByteCollector {
     return this.#length;
   }
 
-  /** The buffers that it has outgrown stay in memory until the next garbage collection, and together they are as large again. */
+  /**
+   * The memory to charge for the collector. A buffer that has grown counts twice, because its smaller predecessors,
+   * which add up to the same size, stay in memory until the next garbage collection.
+   */
   get heldBytes(): number {
     return this.#hasGrown ? 2 * this.#buffer.length : this.#buffer.length;
   }
 
-  /** The first piece is kept and not copied: most bodies have no second one. */
+  /** Appends a piece. The first piece is kept without copying, because most bodies consist of only one. */
   add(piece: Uint8Array): void {
     const length = this.#length + piece.length;
     if (this.#length === 0) {
@@ -38,7 +44,7 @@ export class ByteCollector {
     this.#length = length;
   }
 
-  /** Returns what was collected, and starts again. */
+  /** Returns the collected bytes and empties the collector. */
   take(): Buffer {
     const buffer = this.#buffer;
     const length = this.#length;
@@ -49,7 +55,7 @@ export class ByteCollector {
   }
 }
 
-/** The whole body, or undefined as soon as it is longer than `bytesMax`. */
+/** Reads a whole request body. Returns undefined as soon as the body exceeds `bytesMax`. */
 export async function readBody(
   body: AsyncIterable<Uint8Array>,
   bytesMax: number,

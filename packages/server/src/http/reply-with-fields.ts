@@ -1,10 +1,10 @@
-/** A reply with fields of its own in front of those of the handler. */
+/** Wraps a reply and adds default headers, such as those for CORS, to the headers that the handler sets. */
 import type { HttpReply } from './exchange.js';
 
 export class ReplyWithFields implements HttpReply {
   readonly #reply: HttpReply;
   readonly #fields: Readonly<Record<string, string>>;
-  /** Whether the handler has begun. */
+  /** Whether the handler has called `start`. */
   started = false;
 
   constructor(reply: HttpReply, fields: Readonly<Record<string, string>>) {

@@ -1,4 +1,4 @@
-/** `GET /kv/revision?time=<RFC 3339>`: which revision the store had at a time. */
+/** `GET /kv/revision?time=<RFC 3339>`: returns the revision that the store had at the given time. */
 import { errorOf, parseTime } from '@kv/member';
 import type { RevisionAnswer, RevisionSource } from '@kv/member';
 import { RpcError } from '@kv/rpc';
@@ -6,18 +6,18 @@ import { replyJson, replyText } from './answers.js';
 import type { HttpHandler, HttpReply } from './exchange.js';
 
 const BAD_TIME =
-  'time is to be a date and time with its offset from UTC (RFC 3339): /kv/revision?time=2030-01-31T12:00:00Z';
+  'time must be a date and time with a UTC offset (RFC 3339), such as /kv/revision?time=2030-01-31T12:00:00Z';
 
-/** What a caller is told in the place of a revision. */
-const refusals: Readonly<
+/** The HTTP status and message for each reason why no revision can be returned. */
+const REFUSALS: Readonly<
   Record<Exclude<RevisionAnswer['type'], 'known'>, readonly [number, string]>
 > = {
-  unknown: [404, 'the first revision whose time was recorded is newer than that'],
-  future: [404, 'that time is still to come'],
+  unknown: [404, 'that time is before the first revision whose time was recorded'],
+  future: [404, 'that time is in the future'],
   compacted: [404, 'the revision of that time was compacted'],
   waiting: [
     501,
-    'the times of revisions are not recorded yet: some members are of a release that does not know how to. The log of the leader names them',
+    'the times of revisions are not recorded yet: some members run a release that does not support them. The log of the leader names those members',
   ],
   off: [
     501,
@@ -34,12 +34,13 @@ export function revisionHandler(source: RevisionSource): HttpHandler {
     }
     try {
       const found = await source.revisionAt(timeMs, signal);
-      // Users are as recent as the answer.
+      // Authenticate after the revision lookup, so that the token is checked against users and tokens that are at least
+      // as recent as the revision that is returned.
       const refusal = await source.admit?.(headers['authorization']).catch(errorOf);
       if (refusal instanceof RpcError) {
         replyText(reply, 401, `${refusal.message}\n`, { 'WWW-Authenticate': 'Bearer' });
       } else if (found.type === 'known') replyRevision(reply, found.revision, timeMs);
-      else replyText(reply, refusals[found.type][0], `${refusals[found.type][1]}\n`);
+      else replyText(reply, REFUSALS[found.type][0], `${REFUSALS[found.type][1]}\n`);
     } catch (error) {
       replyText(reply, 503, `${errorOf(error).message}\n`);
     }

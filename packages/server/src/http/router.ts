@@ -1,4 +1,7 @@
-/** Turns a table of routes into a handler: finds the route, applies its guard, and runs its handler in its share of the event loop. */
+/**
+ * Builds one handler from a table of routes. For each request it finds the route, applies the route's access rules, and
+ * runs the route's handler within its share of event-loop time.
+ */
 import type { Access, Guard } from './access.js';
 import { notFound, replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';
@@ -7,25 +10,31 @@ import { httpWork } from './work-queue.js';
 import type { Share } from './work-queue.js';
 
 export interface Route {
-  /** With a slash at its end, it stands for all paths that begin with it. */
+  /** The path to match. A path that ends with a slash matches every path that starts with it. */
   readonly path: string;
   readonly guard: Guard;
-  /** Undefined if this member does not serve the route. */
+  /** The route's handler, or undefined if this member does not serve the route. */
   readonly handler: HttpHandler | undefined;
-  /** Default: `requests`. */
+  /**
+   * The kind of work as which the handler is scheduled; each kind has its own share of event-loop time. The default is
+   * `requests`.
+   */
   readonly share?: Share;
-  /** The route is taken only if the query has this parameter. */
+  /** If set, the route matches only requests that have this query parameter. */
   readonly parameter?: string;
-  /** What follows the route's path is data, and is neither cleaned nor decoded. */
+  /**
+   * If true, the rest of the path after the route's prefix is data (a key), which the router neither normalizes nor
+   * decodes.
+   */
   readonly isVerbatim?: boolean;
 }
 
 export interface RouterOptions {
-  /** The first route that matches is taken. */
+  /** The routes, in order of priority: the first one that matches is used. */
   readonly routes: readonly Route[];
-  /** The guard for paths without a route. */
+  /** The access rules for paths that match no route. */
   readonly otherwise: Guard;
-  /** Undefined if the caller applies the rules itself. */
+  /** The host and origin check, or undefined if the caller performs that check itself. */
   readonly access: Access | undefined;
 }
 
@@ -44,7 +53,10 @@ export function router({ routes: all, otherwise, access }: RouterOptions): HttpH
         (route.parameter === undefined || new URLSearchParams(query).has(route.parameter)),
     );
 
-  /** What answers in the place of a route's handler, if the path as it is written does not lead to one. */
+  /**
+   * Returns a handler that rejects or redirects the request if its path is malformed, not canonical or unknown. Returns
+   * undefined if the route's own handler should run.
+   */
   function detour(
     written: string,
     query: string,
@@ -55,9 +67,9 @@ export function router({ routes: all, otherwise, access }: RouterOptions): HttpH
     if (clean === written && route !== undefined) return route.isVerbatim ? notFound : undefined;
     if (written.length > ROUTED_PATH_LENGTH_MAX) return notFound;
     const cleanRoute = find(unescaped(clean), query);
-    // Cleaning must not turn one key into another: `//kv//a` is not redirected to `/kv/a`.
+    // Normalizing the path must not turn one key into another: `//kv//a` is not redirected to `/kv/a`.
     if (cleanRoute?.isVerbatim === true && written.replace(/^\/+/, '/') !== clean) return notFound;
-    // As in etcd, `/v3` leads to `/v3/`.
+    // As in etcd, `/v3` is redirected to `/v3/`.
     const parent = cleanRoute === undefined ? find(`${unescaped(clean)}/`, query) : undefined;
     const target = parent !== undefined && parent.guard === 'gateway' ? `${clean}/` : clean;
     if (target === written) return notFound;
@@ -83,7 +95,8 @@ export function router({ routes: all, otherwise, access }: RouterOptions): HttpH
   }
 
   return (request, reply) => {
-    // No route is that long, and decoding a megabyte would take its time before the request has had its turn.
+    // Do not decode a very long path. No route is that long, and decoding a megabyte here would take CPU time outside
+    // the limits of the work queue.
     const isShort = request.path.length <= ROUTED_PATH_LENGTH_MAX;
     const path = withCurrentPrefix(isShort ? unescaped(request.path) : request.path);
     const route = find(path, request.query);

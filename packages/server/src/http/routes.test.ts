@@ -1,11 +1,14 @@
-/** Goal: which handler a path of each listener leads to, and who is let through. Method: calls in memory. */
+/**
+ * Tests which handler serves each path on each listener, and which requests are let through. The requests are made in
+ * memory.
+ */
 import { expect, it } from 'vitest';
 import { noMetrics, silentLogger } from '@kv/member';
 import { guarded } from './access.js';
 import type { HttpHandler } from './exchange.js';
 import { Health } from './health.js';
 import { PrometheusMetrics } from './prometheus.js';
-import { clientHandler, metricsHandler } from './routes.js';
+import { clientHandler, clientRoutes, metricsHandler } from './routes.js';
 import { answerInMemory, callInMemory } from './testing/memory-call.js';
 import { SHARE_MS } from './work-queue.js';
 
@@ -38,6 +41,20 @@ it.each([
   ['GET', '/v3/kv/range', 404],
 ])('%s %s on a client listener without a gateway: %d', async (method, path, status) => {
   expect((await answerInMemory(clientHandler(parts), path, { method })).status).toBe(status);
+});
+
+it('no route is hidden by an earlier row of the table', () => {
+  const routes = clientRoutes({ ...parts, keys: echo });
+  const hidden = routes.filter(({ path }, at) =>
+    routes
+      .slice(0, at)
+      .some(
+        (earlier) =>
+          earlier.parameter === undefined &&
+          (earlier.path.endsWith('/') ? path.startsWith(earlier.path) : path === earlier.path),
+      ),
+  );
+  expect(hidden.map(({ path }) => path)).toEqual([]);
 });
 
 it('a metrics listener has no version', async () => {
@@ -114,7 +131,7 @@ it('our own routes are also below the reserved prefix, where no key can be meant
 it('a flood of scrapes is served a few at a time, and a health check passes it', async () => {
   const metrics = new PrometheusMetrics();
   let scrapes = 0;
-  // Each takes more than the time that its kind has in an iteration.
+  // Make each scrape take longer than the time that the work queue allows for diagnostics in one event-loop iteration.
   metrics.gaugeOf('slow', 'Slow.', () => {
     for (const untilMs = performance.now() + SHARE_MS; performance.now() <= untilMs;);
     return (scrapes += 1);

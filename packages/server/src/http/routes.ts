@@ -1,4 +1,4 @@
-/** The table of HTTP routes: for each path, who may use it and what answers it. */
+/** The table of HTTP routes. It gives the access rules and the handler of each path. */
 import { SERVER_VERSION } from '@kv/member';
 import type { MemberView, RevisionSource } from '@kv/member';
 import type { MemoryBudget } from '@kv/rpc';
@@ -13,10 +13,13 @@ import { router } from './router.js';
 import type { Route } from './router.js';
 import { metricsScrape } from './scrape.js';
 
-/** New routes of our own go below this prefix, where they can collide neither with etcd's routes nor with keys. */
+/**
+ * The prefix for new routes that etcd does not have. Below it they can collide neither with etcd's routes nor with
+ * keys.
+ */
 const OWN_PREFIX = '/_kv/';
 
-/** A member, as far as `/version` asks. */
+/** The part of a member that the `/version` handler needs. */
 export interface VersionSource {
   view(): Pick<MemberView, 'clusterVersion' | 'storageVersion'>;
 }
@@ -24,41 +27,46 @@ export interface VersionSource {
 export interface ObservationParts {
   readonly health: Pick<Health, 'find'>;
   readonly metrics: PrometheusMetrics;
-  /** Absent if the caller checks host and origin itself. */
+  /** The host and origin check. Absent if the caller performs that check itself. */
   readonly access?: Access;
   readonly budget?: MemoryBudget | undefined;
 }
 
 export interface ClientParts extends ObservationParts {
   readonly member: VersionSource;
-  /** Answers below `/v3/`, where it is given. */
+  /** The JSON gateway, which serves the paths below `/v3/`. If absent, they are not served. */
   readonly gateway?: HttpHandler;
-  /** Answers below `/kv/`, where it is given. */
+  /** The handler for the keys below `/kv/`. If absent, they are not served. */
   readonly keys?: HttpHandler;
-  /** Answers `/kv/revision`, where it is given. */
+  /** Looks up the revision at a given time, for `/kv/revision`. If absent, that route is not served. */
   readonly revisions?: RevisionSource;
-  /** Answers `/backup`, where it is given. */
+  /** Reports the status of the continuous backup, for `/backup`. If absent, that route is not served. */
   readonly backup?: BackupReporter;
-  /** Answers `/debug/vars`, where it is given. */
+  /** The handler for `/debug/vars`. If absent, that route is not served. */
   readonly variables?: HttpHandler;
-  /** Answers `/debug/pprof` and below, where it is given. */
+  /** The handler for `/debug/pprof` and the paths below it. If absent, they are not served. */
   readonly profiles?: HttpHandler;
 }
 
 export function versionHandler(member: VersionSource): HttpHandler {
-  return onlyGet((_, reply) => {
+  return onlyGet(({ query }, reply) => {
     const { clusterVersion, storageVersion } = member.view();
     const versions = {
       etcdserver: SERVER_VERSION,
       etcdcluster: clusterVersion ?? 'not_decided',
       storage: storageVersion ?? 'unknown',
+      // The browser client asks this. etcd never responds to a unary call over a WebSocket, and ignores the query.
+      ...(query === 'capabilities' && { unaryWebSockets: true }),
     };
     replyJson(reply, JSON.stringify(versions));
   });
 }
 
-/** Metrics and health. */
-function observationRoutes({ health, metrics, budget }: ObservationParts, guard: Guard): Route[] {
+/** Returns the routes for metrics and health checks, which both the client and the metrics listeners serve. */
+export function observationRoutes(
+  { health, metrics, budget }: ObservationParts,
+  guard: Guard,
+): Route[] {
   const check: HttpHandler = (request, reply) => {
     const found = health.find(request.path);
     return (found === undefined ? notFound : onlyGet(found))(request, reply);
@@ -73,13 +81,14 @@ function observationRoutes({ health, metrics, budget }: ObservationParts, guard:
   ];
 }
 
-function clientRoutes(parts: ClientParts): Route[] {
+/** Returns the routes of a client listener, in order of priority. */
+export function clientRoutes(parts: ClientParts): Route[] {
   const { member, gateway, keys, variables, profiles } = parts;
   const backup = parts.backup && backupHandler(parts.backup);
   const revision = parts.revisions && onlyGet(revisionHandler(parts.revisions));
   return [
     { path: '/v3/', guard: 'gateway', handler: gateway },
-    // Without `time`, this path is the key `revision`.
+    // Without the query parameter `time`, this path refers to the key named `revision`.
     { path: '/kv/revision', guard: 'own', handler: revision, ...(keys && { parameter: 'time' }) },
     { path: '/kv/', guard: 'own', handler: keys, isVerbatim: true },
     ...observationRoutes(parts, 'etcd'),
@@ -94,7 +103,7 @@ function clientRoutes(parts: ClientParts): Route[] {
   ];
 }
 
-/** What `--listen-metrics-urls` serve. */
+/** Returns the handler for the listeners of `--listen-metrics-urls`. */
 export const metricsHandler = (parts: ObservationParts): HttpHandler =>
   router({
     routes: observationRoutes(parts, 'metrics'),
@@ -102,6 +111,6 @@ export const metricsHandler = (parts: ObservationParts): HttpHandler =>
     access: parts.access,
   });
 
-/** What clients find beside gRPC. */
+/** Returns the handler for all requests to a client listener that are not gRPC. */
 export const clientHandler = (parts: ClientParts): HttpHandler =>
   router({ routes: clientRoutes(parts), otherwise: 'etcd', access: parts.access });

@@ -1,14 +1,17 @@
-/** Runs a handler for one request, whatever carried it: what it throws answers this request and nothing else. */
+/** Runs an HTTP handler for one request, over any HTTP version. An exception in the handler fails only that request. */
 import { errorOf } from '@kv/member/ports';
 import type { Logger } from '@kv/member';
 import { RpcError } from '@kv/rpc';
 import { replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';
 
-/** A reply as its carrier knows it. */
+/**
+ * An `HttpReply` with the additional properties that only the protocol adapters (HTTP/1.1, HTTP/2) and `runHandler`
+ * use.
+ */
 export interface CarriedReply extends HttpReply {
   readonly started: boolean;
-  /** Ends the reply so that the client sees that something is missing. */
+  /** Ends the response in such a way that the client can tell that it is incomplete. */
   cut(): void;
 }
 
@@ -21,14 +24,15 @@ export async function runHandler(
   try {
     await handler(request, reply);
   } catch (error) {
-    // A client that left makes its handler fail in ways of its own.
+    // After the client has disconnected, handlers fail with all kinds of errors. Those are not worth logging.
     if (request.signal.aborted) return;
     const { message, stack } = errorOf(error);
     const { method } = request;
-    // A path may have a megabyte.
+    // Truncate the path for the log, because it can be a megabyte long.
     const path = request.path.slice(0, 256);
     if (error instanceof RpcError) {
-      // The member gave the request up, for instance because the client read too slowly. That is no defect of the handler.
+      // The member abandoned the request, for instance because the client read too slowly. That is not a bug in the
+      // handler.
       const fields = { method, path, 'remote-addr': request.remoteAddress, error: message };
       logger.log('warn', 'abandoned an HTTP request', fields);
       if (reply.started) reply.cut();

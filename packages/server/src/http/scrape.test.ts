@@ -1,9 +1,12 @@
-/** What scrapers get: etcd's format, in pieces that leave the event loop to others. */
+/**
+ * Tests that scrapers get etcd's metrics format, and that a scrape is produced in chunks so that it does not block the
+ * event loop.
+ */
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import type { HttpReply, HttpRequest } from './exchange.js';
 import { ipBytes } from './process-metrics.js';
-import { PrometheusMetrics, TURN_CHARACTERS } from './prometheus.js';
+import { PrometheusMetrics, CHUNK_CHARACTERS } from './prometheus.js';
 import { metricsScrape } from './scrape.js';
 
 interface Answer {
@@ -25,8 +28,14 @@ async function scrape(
     end: (chunk = '') => void body.push(Buffer.from(chunk)),
   };
   const request: HttpRequest = {
-    ...{ method: 'GET', path: '/metrics', query: '', headers, secure: false },
-    ...{ remoteAddress: 'unix', body: (async function* () {})(), signal: AbortSignal.any([]) },
+    method: 'GET',
+    path: '/metrics',
+    query: '',
+    headers,
+    secure: false,
+    remoteAddress: 'unix',
+    body: (async function* () {})(),
+    signal: AbortSignal.any([]),
   };
   await metricsScrape(metrics)(request, reply);
   const [{ status, headers: fields } = { status: 0, headers: {} }] = head;
@@ -63,7 +72,7 @@ describe('a scraper', () => {
     );
   });
 
-  it('that reads gzip gets the same, packed; its scrape is counted', async () => {
+  it('that accepts gzip gets the same text compressed, and its scrape is counted', async () => {
     const metrics = new PrometheusMetrics({ withProcess: true });
     const packed = await scrape(metrics, { 'accept-encoding': 'deflate, gzip' });
     expect(packed.headers['Content-Encoding']).toBe('gzip');
@@ -73,7 +82,7 @@ describe('a scraper', () => {
     expect(plain.body.toString()).toContain('handler_requests_total{code="200"} 1\n');
   });
 
-  it('of thousands of labels lets others have their turn after each small piece', async () => {
+  it('of thousands of series yields to the event loop after each small chunk', async () => {
     const metrics = new PrometheusMetrics();
     const counter = metrics.counter('a_total', 'As.', ['x']);
     for (let n = 0; n < 10_000; n++) counter.inc(1, `some label ${String(n)}`);
@@ -88,7 +97,7 @@ describe('a scraper', () => {
       lengths.push(length);
     clearImmediate(next);
     expect(lengths.length).toBeGreaterThan(5);
-    expect(Math.max(...lengths)).toBeLessThan(TURN_CHARACTERS + 1000);
+    expect(Math.max(...lengths)).toBeLessThan(CHUNK_CHARACTERS + 1000);
     expect(turns).toBeGreaterThanOrEqual(lengths.length - 1);
   });
 });

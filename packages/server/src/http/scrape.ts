@@ -1,18 +1,21 @@
 /**
- * `/metrics`: Prometheus' text format, compressed if the scraper accepts that, and sent while it is produced.
+ * `/metrics`: sends the metrics in the Prometheus text format while they are being formatted, with gzip if the scraper
+ * accepts it.
  *
- * Like etcd, it never responds in OpenMetrics. That format writes the bucket `le="1"` as `le="1.0"`, which Prometheus 2 stores as a
- * different series, so queries that were written for etcd would find nothing.
+ * Like etcd, this endpoint never responds in OpenMetrics. That format writes the bucket `le="1"` as `le="1.0"`, which
+ * Prometheus 2 stores as a different series, so queries that were written for etcd would find nothing.
  */
 import type { MemoryBudget } from '@kv/rpc';
 import type { HttpHandler } from './exchange.js';
-import { contentTypes } from './exposition-format.js';
+import { CONTENT_TYPES } from './exposition-format.js';
 import { GzipPieces } from './gzip-pieces.js';
 import { Pacer } from './pacer.js';
 import { PrometheusMetrics } from './prometheus.js';
 import { httpWork } from './work-queue.js';
 
-/** An estimate of what a scrape holds while it waits for its client: the values of the process, and a chunk of text. */
+/**
+ * The estimated memory that a scrape holds while it waits for a slow client: the process metrics and one chunk of text.
+ */
 const SCRAPE_BYTES = 128 * 1024;
 
 const readsGzip = (encodings = ''): boolean =>
@@ -21,7 +24,7 @@ const readsGzip = (encodings = ''): boolean =>
 export function metricsScrape(metrics: PrometheusMetrics, budget?: MemoryBudget): HttpHandler {
   return async (request, reply) => {
     const { headers, signal } = request;
-    const fields = { 'Content-Type': contentTypes.prometheus };
+    const fields = { 'Content-Type': CONTENT_TYPES.prometheus };
     const finished = PrometheusMetrics.scraped(metrics);
     const gzip = readsGzip(headers['accept-encoding']) ? new GzipPieces() : undefined;
     const pacer = new Pacer(request, reply, budget);

@@ -1,4 +1,7 @@
-/** Goal: HTTP takes a bounded part of each event-loop iteration, and shares it fairly. Method: steps that advance a clock of our own. */
+/**
+ * Tests that HTTP work takes a bounded part of each event-loop iteration and is shared fairly between clients. The
+ * steps advance a fake clock.
+ */
 import { setImmediate as iteration } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { DIRECT_STEPS_MAX, SHARE_MS, WorkQueue } from './work-queue.js';
@@ -8,7 +11,7 @@ function setUp() {
   const clock = { nowMs: 0 };
   const queue = new WorkQueue(() => clock.nowMs);
   const done: string[] = [];
-  /** A step of one millisecond, whose work is done several microtasks after its turn has come. */
+  /** Runs a step of one millisecond. Its work happens several microtasks after the queue has scheduled it. */
   const step = async (
     share: Share,
     remoteAddress: string,

@@ -1,33 +1,44 @@
 /**
- * Bounds the time that HTTP takes in one event-loop iteration, so that Raft and gRPC get their turn however many HTTP requests wait.
+ * Limits the time that HTTP work takes in one event-loop iteration, so that Raft and gRPC still run however many HTTP
+ * requests are waiting.
  *
- * Work is cut into steps of about a millisecond at most. Each kind of work has a share of every iteration. Within a share, client
- * machines take turns, and so do the connections of one machine.
+ * Work is divided into steps of at most about a millisecond. Each kind of work gets a share of every iteration. Within
+ * a share, steps are scheduled round-robin: first between client machines, then between the connections of one machine.
  */
+import { acceptBursts } from '@kv/rpc';
 import type { HttpRequest } from './exchange.js';
+import { CLIENT_GONE } from './exchange.js';
 
 /**
- * - `health`: probes, which must not wait behind any other load.
+ * The kinds of HTTP work. Each has its own share of event-loop time.
+ *
+ * - `health`: health probes, which must not wait behind any other load.
  * - `requests`: small requests and small responses.
  * - `bulk`: the steps of large requests and large responses.
- * - `diagnostics`: metrics and debugging pages, which are expensive and need no login.
+ * - `diagnostics`: metrics and debugging pages, which are expensive and need no authentication.
  */
 export type Share = 'health' | 'requests' | 'bulk' | 'diagnostics';
 
-/** No further step of a share begins in an iteration after this time. */
+/**
+ * The time that each kind of work (`Share`) gets per event-loop iteration. Once it is used up, the remaining steps of
+ * that kind wait for the next iteration.
+ */
 export const SHARE_MS: number = 2;
 /**
- * Steps that may run without queueing in one iteration. Time alone would not bound them: the requests of one HTTP/2 packet are all
- * admitted before the first of them has done its work.
+ * The number of steps that may bypass the queue in one event-loop iteration. The time limit alone would not bound them,
+ * because all requests in one HTTP/2 packet are admitted before the first of them has done its work.
  */
 export const DIRECT_STEPS_MAX: number = 64;
 
 type Step = () => void;
 type Client = Pick<HttpRequest, 'remoteAddress' | 'signal'>;
 
-/** The waiting steps of one share. Maps and sets keep their order of insertion, so moving an entry to the end ends its turn. */
+/**
+ * The waiting steps of one kind of work, in round-robin order. Maps and sets iterate in insertion order, so deleting
+ * and reinserting a client moves it to the back.
+ */
 class RoundRobin {
-  /** Steps that go before all others. */
+  /** Steps that run before all other steps of this kind of work. */
   readonly urgent = new Set<Step>();
   readonly #machines = new Map<string, Map<string, Set<Step>>>();
 
@@ -35,7 +46,7 @@ class RoundRobin {
     return this.#machines.size === 0 && this.urgent.size === 0;
   }
 
-  /** Returns a function that removes the step. */
+  /** Queues a step for a client address. Returns a function that removes the step again. */
   add(address: string, step: Step): () => void {
     const machine = address.replace(/:\d+$/, '');
     const connections = this.#machines.get(machine) ?? new Map<string, Set<Step>>();
@@ -82,12 +93,15 @@ export class WorkQueue {
   #directUntilMs = 0;
   #isScheduled = false;
 
-  /** `now` returns monotonic milliseconds. */
+  /** `now` returns the time of a monotonic clock in milliseconds. */
   constructor(now: () => number) {
     this.#now = now;
   }
 
-  /** Whether the caller may do a step at once. That is the usual case for small steps, and it costs no allocation. */
+  /**
+   * Returns whether the caller may run a step immediately, without queueing. This is the usual case for small steps,
+   * and it allocates nothing.
+   */
   mayRunNow(share: Share): boolean {
     if (share === 'bulk' || share === 'diagnostics' || !this.#shares[share].isEmpty) return false;
     if (this.#directSteps === 0) {
@@ -100,13 +114,13 @@ export class WorkQueue {
     return true;
   }
 
-  /** Runs a step, which must not throw, when it is the client's turn. Returns a function that cancels it. */
+  /** Queues a step, which must not throw. Returns a function that cancels it. */
   enqueue(share: Share, remoteAddress: string, step: Step): () => void {
     this.#schedule();
     return this.#shares[share].add(remoteAddress, step);
   }
 
-  /** Resolves when the caller may do one step. Rejects when the client is gone. */
+  /** Resolves when the scheduler lets the caller run one step. Rejects if the client disconnects first. */
   turn(share: Share, { remoteAddress, signal }: Client): Promise<void> {
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
@@ -116,13 +130,16 @@ export class WorkQueue {
       });
       const onAbort = (): void => {
         cancel();
-        reject(new Error('the client is gone'));
+        reject(CLIENT_GONE);
       };
       signal.addEventListener('abort', onAbort, { once: true });
     });
   }
 
-  /** Like `turn`, but ahead of the queue. For short jobs that hold memory: finishing one before the next begins keeps their number small. */
+  /**
+   * Resolves when the caller may run one step, ahead of the other queued steps of the same kind of work. This is for
+   * short jobs that hold memory: finishing one before the next starts keeps their number small.
+   */
   nextTurn(share: Share): Promise<void> {
     this.#schedule();
     return new Promise((resolve) => {
@@ -133,7 +150,9 @@ export class WorkQueue {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(this.#onIteration);
+    setImmediate(() => {
+      acceptBursts.after(this.#onIteration);
+    });
   }
 
   readonly #onIteration = (): void => {
@@ -148,13 +167,15 @@ export class WorkQueue {
   }
 
   async #runShares(): Promise<void> {
-    // A tick that is requested from a microtask runs after all other microtasks. The loop below relies on that.
+    // Continue in a microtask. A `nextTick` callback that is scheduled from a microtask runs after all other
+    // microtasks, and the loop below relies on that.
     await Promise.resolve();
     for (const share of this.#all) {
       const untilMs = this.#now() + SHARE_MS;
       for (let step = share.shift(); step !== undefined; step = share.shift()) {
         step();
-        // Most steps only resolve a promise. Their work is done, and can be measured, when no microtask is left.
+        // Most steps only resolve a promise, and the actual work follows in microtasks. Wait until those have run, so
+        // that their time is counted.
         await new Promise((resolve) => {
           process.nextTick(resolve);
         });
@@ -166,5 +187,5 @@ export class WorkQueue {
   }
 }
 
-/** The queue of this thread. All listeners share it, because they share the event loop. */
+/** The work queue of this thread. All listeners share it, because they share the event loop. */
 export const httpWork: WorkQueue = new WorkQueue(() => performance.now());

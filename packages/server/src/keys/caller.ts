@@ -1,8 +1,10 @@
-/** Calls the services of the member for one request, as the user that it names. */
+/** Calls the member's gRPC services on behalf of one HTTP request, with the credentials of that request. */
 import { authService } from '@kv/proto';
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from '@kv/proto';
+import { IDEMPOTENCY_KEY } from '@kv/proto/idempotency';
 import type { CallerStream, InProcessCalls, InProcessOptions } from '@kv/rpc';
 import type { HttpRequest } from '../http/exchange.js';
+import { idempotencyHeader } from '../http/idempotency.js';
 import { badRequest } from './target.js';
 
 export type Calls = Pick<InProcessCalls, 'unary' | 'stream'>;
@@ -10,10 +12,12 @@ export type Calls = Pick<InProcessCalls, 'unary' | 'stream'>;
 export class Caller {
   readonly #calls: Calls;
   readonly #options: InProcessOptions;
+  readonly #request: HttpRequest;
 
   private constructor(calls: Calls, request: HttpRequest, authorization: string | undefined) {
     const { remoteAddress: address, commonName, signal } = request;
     this.#calls = calls;
+    this.#request = request;
     this.#options = {
       metadata: {
         get: (key) => (key === 'authorization' ? authorization : undefined),
@@ -24,18 +28,21 @@ export class Caller {
     };
   }
 
-  /** `Authorization` holds a token, `Bearer` and a token, or `Basic` with a user and password. */
+  /**
+   * Creates the caller for a request. The `Authorization` header may hold a bare token, `Bearer` and a token, or
+   * `Basic` with a user name and password.
+   */
   static async of(calls: Calls, request: HttpRequest): Promise<Caller> {
     const { authorization } = request.headers;
     const basic = /^Basic +(\S+)$/i.exec(authorization ?? '')?.[1];
-    // The name of a scheme is not case-sensitive.
+    // The name of an authentication scheme, such as `Bearer`, is case-insensitive.
     if (basic === undefined)
       return new Caller(calls, request, authorization?.replace(/^bearer +/i, 'Bearer '));
     const [name = '', ...password] = Buffer.from(basic, 'base64').toString().split(':');
     if (password.length === 0) throw badRequest('Authorization: Basic has no user and password');
-    const nobody = new Caller(calls, request, undefined);
+    const anonymous = new Caller(calls, request, undefined);
     const message = { name, password: password.join(':') };
-    const { token } = await nobody.call(authService.authenticate, message);
+    const { token } = await anonymous.call(authService.authenticate, message);
     return new Caller(calls, request, token);
   }
 
@@ -47,7 +54,32 @@ export class Caller {
     return response.decode(await this.#calls.unary(path, request.encode(message), this.#options));
   }
 
-  /** The encoded responses to one request. A bidirectional stream stays open until the loop over it ends. */
+  get idempotencyKey(): string | undefined {
+    return idempotencyHeader(this.#request, IDEMPOTENCY_KEY);
+  }
+
+  /**
+   * Like `call`, with the request's idempotency headers. If one HTTP request makes two writes, they need different keys, so one of them
+   * passes a `keySuffix`.
+   */
+  async write<Request, Response>(
+    { path, request, response }: UnaryMethod<Request, Response>,
+    message: Request,
+    keySuffix = '',
+  ): Promise<Response> {
+    const get = (name: string): string | undefined => {
+      const value = idempotencyHeader(this.#request, name);
+      if (value === undefined) return this.#options.metadata.get(name);
+      return name === IDEMPOTENCY_KEY && value !== '' ? value + keySuffix : value;
+    };
+    const options = { ...this.#options, metadata: { get, getBinary: () => undefined } };
+    return response.decode(await this.#calls.unary(path, request.encode(message), options));
+  }
+
+  /**
+   * Sends one request to a streaming method and returns the encoded responses. A bidirectional stream stays open until
+   * the caller stops iterating.
+   */
   read<Request, Response>(
     method: ServerStreamMethod<Request, Response> | BidiMethod<Request, Response>,
     message: Request,

@@ -1,14 +1,23 @@
-/** `If-Match` and `If-None-Match` (RFC 9110, section 13). The entity tag of a key is the revision that wrote it last. */
+/**
+ * Conditional requests for keys: `If-Match` and `If-None-Match` (RFC 9110, section 13). The ETag of a key is its
+ * modification revision.
+ */
 import { Compare, Compare_CompareResult, Compare_CompareTarget } from '@kv/proto';
 import type { HttpRequest } from '../http/exchange.js';
 import { badRequest } from './target.js';
 
-/** Each tag of `If-None-Match` becomes a comparison of a transaction, which may have 128 by default. */
+/**
+ * The most ETags that one header may list. Each tag of `If-None-Match` becomes a comparison in a transaction, and a
+ * transaction may have 128 by default.
+ */
 const TAGS_MAX = 100;
 
 export const tagOf = (revision: bigint): string => `"${revision.toString()}"`;
 
-/** `*`, or the revisions among a list of tags. A tag that is no revision matches nothing, so it is left out. */
+/**
+ * A parsed condition header: `*`, or the listed revisions. An ETag that is not a revision can match nothing, so it is
+ * dropped.
+ */
 type Tags = '*' | readonly bigint[];
 
 export interface Conditions {
@@ -17,8 +26,9 @@ export interface Conditions {
 }
 
 /**
- * Undefined for what is no list of tags. A revision may lack its quotes, which shells remove. It may also be weak: all our tags are
- * strong, so `W/` only says that a proxy has compressed the response.
+ * Parses a list of ETags, and returns undefined if it is malformed. A revision is accepted without quotes, because
+ * shells remove them. A weak tag is accepted too: all our tags are strong, so `W/` only means that a proxy has
+ * compressed the response.
  */
 function parseTags(text: string): Tags | undefined {
   if (text.trim() === '*') return '*';
@@ -42,17 +52,21 @@ function tagsIn(field: string, text: string | undefined): Tags | undefined {
   );
 }
 
-/** Undefined without any. Throws an `RpcError` for a malformed header. */
+/** Returns the conditions of a request, or undefined if it has none. Throws an `RpcError` for a malformed header. */
 export function conditionsOf({ method, headers }: HttpRequest): Conditions | undefined {
   const match = tagsIn('If-Match', headers['if-match']);
   const text = headers['if-none-match'];
-  // Ignoring the header of a read only costs a full response.
+  // A read ignores a malformed `If-None-Match`. That is safe, because the client merely gets a full response instead of
+  // a 304.
   const isRead = method === 'GET' || method === 'HEAD';
   const noneMatch = isRead && text !== undefined ? parseTags(text) : tagsIn('If-None-Match', text);
   return match === undefined && noneMatch === undefined ? undefined : { match, noneMatch };
 }
 
-/** The status that replaces the response to a read of something that exists, if any. A list has no tag, and so no revision. */
+/**
+ * Evaluates the conditions of a read of an existing resource. Returns the status to send instead of the data, or
+ * undefined to send the data. `revision` is undefined for a list of keys, which has no ETag.
+ */
 export function statusOfRead(
   conditions: Conditions | undefined,
   revision: bigint | undefined,
@@ -64,8 +78,9 @@ export function statusOfRead(
 }
 
 /**
- * The comparisons that must all hold before a key is written. A transaction cannot say "one of these", so `current` is asked for the
- * key's revision if `If-Match` names several.
+ * Translates conditions into transaction comparisons, all of which must hold for the key to be written. A transaction
+ * cannot express "one of these revisions". So if `If-Match` lists several, `current` is called to read the key's
+ * revision, and that one is compared.
  */
 export async function comparesOf(
   { match, noneMatch }: Conditions,
@@ -80,7 +95,7 @@ export async function comparesOf(
       target: Compare_CompareTarget.MOD,
       targetUnion: { $case: 'modRevision', value: revision },
     });
-  // A key that does not exist has revision 0.
+  // A key that does not exist has modification revision 0.
   const compares =
     noneMatch === '*'
       ? [compare(EQUAL, 0n)]
@@ -88,7 +103,8 @@ export async function comparesOf(
   if (match === undefined) return compares;
   if (match === '*') return [compare(GREATER, 0n), ...compares];
   const revision = match.length > 1 ? await current() : match[0];
-  // A comparison that never holds still has the member check the caller's permissions.
+  // If no listed revision can match, use a comparison that is always false. The transaction is still sent, so that the
+  // member checks the caller's permissions.
   const isListed = revision !== undefined && match.includes(revision);
   return [isListed ? compare(EQUAL, revision) : compare(LESS, 0n), ...compares];
 }

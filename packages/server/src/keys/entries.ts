@@ -1,4 +1,4 @@
-/** How keys and values look in JSON: as text where they are text, in base64 where they are other bytes. */
+/** Formats keys and values as JSON: as strings if they are valid UTF-8, and in base64 otherwise. */
 import { isUtf8 } from 'node:buffer';
 import type { KeyValue } from '@kv/proto';
 import { WireReader, WireType } from '@kv/wire';
@@ -6,20 +6,26 @@ import { STEP_BYTES } from '../http/pacer.js';
 import type { Pacer } from '../http/pacer.js';
 import { bufferOf } from '../http/read-body.js';
 
-/** A multiple of three, after which base64 can be cut. */
+/**
+ * The number of bytes that are encoded at a time. It is a multiple of three, so that the base64 pieces can be
+ * concatenated.
+ */
 const PIECE_BYTES = 24 * 1024;
 
-/** A lease as etcdctl shows it. */
+/** Formats a lease ID in hexadecimal, as etcdctl does. */
 export const leaseText = (id: bigint): string => BigInt.asUintN(64, id).toString(16);
 
-/** `"name":"text"`, in pieces: escapes can make the text six times as long as a value of a megabyte. */
+/**
+ * Produces the JSON member `"name":"text"` in pieces. A value can have a megabyte, and escaping can make it six times
+ * as long.
+ */
 function* member(name: string, given: Uint8Array): Generator<string> {
   const bytes = bufferOf(given);
   const isText = isUtf8(bytes);
   let text = isText ? `"${name}":"` : `"${name}_base64":"`;
   for (let from = 0; ; text = '') {
     let to = Math.min(from + PIECE_BYTES, bytes.length);
-    // Not inside a character.
+    // Do not split a multi-byte UTF-8 character.
     while (isText && ((bytes[to] ?? 0) & 0xc0) === 0x80) to -= 1;
     text += isText
       ? JSON.stringify(bytes.toString('utf8', from, to)).slice(1, -1)
@@ -31,7 +37,10 @@ function* member(name: string, given: Uint8Array): Generator<string> {
   yield `${text}"`;
 }
 
-/** `"key":"a","value":"1","revision":"7"`, in pieces. A deleted key has no value. */
+/**
+ * Produces the JSON members of a key-value pair in pieces, such as `"key":"a","value":"1","revision":"7"`. A deleted
+ * key has no value.
+ */
 export function* entryMembers(kv: KeyValue, isDeleted = false): Generator<string> {
   yield* member('key', kv.key);
   if (!isDeleted) {
@@ -42,7 +51,10 @@ export function* entryMembers(kv: KeyValue, isDeleted = false): Generator<string
   yield `,"revision":"${kv.modRevision.toString()}"${lease}`;
 }
 
-/** The encoded messages in one field of a message. A response can hold a million of them, so they are decoded one at a time. */
+/**
+ * Yields the still encoded messages in one repeated field of a protobuf message. A response can hold a million of them,
+ * so callers decode them one at a time.
+ */
 export function* messagesIn(message: Uint8Array, field: number): Generator<Uint8Array, undefined> {
   const reader = new WireReader(message);
   while (reader.next()) {
@@ -50,7 +62,10 @@ export function* messagesIn(message: Uint8Array, field: number): Generator<Uint8
   }
 }
 
-/** Writes the text that is made of a message of `messageBytes`, in bounded steps and at the client's pace. */
+/**
+ * Writes the text that `texts` produces from a protobuf message of `messageBytes` bytes. It yields to other requests
+ * regularly, and waits whenever the client is not keeping up.
+ */
 export async function writeTexts(
   pacer: Pacer,
   messageBytes: number,

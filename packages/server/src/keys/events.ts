@@ -1,6 +1,7 @@
 /**
- * Changes of keys as server-sent events (HTML standard, 9.2). The id of an event is its revision, so a client that comes back with
- * `Last-Event-ID` misses nothing: the id goes out with the last event of its revision.
+ * Streams changes of keys as server-sent events (HTML standard, 9.2). The event ID is the revision, and it is sent only
+ * with the last event of that revision. A client that reconnects with `Last-Event-ID` therefore misses nothing, even if
+ * it was cut off in the middle of a revision.
  */
 import { systemClock } from '@kv/member';
 import { Event, Event_EventType, WatchCreateRequest, WatchResponse, watchService } from '@kv/proto';
@@ -14,27 +15,33 @@ import type { KeyExchange } from './exchange.js';
 import { badRequest } from './target.js';
 import type { KeyTarget } from './target.js';
 
-/** Proxies cut connections that are silent for a minute. */
+/** The interval between keep-alive comments. Proxies typically close a connection that has been silent for a minute. */
 const SILENCE_MS_MAX = 25_000;
-/** `WatchResponse.events`. */
+/** The protobuf field number of `WatchResponse.events`. */
 const EVENTS_FIELD = 11;
 
 const HEADERS = {
   'Content-Type': 'text/event-stream',
   'Cache-Control': 'no-cache',
-  // nginx would hold events back otherwise.
+  // Without this header, nginx would buffer the events.
   'X-Accel-Buffering': 'no',
 };
 
-/** The first revision that the client has not seen; 0 when it wants what is to come. */
+/**
+ * Returns the revision at which the watch starts: the first one that the client has not seen, or 0 to watch only future
+ * changes.
+ */
 function startOf({ headers }: Pick<HttpRequest, 'headers'>, target: KeyTarget): bigint {
   const seen = headers['last-event-id'] ?? '';
   if (seen === '') return target.revision;
-  if (!/^\d{1,18}$/.test(seen)) throw badRequest(`Last-Event-ID: ${seen} is no revision`);
+  if (!/^\d{1,18}$/.test(seen)) throw badRequest(`Last-Event-ID: ${seen} is not a revision`);
   return BigInt(seen) + 1n;
 }
 
-/** Rejects with an `RpcError` before the reply has started; later errors end the stream, and the client comes back. */
+/**
+ * Serves a watch as an event stream. An `RpcError` before the response has started is thrown to the caller. A later
+ * error ends the stream, and the client reconnects.
+ */
 export async function replyEvents(exchange: KeyExchange): Promise<void> {
   const { request, target, reply, pacer } = exchange;
   let next: bigint | undefined = startOf(request, target);
@@ -55,7 +62,10 @@ export async function replyEvents(exchange: KeyExchange): Promise<void> {
   else reply.end();
 }
 
-/** Follows one watch to its end. Returns where to go on when what it asked for was compacted. */
+/**
+ * Forwards the events of one watch until it ends. If the requested revision was compacted, returns the revision at
+ * which a new watch should continue.
+ */
 async function follow(
   { caller, target: { key, rangeEnd }, request: { method }, reply, pacer }: KeyExchange,
   startRevision: bigint,
@@ -72,17 +82,17 @@ async function follow(
       stream.isInEvents = false;
       continue;
     }
-    const answer = WatchResponse.decode(message);
-    if (answer.canceled && answer.compactRevision === 0n) throw errorOfCancel(answer);
+    const response = WatchResponse.decode(message);
+    if (response.canceled && response.compactRevision === 0n) throw errorOfCancel(response);
     stream.start();
-    // The watch was only needed for the status: it tells whether the caller may read the keys.
+    // For HEAD, the watch was created only to find out whether the caller may read the keys, which decides the status.
     if (method === 'HEAD') return undefined;
-    if (answer.compactRevision > 0n) {
-      stream.compacted(answer.compactRevision);
-      return answer.compactRevision;
+    if (response.compactRevision > 0n) {
+      stream.compacted(response.compactRevision);
+      return response.compactRevision;
     }
-    if (answer.created && startRevision > 0n) stream.comment();
-    else stream.reached(answer.header?.revision ?? 0n);
+    if (response.created && startRevision > 0n) stream.comment();
+    else stream.reached(response.header?.revision ?? 0n);
     await reply.drained();
   }
   return undefined;
@@ -95,7 +105,7 @@ function errorOfCancel({ cancelReason }: WatchResponse): RpcError {
 }
 
 function* eventsOf(response: Uint8Array): Generator<string> {
-  // Only the next event tells whether this one is the last of its revision.
+  // Look ahead by one event, because only the next event shows whether this one is the last of its revision.
   let event: Event | undefined;
   for (const bytes of messagesIn(response, EVENTS_FIELD)) {
     const next = Event.decode(bytes);
@@ -114,11 +124,16 @@ function* eventText({ type, kv }: Event, isLast: boolean): Generator<string> {
   yield '}\n\n';
 }
 
-/** Writes all that is no change of a key. */
+/**
+ * Writes everything in the event stream other than key changes: the headers, keep-alives, progress and error events.
+ */
 class EventStream {
   readonly #reply: HttpReply;
   started = false;
-  /** Events are written in pieces, and nothing else may come between those. */
+  /**
+   * True while key events are being written. They are written in pieces, and nothing else may be inserted between
+   * those.
+   */
   isInEvents = false;
 
   constructor(reply: HttpReply) {
@@ -130,22 +145,28 @@ class EventStream {
     this.started = true;
   }
 
-  /** Something to send while nothing happens. */
+  /** Sends an empty comment, which keeps an idle connection alive. */
   comment(): void {
     if (this.started && !this.isInEvents) this.#reply.write(':\n\n');
   }
 
-  /** Everything up to this revision was sent. An id alone is no event; the client keeps it. */
+  /**
+   * Tells the client that all changes up to this revision were sent. A message with only an ID fires no event, but the
+   * client remembers the ID.
+   */
   reached(revision: bigint): void {
     this.#reply.write(`id: ${revision.toString()}\n\n`);
   }
 
-  /** Says why the stream ends. The event has a name, so an `EventSource` that does not listen for it ignores it and reconnects. */
+  /**
+   * Tells the client why the stream ends. This is a named event, so an `EventSource` without a listener for it ignores
+   * it and reconnects.
+   */
   ended(reason: string): void {
     this.#reply.write(`event: ended\ndata: ${JSON.stringify({ type: 'ended', reason })}\n\n`);
   }
 
-  /** The history before this revision is gone: the client has to read the keys again. */
+  /** Tells the client that the history before this revision was compacted, so that it has to read the keys again. */
   compacted(revision: bigint): void {
     const data = JSON.stringify({ type: 'compacted', revision: revision.toString() });
     this.#reply.write(`event: compacted\nid: ${(revision - 1n).toString()}\ndata: ${data}\n\n`);

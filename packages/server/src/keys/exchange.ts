@@ -1,4 +1,4 @@
-/** What serving one request below `/kv/` needs. */
+/** The context that the handlers below `/kv/` get for one request. */
 import type { HttpReply, HttpRequest } from '../http/exchange.js';
 import type { Pacer } from '../http/pacer.js';
 import type { Caller } from './caller.js';
@@ -12,7 +12,10 @@ export interface KeyExchange {
   readonly pacer: Pacer;
 }
 
-/** Ends the response to HEAD of something whose length is unknown. Without the write, it would announce a length of 0. */
+/**
+ * Ends the response to a HEAD request whose body length is unknown. Without the empty write, the response would have
+ * `Content-Length: 0`.
+ */
 export function endWithoutLength(reply: HttpReply): void {
   reply.write('');
   reply.end();

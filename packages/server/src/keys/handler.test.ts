@@ -1,6 +1,16 @@
-/** Goal: a key is a resource of HTTP that anybody can use with curl. Method: requests in memory to the services of a whole member. */
+/**
+ * Tests that keys behave as ordinary HTTP resources that work with curl. The requests are made in memory to the
+ * services of a complete member.
+ */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { CompactionRequest, KeyValue, PutRequest, authService, kvService } from '@kv/proto';
+import {
+  CompactionRequest,
+  KeyValue,
+  PutRequest,
+  authService,
+  kvService,
+  leaseService,
+} from '@kv/proto';
 import { MemoryMember, put } from '@kv/member/testing';
 import { InProcessCalls, MemoryBudget } from '@kv/rpc';
 import { callInMemory } from '../http/testing/memory-call.js';
@@ -12,8 +22,10 @@ let m: MemoryMember;
 let calls: InProcessCalls;
 const open: MemoryReply[] = [];
 
-beforeEach(async () => {
-  m = await MemoryMember.open({ config: { maxRequestBytes: 4096 } });
+beforeEach(() => start());
+
+async function start(idempotencyRetentionMs = 0): Promise<void> {
+  m = await MemoryMember.open({ config: { maxRequestBytes: 4096, idempotencyRetentionMs } });
   calls = new InProcessCalls({
     services: m.member.services,
     limits: { receiveMessageBytesMax: 8192, bufferedBytesPerCallMax: 8192 },
@@ -21,7 +33,8 @@ beforeEach(async () => {
       throw new Error(path, { cause: error });
     },
   });
-});
+}
+
 afterEach(async () => {
   for (const reply of open.splice(0)) reply.leave();
   await m.stop();
@@ -33,7 +46,7 @@ function begin(target: string, options: MemoryRequest = {}): MemoryReply {
   return reply;
 }
 
-/** Lets the member's time pass until something has come. */
+/** Advances the member's fake clock until the promise settles. */
 async function until<T>(promise: Promise<T>): Promise<T> {
   const pending = { is: true };
   const settled = promise.finally(() => {
@@ -44,7 +57,7 @@ async function until<T>(promise: Promise<T>): Promise<T> {
   return settled;
 }
 
-/** Status, body, and fields by name. */
+/** Sends a request and returns the status, body and headers of the response. */
 async function ask(
   method: string,
   target: string,
@@ -61,13 +74,55 @@ async function ask(
   return { status, body: text, of: { ...of } };
 }
 
+describe('a PUT with ttl and an idempotency key', () => {
+  const headers = { 'idempotency-key': 'once' };
+  const putOnce = (value = 'v'): ReturnType<typeof ask> =>
+    ask('PUT', '/kv/k?ttl=10', headers, value);
+  const statusAfter = async (ms: number): Promise<number> => {
+    await m.clock.advance(ms);
+    return (await ask('GET', '/kv/k')).status;
+  };
+
+  beforeEach(async () => {
+    await m.stop();
+    await start(600_000);
+    await m.clock.advance(1000);
+  });
+
+  it.each([7000, 15_000])('gets the whole TTL %i ms after an attempt that failed', async (ms) => {
+    expect((await putOnce('x'.repeat(4500))).status).toBe(413);
+    await m.clock.advance(ms);
+    expect((await putOnce()).status).toBe(204);
+    expect([await statusAfter(8000), await statusAfter(4000)]).toEqual([200, 404]);
+  });
+
+  it('neither renews nor grants its lease when it is replayed', async () => {
+    const first = await putOnce();
+    await m.clock.advance(7000);
+    expect(await putOnce()).toEqual(first);
+    expect(await statusAfter(5000)).toBe(404);
+    expect(await putOnce()).toEqual(first);
+    expect((await m.call(leaseService.leaseLeases, {})).leases).toEqual([]);
+  });
+
+  it('names the limit on the length of the key', async () => {
+    const send = (length: number): ReturnType<typeof ask> =>
+      ask('PUT', '/kv/k?ttl=10', { 'idempotency-key': 'x'.repeat(length) });
+    expect((await send(152)).status).toBe(204);
+    expect((await send(153)).body).toContain('at most 152 characters');
+  });
+});
+
 describe('one key', () => {
   it('is written, read and deleted; its ETag is its revision', async () => {
     const written = await ask('PUT', '/kv/greeting', {}, 'hello');
     expect([written.status, written.of['etag']]).toEqual([204, '"2"']);
     const read = await ask('GET', '/kv/greeting');
     expect([read.status, read.body, read.of['etag'], read.of['content-type']]).toEqual([
-      ...[200, 'hello', '"2"', 'text/plain; charset=utf-8'],
+      200,
+      'hello',
+      '"2"',
+      'text/plain; charset=utf-8',
     ]);
     expect((await ask('GET', '/kv/greeting', { 'if-none-match': '"2"' })).status).toBe(304);
     expect((await ask('DELETE', '/kv/greeting')).status).toBe(204);
@@ -132,7 +187,7 @@ describe('one key', () => {
     expect((await Promise.all(writers)).map(({ status }) => status).sort()).toEqual([
       204, 412, 412,
     ]);
-    // Revision 3 is current, and the first writer makes revision 4, which is listed as well.
+    // The key is at revision 3. The first writer creates revision 4, which `If-Match` also lists.
     const next = ['x', 'y', 'z'].map((value) =>
       ask('PUT', '/kv/a', { 'if-match': '"3", "4"' }, value),
     );
@@ -169,11 +224,11 @@ describe('one key', () => {
   });
 
   it.each([
-    ['GET', '/kv/', 400, 'no key'],
+    ['GET', '/kv/', 400, 'the key is missing'],
     ['GET', '/kv/a?prefx', 400, 'unknown parameter "prefx"'],
     ['GET', '/kv/100%', 400, '%25'],
     ['GET', '/kv/a?revision=99', 400, 'future revision'],
-    ['PUT', '/kv/a?prefix', 400, 'one value for many keys'],
+    ['PUT', '/kv/a?prefix', 400, 'prefix cannot be used with PUT'],
     ['PUT', '/kv/a?ttl=-1', 400, 'not a number above 0'],
     ['DELETE', '/kv/?prefix', 400, 'would delete every key'],
     ['DELETE', '/kv/a?prefix=never', 400, 'neither true nor false'],

@@ -1,6 +1,6 @@
 /**
- * Keys for people, scripts and browsers: `/kv/<key>` is a resource whose representation is the value. The calls are those of gRPC, so
- * permissions, quotas and limits are the same.
+ * The plain HTTP API for keys, meant for curl, scripts and browsers: `/kv/<key>` is a resource whose body is the key's
+ * value. It calls the gRPC services in the process, so the same permissions, quotas and limits apply.
  */
 import { RpcError } from '@kv/rpc';
 import type { MemoryBudget } from '@kv/rpc';
@@ -30,7 +30,8 @@ export function keysHandler(options: KeysOptions): HttpHandler {
     try {
       await serve(options, request, reply, pacer);
     } catch (error) {
-      // What had begun is cut: the client sees that something is missing.
+      // If the response has already started, rethrow. It is then cut off, so that the client can tell that it is
+      // incomplete.
       if (!(error instanceof RpcError) || reply.started) throw error;
       refuse(reply, error);
     } finally {
@@ -48,15 +49,15 @@ async function serve(
   const { method, path, query } = request;
   const isRead = method === 'GET' || method === 'HEAD';
   if (!isRead && method !== 'PUT' && method !== 'DELETE') {
-    const text = `${method} is no method of keys: GET reads, PUT writes the body, DELETE deletes\n`;
+    const text = `${method} is not supported for keys: GET reads, PUT writes the body, DELETE deletes\n`;
     replyText(reply, 405, text, { Allow: OWN_METHODS });
     return;
   }
   const target = parseTarget(path, query);
-  // Ignoring one of these would change other keys than the client asked for.
+  // Reject `watch`, `revision` and `limit` in a write. Ignoring one could change other keys than the client intended.
   if (!isRead && (target.isWatch || target.revision > 0n || target.limit > 0n)) {
     throw badRequest(
-      `watch, revision and limit are for GET. For a ${method} of one revision, send If-Match`,
+      `watch, revision and limit are for GET. To make a ${method} depend on a revision, send If-Match`,
     );
   }
   const caller = await Caller.of(options.calls, request);

@@ -1,4 +1,4 @@
-/** GET and HEAD below `/kv/`: one value as it is, or many keys in lines of JSON. */
+/** GET and HEAD below `/kv/`. They return the raw value of one key, or a list of keys as newline-delimited JSON. */
 import { isUtf8 } from 'node:buffer';
 import { KeyValue, RangeRequest, kvService } from '@kv/proto';
 import { RpcError } from '@kv/rpc';
@@ -9,19 +9,22 @@ import { entryMembers, leaseText, messagesIn, writeTexts } from './entries.js';
 import { endWithoutLength } from './exchange.js';
 import type { KeyExchange } from './exchange.js';
 
-/** The revision of the store that was read: where a watch goes on without a gap. */
+/**
+ * The response header with the store revision at the time of the read. A client can start a watch after it without
+ * missing a change.
+ */
 const REVISION_FIELD = 'X-Etcd-Revision';
 const FRESH = { 'Cache-Control': 'no-cache', 'X-Content-Type-Options': 'nosniff' };
-/** `RangeStreamResponse.range_response` and `RangeResponse.kvs`. */
+/** The protobuf field numbers of `RangeStreamResponse.range_response` and `RangeResponse.kvs`. */
 const RANGE_RESPONSE_FIELD = 1;
 const KVS_FIELD = 2;
 
 export async function replyValue({ caller, target, request, reply }: KeyExchange): Promise<void> {
   const { key, revision } = target;
   const conditions = conditionsOf(request);
-  const answer = await caller.call(kvService.range, RangeRequest.fromPartial({ key, revision }));
-  const fields = { ...FRESH, [REVISION_FIELD]: String(answer.header?.revision ?? 0n) };
-  const [kv] = answer.kvs;
+  const result = await caller.call(kvService.range, RangeRequest.fromPartial({ key, revision }));
+  const fields = { ...FRESH, [REVISION_FIELD]: String(result.header?.revision ?? 0n) };
+  const [kv] = result.kvs;
   if (kv === undefined) {
     replyText(reply, 404, 'there is no such key\n', fields);
     return;
@@ -33,7 +36,7 @@ export async function replyValue({ caller, target, request, reply }: KeyExchange
     return;
   }
   const lease = kv.lease === 0n ? {} : { 'X-Etcd-Lease': leaseText(kv.lease) };
-  // A browser shows text, and runs none of it.
+  // A browser displays `text/plain` but never executes it, so a stored value cannot inject a script.
   const type = isUtf8(kv.value) ? 'text/plain; charset=utf-8' : 'application/octet-stream';
   reply.start(200, { ...tagged, ...lease, 'Content-Type': type });
   reply.end(kv.value);
@@ -52,7 +55,10 @@ function replyToCondition(
   reply.end();
 }
 
-/** Holds one chunk of the response, however many keys there are. */
+/**
+ * Responds with one line of JSON per key. Only one chunk of the range is in memory at a time, however many keys there
+ * are.
+ */
 export async function replyLines({
   caller,
   target,
@@ -63,7 +69,8 @@ export async function replyLines({
   const { key, rangeEnd, revision, limit } = target;
   const range = { key, rangeEnd, revision };
   const status = statusOfRead(conditionsOf(request), undefined);
-  // The headers name the revision at which everything is read, so it is needed before the first line.
+  // Read one key first to learn the current revision. The headers report that revision, and they are sent before the
+  // first line.
   const first = RangeRequest.fromPartial({ ...range, limit: 1n, keysOnly: true });
   const { header } = await caller.call(kvService.range, first);
   const now = header?.revision ?? 0n;
@@ -72,22 +79,23 @@ export async function replyLines({
     replyToCondition(reply, status, fields);
     return;
   }
-  const isPerson = request.headers['accept']?.includes('text/html') === true;
-  const type = isPerson ? 'text/plain; charset=utf-8' : 'application/x-ndjson';
+  const isBrowser = request.headers['accept']?.includes('text/html') === true;
+  const type = isBrowser ? 'text/plain; charset=utf-8' : 'application/x-ndjson';
   reply.start(200, { ...fields, 'Content-Type': type });
   if (request.method === 'HEAD') {
     endWithoutLength(reply);
     return;
   }
   const pinned = revision === 0n ? now : revision;
-  // This member has that revision: it need not ask the others again.
+  // A serializable read suffices here: the linearizable read above has shown that this member has the revision.
   const all = RangeRequest.fromPartial({ ...range, limit, revision: pinned, serializable: true });
   try {
     for await (const chunk of caller.read(kvService.rangeStream, all)) {
       await writeTexts(pacer, chunk.length, linesOf(chunk));
     }
   } catch (error) {
-    // The reply is cut next. A script that ignores that still finds a line that is no JSON.
+    // The response is about to be cut off. A script that does not notice that will at least find a line that is not
+    // valid JSON.
     if (error instanceof RpcError) reply.write(`this list is incomplete: ${error.message}\n`);
     throw error;
   }

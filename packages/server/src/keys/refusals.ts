@@ -1,6 +1,7 @@
-/** How errors of calls look to users of plain HTTP: a fitting status, and a text that says what to do. */
+/** Translates gRPC errors into plain HTTP responses, with a suitable status and a hint on what to do. */
 import { findWireErrorKey } from '@kv/proto/errors';
 import type { WireErrorKey } from '@kv/proto/errors';
+import { idempotencyErrors } from '@kv/proto/idempotency';
 import { RpcCode } from '@kv/rpc';
 import type { RpcError } from '@kv/rpc';
 import { replyText } from '../http/answers.js';
@@ -8,7 +9,7 @@ import type { HttpReply } from '../http/exchange.js';
 
 const UNAUTHORIZED = 401;
 
-const byError: Readonly<Partial<Record<WireErrorKey, number>>> = {
+const BY_ERROR: Readonly<Partial<Record<WireErrorKey, number>>> = {
   userEmpty: UNAUTHORIZED,
   authFailed: UNAUTHORIZED,
   invalidAuthToken: UNAUTHORIZED,
@@ -20,11 +21,12 @@ const byError: Readonly<Partial<Record<WireErrorKey, number>>> = {
   authNotEnabled: 400,
 };
 
-const byCode: Readonly<Partial<Record<RpcCode, number>>> = {
+const BY_CODE: Readonly<Partial<Record<RpcCode, number>>> = {
   [RpcCode.invalidArgument]: 400,
   [RpcCode.outOfRange]: 400,
   [RpcCode.failedPrecondition]: 400,
   [RpcCode.notFound]: 404,
+  [RpcCode.aborted]: 409,
   [RpcCode.permissionDenied]: 403,
   [RpcCode.unauthenticated]: UNAUTHORIZED,
   [RpcCode.resourceExhausted]: 429,
@@ -32,18 +34,20 @@ const byCode: Readonly<Partial<Record<RpcCode, number>>> = {
   [RpcCode.deadlineExceeded]: 504,
 };
 
-const hints: Readonly<Record<number, string>> = {
+const HINTS: Readonly<Record<number, string>> = {
   [UNAUTHORIZED]: 'send a user and password (curl -u user:password), or a token',
   413: 'see --max-request-bytes',
   507: 'compact, defragment, then disarm the alarm; or raise --quota-backend-bytes',
 };
 
 export function refuse(reply: HttpReply, { code, message }: RpcError): void {
-  // The same code says that a request is too large, which is final, and that the member is short of memory, which is not.
+  // RESOURCE_EXHAUSTED has two meanings: the request is too large, which a retry cannot fix, or the member is short of
+  // memory, which is temporary. Only the message tells them apart.
   const isTooLarge = code === RpcCode.resourceExhausted && /(larger|longer) than/.test(message);
-  const known = byError[findWireErrorKey(message) ?? 'unhealthy'];
-  const status = known ?? (isTooLarge ? 413 : byCode[code]) ?? 500;
-  const hint = hints[status];
+  const isReusedKey = message === idempotencyErrors.reused.message;
+  const known = isReusedKey ? 422 : BY_ERROR[findWireErrorKey(message) ?? 'unhealthy'];
+  const status = known ?? (isTooLarge ? 413 : BY_CODE[code]) ?? 500;
+  const hint = HINTS[status];
   const challenge = { 'WWW-Authenticate': 'Basic realm="etcd", charset="UTF-8"' };
   replyText(
     reply,

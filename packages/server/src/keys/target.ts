@@ -1,43 +1,48 @@
-/** From the path and query of a request below `/kv/` to the keys that it names. */
+/** Parses the path and query string of a request below `/kv/` into the keys and options that it specifies. */
 import { RpcCode, RpcError } from '@kv/rpc';
 
 const PREFIX = '/kv/';
 
 export interface KeyTarget {
   readonly key: Uint8Array;
-  /** Behind the last key; empty when only `key` is meant. */
+  /** The exclusive end of the key range. Empty if the request refers to `key` alone. */
   readonly rangeEnd: Uint8Array;
   readonly isPrefix: boolean;
   readonly isWatch: boolean;
-  /** The store as it was then, or the first revision whose events are wanted; 0 is now. */
+  /**
+   * For a read, the revision to read at. For a watch, the first revision whose events are sent. 0 means the current
+   * revision.
+   */
   readonly revision: bigint;
   readonly limit: bigint;
-  /** 0 is none. */
+  /** The ID of the lease to attach the key to, or 0 for no lease. */
   readonly lease: bigint;
   readonly ttlSeconds: bigint;
 }
 
-const parameters = ['prefix', 'watch', 'revision', 'limit', 'lease', 'ttl'];
+const PARAMETERS = ['prefix', 'watch', 'revision', 'limit', 'lease', 'ttl'];
 const INT64_MAX = 2n ** 63n - 1n;
 
 export const badRequest = (text: string): RpcError => new RpcError(RpcCode.invalidArgument, text);
 
-/** Throws an `RpcError` that says what is wrong. */
+/** Parses a request's path and query string. Throws an `RpcError` that explains the problem if they are invalid. */
 export function parseTarget(path: string, queryText: string): KeyTarget {
   const key = keyOf(path);
   const query = new URLSearchParams(queryText);
   for (const name of query.keys()) {
-    if (parameters.includes(name)) continue;
+    if (PARAMETERS.includes(name)) continue;
     throw badRequest(
-      `unknown parameter ${JSON.stringify(name)}: there are ${parameters.join(', ')}. A question mark in a key is written as %3F`,
+      `unknown parameter ${JSON.stringify(name)}: the valid ones are ${PARAMETERS.join(', ')}. A question mark in a key is written as %3F`,
     );
   }
   const isPrefix = switchIn(query, 'prefix');
   if (key.length === 0 && !isPrefix) {
-    throw badRequest('no key: it follows /kv/, as in /kv/greeting. /kv/?prefix lists all keys');
+    throw badRequest(
+      'the key is missing: write it after /kv/, as in /kv/greeting. /kv/?prefix lists all keys',
+    );
   }
   return {
-    // A range that begins with the empty key is written with a zero byte.
+    // etcd's API rejects the empty key, so a range over all keys starts at a single zero byte.
     key: key.length === 0 ? Uint8Array.of(0) : key,
     rangeEnd: isPrefix ? prefixEnd(key) : new Uint8Array(),
     isPrefix,
@@ -49,7 +54,10 @@ export function parseTarget(path: string, queryText: string): KeyTarget {
   };
 }
 
-/** Everything behind `/kv/`, percent-decoded and never cleaned. */
+/**
+ * Returns the key: everything after `/kv/`, percent-decoded but otherwise unchanged (`//` and `..` are part of the
+ * key).
+ */
 function keyOf(path: string): Uint8Array {
   const text = path.slice(PREFIX.length);
   const broken = /%(?![0-9a-f]{2}).{0,2}/i.exec(text);
@@ -62,7 +70,10 @@ function keyOf(path: string): Uint8Array {
   return Buffer.from(decoded, 'latin1');
 }
 
-/** The first key behind all that begin with this; a zero byte when there is none. */
+/**
+ * Returns the range end for a prefix: the first key after all keys with that prefix. If there is no such key, returns a
+ * single zero byte, which means "no upper bound".
+ */
 function prefixEnd(prefix: Uint8Array): Uint8Array {
   const last = prefix.findLastIndex((byte) => byte < 0xff);
   if (last < 0) return Uint8Array.of(0);
@@ -71,7 +82,10 @@ function prefixEnd(prefix: Uint8Array): Uint8Array {
   return end;
 }
 
-/** The value of a parameter. Guessing which of two values was meant could delete the wrong keys. */
+/**
+ * Returns the value of a query parameter. Two different values are an error, because guessing which one was meant could
+ * delete the wrong keys.
+ */
 function valueIn(query: URLSearchParams, name: string): string | null {
   if (new Set(query.getAll(name)).size > 1)
     throw badRequest(`${name} is given twice, with different values`);
@@ -98,5 +112,5 @@ function leaseIn(query: URLSearchParams): bigint {
   if (text === null) return 0n;
   const id = /^[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text}`) : 0n;
   if (id > 0n && id <= INT64_MAX) return id;
-  throw badRequest(`lease=${text}: not the ID of a lease as etcdctl shows it`);
+  throw badRequest(`lease=${text}: not a lease ID in hexadecimal, as etcdctl shows it`);
 }

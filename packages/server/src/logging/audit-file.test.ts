@@ -27,8 +27,13 @@ afterEach(() => {
 });
 
 const record: AuditRecord = {
-  ...{ user: 'ann', address: '10.0.0.1:5', method: 'etcdserverpb.KV/Put', keys: ['a\n'] },
-  ...{ names: [], revision: 7, outcome: 'ok' },
+  user: 'ann',
+  address: '10.0.0.1:5',
+  method: 'etcdserverpb.KV/Put',
+  keys: ['a\n'],
+  names: [],
+  revision: 7,
+  outcome: 'ok',
 };
 
 it('a record is a line, in a file for its owner alone that is continued', () => {
@@ -58,7 +63,7 @@ it.each([false, true])('a torn line does not damage the next one (restart: %s)',
   expect([torn?.length, JSON.parse(next), end]).toMatchObject([10, record, '']);
   expect(logged.mock.calls).toEqual([
     ['error', 'the audit log could not be written', { error: 'ENOSPC' }],
-    ...(restarts ? [] : [['warn', 'the audit log is written again', { 'lost-records': 3 }]]),
+    ...(restarts ? [] : [['warn', 'writing to the audit log has resumed', { 'lost-records': 3 }]]),
   ]);
 });
 

@@ -1,6 +1,7 @@
 /**
- * `AuditLog` as a file of JSON lines that is only appended to. A full file is renamed after the time, and the oldest full files are
- * deleted, so that clients cannot fill the disk. Only the owner may read them, because keys can be confidential.
+ * Implements `AuditLog` as an append-only file of JSON lines. A full file is renamed with a timestamp, and the oldest
+ * such files are deleted, so that clients cannot fill the disk. Only the owner may read the files, because keys can be
+ * confidential.
  */
 import {
   closeSync,
@@ -18,21 +19,21 @@ import { errorOf, type AuditLog, type AuditRecord, type Clock, type Logger } fro
 import { systemText } from './sink.js';
 
 const FILE_BYTES_MAX: number = 100 * 1024 * 1024;
-const FULL_FILES_KEPT = 10;
+const ROTATED_FILES_KEPT = 10;
 const NEWLINE = 0x0a;
-const FULL_FILE_SUFFIX = /^\.\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}Z$/;
+const ROTATED_FILE_SUFFIX = /^\.\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}Z$/;
 
 export interface AuditFilePorts {
   readonly clock: Pick<Clock, 'wallMs'>;
-  /** Told when a record could not be written. */
+  /** Receives an error message when an audit record cannot be written. */
   readonly logger: Logger;
-  /** Size at which a new file is begun; 100 MiB by default. */
+  /** The file size at which the audit log is rotated. The default is 100 MiB. */
   readonly bytesMax?: number;
-  /** The number of full files that are kept; 10 by default. With 0, none is deleted. */
+  /** The number of rotated files to keep. The default is 10. With 0, no file is deleted. */
   readonly keep?: number | undefined;
 }
 
-/** Throws an error that names the path. */
+/** Opens the audit log. If the file cannot be opened, throws an error that includes its path. */
 export function openAuditFile(path: string, ports: AuditFilePorts): AuditLog {
   return new AuditFile(path, ports);
 }
@@ -42,9 +43,9 @@ class AuditFile implements AuditLog {
   readonly #ports: AuditFilePorts;
   #descriptor: number;
   #bytes: number;
-  /** Whether the file ends within a line, after a full disk or a crash. */
+  /** Whether the file ends in the middle of a line, as it can after a full disk or a crash. */
   #isTorn: boolean;
-  /** The records that could not be written since the last one that was. */
+  /** The number of records that could not be written since the last successful write. */
   #lost = 0;
 
   constructor(path: string, ports: AuditFilePorts) {
@@ -64,8 +65,7 @@ class AuditFile implements AuditLog {
     const ts = new Date(nowMs).toISOString();
     const line = Buffer.from(`${JSON.stringify({ ts, ...record })}\n`);
     try {
-      if (this.#bytes > 0 && this.#bytes + line.length > this.#bytesMax())
-        this.#beginAnother(nowMs);
+      if (this.#bytes > 0 && this.#bytes + line.length > this.#bytesMax()) this.#rotate(nowMs);
       if (this.#isTorn) this.#write(Buffer.of(NEWLINE));
       this.#write(line);
     } catch (error) {
@@ -75,7 +75,7 @@ class AuditFile implements AuditLog {
       return;
     }
     if (this.#lost === 0) return;
-    this.#ports.logger.log('warn', 'the audit log is written again', {
+    this.#ports.logger.log('warn', 'writing to the audit log has resumed', {
       'lost-records': this.#lost,
     });
     this.#lost = 0;
@@ -94,17 +94,17 @@ class AuditFile implements AuditLog {
     return this.#ports.bytesMax ?? FILE_BYTES_MAX;
   }
 
-  /** `audit.log` becomes `audit.log.2030-01-31T12-00-00.000Z`. */
-  #beginAnother(nowMs: number): void {
-    const fullPath = this.#freePath(nowMs);
+  /** Rotates the file: renames `audit.log` to a name like `audit.log.2030-01-31T12-00-00.000Z`, and opens a new one. */
+  #rotate(nowMs: number): void {
+    const rotatedPath = this.#freePath(nowMs);
     // The operator may have moved the file away.
-    if (existsSync(this.#path)) renameSync(this.#path, fullPath);
+    if (existsSync(this.#path)) renameSync(this.#path, rotatedPath);
     const full = this.#descriptor;
     this.#descriptor = open(this.#path);
     this.#bytes = 0;
     this.#isTorn = false;
     closeSync(full);
-    this.#deleteOldest(fullPath);
+    this.#deleteOldest(rotatedPath);
   }
 
   #freePath(nowMs: number): string {
@@ -114,9 +114,12 @@ class AuditFile implements AuditLog {
     }
   }
 
-  /** `newest` always stays, even if the clock was set back. Deleting a large file is slow, so it happens in the background. */
+  /**
+   * Deletes the rotated files that exceed the configured number. `newest` is always kept, even if the clock was set
+   * back. Deleting a large file is slow, so it happens in the background.
+   */
   #deleteOldest(newest: string): void {
-    const { keep = FULL_FILES_KEPT, logger } = this.#ports;
+    const { keep = ROTATED_FILES_KEPT, logger } = this.#ports;
     if (keep === 0) return;
     const warn = (error: unknown): void => {
       logger.log('warn', 'failed to delete an old audit log', { error: errorOf(error).message });
@@ -124,7 +127,9 @@ class AuditFile implements AuditLog {
     const [folder, name] = [dirname(this.#path), basename(this.#path)];
     try {
       const older = readdirSync(folder)
-        .filter((file) => file.startsWith(name) && FULL_FILE_SUFFIX.test(file.slice(name.length)))
+        .filter(
+          (file) => file.startsWith(name) && ROTATED_FILE_SUFFIX.test(file.slice(name.length)),
+        )
         .filter((file) => file !== basename(newest));
       for (const file of older
         .sort()

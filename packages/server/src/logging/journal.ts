@@ -1,9 +1,10 @@
 /**
- * Lines for the journal of systemd. Node has no datagram sockets in the file system, which journald's own protocol needs; so they go
- * over the stream that journald keeps for the output of services. Each line has its priority there.
+ * Sends log lines to the systemd journal. journald's native protocol needs Unix datagram sockets, which Node lacks. The
+ * lines therefore go over the stream socket that journald provides for the output of services, each with a priority
+ * prefix.
  *
- * A stream connects later than the first lines come, and may break. Until it is there lines wait; what waits when the process ends, and
- * all lines after the stream has ended, go to stderr, which is etcd's fallback too.
+ * The first lines are logged before the socket has connected, so they are buffered. If the process exits before then,
+ * or if the connection breaks later, lines go to stderr. etcd has the same fallback.
  */
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -12,11 +13,11 @@ import type { LogLevel } from '@kv/member';
 
 export const JOURNAL_SOCKET = '/run/systemd/journal/stdout';
 
-/** Lines that journald does not take; more of them go to stderr. */
+/** The most bytes that are buffered while journald is not reading. Further lines go to stderr. */
 const WAITING_BYTES_MAX: number = 1024 * 1024;
 
-/** Of syslog, as etcd chooses them. */
-const priorities: Readonly<Record<LogLevel, number>> = {
+/** The syslog priority of each log level. etcd uses the same mapping. */
+const PRIORITIES: Readonly<Record<LogLevel, number>> = {
   debug: 7,
   info: 6,
   warn: 4,
@@ -27,9 +28,9 @@ const priorities: Readonly<Record<LogLevel, number>> = {
 
 export interface JournalOptions {
   readonly path: string;
-  /** `SYSLOG_IDENTIFIER` of each entry. */
+  /** The `SYSLOG_IDENTIFIER` field of every journal entry. */
   readonly identifier: string;
-  /** Takes a line that the journal did not. */
+  /** The fallback output, called with each line that could not be sent to the journal. */
   readonly otherwise: (line: string) => void;
 }
 
@@ -40,13 +41,13 @@ export class Journal {
   #waiting: { readonly text: string; readonly line: string }[] = [];
   #waitingBytes = 0;
 
-  /** Throws when there is no journal. */
+  /** Throws if the journal's socket does not exist. */
   constructor(options: JournalOptions) {
     this.#options = options;
     if (!existsSync(options.path)) {
       const what = `dial unix ${options.path}: connect: no such file or directory`;
       throw new Error(
-        `--log-outputs=systemd/journal: ${what}; stderr reaches the journal of a service, too`,
+        `--log-outputs=systemd/journal: ${what}; use stderr instead, which systemd also sends to the journal`,
       );
     }
     this.#socket = connect({ path: options.path });
@@ -59,13 +60,13 @@ export class Journal {
       this.#state = 'lost';
       this.flush();
     });
-    // Nothing is ever sent back.
+    // journald sends no data. The socket is read only so that its closing is noticed.
     this.#socket.resume();
   }
 
   write(level: LogLevel, line: string): void {
     const text = line.replaceAll('\n', ' ').trimEnd();
-    const framed = `<${String(priorities[level])}>${text}\n`;
+    const framed = `<${String(PRIORITIES[level])}>${text}\n`;
     const isFull = this.#waitingBytes + this.#socket.writableLength > WAITING_BYTES_MAX;
     if (this.#state === 'lost' || isFull) this.#options.otherwise(line);
     else if (this.#state === 'open') this.#socket.write(framed);
@@ -75,7 +76,9 @@ export class Journal {
     }
   }
 
-  /** Gives away what still waits; for the end of the process. */
+  /**
+   * Writes the buffered lines to the fallback output. Called when the connection is lost and when the process exits.
+   */
   flush(): void {
     for (const { line } of this.#takeWaiting()) this.#options.otherwise(line);
   }
@@ -84,7 +87,11 @@ export class Journal {
     this.#socket.end();
   }
 
-  /** Name, unit, priority of lines without one, and whether lines have theirs; then what journald should pass on, and where. */
+  /**
+   * Sends journald's stream header, followed by the buffered lines. The header lines are: the identifier, the unit, the
+   * default priority, whether lines carry a priority prefix, and three flags for forwarding (to syslog, kmsg and the
+   * console).
+   */
   #opened(): void {
     this.#state = 'open';
     const header = [this.#options.identifier, '', '6', '1', '0', '0', '0', ''].join('\n');

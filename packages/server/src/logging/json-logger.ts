@@ -1,4 +1,4 @@
-/** `Logger` with etcd's lines. */
+/** Implements `Logger` with the same line format as etcd. */
 import type { LoggingConfig } from './logging-settings.js';
 import type { LogFields, LogLevel, Logger } from '@kv/member';
 import { consoleLine, jsonLine } from './line.js';
@@ -6,8 +6,11 @@ import { LogSampler } from './sampler.js';
 import { openSink } from './sink.js';
 import type { LogSink } from './sink.js';
 
-/** Severity; zap has a level between error and panic that nobody logs at. */
-const severity: Readonly<Record<LoggingConfig['level'], number>> = {
+/**
+ * The rank of each log level. `dpanic` is a level of zap, etcd's logger: it is accepted as a threshold, but we log
+ * nothing at it.
+ */
+const SEVERITY: Readonly<Record<LoggingConfig['level'], number>> = {
   debug: 0,
   info: 1,
   warn: 2,
@@ -17,16 +20,21 @@ const severity: Readonly<Record<LoggingConfig['level'], number>> = {
   fatal: 6,
 };
 
-interface Place {
+interface CallSite {
   readonly caller: string;
   readonly stack: string;
 }
 
-/** Frames of this function and of `log`, which are of no interest. */
+/**
+ * The number of stack frames that belong to the logger itself and are omitted from the reported caller and stack trace.
+ */
 const OWN_FRAMES = 2;
 
-/** Where the line is written: folder and file only, as zap shortens them; `dist` says nothing and is left out. */
-function placeOf(): Place {
+/**
+ * Returns the source location that called the logger, and the stack trace. Like zap, it shortens the location to folder
+ * and file; `dist` and `src` are skipped because they carry no information.
+ */
+function callSite(): CallSite {
   const holder: { stack?: string } = {};
   Error.captureStackTrace(holder);
   const frames = (holder.stack ?? '').split('\n').slice(1 + OWN_FRAMES);
@@ -36,7 +44,7 @@ function placeOf(): Place {
   };
 }
 
-/** `etcd/main.js:33` out of `at run (file:///app/etcd/dist/main.js:33:12)`. */
+/** Shortens a stack frame such as `at run (file:///app/etcd/dist/main.js:33:12)` to `etcd/main.js:33`. */
 export function shortPlace(frame: string): string {
   const place = /([^(\s]+:\d+):\d+\)?$/.exec(frame)?.[1];
   if (place === undefined) return 'unknown';
@@ -45,39 +53,46 @@ export function shortPlace(frame: string): string {
 }
 
 class LineLogger implements Logger {
-  readonly #least: number;
+  readonly #threshold: number;
   readonly #format: LoggingConfig['format'];
   readonly #sink: LogSink;
   readonly #sampler = new LogSampler();
 
   constructor(config: LoggingConfig, sink: LogSink) {
-    this.#least = severity[config.level];
+    this.#threshold = SEVERITY[config.level];
     this.#format = config.format;
     this.#sink = sink;
   }
 
   enabled(level: LogLevel): boolean {
-    return severity[level] >= this.#least;
+    return SEVERITY[level] >= this.#threshold;
   }
 
   log(level: LogLevel, message: string, fields: LogFields = {}): void {
     if (!this.enabled(level)) return;
     if (!this.#sampler.admits(level, message, performance.now())) return;
-    const { caller, stack } = placeOf();
+    const { caller, stack } = callSite();
     const line = {
-      ...{ level, timeMs: performance.timeOrigin + performance.now(), caller, message, fields },
-      stack: severity[level] >= severity.error ? stack : undefined,
+      level,
+      timeMs: performance.timeOrigin + performance.now(),
+      caller,
+      message,
+      fields,
+      stack: SEVERITY[level] >= SEVERITY.error ? stack : undefined,
     };
     this.#sink.write(this.#format === 'json' ? jsonLine(line) : consoleLine(line), level);
   }
 }
 
-/** A logger as `--log-level`, `--log-format` and `--log-outputs` ask for. Throws when an output can not be opened. */
+/**
+ * Creates the logger that `--log-level`, `--log-format` and `--log-outputs` configure. Throws if an output cannot be
+ * opened.
+ */
 export function openLogger(config: LoggingConfig): Logger {
   return new LineLogger(config, openSink(config.outputs, config.rotation));
 }
 
-/** The same with a sink of one's own. */
+/** Creates a logger that writes to the given sink instead of the configured outputs. */
 export function loggerTo(config: LoggingConfig, sink: LogSink): Logger {
   return new LineLogger(config, sink);
 }

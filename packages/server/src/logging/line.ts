@@ -1,22 +1,28 @@
-/** One line of the log, as etcd's logger (zap) writes it: JSON, or tab-separated for the console. Pure. */
+/**
+ * Formats one log line as etcd's logger (zap) does: as JSON, or tab-separated for the console. This file performs no
+ * I/O.
+ */
 import type { LogFields, LogLevel, LogValue } from '@kv/member';
 import { redactUrls } from '@kv/wire';
 
 export interface LogLine {
   readonly level: LogLevel;
-  /** Since 1970 UTC, with fractions. */
+  /** The time in milliseconds since the Unix epoch. It may have a fractional part. */
   readonly timeMs: number;
-  /** Where in the source the line was written: `folder/file.js:12`. */
+  /** The source location that logged the line, such as `folder/file.js:12`. */
   readonly caller: string;
   readonly message: string;
   readonly fields: LogFields;
-  /** Lines of level error and above say how the program got there. */
+  /** The stack trace. It is present for the level `error` and above. */
   readonly stack: string | undefined;
 }
 
 const two = (value: number): string => value.toString().padStart(2, '0');
 
-/** `2006-01-02T15:04:05.000000Z0700` in Go's terms: local time, microseconds, `Z` for UTC. */
+/**
+ * Formats a time in Go's layout `2006-01-02T15:04:05.000000Z0700`: local time with microseconds, followed by the UTC
+ * offset or `Z`.
+ */
 export function timestamp(timeMs: number): string {
   const time = new Date(timeMs);
   const day = `${time.getFullYear().toString()}-${two(time.getMonth() + 1)}-${two(time.getDate())}`;
@@ -28,7 +34,10 @@ export function timestamp(timeMs: number): string {
   return `${day}T${clock}.${micros}${offset < 0 ? '-' : '+'}${zone}`;
 }
 
-/** An error is its message, which names its cause where that matters; an identifier is lower-case hex. No URL keeps its password. */
+/**
+ * Converts a field value for JSON. An error becomes its message (which includes the cause where that matters), and a
+ * bigint ID becomes lower-case hex. Passwords are removed from all URLs.
+ */
 function plain(value: LogValue): unknown {
   if (typeof value === 'bigint') return BigInt.asUintN(64, value).toString(16);
   if (value instanceof Error) return redactUrls(value.message);
@@ -40,7 +49,7 @@ function fieldsOf(fields: LogFields): Record<string, unknown> {
   return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, plain(value)]));
 }
 
-/** One JSON object and a newline. The keys of zap come first and in its order. */
+/** Formats a log line as one JSON object and a newline. zap's standard keys come first, in zap's order. */
 export function jsonLine(line: LogLine): string {
   const object = {
     level: line.level,
@@ -53,7 +62,7 @@ export function jsonLine(line: LogLine): string {
   return `${JSON.stringify(object)}\n`;
 }
 
-/** Tab-separated columns, the fields as JSON in the last one. */
+/** Formats a log line as tab-separated columns. The last column holds the fields as JSON. */
 export function consoleLine(line: LogLine): string {
   const columns = [timestamp(line.timeMs), line.level, line.caller, redactUrls(line.message)];
   const fields = fieldsOf(line.fields);

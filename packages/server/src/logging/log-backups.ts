@@ -1,4 +1,7 @@
-/** Full log files: packs them, and removes those that are too many or too old. In the background, one round at a time. */
+/**
+ * Compresses rotated log files, and deletes those that exceed the configured number or age. The cleanup runs in the
+ * background, one pass at a time.
+ */
 import { createReadStream, createWriteStream } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
@@ -8,20 +11,20 @@ import { goParts, timeOf } from './rotation.js';
 import type { LogRotation } from './rotation.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
-const PACKED = '.gz';
+const GZIP_SUFFIX = '.gz';
 
 interface Backup {
   readonly path: string;
-  /** As in its name, read as UTC. */
+  /** The timestamp in the file's name, interpreted as UTC. */
   readonly timeMs: number;
-  readonly packed: boolean;
+  readonly isCompressed: boolean;
 }
 
 export class LogBackups {
   readonly #path: string;
   readonly #rotation: LogRotation;
   readonly #clock: Pick<Clock, 'wallMs'>;
-  #round: Promise<void> = Promise.resolve();
+  #pass: Promise<void> = Promise.resolve();
   #isDue = false;
 
   constructor(path: string, rotation: LogRotation, clock: Pick<Clock, 'wallMs'>) {
@@ -30,20 +33,20 @@ export class LogBackups {
     this.#clock = clock;
   }
 
-  /** Starts a round, or has one follow that which is under way. */
+  /** Starts a cleanup pass. If one is already running, schedules another to follow it. */
   tidy(): void {
     const { ageDaysMax, backupsMax, compress } = this.#rotation;
     if (this.#isDue || (ageDaysMax === 0 && backupsMax === 0 && !compress)) return;
     this.#isDue = true;
-    this.#round = this.#round.then(async () => {
+    this.#pass = this.#pass.then(async () => {
       this.#isDue = false;
-      // What can not be done now is tried again after the next file.
+      // Ignore errors: the cleanup runs again after the next rotation.
       await this.#tidy().catch(() => undefined);
     });
   }
 
   settled(): Promise<void> {
-    return this.#round;
+    return this.#pass;
   }
 
   async #tidy(): Promise<void> {
@@ -52,7 +55,8 @@ export class LogBackups {
     const nowMs = this.#clock.wallMs();
     const shiftMs = localTime ? new Date(nowMs).getTimezoneOffset() * 60_000 : 0;
     const oldestMs = ageDaysMax === 0 ? -Infinity : nowMs - shiftMs - ageDaysMax * DAY_MS;
-    // A file and its packed form count once: a process may have ended between making one and removing the other.
+    // Count a file and its compressed copy as one. Both exist if a process exited after compressing the file but before
+    // deleting the original.
     const kept = new Set<number>();
     for (const backup of all) {
       const isNew = !kept.has(backup.timeMs);
@@ -62,7 +66,7 @@ export class LogBackups {
         continue;
       }
       kept.add(backup.timeMs);
-      if (compress && !backup.packed) await pack(backup.path);
+      if (compress && !backup.isCompressed) await compressFile(backup.path);
     }
   }
 
@@ -70,20 +74,20 @@ export class LogBackups {
     const { dir, name, ext } = goParts(this.#path);
     const found: Backup[] = [];
     for (const file of await readdir(dir === '' ? '.' : dir)) {
-      const packed = file.endsWith(ext + PACKED);
-      const ending = packed ? ext + PACKED : ext;
+      const isCompressed = file.endsWith(ext + GZIP_SUFFIX);
+      const ending = isCompressed ? ext + GZIP_SUFFIX : ext;
       if (!file.startsWith(`${name}-`) || !file.endsWith(ending)) continue;
       const timeMs = timeOf(file.slice(name.length + 1, file.length - ending.length));
-      if (timeMs !== undefined) found.push({ path: dir + file, timeMs, packed });
+      if (timeMs !== undefined) found.push({ path: dir + file, timeMs, isCompressed });
     }
     return found;
   }
 }
 
-/** The full one goes when its packed form is complete. */
-async function pack(path: string): Promise<void> {
+/** Compresses a file with gzip. The original is deleted only after the compressed file is complete. */
+async function compressFile(path: string): Promise<void> {
   const { mode } = await stat(path);
-  const target = createWriteStream(path + PACKED, { mode: mode & 0o777 });
+  const target = createWriteStream(path + GZIP_SUFFIX, { mode: mode & 0o777 });
   await pipeline(createReadStream(path), createGzip(), target);
   await rm(path);
 }

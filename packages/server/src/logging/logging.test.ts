@@ -17,7 +17,7 @@ const line = (fields: LogFields): Parameters<typeof jsonLine>[0] => ({
   stack: undefined,
 });
 
-/** A logger and what it wrote. */
+/** Creates a logger, and returns it together with the lines that it writes. */
 function recorded(level: 'debug' | 'info' | 'error'): {
   readonly logger: ReturnType<typeof loggerTo>;
   readonly written: string[];
@@ -32,7 +32,12 @@ describe('lines', () => {
     const text = jsonLine(line({ b: 1, a: 'x' }));
     expect(text.endsWith('\n')).toBe(true);
     expect(Object.keys(JSON.parse(text) as object)).toEqual([
-      ...['level', 'ts', 'caller', 'msg', 'b', 'a'],
+      'level',
+      'ts',
+      'caller',
+      'msg',
+      'b',
+      'a',
     ]);
   });
 
@@ -57,7 +62,7 @@ describe('lines', () => {
       consoleLine(line({ a: 1 }))
         .split('\t')
         .slice(1),
-    ).toEqual([...['info', 'etcd/main.ts:1', 'm', '{"a":1}\n']]);
+    ).toEqual(['info', 'etcd/main.ts:1', 'm', '{"a":1}\n']);
   });
 
   it('say where they were written', () => {

@@ -1,6 +1,6 @@
 /**
- * A log file that makes room for the next one when it is full, with the names and rules of lumberjack v2, which etcd uses: `etcd.log`
- * is renamed to `etcd-2030-01-31T12-00-00.000.log`, and is packed or removed when the configuration says so.
+ * A log file that is rotated when it is full. Names and rules are those of lumberjack v2, the library that etcd uses:
+ * `etcd.log` is renamed to `etcd-2030-01-31T12-00-00.000.log`, and is later compressed or deleted as configured.
  */
 import {
   closeSync,
@@ -25,7 +25,7 @@ export class RotatingFile {
   #descriptor: number;
   #bytes: number;
 
-  /** Throws what the system says when the file can not be opened. */
+  /** Throws the operating system's error if the file cannot be opened. */
   constructor(path: string, rotation: LogRotation, clock: Pick<Clock, 'wallMs'>) {
     this.#path = path;
     this.#rotation = rotation;
@@ -34,11 +34,13 @@ export class RotatingFile {
     this.#descriptor = openSync(path, 'a', 0o600);
     this.#bytes = fstatSync(this.#descriptor).size;
     this.#backups = new LogBackups(path, rotation, clock);
-    // What a process before this one has left undone.
+    // Finish any cleanup of rotated files that an earlier process left undone.
     this.#backups.tidy();
   }
 
-  /** Writes a whole line, or throws what the system says. */
+  /**
+   * Writes a whole line, rotating the file first if necessary. Throws the operating system's error if the write fails.
+   */
   write(line: Buffer): void {
     if (this.#bytes > 0 && this.#bytes + line.length > this.#rotation.bytesMax) this.#rotate();
     for (let at = 0; at < line.length;) {
@@ -52,12 +54,15 @@ export class RotatingFile {
     closeSync(this.#descriptor);
   }
 
-  /** Resolves when full files are packed and removed as far as they should be. */
+  /** Resolves when the pending compression and deletion of rotated files has finished. */
   settled(): Promise<void> {
     return this.#backups.settled();
   }
 
-  /** A full file that can not be renamed is written on: a log that is too long is better than none. */
+  /**
+   * Renames the full file and opens a new one. If that fails, logging continues in the full file, because an oversized
+   * log is better than none.
+   */
   #rotate(): void {
     try {
       const mode = fstatSync(this.#descriptor).mode & 0o777;
@@ -72,7 +77,10 @@ export class RotatingFile {
     this.#backups.tidy();
   }
 
-  /** Two files that are full in one millisecond get different names. */
+  /**
+   * Returns an unused name for the rotated file. If two rotations fall into the same millisecond, the second gets a
+   * later timestamp.
+   */
   #freeName(): string {
     for (let timeMs = this.#clock.wallMs(); ; timeMs++) {
       const name = backupName(this.#path, timeMs, this.#rotation.localTime);

@@ -1,4 +1,7 @@
-/** Full log files get the names and the fate that lumberjack gives them; lines for the journal reach it, or stderr. */
+/**
+ * Tests that rotated log files are named, compressed and deleted as lumberjack does it, and that lines for the journal
+ * reach it or else stderr.
+ */
 import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -12,7 +15,11 @@ import type { LogRotation } from './rotation.js';
 
 const DAY_MS = 86_400_000;
 const rotation: LogRotation = {
-  ...{ bytesMax: 10, ageDaysMax: 0, backupsMax: 0, localTime: false, compress: false },
+  bytesMax: 10,
+  ageDaysMax: 0,
+  backupsMax: 0,
+  localTime: false,
+  compress: false,
 };
 
 let directory: string;
@@ -23,7 +30,10 @@ afterEach(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** Writes lines of six bytes, of which one fills a file, and lists what is there then. */
+/**
+ * Writes `count` lines of six bytes, each of which fills a whole log file, and returns the names of the files that
+ * exist afterwards.
+ */
 async function write(count: number, more: Partial<LogRotation> = {}): Promise<readonly string[]> {
   let nowMs = 10 * DAY_MS;
   const clock = { wallMs: () => (nowMs += 1000) };
@@ -54,13 +64,13 @@ describe('a log file', () => {
     expect(readFileSync(join(directory, 'logs', old), 'utf8')).toBe('line0\n');
   });
 
-  it('goes when there are enough newer ones, and files of other names stay', async () => {
+  it('is deleted when there are enough newer ones, and files with other names stay', async () => {
     await write(1);
     writeFileSync(join(directory, 'logs/etcd-notes.log'), '');
     expect(await write(5, { backupsMax: 2 })).toHaveLength(4);
   });
 
-  it('goes when it is too old', async () => {
+  it('is deleted when it is too old', async () => {
     await write(1);
     const old = join(directory, 'logs/etcd-1970-01-02T00-00-00.000.log');
     writeFileSync(old, '');
@@ -69,7 +79,7 @@ describe('a log file', () => {
     expect(files).not.toContain('etcd-1970-01-02T00-00-00.000.log');
   });
 
-  it('is packed when that is wanted', async () => {
+  it('is compressed if that is configured', async () => {
     const [first = '', ...others] = await write(2, { compress: true });
     expect([first, ...others]).toEqual(['etcd-1970-01-11T00-00-01.000.log.gz', 'etcd.log']);
     expect(gunzipSync(readFileSync(join(directory, 'logs', first))).toString()).toBe('line0\n');
@@ -95,7 +105,8 @@ describe('the journal', () => {
     await new Promise<void>((resolve) => server.listen(path, resolve));
     const otherwise: string[] = [];
     const journal = new Journal({
-      ...{ path, identifier: 'etcd' },
+      path,
+      identifier: 'etcd',
       otherwise: (line) => void otherwise.push(line),
     });
     journal.write('info', 'one\n');
@@ -115,7 +126,8 @@ describe('the journal', () => {
     const server = createServer().listen(path);
     const otherwise: string[] = [];
     const journal = new Journal({
-      ...{ path, identifier: 'etcd' },
+      path,
+      identifier: 'etcd',
       otherwise: (line) => void otherwise.push(line),
     });
     journal.write('fatal', 'last words\n');

@@ -1,20 +1,20 @@
-/** When a log file is full, and how the full ones are called. */
+/** The settings for log rotation, and the naming of rotated files. */
 import { basename } from 'node:path';
 
 export interface LogRotation {
-  /** A line that would make the file longer begins a new one. */
+  /** The maximum size of a log file. A line that would exceed it causes a rotation first. */
   readonly bytesMax: number;
-  /** Older files are removed; 0 keeps them. */
+  /** Rotated files that are older than this many days are deleted. With 0, none is deleted because of its age. */
   readonly ageDaysMax: number;
-  /** So many full files are kept; 0 keeps all. */
+  /** The number of rotated files to keep. With 0, all are kept. */
   readonly backupsMax: number;
-  /** Whether names have local time; UTC otherwise. */
+  /** Whether the timestamps in file names are in local time instead of UTC. */
   readonly localTime: boolean;
-  /** Whether full files are packed with gzip. */
+  /** Whether rotated files are compressed with gzip. */
   readonly compress: boolean;
 }
 
-/** `dir/etcd.log` becomes `dir/etcd-2030-01-31T12-00-00.000.log`. */
+/** Returns the name of a rotated file: `dir/etcd.log` becomes `dir/etcd-2030-01-31T12-00-00.000.log`. */
 export function backupName(path: string, timeMs: number, localTime: boolean): string {
   const { dir, name, ext } = goParts(path);
   const offsetMs = localTime ? new Date(timeMs).getTimezoneOffset() * 60_000 : 0;
@@ -22,7 +22,10 @@ export function backupName(path: string, timeMs: number, localTime: boolean): st
   return `${dir}${name}-${time}${ext}`;
 }
 
-/** Directory with its slash, name and ending. Unlike Node, Go takes the whole of `.log` for an ending. */
+/**
+ * Splits a path into directory (with its trailing slash), name and extension, as Go does. Unlike Node, Go treats a file
+ * named `.log` as having an empty name and an extension.
+ */
 export function goParts(path: string): {
   readonly dir: string;
   readonly name: string;
@@ -34,7 +37,10 @@ export function goParts(path: string): {
   return { dir: path.slice(0, path.length - base.length), name, ext };
 }
 
-/** Of `2030-01-31T12-00-00.000`; undefined for files that only look alike. */
+/**
+ * Parses the timestamp in a rotated file's name, such as `2030-01-31T12-00-00.000`. Returns undefined if the text is
+ * not a valid timestamp.
+ */
 export function timeOf(text: string): number | undefined {
   const [, day, hours, rest] = /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d-\d\d\.\d{3})$/.exec(text) ?? [];
   if (day === undefined || hours === undefined || rest === undefined) return undefined;

@@ -1,10 +1,16 @@
-/** Keeps a storm of equal lines from filling the disk: per second, the first 100 of a message, then every 100th (zap's rule). */
+/**
+ * Keeps a flood of identical log messages from filling the disk. As in zap, the first 100 lines with the same message
+ * are written in each second, and after that every 100th.
+ */
 import type { LogLevel } from '@kv/member';
 
 const SECOND_MS = 1000;
 const FIRST = 100;
 const THEREAFTER = 100;
-/** Messages are constants of the source, so this is never reached unless one is not. */
+/**
+ * The most distinct messages that are tracked. Messages are constants in the source, so this limit is reached only if
+ * one of them includes variable text.
+ */
 const MESSAGES_MAX = 4096;
 
 interface Count {
@@ -15,7 +21,7 @@ interface Count {
 export class LogSampler {
   readonly #counts = new Map<string, Count>();
 
-  /** Whether the next line of this message is written. */
+  /** Counts a line with this message, and returns whether it should be written. */
   admits(level: LogLevel, message: string, nowMs: number): boolean {
     const key = `${level} ${message}`;
     let count = this.#counts.get(key);

@@ -1,4 +1,7 @@
-/** Where lines go: the standard streams, files, the journal; written at once, so that the last line before an exit is there. */
+/**
+ * The log outputs: stdout, stderr, files and the systemd journal. Streams and files are written synchronously, so that
+ * the last line before an exit is not lost.
+ */
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { systemClock } from '@kv/member/ports';
 import type { LogLevel } from '@kv/member';
@@ -7,17 +10,23 @@ import { RotatingFile } from './rotating-file.js';
 import type { LogRotation } from './rotation.js';
 
 export interface LogSink {
-  /** Writes a whole line. What can not be written (closed pipe, full disk) is dropped: a log never stops a server. */
+  /**
+   * Writes a whole line. A line that cannot be written (closed pipe, full disk) is dropped, because logging must never
+   * stop the server.
+   */
   write(line: string, level?: LogLevel): void;
   close(): void;
 }
 
-/** The name that etcd has for the journal of systemd. */
+/** The value of `--log-outputs` that selects the systemd journal, as in etcd. */
 export const JOURNAL_OUTPUT = 'systemd/journal';
 
 const STDOUT = 1;
 const STDERR = 2;
-/** A pipe whose reader does not keep up says EAGAIN; more patience than this would be a turn of the loop too long. */
+/**
+ * How often a write is retried after EAGAIN, which a pipe returns when its reader is not keeping up. More retries would
+ * block the event loop for too long.
+ */
 const RETRIES_MAX = 50;
 
 function writeAll(descriptor: number, line: string): void {
@@ -36,7 +45,9 @@ function isAgain(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'EAGAIN';
 }
 
-/** A path that can not be opened, in the words of etcd. */
+/**
+ * Calls `open`. If that fails, throws an error with the text that etcd prints for a log output that cannot be opened.
+ */
 function opened<T>(path: string, open: () => T): T {
   try {
     return open();
@@ -45,10 +56,10 @@ function opened<T>(path: string, open: () => T): T {
   }
 }
 
-/** `open /nope/x: no such file or directory`, as Go words what the system said. */
+/** Formats a file system error as Go does, for example `open /nope/x: no such file or directory`. */
 export function systemText(operation: string, path: string, error: unknown): string {
-  const said = error instanceof Error ? error.message : String(error);
-  const reason = /^[A-Z0-9]+: ([^,]*)/.exec(said)?.[1] ?? said;
+  const message = error instanceof Error ? error.message : String(error);
+  const reason = /^[A-Z0-9]+: ([^,]*)/.exec(message)?.[1] ?? message;
   return `${operation} ${path}: ${reason}`;
 }
 
@@ -68,7 +79,7 @@ function toRotatingFile(path: string, rotation: LogRotation): LogSink {
       try {
         file.write(Buffer.from(line));
       } catch {
-        // Dropped, as the port says.
+        // Drop the line, as the contract of `LogSink.write` requires.
       }
     },
     close() {
@@ -79,7 +90,8 @@ function toRotatingFile(path: string, rotation: LogRotation): LogSink {
 
 function toJournal(): LogSink {
   const journal = new Journal({
-    ...{ path: JOURNAL_SOCKET, identifier: 'etcd' },
+    path: JOURNAL_SOCKET,
+    identifier: 'etcd',
     otherwise: (line) => {
       writeAll(STDERR, line);
     },
@@ -107,7 +119,10 @@ function openOutput(output: string, rotation: LogRotation | undefined): LogSink 
   return toDescriptor(opened(output, () => openSync(output, 'a', 0o644)));
 }
 
-/** Opens the outputs of `--log-outputs`. Throws an error that names the path. `/dev/null` anywhere discards everything. */
+/**
+ * Opens the outputs of `--log-outputs`. If one cannot be opened, throws an error that includes its path. If the list
+ * contains `/dev/null`, all logging is discarded.
+ */
 export function openSink(outputs: readonly string[], rotation?: LogRotation): LogSink {
   if (outputs.includes('/dev/null')) return { write: () => undefined, close: () => undefined };
   const sinks = outputs.map((output) => openOutput(output, rotation));

@@ -4,12 +4,12 @@
  * its entries and its commit index; all else follows from what came before.
  *
  * ```
- *   0                                          sign of life
+ *   0                                          link heartbeat
  *   1  count  { size  raftpb.Entry }*  commit  entries that follow the last one
  *   2  size   raftpb.Message                   a whole message
  * ```
  *
- * Numbers are eight bytes, big-endian. Both sides keep term and index of the last entry.
+ * Numbers are eight bytes, big-endian. Both sides track the term and index of the last entry.
  */
 import { toIndex, toTerm } from '@kv/raft';
 import type { Entry, LogIndex, Message, MsgApp, NodeId, Term } from '@kv/raft';
@@ -26,7 +26,10 @@ const WHOLE = 2;
 
 const NUMBER_BYTES = 8;
 
-/** Where the last message ended, as both sides know it. */
+/**
+ * The term and index at which the previous append ended. The encoder and the decoder track them in the same way, so a
+ * message that continues from there can omit them.
+ */
 class Tail {
   term: Term = toTerm(0);
   index: LogIndex = toIndex(0);
@@ -40,7 +43,7 @@ class Tail {
     );
   }
 
-  /** `isContinuedBy` held. */
+  /** Advances past a message for which `isContinuedBy` returned true. */
   continue(entries: number): void {
     this.index = toIndex(this.index + entries);
   }
@@ -54,7 +57,7 @@ class Tail {
 
 interface Plan {
   readonly message: Message;
-  /** undefined: the whole message is written. */
+  /** The entries to write in the compact form, or undefined if the whole message must be written. */
   readonly entries: readonly Entry[] | undefined;
   readonly bytes: number;
 }
@@ -100,7 +103,7 @@ function write({ message, entries }: Plan, bytes: Buffer, start: number): number
   return writeUint64(bytes, message.commit, at);
 }
 
-/** What the decoder waits for. */
+/** The element of the stream format that the decoder expects next. */
 type Expected =
   | { readonly type: 'type' }
   | { readonly type: 'wholeSize' }
@@ -122,11 +125,14 @@ export class AppendDecoder implements StreamDecoder {
   readonly #queue = new ByteQueue();
   readonly #tail = new Tail();
   #expected: Expected = TYPE;
-  /** Of the append that is being read. */
+  /** The entries decoded so far of the append that is being read. */
   #entries: Entry[] = [];
   #entriesLeft = 0;
 
-  /** From `remote` to `local`: messages that continue others do not say so. */
+  /**
+   * The stream carries messages from `remote` to `local`. The decoder needs both IDs, because appends in the compact
+   * form omit sender and receiver.
+   */
   constructor(local: NodeId, remote: NodeId) {
     this.#local = local;
     this.#remote = remote;
@@ -162,7 +168,7 @@ export class AppendDecoder implements StreamDecoder {
         return undefined;
       case 'entrySize': {
         const size = readSize(queue, 'entry', FRAME_BYTES_MAX);
-        // Nearly always it is there.
+        // Fast path: the entry has nearly always arrived together with its size.
         if (size <= queue.length) this.#takeEntry(size);
         else this.#expected = { type: 'entry', size };
         return undefined;
@@ -217,6 +223,6 @@ function expectedAfter(type: number): Expected {
     case WHOLE:
       return WHOLE_SIZE;
     default:
-      throw new PeerError('malformed', `type ${type} on a stream of appends is unknown`);
+      throw new PeerError('malformed', `unknown frame type ${type} on the append stream`);
   }
 }

@@ -1,10 +1,13 @@
-/** Bytes as they come from a socket, taken out in the pieces that a format needs. Copies only what spans two chunks. */
+/**
+ * A queue of the chunks received from a socket, from which a decoder takes pieces of any size. A piece is copied only
+ * if it spans several chunks.
+ */
 import { bufferOver } from '@kv/member';
 import { invariant } from '@kv/wire';
 
 export class ByteQueue {
   #chunks: Buffer[] = [];
-  /** The first chunk that is not used up, and how much of it is. */
+  /** The read position: the index of the first chunk with unread bytes, and the offset within that chunk. */
   #head = 0;
   #at = 0;
   #length = 0;
@@ -13,14 +16,17 @@ export class ByteQueue {
     return this.#length;
   }
 
-  /** The chunk is the queue's from now on. */
+  /** Appends a chunk without copying it. The caller must not modify the chunk afterwards. */
   push(chunk: Uint8Array): void {
     if (chunk.length === 0) return;
     this.#chunks.push(bufferOver(chunk));
     this.#length += chunk.length;
   }
 
-  /** The next `size` bytes, which must be there: a view of a chunk, or a copy where they span several. */
+  /**
+   * Removes and returns the next `size` bytes, which must be available. The result is a view of a chunk, or a copy if
+   * the bytes span several chunks.
+   */
   take(size: number): Buffer {
     invariant(size <= this.#length, 'only bytes that are there are taken', {
       size,
@@ -39,7 +45,10 @@ export class ByteQueue {
     return whole;
   }
 
-  /** The next four bytes, which must be there, as a big-endian number. Makes no view where they lie in one chunk. */
+  /**
+   * Removes the next four bytes, which must be available, and returns them as a big-endian number. It allocates nothing
+   * if they lie in one chunk.
+   */
   takeUint32(): number {
     const first = this.#chunks[this.#head];
     if (first === undefined || first.length - this.#at < 4) return this.take(4).readUInt32BE(0);

@@ -1,23 +1,29 @@
 /**
- * Explains a connection to a peer that failed because one side refused the other's certificate, in the words that operators of etcd search
- * for. etcd refuses with a TLS alert. Node cannot send one: it closes the connection after the handshake, before any response.
+ * Explains a connection to a peer that failed because one side rejected the other's certificate. The error texts are
+ * Go's, because etcd's operators search for those.
+ *
+ * An etcd peer rejects a certificate with a TLS alert. A peer that runs on Node cannot send that alert: it closes the
+ * connection after the handshake, before any response.
  */
 import type { ClientRequest } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { serverCertificateProblem } from '../tls/client-identity.js';
 
-/** What Go calls the alerts that are about certificates, by the words of OpenSSL. */
-const alerts: Readonly<Record<string, string>> = {
+/** Maps OpenSSL's names of the certificate-related TLS alerts to Go's names. */
+const ALERTS: Readonly<Record<string, string>> = {
   'bad certificate': 'bad certificate',
   'certificate required': 'certificate required',
   'certificate unknown': 'unknown certificate',
   'unknown ca': 'unknown certificate authority',
 };
 
-/** Watches a request that has not been sent; what comes back explains its error. */
+/**
+ * Starts observing a request that has not been sent yet. Returns a function that replaces the request's error with a
+ * clearer one if a rejected certificate caused it.
+ */
 export function explainRefusal(request: ClientRequest): (error: Error) => Error {
   let isNew = false;
-  let isAnswered = false;
+  let hasResponse = false;
   request.once('socket', (socket) => {
     if (socket instanceof TLSSocket && !request.reusedSocket) {
       socket.once('secureConnect', () => {
@@ -26,7 +32,7 @@ export function explainRefusal(request: ClientRequest): (error: Error) => Error 
     }
   });
   request.once('response', () => {
-    isAnswered = true;
+    hasResponse = true;
   });
   return (error) => {
     const problem = serverCertificateProblem(error);
@@ -35,10 +41,10 @@ export function explainRefusal(request: ClientRequest): (error: Error) => Error 
       .exec(error.message)?.[1]
       ?.trim()
       .toLowerCase();
-    const known = alerts[alert ?? ''];
+    const known = ALERTS[alert ?? ''];
     if (known !== undefined) return new Error(`remote error: tls: ${known}`, { cause: error });
     const isCut = 'code' in error && error.code === 'ECONNRESET';
-    if (!isNew || isAnswered || !isCut) return error;
+    if (!isNew || hasResponse || !isCut) return error;
     const why = 'that member ended the connection after the handshake, and its log says why';
     return new Error(`remote error: tls: bad certificate (${why})`, { cause: error });
   };

@@ -1,4 +1,7 @@
-/** Goal: what is written has left when `write` returns, in a form that any client reads. Method: a server, and clients of both versions of HTTP. */
+/**
+ * Tests that written data has been sent by the time `write` returns, in an encoding that both HTTP/1.0 and HTTP/1.1
+ * clients can read.
+ */
 import { createServer, get } from 'node:http';
 import type { Server, ServerResponse } from 'node:http';
 import { connect } from 'node:net';
@@ -41,7 +44,7 @@ it('arrives as it was written, small pieces and large ones, also before the head
   expect(await text(response)).toBe(small + large + small);
 });
 
-it('has left when write returns: the thread may be blocked next', async () => {
+it('has been sent when write returns, because the thread may block next', async () => {
   const sent = new Promise<readonly number[]>((resolve) => {
     serve = (response) => {
       response.flushHeaders();
@@ -53,11 +56,11 @@ it('has left when write returns: the thread may be blocked next', async () => {
     };
   });
   get({ host: '127.0.0.1', port: port(), agent: false }).on('response', (r) => r.resume());
-  // Length in hexadecimal, and a line's end behind that and behind the bytes.
+  // The chunk framing adds six bytes: the length in hexadecimal, and a CRLF after both the length and the data.
   expect(await sent).toEqual([0, small.length + 6]);
 });
 
-it('comes without chunks to a client that knows none', async () => {
+it('is sent without chunks to an HTTP/1.0 client', async () => {
   serve = (response) => {
     response.flushHeaders();
     writeAll(new ChunkedBody(response));

@@ -1,12 +1,17 @@
 /**
- * The body of an answer that lasts as long as its connection, each piece a chunk (RFC 9112 §7.1). `ServerResponse.write` keeps what it
- * is given until the turn of the event loop ends; here it leaves before `write` returns, so that a leader can sync its disk next, and
- * followers theirs meanwhile.
+ * Writes a long-lived HTTP response body directly to the socket, in chunked encoding (RFC 9112 §7.1).
+ *
+ * `ServerResponse.write` holds data back until the current JavaScript callback has returned. Here the data is sent
+ * before `write` returns. A leader can therefore send its entries and then fsync, while the followers fsync in
+ * parallel.
  */
 import type { ServerResponse } from 'node:http';
 import type { StreamSink } from './outgoing-stream.js';
 
-/** Up to here a copy costs less than further buffers for the kernel. */
+/**
+ * Data up to this size is copied into one buffer with its chunk framing, because that is cheaper than passing three
+ * buffers to the kernel.
+ */
 const COPIED_BYTES_MAX = 16 * 1024;
 
 const LINE_END = '\r\n';
@@ -26,7 +31,8 @@ export class ChunkedBody implements StreamSink {
     const response = this.#response;
     if (!response.headersSent) response.flushHeaders();
     const { socket } = response;
-    // A client of HTTP/1.0 gets no chunks. After the end of the answer the connection is no longer its own.
+    // Leave the write to Node in two cases: the response has ended and no longer owns the socket, or the client uses
+    // HTTP/1.0, which has no chunked encoding.
     if (socket === null || !response.chunkedEncoding) {
       response.write(bytes);
       return;

@@ -1,7 +1,7 @@
 /**
- * What members ask one another beside Raft. Goal: a follower gets the leader's answer about a lease as the leader gave it, tries
- * again until there is one, and gives up in time; everything else is answered as etcd answers it. Method: both sides over a
- * real socket, a lease authority that the test commands, and a clock that it turns.
+ * Tests the requests between members other than Raft messages. A follower must get the leader's response about a lease
+ * unchanged, retry until there is one, and give up in time. All other requests must get the same responses as from
+ * etcd. Both sides run over a real socket, with a scripted lease authority and a fake clock.
  */
 import { createServer, type Server } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -18,7 +18,7 @@ import type {
 } from '@kv/member';
 import { FakeClock } from '@kv/member/testing';
 import { clusterRoutes } from './cluster-routes.js';
-import { HttpClient, type HttpAnswer } from './http-client.js';
+import { HttpClient, type HttpResponse } from './http-client.js';
 
 const LEASE = 7n as LeaseId;
 const leader = 1n as MemberId;
@@ -28,12 +28,12 @@ let server: Server;
 let client: HttpClient;
 let url: string;
 let clock: FakeClock;
-/** What the leader answers, one after the other; the last one again and again. */
+/** The leader's successive responses to lease renewals. The last one is repeated. */
 let renewals: LeaseAnswer<Renewal>[];
 let times: LeaseAnswer<RemainingTime>[];
 let leaderNow: MemberId;
 let downgrade: () => Promise<boolean>;
-/** How the next promotion ends; undefined: well. */
+/** The failure of the next learner promotion, or undefined if it succeeds. */
 let promotionFailure: PromotionFailure | undefined;
 let promotedIds: MemberId[];
 let started: boolean;
@@ -111,8 +111,12 @@ afterEach(async () => {
   await new Promise((resolve) => server.close(resolve));
 });
 
-const ask = (method: 'GET' | 'POST', path: string, body = new Uint8Array(0)): Promise<HttpAnswer> =>
-  client.ask({ method, url: url + path, headers: {}, body, timeoutMs: 5000 });
+const ask = (
+  method: 'GET' | 'POST',
+  path: string,
+  body = new Uint8Array(0),
+): Promise<HttpResponse> =>
+  client.send({ method, url: url + path, headers: {}, body, timeoutMs: 5000 });
 
 const questions = (): LeaseQuestions =>
   new LeaseQuestions({
@@ -131,7 +135,7 @@ const questions = (): LeaseQuestions =>
     },
   });
 
-/** Turns the clock until there is an answer. */
+/** Advances the fake clock until the response has arrived. */
 async function answered<T>(begin: (listener: (answer: LeaseAnswer<T>) => void) => void) {
   let answer: LeaseAnswer<T> | undefined;
   begin((given) => {
@@ -186,7 +190,7 @@ describe('a follower that is asked about a lease', () => {
 });
 
 describe('what members answer', () => {
-  const said = async (answer: Promise<HttpAnswer>): Promise<readonly [number, string]> => {
+  const said = async (answer: Promise<HttpResponse>): Promise<readonly [number, string]> => {
     const { status, body } = await answer;
     return [status, body.toString()];
   };

@@ -1,19 +1,25 @@
-/** What a member answers others about the cluster, over HTTP: `answerPeer` with its request read and its reply written. */
+/**
+ * The HTTP adapter for requests between members other than Raft messages. It reads the request, passes it to
+ * `answerPeer`, and writes the response.
+ */
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { answerPeer, type PeerApi, type PeerReply } from '@kv/member';
-import { collect } from './http-client.js';
-import { QUESTION_BYTES_MAX } from './limits.js';
+import { collect } from './collect-body.js';
+import { CLUSTER_REQUEST_BYTES_MAX } from './limits.js';
 import { refuse } from './refusal.js';
 
-/** Answers `/members`, `/members/hashkv`, `/members/promote/<id>`, `/leases`, `/leases/internal` and `/downgrade/enabled`; 404 for everything else. */
+/**
+ * Returns the listener for `/members`, `/members/hashkv`, `/members/promote/<id>`, `/leases`, `/leases/internal` and
+ * `/downgrade/enabled`. Other paths get status 404.
+ */
 export function clusterRoutes(api: PeerApi): RequestListener {
   return (request, response) => {
-    collect(request, QUESTION_BYTES_MAX).then(
+    collect(request, CLUSTER_REQUEST_BYTES_MAX).then(
       (body) => {
-        void answer(api, request, body, response);
+        void respond(api, request, body, response);
       },
       () => {
-        // A body that is too long is not read to its end: the connection goes with it.
+        // The rest of an oversized body is not read, so the connection cannot be reused and must be closed.
         response.setHeader('Connection', 'close');
         refuse(response, 413, 'request body too large');
       },
@@ -21,7 +27,7 @@ export function clusterRoutes(api: PeerApi): RequestListener {
   };
 }
 
-async function answer(
+async function respond(
   api: PeerApi,
   { method = 'GET', url = '/', headers }: IncomingMessage,
   body: Uint8Array,
@@ -33,8 +39,8 @@ async function answer(
   });
   const [path = '/'] = url.split('?', 1);
   const single = Object.entries(headers).map(([name, value]) => [name, String(value)] as const);
-  const question = { method, path, headers: Object.fromEntries(single), body };
-  send(response, await answerPeer(api, question, gone.signal));
+  const peerRequest = { method, path, headers: Object.fromEntries(single), body };
+  send(response, await answerPeer(api, peerRequest, gone.signal));
 }
 
 function send(response: ServerResponse, { status, headers, body }: PeerReply): void {

@@ -1,14 +1,20 @@
-/** Refuses members of releases that do not know what the cluster uses: both ends say what to start. */
+/**
+ * Refuses a peer whose release lacks a feature that the cluster uses. The logs of both members tell the operator which
+ * release to start.
+ */
 import { releaseWith } from '@kv/member';
 import type { Logger, MemberId } from '@kv/member';
 import type { LogThrottle } from './log-throttle.js';
 
-/** What the refused member gets, and writes into its log. */
+/** Returns the response text for the refused member, which writes it to its own log. */
 export function lackingText(lacking: readonly string[]): string {
   return `the cluster uses ${lacking.join(', ')}, which the release of this member does not know: start ${releaseWith(lacking)}`;
 }
 
-/** Undefined when the member lacks nothing; else what it is to be told. */
+/**
+ * If the peer lacks features, logs that (throttled) and returns the response text for the peer. Returns undefined if it
+ * lacks none.
+ */
 export function findRefusal(
   from: MemberId,
   lacking: readonly string[],

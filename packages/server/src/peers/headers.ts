@@ -1,4 +1,7 @@
-/** Who speaks to whom, in the headers of every request between members, and the checks of it. */
+/**
+ * Builds and checks the HTTP headers of requests between members. They identify the sender, the receiver, the cluster,
+ * and the sender's version and features.
+ */
 import {
   CLUSTER_ID_HEADER,
   FIRST_SNAPSHOT_FORM,
@@ -9,10 +12,10 @@ import {
 } from '@kv/member';
 import type { ClusterId, LocalMember, MemberId, PeerReceiver } from '@kv/member';
 
-/** The lowest version of a cluster that this program can be part of. */
+/** The lowest cluster version that this member can work with. */
 const CLUSTER_VERSION_MIN = '3.0.0';
-/** What a peer is that does not say its version: etcd 2.0. */
-const VERSION_UNSAID = '2.0.0';
+/** The version that is assumed for a peer that sends no version header, as in etcd. */
+const VERSION_DEFAULT = '2.0.0';
 
 export const HEADER_VERSION = 'x-server-version';
 const HEADER_FROM = 'x-server-from';
@@ -20,19 +23,26 @@ const HEADER_CLUSTER_VERSION_MIN = 'x-min-cluster-version';
 const HEADER_PEER_URLS = 'x-peerurls';
 const HEADER_TO = 'x-raft-to';
 /**
- * The form of the snapshot that a request holds; in all others `sqlite-1`, which every release takes and the first one asks for. Members
- * of etcd send no such header, and their snapshots are databases of etcd.
+ * The header that names the format of the snapshot in a snapshot request. In all other requests its value is
+ * `sqlite-1`, which every release accepts and our first release requires. etcd members do not send this header; their
+ * snapshots are bbolt databases.
  */
 const HEADER_SNAPSHOT = 'x-kv-snapshot';
-/** Names of the features that a member knows, in requests and in answers. The first release, and etcd, send no such header: see {@link featuresIn}. */
+/**
+ * The header that lists the features that the sender supports, in requests and responses. Our first release and etcd do
+ * not send it; see {@link featuresIn}.
+ */
 export const HEADER_FEATURES = 'x-kv-features';
-/** The fingerprint of the sender's starting state, in requests and responses. etcd and older releases neither send nor read it. */
+/**
+ * The header, in requests and responses, with the sender's fingerprint: an identifier of the data from which its
+ * cluster started (an empty store or a restored snapshot). etcd and our older releases neither send nor read it.
+ */
 const HEADER_FINGERPRINT = 'x-kv-fingerprint';
 
-/** The body of the response to a peer with another fingerprint. */
+/** The response body that refuses a peer whose cluster started from different data, so that its fingerprint differs. */
 export const FINGERPRINT_MISMATCH = 'starting state mismatch';
 
-/** As node:http gives them: lower-case names; several values of one name are joined by it. */
+/** Headers as node:http provides them: names are in lower case, and the values of a repeated header are joined. */
 export type ReceivedHeaders = Readonly<Record<string, string | readonly string[] | undefined>>;
 
 export function headersOf(local: LocalMember, to?: MemberId): Readonly<Record<string, string>> {
@@ -49,19 +59,25 @@ export function headersOf(local: LocalMember, to?: MemberId): Readonly<Record<st
   };
 }
 
-/** What this member knows, for those that it speaks to. */
+/** Returns the header that tells a peer which features this member supports. */
 export function featureHeaders({ features = [] }: LocalMember): Readonly<Record<string, string>> {
   return features.length === 0 ? {} : { [HEADER_FEATURES]: features.join(',') };
 }
 
-/** This member's fingerprint and id. A response needs the id too, because another member may have taken over the address. */
+/**
+ * Returns the headers with this member's ID and the fingerprint of its starting state. A response needs the ID too,
+ * because a different member may have taken over the address that the peer dialled.
+ */
 export function fingerprintHeaders(local: LocalMember): Readonly<Record<string, string>> {
   const fingerprint = local.fingerprint?.();
   if (fingerprint === undefined) return {};
   return { [HEADER_FROM]: hexOf(local.memberId), [HEADER_FINGERPRINT]: fingerprint };
 }
 
-/** Whether the receiver admits the member that sent these headers. Responses of peers without a fingerprint do not name their sender. */
+/**
+ * Returns whether the local member accepts the starting-state fingerprint in these headers. Headers without a sender ID
+ * are accepted: they are the response of a peer that has no fingerprint.
+ */
 export function isAdmitted(receiver: PeerReceiver, headers: ReceivedHeaders): boolean {
   const from = memberIdOf(textOf(headers, HEADER_FROM));
   const fingerprint = textOf(headers, HEADER_FINGERPRINT);
@@ -69,7 +85,10 @@ export function isAdmitted(receiver: PeerReceiver, headers: ReceivedHeaders): bo
   return receiver.admits?.(from, fingerprint === '' ? undefined : fingerprint) ?? true;
 }
 
-/** With a snapshot of a store of this data format; with a database of etcd, if there is none. */
+/**
+ * Returns the headers for a snapshot request. `storeFormat` is the data format of the store in the snapshot, or
+ * undefined if the snapshot is an etcd database.
+ */
 export function snapshotHeadersOf(
   local: LocalMember,
   to: MemberId,
@@ -80,15 +99,22 @@ export function snapshotHeadersOf(
   return { ...headers, [HEADER_SNAPSHOT]: snapshotFormOf(storeFormat) };
 }
 
-/** What to do about a member of another cluster at the address of one of this cluster. */
+/** The hint that is logged when a peer's address is answered by a member of a different cluster. */
 export const CLUSTER_ID_HINT: string =
-  'the two were founded with different --initial-cluster or --initial-cluster-token, or one of them has the data directory of ' +
-  'another cluster: give both the same flags, and the one that is wrong an empty data directory';
+  'the two members were bootstrapped with different --initial-cluster or --initial-cluster-token, or one has the data directory of ' +
+  'another cluster: check the --data-dir of both. If the member that differs has no data of this cluster, replace it with ' +
+  '"kvctl member remove" and "kvctl member add"; do not just empty its data directory';
 
-/** In the words that etcd puts on the wire: members of both kinds compare them. */
+/**
+ * The reasons for refusing a peer, exactly as etcd writes them in the response body. Both etcd and this implementation
+ * compare the text.
+ */
 export type Incompatibility = 'cluster ID mismatch' | 'incompatible version';
 
-/** Why a request is refused before anything else is looked at. Versions first, as etcd does. */
+/**
+ * Returns why a peer's request must be refused outright, or undefined if it is compatible. As in etcd, the version is
+ * checked before the cluster ID.
+ */
 export function findIncompatibility(
   headers: ReceivedHeaders,
   clusterId: ClusterId,
@@ -104,34 +130,46 @@ export function findIncompatibility(
     : 'cluster ID mismatch';
 }
 
-/** Where a member says that it is reached, for whoever does not know it yet. */
+/**
+ * Returns the peer URLs that the sender advertises, so that a receiver that does not know the sender yet can connect to
+ * it.
+ */
 export function peerUrlsOf(headers: ReceivedHeaders): readonly string[] {
   return textOf(headers, HEADER_PEER_URLS)
     .split(',')
     .filter((url) => url !== '');
 }
 
-/** Whether a stream is meant for this member: an address may have been given to another one. */
+/**
+ * Returns whether a stream request is addressed to this member. The sender may have dialled an address that used to
+ * belong to a different member.
+ */
 export function isMeantFor(headers: ReceivedHeaders, memberId: MemberId): boolean {
   return textOf(headers, HEADER_TO) === hexOf(memberId);
 }
 
-/** Whether who sent these sends and takes snapshots of our kind. */
+/** Returns whether the sender of these headers exchanges snapshots in our format, and not in etcd's. */
 export function hasOurSnapshots(headers: ReceivedHeaders): boolean {
   return textOf(headers, HEADER_SNAPSHOT) === FIRST_SNAPSHOT_FORM;
 }
 
-/** Empty for a snapshot of etcd. */
+/** Returns the format of the snapshot in a request, or an empty string for an etcd snapshot. */
 export function snapshotFormIn(headers: ReceivedHeaders): string {
   return textOf(headers, HEADER_SNAPSHOT);
 }
 
-/** Features that the sender of a request knows. Of those that name none, our first release is told from etcd by its snapshots. */
+/**
+ * Returns the features that the sender of a request supports. A sender that lists none is either etcd or our first
+ * release, and only the latter sends the snapshot header.
+ */
 export function featuresIn(headers: ReceivedHeaders): readonly string[] {
   return namedFeaturesIn(headers) ?? (snapshotFormIn(headers) === '' ? featuresOfEtcd : []);
 }
 
-/** Undefined where none are named, as in answers of our first release and of etcd, which look the same. */
+/**
+ * Returns the features that the headers list explicitly, or undefined if they list none. That is the case in responses
+ * from etcd and from our first release, which cannot be told apart.
+ */
 export function namedFeaturesIn(headers: ReceivedHeaders): readonly string[] | undefined {
   const names = textOf(headers, HEADER_FEATURES)
     .split(',')
@@ -140,7 +178,7 @@ export function namedFeaturesIn(headers: ReceivedHeaders): readonly string[] | u
   return names.length === 0 ? undefined : names;
 }
 
-/** The id at the end of a path: lower- or upper-case hex, at most 64 bits. */
+/** Parses a member ID of at most 64 bits in lower- or upper-case hex. Returns undefined if the text is not one. */
 export function memberIdOf(text: string): MemberId | undefined {
   return /^[0-9a-fA-F]{1,16}$/.test(text) ? (BigInt(`0x${text}`) as MemberId) : undefined;
 }
@@ -154,7 +192,7 @@ type MajorMinor = readonly [number, number];
 
 function majorMinorOf(text: string): MajorMinor | undefined {
   const [, major, minor] =
-    /^(\d{1,9})\.(\d{1,9})\.\d/.exec(text === '' ? VERSION_UNSAID : text) ?? [];
+    /^(\d{1,9})\.(\d{1,9})\.\d/.exec(text === '' ? VERSION_DEFAULT : text) ?? [];
   return major === undefined || minor === undefined ? undefined : [Number(major), Number(minor)];
 }
 

@@ -1,4 +1,7 @@
-/** Goal: members verify each other over TLS. Method: our client against our listener, with certificates made on the spot. */
+/**
+ * Tests that members verify each other's certificates. Our client connects to our listener, with freshly generated
+ * certificates.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -45,9 +48,14 @@ function settings(name: string, changes: Partial<TlsSettings> = {}): TlsSettings
     certFile: join(directory, `${name}.pem`),
     keyFile: join(directory, `${name}.key`),
     trustedCaFile: join(directory, 'member.pem'),
-    ...{ clientCertAuth: true, crlFile: '', allowedCommonNames: [], allowedHostnames: [] },
-    ...{ verifyRemoteAddress: true, cipherSuites: [] },
-    ...{ minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3' },
+    clientCertAuth: true,
+    crlFile: '',
+    allowedCommonNames: [],
+    allowedHostnames: [],
+    verifyRemoteAddress: true,
+    cipherSuites: [],
+    minVersion: 'TLSv1.2',
+    maxVersion: 'TLSv1.3',
     ...changes,
   };
 }
@@ -55,7 +63,11 @@ function settings(name: string, changes: Partial<TlsSettings> = {}): TlsSettings
 async function serve(tls: TlsSettings): Promise<string> {
   const address = { host: '127.0.0.1', port: 0 };
   const listener = await Listener.open({
-    ...{ address, logger, connectionsMax: 10, endpoint: 'peer', tls },
+    address,
+    logger,
+    connectionsMax: 10,
+    endpoint: 'peer',
+    tls,
   });
   opened.push(() => listener.close());
   listener.serve({ http: (_request, response) => response.end('hello') });
@@ -70,16 +82,16 @@ async function ask(url: string, tls?: TlsSettings, verify = true): Promise<strin
     client.close();
   });
   const body = new Uint8Array();
-  const answer = await client.ask({ method: 'GET', url, headers: {}, body, timeoutMs: 5000 });
+  const answer = await client.send({ method: 'GET', url, headers: {}, body, timeoutMs: 5000 });
   return answer.body.toString();
 }
 
 describe('members over TLS', () => {
-  it('talk when both are vouched for', async () => {
+  it('connect when both certificates are signed by a trusted CA', async () => {
     expect(await ask(await serve(settings('member')), settings('member'))).toBe('hello');
   });
 
-  it('do not let in who shows no certificate, or one of a stranger', async () => {
+  it('reject a peer with no certificate or an untrusted one', async () => {
     const url = await serve(settings('member'));
     const refused = { code: 'unreachable', message: /remote error: tls: bad certificate/ };
     await expect(ask(url, settings('stranger'))).rejects.toMatchObject({
@@ -92,7 +104,7 @@ describe('members over TLS', () => {
     );
   });
 
-  it('do not talk to a stranger, unless certificates are made by the members themselves', async () => {
+  it('do not connect to an untrusted peer, unless certificates are self-signed', async () => {
     const url = await serve(settings('stranger', { trustedCaFile: '', clientCertAuth: false }));
     await expect(ask(url, settings('member'))).rejects.toThrow(
       'x509: certificate signed by unknown authority',
@@ -112,7 +124,9 @@ describe('members over TLS', () => {
     const trustedCaFile = join(directory, 'domain.pem');
     const url = await serve(settings('domain', { clientCertAuth: false, trustedCaFile: '' }));
     const tls = new ConnectingTls({
-      ...{ settings: settings('domain', { trustedCaFile }), verify: true, logger: silentLogger },
+      settings: settings('domain', { trustedCaFile }),
+      verify: true,
+      logger: silentLogger,
     });
     const client = new HttpClient(tls);
     opened.push(() => {
@@ -125,13 +139,13 @@ describe('members over TLS', () => {
       body: new Uint8Array(),
       timeoutMs: 5000,
     } as const;
-    await expect(client.ask(asked)).rejects.toThrow(
+    await expect(client.send(asked)).rejects.toThrow(
       "x509: cannot validate certificate for 127.0.0.1 because it doesn't contain any IP SANs",
     );
     tls.expectServerName('example.com');
-    expect((await client.ask(asked)).body.toString()).toBe('hello');
+    expect((await client.send(asked)).body.toString()).toBe('hello');
     tls.expectServerName('other.example.com');
-    await expect(client.ask(asked)).rejects.toThrow(
+    await expect(client.send(asked)).rejects.toThrow(
       'x509: certificate is valid for example.com, not other.example.com',
     );
   });

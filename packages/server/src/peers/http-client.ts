@@ -1,9 +1,13 @@
-/** HTTP/1.1 towards other members, plain or over TLS: whole requests, and streams that never end. The only place that opens connections. */
+/**
+ * The HTTP/1.1 client for requests to other members, with or without TLS: ordinary requests, snapshot uploads and
+ * long-lived streams. All connections to peers are opened here.
+ */
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { PeerError, errorOf } from '@kv/member';
 import { explainRefusal } from './certificate-refusal.js';
+import { collect } from './collect-body.js';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
 import {
   BODY_BYTES_MAX,
@@ -12,7 +16,8 @@ import {
   STREAM_IDLE_MS_MAX,
 } from './limits.js';
 
-// Not imported: that would touch each export, and so load a client of WebSockets and `fetch`, too (7 MiB).
+// An ES import of node:http would evaluate every export, and so load Node's WebSocket client and `fetch`, which cost 7
+// MiB.
 const { Agent, request } = process.getBuiltinModule('node:http');
 const { Agent: SecureAgent, request: secureRequest } = process.getBuiltinModule('node:https');
 
@@ -26,38 +31,44 @@ export interface HttpRequest {
   readonly timeoutMs: number;
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingMessage['headers'];
   readonly body: Buffer;
 }
 
-/** A request with a body that is made while it is sent. */
+/** A POST request whose body is produced while it is being sent. */
 export interface HttpUpload {
   readonly url: string;
   readonly headers: Headers;
   readonly bytes: number;
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** Ends it. */
+  /** Aborts the upload. */
   readonly signal: AbortSignal;
 }
 
-/** Hears `opened` or `refused` at most once, then chunks if it was opened, and `ended` exactly once, last. */
+/**
+ * The callbacks for one stream. At most one of `opened` and `refused` is called, once. `chunk` is called only after
+ * `opened`. `ended` is always called exactly once, as the last callback.
+ */
 export interface HttpStreamListener {
   opened(headers: IncomingMessage['headers']): void;
-  /** The peer answered with something else than 200; `body` is its beginning. */
+  /** Called if the peer responded with a status other than 200. `body` is the text of that response. */
   refused(status: number, body: string, headers: IncomingMessage['headers']): void;
-  /** Owned by the listener. */
+  /** Called with each piece of the response body. The listener may keep the bytes. */
   chunk(bytes: Uint8Array): void;
   ended(error: Error | undefined): void;
 }
 
-/** The beginning of a refusal that is looked at. */
+/** The size limit for the body of a response that refuses a stream. */
 const REFUSAL_BYTES_MAX = 1024;
 
 const isSecure = (url: string): boolean => /^(https|unixs):/i.test(url);
 
-/** `unix://name:1/raft`. As in etcd, the host and port together are the name of the socket file, relative to the working directory. */
+/**
+ * Matches a Unix socket URL such as `unix://name:1/raft`. As in etcd, host and port together are the name of the socket
+ * file, relative to the working directory.
+ */
 const SOCKET_URL = /^unixs?:\/\/(?:[^/]*@)?(([^/:]+)(?::\d*)?)(\/.*)?$/i;
 
 export class HttpClient {
@@ -65,90 +76,100 @@ export class HttpClient {
   readonly #secureAgent = new SecureAgent({ keepAlive: true, maxSockets: PIPELINE_POSTS_MAX });
   readonly #tls: ConnectingTls | undefined;
 
-  /** Without `tls` members with https addresses are verified by the authorities of Node, and shown no certificate. */
+  /**
+   * Without `tls`, peers with https URLs are verified against Node's default CAs, and no client certificate is
+   * presented to them.
+   */
   constructor(tls?: ConnectingTls) {
     this.#tls = tls;
   }
 
-  /** Rejects with PeerError('unreachable'), also when the answer is too long or takes too long. */
-  ask({ method, url, headers, body, timeoutMs }: HttpRequest): Promise<HttpAnswer> {
+  /**
+   * Sends a request and reads the whole response. Every failure rejects with PeerError('unreachable'), including a
+   * timeout and an oversized response.
+   */
+  send({ method, url, headers, body, timeoutMs }: HttpRequest): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
       const failed = (cause: unknown): void => {
         reject(
           new PeerError('unreachable', `${method} ${url}: ${errorOf(cause).message}`, { cause }),
         );
       };
-      const asked = this.#request(url, {
+      const outgoing = this.#request(url, {
         method,
         agent: isSecure(url) ? this.#secureAgent : this.#agent,
         headers: { ...headers, 'content-length': body.length.toString() },
         signal: AbortSignal.timeout(Math.ceil(timeoutMs)),
       });
-      const explained = explainRefusal(asked);
-      asked.once('error', (error) => {
+      const explained = explainRefusal(outgoing);
+      outgoing.once('error', (error) => {
         failed(explained(error));
       });
-      asked.once('response', (response) => {
+      outgoing.once('response', (response) => {
         collect(response, BODY_BYTES_MAX).then((bytes) => {
           const { statusCode: status = 0, headers: received } = response;
           resolve({ status, headers: received, body: bytes });
         }, failed);
       });
-      asked.end(body);
+      outgoing.end(body);
     });
   }
 
   /**
-   * Posts a body at the pace of the peer, over a connection of its own. Rejects with PeerError('unreachable') when it can not be
-   * sent, or nothing moves for {@link SNAPSHOT_IDLE_MS_MAX}. An answer before the end of the body ends the sending.
+   * Posts a large body over a dedicated connection, as fast as the peer reads it. Rejects with PeerError('unreachable')
+   * if sending fails or makes no progress for {@link SNAPSHOT_IDLE_MS_MAX}. If the peer responds before the body is
+   * complete, the upload stops.
    */
-  async upload({ url, headers, bytes, chunks, signal }: HttpUpload): Promise<HttpAnswer> {
-    const asked = this.#request(url, {
+  async upload({ url, headers, bytes, chunks, signal }: HttpUpload): Promise<HttpResponse> {
+    const outgoing = this.#request(url, {
       method: 'POST',
       agent: false,
       headers: { ...headers, 'content-length': bytes.toString() },
       timeout: SNAPSHOT_IDLE_MS_MAX,
       signal,
     });
-    asked.once('timeout', () => {
-      asked.destroy(new Error(`nothing moved for ${SNAPSHOT_IDLE_MS_MAX} ms`));
+    outgoing.once('timeout', () => {
+      outgoing.destroy(new Error(`the upload made no progress for ${SNAPSHOT_IDLE_MS_MAX} ms`));
     });
-    const answered = new Promise<HttpAnswer>((resolve, reject) => {
-      asked.once('error', reject);
-      asked.once('response', (response) => {
+    const responded = new Promise<HttpResponse>((resolve, reject) => {
+      outgoing.once('error', reject);
+      outgoing.once('response', (response) => {
         collect(response, BODY_BYTES_MAX).then((body) => {
-          const { statusCode = 0, headers: answered } = response;
-          resolve({ status: statusCode, headers: answered, body });
-          asked.destroy();
+          const { statusCode = 0, headers: received } = response;
+          resolve({ status: statusCode, headers: received, body });
+          outgoing.destroy();
         }, reject);
       });
     });
-    const sent = pipeline(Readable.from(chunks, { objectMode: false }), asked);
+    const sent = pipeline(Readable.from(chunks, { objectMode: false }), outgoing);
     try {
-      const [answer] = await Promise.all([
-        answered,
-        sent.catch((error: unknown) => orAnswer(error, answered)),
+      const [response] = await Promise.all([
+        responded,
+        sent.catch((error: unknown) => unlessResponded(error, responded)),
       ]);
-      return answer;
+      return response;
     } catch (error) {
-      asked.destroy();
+      outgoing.destroy();
       throw new PeerError('unreachable', `POST ${url}: ${errorOf(error).message}`, {
         cause: error,
       });
     }
   }
 
-  /** Opens a stream. Returns how to end it; after that the listener hears only `ended`. */
+  /**
+   * Opens a long-lived response stream from a peer. Returns a function that closes it. The listener's `ended` is called
+   * in either case.
+   */
   open(url: string, headers: Headers, listener: HttpStreamListener): () => void {
-    const asked = this.#request(url, {
+    const outgoing = this.#request(url, {
       method: 'GET',
       agent: false,
       headers,
       timeout: STREAM_IDLE_MS_MAX,
     });
-    // Also while it connects.
-    asked.once('timeout', () => {
-      asked.destroy(new Error(`nothing came for ${STREAM_IDLE_MS_MAX} ms`));
+    // The idle timeout also applies while the socket is connecting.
+    outgoing.once('timeout', () => {
+      outgoing.destroy(new Error(`no data was received for ${STREAM_IDLE_MS_MAX} ms`));
     });
     let over = false;
     const ended = (error: Error | undefined): void => {
@@ -156,24 +177,24 @@ export class HttpClient {
       over = true;
       listener.ended(error);
     };
-    const explained = explainRefusal(asked);
-    asked.once('error', (error) => {
+    const explained = explainRefusal(outgoing);
+    outgoing.once('error', (error) => {
       ended(explained(error));
     });
-    asked.once('close', () => {
+    outgoing.once('close', () => {
       ended(undefined);
     });
-    asked.once('response', (response) => {
-      if (response.statusCode === 200) follow(asked, response, listener, ended);
-      else refuse(asked, response, listener);
+    outgoing.once('response', (response) => {
+      if (response.statusCode === 200) follow(outgoing, response, listener, ended);
+      else refuse(outgoing, response, listener);
     });
-    asked.end();
+    outgoing.end();
     return () => {
-      asked.destroy();
+      outgoing.destroy();
     };
   }
 
-  /** Connections that wait for a request are closed; those with one under way end with it. */
+  /** Closes the pooled connections. Requests that are in flight on them fail. */
   close(): void {
     this.#agent.destroy();
     this.#secureAgent.destroy();
@@ -187,15 +208,18 @@ export class HttpClient {
   }
 }
 
-/** A peer that refuses closes while we still send: what it said counts, not how the sending ended. */
-async function orAnswer(error: unknown, answered: Promise<unknown>): Promise<void> {
-  await answered.catch(() => {
+/**
+ * Handles a failure to send an upload. A peer that refuses the upload closes the connection while we are still sending,
+ * so the send error is ignored if the peer's response has arrived.
+ */
+async function unlessResponded(error: unknown, responded: Promise<unknown>): Promise<void> {
+  await responded.catch(() => {
     throw error;
   });
 }
 
 function follow(
-  asked: ClientRequest,
+  outgoing: ClientRequest,
   response: IncomingMessage,
   listener: HttpStreamListener,
   ended: (error: Error | undefined) => void,
@@ -206,39 +230,26 @@ function follow(
   });
   response.once('error', (error: Error) => {
     ended(error);
-    asked.destroy();
+    outgoing.destroy();
   });
   response.once('end', () => {
     ended(undefined);
-    asked.destroy();
+    outgoing.destroy();
   });
 }
 
 function refuse(
-  asked: ClientRequest,
+  outgoing: ClientRequest,
   response: IncomingMessage,
   listener: HttpStreamListener,
 ): void {
   collect(response, REFUSAL_BYTES_MAX).then(
     (body) => {
       listener.refused(response.statusCode ?? 0, body.toString('utf8').trim(), response.headers);
-      asked.destroy();
+      outgoing.destroy();
     },
     (error: unknown) => {
-      asked.destroy(errorOf(error));
+      outgoing.destroy(errorOf(error));
     },
   );
-}
-
-/** A whole body. Rejects when it is longer than `bytesMax`, or does not end. */
-export async function collect(body: AsyncIterable<unknown>, bytesMax: number): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of body) {
-    if (!Buffer.isBuffer(chunk)) continue;
-    length += chunk.length;
-    if (length > bytesMax) throw new PeerError('malformed', `a body exceeds ${bytesMax} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }

@@ -1,6 +1,7 @@
 /**
- * Two members that talk over the loopback interface. Goal: what is sent arrives, on the streams where there are any; what can
- * not be sent is reported; who is not of the cluster is refused in etcd's words. Method: real sockets, waiting for conditions.
+ * Tests the transport with two members on real loopback sockets. Messages must arrive, over the streams if any are
+ * open. Messages that cannot be sent must be reported to Raft. Members of other clusters must be refused with etcd's
+ * texts.
  */
 import { request } from 'node:http';
 import { Readable } from 'node:stream';
@@ -15,7 +16,7 @@ import { HttpTransport } from './http-transport.js';
 
 const CLUSTER = 0xcdf818194e3a8c32n as ClusterId;
 
-/** Real sockets take their time on a busy machine. */
+/** Waits for a condition. The timeout is generous, because real sockets can be slow on a busy machine. */
 const eventually = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000 });
 
 class Site implements PeerReceiver {
@@ -25,12 +26,15 @@ class Site implements PeerReceiver {
   readonly refused: MemberId[] = [];
   readonly gone = new Set<MemberId>();
   toldRemoved = 0;
-  /** For snapshots, and the size of the last one. */
+  /** The disk space that is available for receiving snapshots, and the size of the last snapshot received. */
   spaceBytes = 1_000_000;
   snapshotBytes = 0;
-  /** Requests that came. */
+  /** The number of HTTP requests that this member has received. */
   asked = 0;
-  /** Of its own starting state, and the one that each peer sent last. */
+  /**
+   * This member's fingerprint, which identifies the data from which its cluster started, and the fingerprint that each
+   * peer sent last.
+   */
   fingerprint: string | undefined;
   readonly fingerprints = new Map<MemberId, string | undefined>();
   readonly transport = new HttpTransport({
@@ -67,8 +71,11 @@ class Site implements PeerReceiver {
   know(...others: readonly Site[]): void {
     this.transport.setPeers(
       others.map(({ id, url }) => ({
-        ...{ id, peerUrls: [url], isLearner: false },
-        ...{ name: '', clientUrls: [] },
+        id,
+        peerUrls: [url],
+        isLearner: false,
+        name: '',
+        clientUrls: [],
       })),
     );
   }
@@ -144,14 +151,18 @@ afterEach(async () => {
 
 const beat = (from: Site, to: Site, commit: number): Message => ({
   type: 'MsgHeartbeat',
-  ...{ from: from.id, to: to.id, term: toTerm(1) },
+  from: from.id,
+  to: to.id,
+  term: toTerm(1),
   commit: toIndex(commit),
   context: new Uint8Array(0),
 });
 
 const app = (from: Site, to: Site, index: number): Message => ({
   type: 'MsgApp',
-  ...{ from: from.id, to: to.id, term: toTerm(1) },
+  from: from.id,
+  to: to.id,
+  term: toTerm(1),
   logTerm: toTerm(1),
   index: toIndex(index),
   entries: [
@@ -162,10 +173,13 @@ const app = (from: Site, to: Site, index: number): Message => ({
 
 const snapshotFor = (from: Site, to: Site): MsgSnap => ({
   type: 'MsgSnap',
-  ...{ from: from.id, to: to.id, term: toTerm(1) },
+  from: from.id,
+  to: to.id,
+  term: toTerm(1),
   snapshot: {
     meta: {
-      ...{ index: toIndex(1), term: toTerm(1) },
+      index: toIndex(1),
+      term: toTerm(1),
       confState: EMPTY_CONF_STATE,
     },
     data: new Uint8Array(0),
@@ -180,20 +194,21 @@ const connected = async (): Promise<void> => {
   await eventually(() => {
     expect(a.transport.connectedSinceMs(b.id)).toBeDefined();
     expect(b.transport.connectedSinceMs(a.id)).toBeDefined();
-    // Both streams, each way: what has none is posted, and dropped where that is too much.
+    // Wait until both streams are open in both directions. Without a stream, messages are sent by POST, and are dropped
+    // if there are too many.
     expect(Math.min(a.asked, b.asked)).toBeGreaterThanOrEqual(2);
   });
 };
 
 describe('two members', () => {
-  it('hear each other, in order, on streams and by posts', async () => {
+  it('exchange messages in order, over streams and POST requests', async () => {
     await connected();
     const sent: Message[] = [];
     for (let n = 1; n <= 300; n++) {
       const messages = [app(a, b, n), beat(a, b, n)];
       a.transport.send(messages);
       sent.push(...messages);
-      // Until its stream is there, a kind of message goes by posts, of which only some wait.
+      // Until its stream is open, each kind of message is sent by POST, and only a limited number can be queued.
       if (n % 25 === 0) {
         await eventually(() => {
           expect(b.heard).toHaveLength(2 * n);
@@ -216,7 +231,10 @@ describe('two members', () => {
     const send = (bytes: number): Promise<void> =>
       a.transport.sendSnapshot(
         {
-          ...{ type: 'MsgSnap', from: a.id, to: b.id, term: toTerm(1) },
+          type: 'MsgSnap',
+          from: a.id,
+          to: b.id,
+          term: toTerm(1),
           snapshot: {
             meta: { index: toIndex(5), term: toTerm(1), confState: EMPTY_CONF_STATE },
             data: new Uint8Array(0),
@@ -257,7 +275,7 @@ describe('two members', () => {
     });
   });
 
-  it('that nobody listens where a peer was is told, once each time', async () => {
+  it('a peer whose process is gone is reported, once per outage', async () => {
     await connected();
     for (let times = 1; times <= 2; times++) {
       const { port } = b;
@@ -277,17 +295,20 @@ describe('two members', () => {
     expect(a.heard).toEqual([]);
   });
 
-  it('nothing of the kind is told of a peer that answers, at any of its addresses', async () => {
+  it('a peer that responds at any of its addresses is not reported as gone', async () => {
     const c = await new Site(0xc).listen();
     await connected();
     a.transport.setPeers([
       {
-        ...{ id: b.id, peerUrls: [b.url, c.url], isLearner: false },
-        ...{ name: '', clientUrls: [] },
+        id: b.id,
+        peerUrls: [b.url, c.url],
+        isLearner: false,
+        name: '',
+        clientUrls: [],
       },
     ]);
     await b.close();
-    // Nothing was started there: it answers that it is not ready.
+    // The transport at that address was never started, so it responds that it is not ready.
     await eventually(() => {
       expect(c.asked).toBeGreaterThan(2);
     });
@@ -298,7 +319,7 @@ describe('two members', () => {
     });
   });
 
-  it('a stream that has ended, without a refusal, says nothing', async () => {
+  it('a stream that ends without a refused dial does not report the peer as gone', async () => {
     await connected();
     const asked = b.asked;
     await b.transport.close();
@@ -309,7 +330,7 @@ describe('two members', () => {
     expect(a.refused).toEqual([]);
   });
 
-  it('a message to a member that is no peer goes nowhere', async () => {
+  it('a message to an unknown member is dropped', async () => {
     await connected();
     a.transport.send([beat(a, new Site(0xc), 1), beat(a, b, 2)]);
     await eventually(() => {
@@ -333,7 +354,8 @@ describe('two members', () => {
       b.transport.send([beat(b, a, 2)]);
       expect(a.heard.length).toBeGreaterThan(0);
     });
-    // What b learns of others does not end that; that a is removed does.
+    // A membership update that does not mention member `a` keeps the link from `b` to `a`. Only the removal of `a`
+    // closes it.
     b.know();
     await eventually(() => {
       expect(b.transport.connectedSinceMs(a.id)).toBeDefined();
@@ -343,7 +365,7 @@ describe('two members', () => {
     expect(b.transport.connectedSinceMs(a.id)).toBeUndefined();
   });
 
-  it('an address that is none is not used, and does no harm', async () => {
+  it('an invalid peer URL is ignored', async () => {
     a.start();
     b.start();
     const record = { id: b.id, isLearner: false, name: '', clientUrls: [] };
@@ -403,7 +425,7 @@ describe('features that older releases do not know', () => {
     });
     expect(a.transport.featuresOf(b.id)).toEqual(KNOWN);
 
-    // The older release comes back in its place.
+    // Restart b on the same port with the older release.
     b = await new Site(0xb).listen(port);
     b.start();
     b.know(a);
@@ -432,15 +454,17 @@ describe('features that older releases do not know', () => {
 
     const answer = await fetch(`${a.url}/raft/stream/message/b`, {
       headers: {
-        ...{ 'x-etcd-cluster-id': CLUSTER.toString(16), 'x-raft-to': 'a' },
-        ...{ 'x-server-version': '3.7.1', 'x-min-cluster-version': '3.0.0' },
+        'x-etcd-cluster-id': CLUSTER.toString(16),
+        'x-raft-to': 'a',
+        'x-server-version': '3.7.1',
+        'x-min-cluster-version': '3.0.0',
       },
     });
     expect([answer.status, await answer.text()]).toEqual([
       412,
       'the cluster uses revision-times, which the release of this member does not know: start release 0.2.0 or newer\n',
     ]);
-    // It tries again, and is refused again.
+    // The refused member keeps retrying, and is refused each time.
     const { asked } = a;
     await eventually(() => {
       expect(a.asked).toBeGreaterThan(asked + 2);
@@ -457,7 +481,7 @@ describe('features that older releases do not know', () => {
       return (await fetch(url, { headers: { ...from, ...version, ...headers } })).status;
     };
     a.transport.requireFeatures(['users-and-roles']);
-    // Not yet a member, and welcome.
+    // The sender has the required features and is merely not known as a member yet, which gives status 404 and not 412.
     expect(await ask({})).toBe(404);
     expect(await ask({ 'x-kv-snapshot': 'sqlite-1' })).toBe(412);
     a.transport.requireFeatures(['revision-times', 'users-and-roles']);
@@ -482,7 +506,7 @@ describe('features that older releases do not know', () => {
     });
   });
 
-  it('make a snapshot of a newer form, which goes to nobody who does not take it', async () => {
+  it('give snapshots a newer format, which is sent only to peers that support it', async () => {
     a.start(CLUSTER, KNOWN);
     b.start();
     a.know(b);
@@ -557,7 +581,7 @@ describe('what a member refuses', () => {
       'POST',
       '/raft/snapshot',
       400,
-      'a snapshot can not be read: it ends too early\n',
+      'a snapshot cannot be read: it ends too early\n',
     ],
     ['another path', 'GET', '/raft/other', 404, '404 page not found\n'],
   ])('%s', async (_, method, path, status, text) => {
@@ -571,7 +595,7 @@ describe('what a member refuses', () => {
     ]);
   });
 
-  it('a post that is no message', async () => {
+  it('a POST whose body is not a Raft message', async () => {
     expect(await ask('POST', '/raft', good, Uint8Array.of(0xff))).toEqual([
       400,
       'error unmarshalling raft message\n',
@@ -585,7 +609,7 @@ describe('what a member refuses', () => {
     expect([status, b.heard]).toEqual([403, []]);
   });
 
-  it('takes a message that is one', async () => {
+  it('accepts a valid message', async () => {
     expect(await ask('POST', '/raft', good, encodeMessage(beat(a, b, 1)))).toEqual([204, '']);
     expect(b.heard).toHaveLength(1);
   });
@@ -601,7 +625,7 @@ describe('members with fingerprints', () => {
     b.gone.add(a.id);
     a.start();
     b.start();
-    // Only a connects, so it learns the other fingerprint from the refusals.
+    // Only member `a` dials, so it learns the fingerprint of `b` from the responses with which `b` refuses it.
     a.know(b);
     a.transport.send([beat(a, b, 1)]);
     await expect(a.transport.sendSnapshot(snapshotFor(a, b), image(), signal)).rejects.toThrow(

@@ -1,6 +1,7 @@
 /**
- * Members speak etcd's protocol over HTTP/1.1: each opens two long-lived streams to each other one and hears
- * on them; messages for which there is no stream are posted one by one.
+ * The transport between members. It implements etcd's rafthttp protocol over HTTP/1.1: each member opens two long-lived
+ * streams to every peer and receives that peer's messages on them. A message for which no stream is open is sent as a
+ * separate POST request.
  */
 import type { RequestListener } from 'node:http';
 import type { Message, MsgSnap } from '@kv/raft';
@@ -24,7 +25,7 @@ import type {
 } from '@kv/member';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
 import { HttpClient } from './http-client.js';
-import { LINK_HEARTBEAT_MS, STRANGERS_MAX } from './limits.js';
+import { LINK_HEARTBEAT_MS, REMOTES_MAX } from './limits.js';
 import { PeerLink, type PeerLinkParts } from './peer-link.js';
 import { PeerMetrics } from './peer-metrics.js';
 import { raftRoutes } from './raft-routes.js';
@@ -36,28 +37,31 @@ export interface HttpTransportPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** For members whose addresses are https. */
+  /** The TLS settings for connections to peers with https URLs. */
   readonly tls?: ConnectingTls;
 }
 
 const NO_BODY: Uint8Array = new Uint8Array(0);
 
-/** etcd lets clients store any text as a member's address. */
+/**
+ * Returns whether a peer URL can be dialled. It must be checked, because etcd lets clients store any text as a member's
+ * URL.
+ */
 const isUsable = (url: string): boolean =>
   /^(https?:\/\/|unixs?:\/\/[^/])/i.test(url) && URL.canParse(url);
 
 export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get'> {
-  /** Serves what is below `/raft` on the peer listeners. Answers 503 until `start`. */
+  /** Serves the paths below `/raft` on the peer listeners. It responds with 503 until `start` is called. */
   readonly routes: RequestListener;
   readonly #ports: HttpTransportPorts;
   readonly #client: HttpClient;
   readonly #links = new Map<MemberId, PeerLink>();
   readonly #features = new PeerFeatures();
-  /** Members that have introduced themselves, and that this one was not told of yet. */
-  readonly #strangers = new Set<MemberId>();
+  /** The members that have contacted this member but are not in its membership list yet. etcd calls them remotes. */
+  readonly #remotes = new Set<MemberId>();
   #linkParts: PeerLinkParts | undefined;
   #heartbeats: Timer | undefined;
-  #toldRemoved = false;
+  #hasReportedRemoval = false;
   #closed = false;
 
   constructor(ports: HttpTransportPorts) {
@@ -89,7 +93,7 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
       logger,
       client: this.#client,
       metrics: new PeerMetrics(metrics, local.memberId),
-      receiver: this.#once(receiver),
+      receiver: this.#guardedReceiver(receiver),
       features: this.#features,
     };
     this.#heartbeats = clock.every(LINK_HEARTBEAT_MS, () => {
@@ -98,19 +102,19 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
   }
 
   send(messages: readonly Message[]): void {
-    const concerned = new Set<PeerLink>();
+    const usedLinks = new Set<PeerLink>();
     for (const message of messages) {
       const link = this.#links.get(message.to);
-      // A member that is not in the configuration (any more) has no link.
+      // There is no link to a member that is not, or no longer, in the configuration. Its messages are dropped.
       if (link === undefined) continue;
       if (!this.#features.allows(message)) {
         this.#linkParts?.receiver.unreachable(message.to);
         continue;
       }
       link.queue(message);
-      concerned.add(link);
+      usedLinks.add(link);
     }
-    for (const link of concerned) link.flush();
+    for (const link of usedLinks) link.flush();
   }
 
   async sendSnapshot(message: MsgSnap, image: SnapshotImage, signal: AbortSignal): Promise<void> {
@@ -148,9 +152,9 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
       .filter(({ urls }) => urls.length > 0);
     const wanted = new Set(usable.map(({ id }) => id));
     for (const [id, link] of this.#links) {
-      if (wanted.has(id)) this.#strangers.delete(id);
-      else if (!this.#strangers.has(id) || parts.receiver.isRemoved(id)) {
-        this.#strangers.delete(id);
+      if (wanted.has(id)) this.#remotes.delete(id);
+      else if (!this.#remotes.has(id) || parts.receiver.isRemoved(id)) {
+        this.#remotes.delete(id);
         this.#links.delete(id);
         link.close();
         this.#features.forget(id);
@@ -169,14 +173,17 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
     added.start();
   }
 
-  /** So that it can be answered: a member that joins, or is far behind, hears from a leader of which its log does not tell yet. */
+  /**
+   * Adds a link to an unknown member that has contacted this one, so that it can be answered. A member that is joining,
+   * or is far behind, gets messages from a leader that its own log does not mention yet.
+   */
   #introduce(id: MemberId, peerUrls: readonly string[]): void {
     const parts = this.#linkParts;
     const urls = peerUrls.filter(isUsable);
     if (this.#closed || parts === undefined || urls.length === 0) return;
     if (id === parts.local.memberId || this.#links.has(id)) return;
-    if (this.#strangers.size >= STRANGERS_MAX) return;
-    this.#strangers.add(id);
+    if (this.#remotes.size >= REMOTES_MAX) return;
+    this.#remotes.add(id);
     this.#add(id, urls, parts);
   }
 
@@ -191,11 +198,12 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
   }
 
   async get(url: string, timeoutMs: number, question?: LookupQuestion): Promise<LookupAnswer> {
-    const asked = question === undefined ? {} : { [CLUSTER_ID_HEADER]: hexOf(question.clusterId) };
-    const { status, headers, body } = await this.#client.ask({
+    const requestHeaders =
+      question === undefined ? {} : { [CLUSTER_ID_HEADER]: hexOf(question.clusterId) };
+    const { status, headers, body } = await this.#client.send({
       method: 'GET',
       url,
-      headers: asked,
+      headers: requestHeaders,
       body: question?.body ?? NO_BODY,
       timeoutMs,
     });
@@ -211,7 +219,10 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
     return Promise.resolve();
   }
 
-  /** Undefined when the peer is unknown; else how to say that its stream is over. */
+  /**
+   * Attaches a stream that a peer has opened. Returns the function to call when the stream closes, or undefined if the
+   * peer is unknown.
+   */
   #attach(
     id: MemberId,
     kind: StreamKind,
@@ -226,7 +237,11 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
     };
   }
 
-  #once(receiver: PeerReceiver): PeerReceiver {
+  /**
+   * Wraps the receiver so that it gets no messages from peers that lack a required feature, and is notified of this
+   * member's removal only once.
+   */
+  #guardedReceiver(receiver: PeerReceiver): PeerReceiver {
     return {
       receive: (message) => {
         if (!this.#features.isLeftOut(message.from)) receiver.receive(message);
@@ -241,8 +256,8 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
       admits: (id, fingerprint) => receiver.admits?.(id, fingerprint) ?? true,
       isRemoved: (id) => receiver.isRemoved(id),
       removed: () => {
-        if (this.#toldRemoved) return;
-        this.#toldRemoved = true;
+        if (this.#hasReportedRemoval) return;
+        this.#hasReportedRemoval = true;
         receiver.removed();
       },
     };
@@ -250,5 +265,5 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
 }
 
 function notAPeer(id: MemberId): PeerError {
-  return new PeerError('unreachable', `member ${hexOf(id)} is no peer`);
+  return new PeerError('unreachable', `member ${hexOf(id)} is not a known peer`);
 }

@@ -1,4 +1,4 @@
-/** When a stream that has ended is opened again. Method: an HTTP client that only listens, and a clock that the test turns. */
+/** Tests when a stream that has ended is reopened, with a fake HTTP client that records the dials and a fake clock. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '@kv/member';
 import type { ClusterId, MemberId } from '@kv/member';
@@ -70,7 +70,7 @@ function last(): Dial {
   return dial;
 }
 
-/** Refuses what is dialled, until there were so many dials. Returns how long before each of them nothing happened. */
+/** Refuses `count` consecutive dials, and returns the delay that preceded each of them. */
 async function pausesMs(count: number): Promise<readonly number[]> {
   const pauses: number[] = [];
   while (pauses.length < count) {
@@ -100,7 +100,7 @@ describe('a stream that has ended is opened again', () => {
     expect(urls).toEqual(['http://a:1', 'http://a:1', 'http://b:1', 'http://a:1', 'http://b:1']);
   });
 
-  it('not at once again and again: two members would take it away from each other without a pause', async () => {
+  it('with a delay if it keeps ending, so that two members with one ID do not redial in a tight loop', async () => {
     start('http://a:1');
     const dialledMs: number[] = [];
     const startedMs = clock.monotonicMs();
@@ -115,7 +115,7 @@ describe('a stream that has ended is opened again', () => {
   });
 });
 
-describe('what the link hears of it', () => {
+describe('the link is notified', () => {
   it('that it was opened, that it ended, and why each further dial failed', async () => {
     start('http://a:1');
     last().listener.opened({});
@@ -129,7 +129,7 @@ describe('what the link hears of it', () => {
     expect(told).toEqual(['opened', 'ended', failed, 'failed http://a:1 ']);
   });
 
-  it('nothing once it is closed', async () => {
+  it('of nothing after the stream is closed', async () => {
     start('http://a:1');
     last().listener.opened({});
     stream.close();

@@ -1,6 +1,7 @@
 /**
- * A stream that this member opens to hear a peer, and opens again whenever it ends: at once, at each of the peer's addresses. While
- * nobody answers, pauses between further attempts grow up to a bound.
+ * A stream that this member opens to receive a peer's Raft messages. When the stream ends, each of the peer's addresses
+ * is dialled again immediately. While the peer does not respond, the delay between further attempts grows up to a
+ * limit.
  */
 import type { Message } from '@kv/raft';
 import { errorOf, hexOf } from '@kv/member';
@@ -35,21 +36,27 @@ export interface IncomingStreamParts {
   readonly logger: Logger;
   readonly status: LinkStatus;
   readonly loss: Pick<PeerLoss, 'opened' | 'ended' | 'failed'>;
-  /** Lines about what the peer refuses. */
+  /** Throttles the log messages about the peer refusing the stream. */
   readonly refusals: LogThrottle;
-  /** Whether the member that sent these response headers started from the same state, as far as is known. */
+  /**
+   * Returns false if the response headers show that the peer's cluster started from a different state (its fingerprint
+   * differs).
+   */
   readonly admits: (headers: ReceivedHeaders) => boolean;
   readonly receive: (message: Message) => void;
-  /** Told for each chunk. */
+  /** Called with the size of each received chunk, for the metrics. */
   readonly received: (bytes: number) => void;
-  /** What the peer sent can not be read. */
+  /** Called when the peer has sent data that cannot be decoded. */
   readonly malformed: () => void;
-  /** The peer says that this member was removed from the cluster. */
+  /** Called when the peer reports that this member was removed from the cluster. */
   readonly removed: () => void;
 }
 
-/** What etcd's members answer to who is none of theirs, and how etcd says that. */
-const refusalLines: Readonly<Record<string, { readonly message: string; readonly hint: string }>> =
+/**
+ * For each response body with which a peer refuses an incompatible member: the message that etcd logs for it, and our
+ * hint for the operator.
+ */
+const REFUSAL_LINES: Readonly<Record<string, { readonly message: string; readonly hint: string }>> =
   {
     'cluster ID mismatch': {
       message: 'request sent was ignored by remote peer due to cluster ID mismatch',
@@ -61,18 +68,18 @@ const refusalLines: Readonly<Record<string, { readonly message: string; readonly
     },
   };
 
-/** The answer to a member that was removed. */
+/** The HTTP status with which a peer refuses a stream to a member that was removed from the cluster. */
 const STATUS_GONE = 410;
 
 export class IncomingStream {
   readonly #parts: IncomingStreamParts;
   #redialMs: number = REDIAL_MS_MIN;
-  /** Dials to come without a pause. */
-  #promptDials = 0;
-  /** When these were granted last. */
-  #promptMs: number = -Infinity;
+  /** The number of upcoming dials that are made without a delay. */
+  #immediateDials = 0;
+  /** The time at which dials without a delay were last allowed. */
+  #immediateDialsGrantedMs: number = -Infinity;
   #isOpen = false;
-  /** Why this member ended the current connection, if it could not decode what the peer sent. */
+  /** The decoding error for which this member closed the current connection, if any. */
   #decodeError: Error | undefined;
   #redial: Timer | undefined;
   #end: () => void = () => undefined;
@@ -92,7 +99,8 @@ export class IncomingStream {
     const url = urls.current();
     const decoder = decoderOf(this.#parts);
     let opened = false;
-    // Chunks that were already read may still be delivered after the connection was ended.
+    // Chunks that were already read from the socket may still be delivered after we have closed the connection. They
+    // must be ignored.
     let isEnded = false;
     const end = client.open(
       `${url}/raft/stream/${kind}/${hexOf(local.memberId)}`,
@@ -108,7 +116,8 @@ export class IncomingStream {
         },
         refused: (code, body, headers) => {
           urls.failed(url);
-          // The member logs a mismatch itself, with both fingerprints.
+          // A peer that started from different data (a fingerprint mismatch) is not logged here, because the member
+          // logs it with both fingerprints.
           if (admits(headers)) this.#refused(code, body);
           else status.lost(FINGERPRINT_MISMATCH, true);
         },
@@ -124,7 +133,7 @@ export class IncomingStream {
           if (this.#closed) return;
           if (opened) loss.ended();
           else loss.failed(url, error);
-          this.#again();
+          this.#scheduleRedial();
         },
       },
     );
@@ -134,7 +143,7 @@ export class IncomingStream {
     };
   }
 
-  /** Ends the current connection. The stream is opened again as after any other end. */
+  /** Closes the current connection. The stream is then reopened, as after any other disconnect. */
   reconnect(): void {
     this.#end();
   }
@@ -163,7 +172,10 @@ export class IncomingStream {
     };
   }
 
-  /** Two members that take each other's streams away would do so without a pause: it is done once in {@link REDIAL_MS_MAX}. */
+  /**
+   * Handles the end of an open stream. Immediate redials are allowed only once per {@link REDIAL_MS_MAX}. Otherwise two
+   * processes with the same member ID, whose streams replace each other at the peer, would redial in a tight loop.
+   */
   #ended(error: Error | undefined): void {
     const { clock, logger, urls } = this.#parts;
     if (!this.#closed) {
@@ -175,9 +187,9 @@ export class IncomingStream {
     this.#decodeError = undefined;
     const nowMs = clock.monotonicMs();
     this.#isOpen = false;
-    if (nowMs - this.#promptMs < REDIAL_MS_MAX) return;
-    this.#promptMs = nowMs;
-    this.#promptDials = urls.count;
+    if (nowMs - this.#immediateDialsGrantedMs < REDIAL_MS_MAX) return;
+    this.#immediateDialsGrantedMs = nowMs;
+    this.#immediateDials = urls.count;
   }
 
   #refused(code: number, body: string): void {
@@ -187,10 +199,10 @@ export class IncomingStream {
       return;
     }
     status.lost(`refused with ${code}: ${body}`, true);
-    // It is tried again twice a second.
+    // The stream is retried twice a second, so the log message is throttled.
     if (!refusals.isDue(body)) return;
     const fields = { 'remote-peer-id': peer, status: code, error: body };
-    const line = refusalLines[body];
+    const line = REFUSAL_LINES[body];
     if (line === undefined) logger.log('warn', 'a peer refused a stream', fields);
     else {
       const ids = { 'local-member-id': local.memberId, 'local-member-cluster-id': local.clusterId };
@@ -205,21 +217,22 @@ export class IncomingStream {
       decoder.push(bytes, this.#parts.receive);
     } catch (error) {
       this.#parts.malformed();
-      // The earlier messages were intact, but the start of the next one cannot be found.
+      // Close the stream. The earlier messages were intact, but after a decoding error the start of the next message
+      // cannot be found.
       this.#decodeError = errorOf(error);
       this.#end();
     }
   }
 
-  #again(): void {
+  #scheduleRedial(): void {
     this.#redial = this.#parts.clock.after(this.#pauseMs(), () => {
       this.start();
     });
   }
 
   #pauseMs(): number {
-    if (this.#promptDials > 0) {
-      this.#promptDials -= 1;
+    if (this.#immediateDials > 0) {
+      this.#immediateDials -= 1;
       return 0;
     }
     const pauseMs = this.#redialMs;

@@ -1,45 +1,70 @@
-/** Every bound of the way between members, with its reason (etcd v3.7.1 server/etcdserver/api/rafthttp/peer.go). */
+/**
+ * The timeouts and size limits of the transport between members (compare etcd v3.7.1
+ * server/etcdserver/api/rafthttp/peer.go).
+ */
 
-/** A stream on which nothing came for this long is given up; both sides send a sign of life three times as often. */
+/**
+ * A stream on which nothing has arrived for this long is closed. Each member sends a link heartbeat three times per
+ * period to prevent that.
+ */
 export const STREAM_IDLE_MS_MAX = 5000;
 export const LINK_HEARTBEAT_MS: number = STREAM_IDLE_MS_MAX / 3;
 
-/** How long connecting, and a whole request that is no stream, may take. */
+/** The timeout for a request to a peer that is not a stream, including the time to connect. */
 export const REQUEST_TIMEOUT_MS = 5000;
 
-/** Pauses between attempts to open a stream: doubled from the first up to the last. */
+/** The delay between attempts to open a stream. It starts at the minimum and doubles up to the maximum. */
 export const REDIAL_MS_MIN = 100;
 export const REDIAL_MS_MAX = 500;
 
-/** Between two measurements of the time that a question to a peer takes; and after one that failed. */
+/** The interval between round-trip probes to a peer, and the shorter interval after a probe has failed. */
 export const PROBE_PERIOD_MS = 30_000;
 export const PROBE_RETRY_MS = 5000;
 
 /**
- * Bytes that wait for a slow peer on one stream. What comes after is dropped and reported, so that Raft probes instead of
- * going on; it has 1 MiB in a message, and 512 messages on their way.
+ * The most bytes that are buffered for a slow peer on one stream. Further messages are dropped and the peer is reported
+ * as unreachable, so that Raft falls back to probing. Raft's own flow control is too loose for this: it allows 512
+ * messages of 1 MiB in flight.
  */
 export const STREAM_QUEUE_BYTES_MAX: number = 64 * 1024 * 1024;
 
-/** Posts under way to one peer while it has no stream, and messages that wait for one (etcd's numbers). */
+/**
+ * While a peer has no stream open: the number of concurrent POST requests to it, and the number of messages that may
+ * wait for one. Both are etcd's values.
+ */
 export const PIPELINE_POSTS_MAX = 4;
 export const PIPELINE_QUEUE_MAX = 64;
 
-/** One message or entry as announced by a peer (etcd's readBytesLimit). */
+/** The largest size that a peer may announce for one message or entry (etcd's readBytesLimit). */
 export const FRAME_BYTES_MAX: number = 512 * 1024 * 1024;
-/** Entries in one append as announced by a peer: a message of 1 MiB holds no more of the shortest there are. */
+/**
+ * The largest number of entries that a peer may announce for one append. A message of 1 MiB cannot hold more, even if
+ * they are as short as possible.
+ */
 export const FRAME_ENTRIES_MAX: number = 1024 * 1024;
 
-/** Nothing moves for so long: a transfer is given up. The peer may look at a whole store before it answers. */
+/**
+ * A snapshot transfer that makes no progress for this long is aborted. The timeout is long because the receiver may
+ * verify the whole store before it responds.
+ */
 export const SNAPSHOT_IDLE_MS_MAX = 60_000;
 
-/** The body of a posted message, and of an answer to a request that is no stream. */
+/** The size limit for a Raft message in a POST request, and for the response to any request that is not a stream. */
 export const BODY_BYTES_MAX: number = 64 * 1024 * 1024;
-/** The body of a question beside Raft's messages: a lease, or a number (etcd v3.7.1 server/lease/leasehttp/http.go). */
-export const QUESTION_BYTES_MAX: number = 64 * 1024;
+/**
+ * The size limit for the body of a peer request other than a Raft message. Such a body holds only a lease ID or a
+ * number (etcd v3.7.1 server/lease/leasehttp/http.go).
+ */
+export const CLUSTER_REQUEST_BYTES_MAX: number = 64 * 1024;
 
-/** Members that have introduced themselves and are not known otherwise: those of a cluster that this member is about to join. */
-export const STRANGERS_MAX = 64;
+/**
+ * The most links to members that have contacted this member but are not in its membership list. Normally these are the
+ * members of the cluster that it is joining.
+ */
+export const REMOTES_MAX = 64;
 
-/** HTTP's status for a snapshot that finds no space where it is sent to: the sender tries again later than after a refusal. */
+/**
+ * The HTTP status with which a member refuses a snapshot for lack of disk space. The sender then waits longer before it
+ * retries than after other refusals.
+ */
 export const STATUS_INSUFFICIENT_STORAGE = 507;

@@ -1,4 +1,7 @@
-/** Whether a peer is reached, in the log. Goal: each change is said, and who stays away is named with the reason, not with every attempt. */
+/**
+ * Tests the log messages about a peer's connectivity. Every change is logged. A peer that stays unreachable is reported
+ * with the reason, but not on every attempt.
+ */
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Logger, MemberId } from '@kv/member';
 import { FakeClock } from '@kv/member/testing';
@@ -6,6 +9,7 @@ import { LinkStatus } from './link-status.js';
 
 let clock: FakeClock;
 let told: string[];
+let hint: unknown;
 let status: LinkStatus;
 
 beforeEach(() => {
@@ -14,6 +18,7 @@ beforeEach(() => {
   const logger: Logger = {
     enabled: () => true,
     log: (level, message, fields) => {
+      hint = fields?.['hint'];
       if (level !== 'debug') told.push(`${message}: ${String(fields?.['error'])}`);
     },
   };
@@ -30,7 +35,7 @@ async function failFor(ms: number): Promise<void> {
 const AWAY = 'prober detected unhealthy status: refused';
 
 describe('a peer', () => {
-  it('that was never reached is named after five seconds, and every ten minutes', async () => {
+  it('that was never reached is logged after five seconds, and then every ten minutes', async () => {
     await failFor(4500);
     expect(told).toEqual([]);
     await failFor(500);
@@ -41,7 +46,22 @@ describe('a peer', () => {
     expect(told).toEqual([AWAY, AWAY]);
   });
 
-  it('that refuses is there, and is not named here', async () => {
+  it.each([
+    ['connect: connection refused', /^start that member/],
+    [
+      'tls: failed to verify certificate: x509: certificate is valid for a, not b',
+      /lists the host/,
+    ],
+    ['remote error: tls: bad certificate', /in its log/],
+    ['client certificate authentication failed', /--peer-cert-allowed-cn/],
+    ['cluster ID mismatch', /--data-dir.*member remove/],
+  ])('that fails with "%s" gets a hint for that cause', async (reason, expected) => {
+    await clock.advance(5000);
+    status.lost(reason);
+    expect(hint).toMatch(expected);
+  });
+
+  it('that responds with a refusal is not logged as unhealthy', async () => {
     for (let n = 0; n < 20; n++) {
       await clock.advance(500);
       status.lost('refused with 412', true);
@@ -49,7 +69,7 @@ describe('a peer', () => {
     expect(told).toEqual([]);
   });
 
-  it('that was reached and lost is said to be, and named five seconds later', async () => {
+  it('that was lost is logged as inactive, and as unhealthy five seconds later', async () => {
     status.reached();
     status.reached();
     expect(status.sinceMs).toBeDefined();

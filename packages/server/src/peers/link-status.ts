@@ -1,22 +1,51 @@
-/** Whether a peer is reached, since when, and the lines that operators look for (etcd v3.7.1 rafthttp/peer_status.go). */
+/**
+ * Tracks whether a peer is connected and since when, and logs the changes with the messages that etcd's operators look
+ * for (etcd v3.7.1 rafthttp/peer_status.go).
+ */
 import type { Clock, Logger, MemberId } from '@kv/member';
+import { NAME_NOT_ALLOWED } from '../tls/client-identity.js';
+import { CLUSTER_ID_HINT } from './headers.js';
 import { LogThrottle } from './log-throttle.js';
 
-/** Who is not reached for longer is spoken of. Members of a cluster are not all started in the same second. */
-const PATIENCE_MS = 5000;
+/**
+ * A peer is reported as unhealthy only after it has been unreachable for this long, because the members of a cluster do
+ * not all start in the same second.
+ */
+const UNHEALTHY_AFTER_MS = 5000;
+
+/** Returns advice for the reason why a peer is unreachable. Most reasons other than a network error show that the peer is running. */
+function hintFor(reason: string): string {
+  if (reason.includes('cluster ID mismatch')) return CLUSTER_ID_HINT;
+  if (reason.includes(NAME_NOT_ALLOWED)) {
+    return "the common name of that member's peer certificate is not in this member's --peer-cert-allowed-cn";
+  }
+  if (reason.includes('remote error: tls:')) {
+    return 'that member refused the TLS connection: look for "rejected connection on peer endpoint" in its log, and check --peer-cert-file here';
+  }
+  if (/\b(?:tls|x509): /.test(reason)) {
+    return (
+      'check that the peer URL of that member has the right scheme, and that its --peer-cert-file is valid now, lists the host of that ' +
+      "URL, and is signed by a CA in this member's --peer-trusted-ca-file"
+    );
+  }
+  return (
+    'start that member; if it is running, check that its peer URL in --initial-cluster or in "member list" is correct and ' +
+    'reachable from this machine'
+  );
+}
 
 export class LinkStatus {
   readonly #peer: MemberId;
   readonly #clock: Clock;
   readonly #logger: Logger;
   #sinceMs: number | undefined;
-  /** Since when the peer is not reached. */
-  #awayMs: number;
-  #lines: LogThrottle;
+  /** The time since which the peer has been unreachable, on the monotonic clock. */
+  #unreachableSinceMs: number;
+  #throttle: LogThrottle;
 
   readonly #changed: (isReached: boolean) => void;
 
-  /** `changed` is told of each change. */
+  /** `changed` is called whenever the peer becomes active or inactive. */
   constructor(
     peer: MemberId,
     clock: Clock,
@@ -27,50 +56,52 @@ export class LinkStatus {
     this.#peer = peer;
     this.#clock = clock;
     this.#logger = logger;
-    this.#awayMs = clock.monotonicMs();
-    this.#lines = new LogThrottle(clock);
+    this.#unreachableSinceMs = clock.monotonicMs();
+    this.#throttle = new LogThrottle(clock);
   }
 
-  /** Monotonic; undefined while the peer is not reached. */
+  /** The time since which the peer has been connected, on the monotonic clock. Undefined while it is not connected. */
   get sinceMs(): number | undefined {
     return this.#sinceMs;
   }
 
-  /** A stream was opened, or a post was taken. */
+  /** Records a successful contact: a stream was opened, or the peer accepted a POST request. */
   reached(): void {
     if (this.#sinceMs !== undefined) return;
     this.#sinceMs = this.#clock.monotonicMs();
-    this.#lines = new LogThrottle(this.#clock);
+    this.#throttle = new LogThrottle(this.#clock);
     this.#changed(true);
     this.#logger.log('info', 'peer became active', { 'peer-id': this.#peer });
   }
 
-  /** `isRefusal`: the peer is there, and has said why it does not listen; whoever heard that says so. */
+  /**
+   * Records a failed contact. `isRefusal` means that the peer responded but refused this member. The caller logs the
+   * reason for that, so the peer is not also reported as unhealthy.
+   */
   lost(reason: string, isRefusal = false): void {
     const fields = { 'peer-id': this.#peer, error: reason };
     if (this.#sinceMs === undefined) {
-      if (!isRefusal) this.#stillAway(reason);
+      if (!isRefusal) this.#logStillUnreachable(reason);
       return;
     }
     this.#sinceMs = undefined;
-    this.#awayMs = this.#clock.monotonicMs();
+    this.#unreachableSinceMs = this.#clock.monotonicMs();
     this.#changed(false);
     this.#logger.log('warn', 'peer became inactive (message send to peer failed)', fields);
   }
 
-  /** etcd's members say this every few seconds. */
-  #stillAway(reason: string): void {
-    const awayMs = this.#clock.monotonicMs() - this.#awayMs;
-    // A certificate problem is logged even if the peer was reported before, for example because it had not started yet.
+  /** Logs that the peer is still unreachable. etcd repeats this message every few seconds; here it is throttled. */
+  #logStillUnreachable(reason: string): void {
+    const unreachableMs = this.#clock.monotonicMs() - this.#unreachableSinceMs;
+    // A certificate problem is throttled separately, so it is logged even if the peer was already reported for another
+    // reason, such as not having started yet.
     const kind = /\btls: .*/.exec(reason)?.[0] ?? '';
-    if (awayMs < PATIENCE_MS || !this.#lines.isDue(kind)) return;
+    if (unreachableMs < UNHEALTHY_AFTER_MS || !this.#throttle.isDue(kind)) return;
     this.#logger.log('warn', 'prober detected unhealthy status', {
       'remote-peer-id': this.#peer,
-      'unreached-for': `${Math.round(awayMs / 1000)}s`,
+      'unreached-for': `${Math.round(unreachableMs / 1000)}s`,
       error: reason,
-      hint:
-        'start that member; if it runs, see whether its address is right in --initial-cluster or in "member list", and whether it is ' +
-        'reached from here',
+      hint: hintFor(reason),
     });
   }
 }

@@ -1,4 +1,7 @@
-/** Lines that come again and again. Goal: said at once, then every ten minutes, and never more of them kept than a bound. */
+/**
+ * Tests that a repeated log message is written at once and then every ten minutes, and that the number of remembered
+ * messages is bounded.
+ */
 import { expect, it } from 'vitest';
 import { FakeClock } from '@kv/member/testing';
 import { LogThrottle } from './log-throttle.js';
@@ -13,11 +16,11 @@ it('each is due at once, and again ten minutes later', async () => {
   expect([lines.isDue('a'), lines.isDue('a')]).toEqual([true, false]);
 });
 
-it('whoever makes up many of them can not fill the memory', () => {
+it('a sender that makes up many keys cannot fill the memory', () => {
   const lines = new LogThrottle(new FakeClock());
   for (let n = 0; n < 64; n++) lines.isDue(n.toString());
   expect(lines.isDue('0')).toBe(false);
   expect(lines.isDue('64')).toBe(true);
-  // Those before were forgotten.
+  // Reaching the limit has made the throttle forget the earlier keys.
   expect(lines.isDue('0')).toBe(true);
 });

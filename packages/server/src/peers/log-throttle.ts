@@ -1,25 +1,31 @@
-/** Log lines that would come again with every attempt of a peer: each is said once, and again after a while if it still holds. */
+/**
+ * Throttles log messages that would otherwise repeat with every connection attempt of a peer. Each is logged once, and
+ * again after ten minutes if the problem persists.
+ */
 import type { Clock } from '@kv/member';
 
 const REPEAT_MS: number = 10 * 60_000;
-/** Other members are few; strangers can make up as many ids as they like. */
+/**
+ * The most keys that are remembered. A cluster has few members, but an unknown sender can make up any number of member
+ * IDs.
+ */
 const KEYS_MAX = 64;
 
 export class LogThrottle {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #saidMs = new Map<string, number>();
+  readonly #loggedMs = new Map<string, number>();
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
   }
 
-  /** Whether what `key` stands for is to be said now. */
+  /** Returns whether the message identified by `key` should be logged now, and if so records that it was. */
   isDue(key: string): boolean {
     const nowMs = this.#clock.monotonicMs();
-    const saidMs = this.#saidMs.get(key);
-    if (saidMs !== undefined && nowMs - saidMs < REPEAT_MS) return false;
-    if (saidMs === undefined && this.#saidMs.size >= KEYS_MAX) this.#saidMs.clear();
-    this.#saidMs.set(key, nowMs);
+    const loggedMs = this.#loggedMs.get(key);
+    if (loggedMs !== undefined && nowMs - loggedMs < REPEAT_MS) return false;
+    if (loggedMs === undefined && this.#loggedMs.size >= KEYS_MAX) this.#loggedMs.clear();
+    this.#loggedMs.set(key, nowMs);
     return true;
   }
 }

@@ -1,16 +1,16 @@
 /**
- * This member's end of a stream that a peer has opened: messages go out as long as the peer takes them. What exceeds the bound is
- * dropped, which the caller reports to Raft.
+ * The sending end of a stream that a peer has opened to this member. If the peer reads too slowly and the buffer limit
+ * is exceeded, messages are dropped, and the caller reports that to Raft.
  */
 import type { Message } from '@kv/raft';
 import { STREAM_QUEUE_BYTES_MAX } from './limits.js';
 import type { StreamEncoder } from './stream-codec.js';
 
-/** The body of an answer, as far as a stream needs it. */
+/** The part of an HTTP response body that an outgoing stream writes to. */
 export interface StreamSink {
   write(bytes: Uint8Array): unknown;
   end(): unknown;
-  /** Bytes that the peer has not taken yet. */
+  /** The number of written bytes that are still buffered because the peer has not read them. */
   readonly writableLength: number;
 }
 
@@ -23,7 +23,10 @@ export class OutgoingStream {
     this.#sink = sink;
   }
 
-  /** Returns how many bytes went out; undefined when the messages were dropped. */
+  /**
+   * Sends the messages and returns the number of bytes written. Returns undefined if they were dropped because the
+   * buffer is full.
+   */
   send(messages: readonly Message[]): number | undefined {
     if (this.#sink.writableLength > STREAM_QUEUE_BYTES_MAX) return undefined;
     const bytes = this.#encoder.encode(messages);

@@ -1,6 +1,7 @@
 /**
- * Everything between this member and one peer: two streams that we open to hear it, two that it opens to hear us, and single
- * posts for when it has none open.
+ * All communication between this member and one peer: two streams that this member opens to receive messages, two
+ * streams that the peer opens and this member sends on, and POST requests for messages while the peer has no stream
+ * open.
  */
 import type { Message, MsgSnap } from '@kv/raft';
 import {
@@ -44,11 +45,11 @@ export interface PeerLinkParts {
   readonly logger: Logger;
   readonly metrics: PeerMetrics;
   readonly receiver: PeerReceiver;
-  /** What each peer knows. */
+  /** Records which features each peer supports. */
   readonly features: PeerFeatures;
 }
 
-const STATUS_TAKEN = 204;
+const STATUS_ACCEPTED = 204;
 const STATUS_FORBIDDEN = 403;
 const KINDS: readonly StreamKind[] = ['msgapp', 'message'];
 
@@ -66,11 +67,13 @@ export class PeerLink {
   readonly #probe: RoundTripProbe;
   readonly #bytes: PeerBytes;
   readonly #ending = new AbortController();
-  /** Since the last `flush`, by the stream that they go to. */
+  /**
+   * The messages queued since the last `flush`: those for the append stream, and those for the general message stream.
+   */
   #appends: Message[] = [];
   #others: Message[] = [];
   #closed = false;
-  /** Known once the peer has opened a stream. */
+  /** Whether the peer accepts snapshots in our format. Undefined until the peer has opened a stream. */
   #takesSnapshots: boolean | undefined;
 
   constructor(id: MemberId, urls: readonly string[], parts: PeerLinkParts) {
@@ -83,7 +86,9 @@ export class PeerLink {
       metrics.reached(id, isReached);
     });
     this.#probe = new RoundTripProbe({
-      ...{ clock, client, urls: this.#urls },
+      clock,
+      client,
+      urls: this.#urls,
       measured: (durationMs) => {
         metrics.roundTrip(id, durationMs);
       },
@@ -135,7 +140,7 @@ export class PeerLink {
       failed: () => {
         this.#lost();
       },
-      heard: (known) => {
+      learnedFeatures: (known) => {
         if (!this.#closed) features.heard(id, known);
       },
       removed,
@@ -150,7 +155,7 @@ export class PeerLink {
     return this.#takesSnapshots;
   }
 
-  /** As `PeerTransport.sendSnapshot`. */
+  /** Sends a snapshot to the peer. `PeerTransport.sendSnapshot` describes the contract. */
   async sendSnapshot(message: MsgSnap, image: SnapshotImage, signal: AbortSignal): Promise<void> {
     const { local, client, metrics, receiver, features } = this.#parts;
     const { format = 1, isDatabase = false } = image;
@@ -174,7 +179,7 @@ export class PeerLink {
         signal: AbortSignal.any([signal, this.#ending.signal]),
       });
       if (status === STATUS_FORBIDDEN) receiver.removed();
-      if (status !== STATUS_TAKEN) {
+      if (status !== STATUS_ACCEPTED) {
         const text = why.toString('utf8').trim();
         const isFull = status === STATUS_INSUFFICIENT_STORAGE;
         throw new PeerError(
@@ -201,7 +206,7 @@ export class PeerLink {
     this.#urls.set(urls);
   }
 
-  /** To be sent with the next `flush`. */
+  /** Queues a message, which the next `flush` sends. */
   queue(message: Message): void {
     if (message.type === 'MsgApp' && this.#outgoing.has('msgapp')) this.#appends.push(message);
     else this.#others.push(message);
@@ -216,7 +221,7 @@ export class PeerLink {
     if (others.length > 0) this.#send('message', others);
   }
 
-  /** The peer has opened a stream to hear us. A stream of the same kind from before is over. */
+  /** Starts sending on a stream that the peer has opened. An earlier stream of the same kind is closed. */
   attach(kind: StreamKind, sink: StreamSink, takesSnapshots: boolean): void {
     this.#takesSnapshots = takesSnapshots;
     this.#outgoing.get(kind)?.close();
@@ -226,7 +231,10 @@ export class PeerLink {
     this.#loss.opened();
   }
 
-  /** The stream with this sink is over. What was on its way may be lost. */
+  /**
+   * Handles the closing of the stream that writes to `sink`. Messages in flight may have been lost, so Raft is told
+   * that the peer is unreachable.
+   */
   detach(kind: StreamKind, sink: StreamSink): void {
     const stream = this.#outgoing.get(kind);
     if (stream?.goesTo(sink) !== true || this.#closed) return;
@@ -241,12 +249,18 @@ export class PeerLink {
     this.#loss.ended();
   }
 
-  /** The peer is of a release that can not go on with this one: it opens its streams anew, and is told why it gets none. */
+  /**
+   * Closes the outgoing streams to a peer whose release lacks a feature that the cluster now uses. When the peer
+   * reopens them, it is refused with an explanation.
+   */
   leaveOut(): void {
     for (const stream of this.#outgoing.values()) stream.close();
   }
 
-  /** Ends all four streams. Until the peer has opened new ones, messages are posted, each with the current fingerprint. */
+  /**
+   * Closes all four streams with the peer. Until the peer has opened new ones, messages are sent as POST requests, each
+   * of which carries the current fingerprint of this member's starting state.
+   */
   reconnect(): void {
     for (const stream of this.#incoming) stream.reconnect();
     for (const stream of this.#outgoing.values()) stream.close();
@@ -268,7 +282,7 @@ export class PeerLink {
     for (let n = 0; n < this.#urls.count; n++) {
       const url = this.#urls.current();
       try {
-        return await client.ask({ ...request, url: url + request.path, headers });
+        return await client.send({ ...request, url: url + request.path, headers });
       } catch (error) {
         last = error;
         this.#urls.failed(url);

@@ -1,4 +1,4 @@
-/** What says that nobody listens where a peer was, and what does not. */
+/** Tests which network errors show that a peer's process is gone, and which do not. */
 import { createServer, connect } from 'node:net';
 import { once } from 'node:events';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -36,7 +36,7 @@ const end = (): void => {
 };
 
 describe('a peer is gone', () => {
-  it('when its streams have ended and its address refuses; told once, until it was there again', () => {
+  it('when its streams have ended and its address refuses; this is reported once per outage', () => {
     open();
     end();
     expect(told).toBe(0);
@@ -69,7 +69,7 @@ describe('a peer is gone', () => {
     expect(told).toBe(1);
   });
 
-  it('only when it was there', () => {
+  it('only if it was connected before', () => {
     loss.failed('http://a:2380', REFUSED);
     expect(told).toBe(0);
   });
@@ -85,7 +85,7 @@ describe('a peer may be there', () => {
     ['a name that is not known', failure('ENOTFOUND', 'getaddrinfo')],
     ['a resolver that is not reached', failure('ECONNREFUSED', 'getaddrinfo')],
     ['an answer that is no stream', undefined],
-  ])('%s is no refusal, and takes back those before', (_, error) => {
+  ])('%s is not a refusal, and cancels earlier refusals', (_, error) => {
     urls = ['http://a:2380', 'http://b:2380'];
     open();
     end();

@@ -1,23 +1,27 @@
 /**
- * When a peer's process is gone, as far as the network can tell: no stream to or from it is left, and every one of its addresses
- * refuses a new connection. A refusal comes from the peer's own system, which says that nobody listens there.
+ * Detects that a peer's process is gone, as far as the network can tell: no stream to or from the peer is left, and
+ * every one of its addresses refuses a new connection. Such a refusal comes from the peer's operating system and means
+ * that no process listens there.
  *
- * A firewall that rejects says the same, so nothing may depend on it for safety. A lost host or network says nothing: then there
- * are only timeouts, which do not count.
+ * A firewall that rejects connections looks the same, so safety must never depend on this signal. A failed host or
+ * network causes only timeouts, which do not trigger it.
  */
 
 export interface PeerLossParts {
-  /** The addresses of the peer, as of now. */
+  /** Returns the current URLs of the peer. */
   readonly urls: () => readonly string[];
-  /** Whether there is a stream, either way. */
+  /** Returns whether any stream to or from the peer is open. */
   readonly hasStreams: () => boolean;
-  /** Told once after a stream was open. */
+  /**
+   * Called when the peer's process appears to be gone. It is not called again until a stream has been open in the
+   * meantime.
+   */
   readonly refused: () => void;
 }
 
 export class PeerLoss {
   readonly #parts: PeerLossParts;
-  /** Addresses whose last dial was refused, since anything else was heard. */
+  /** The URLs that have refused a connection. Any other outcome of a dial, and any opened stream, clears the set. */
   readonly #refused = new Set<string>();
   #wasReached = false;
 
@@ -25,18 +29,24 @@ export class PeerLoss {
     this.#parts = parts;
   }
 
-  /** A stream was opened, to the peer or by it. */
+  /** Records that a stream was opened, in either direction. */
   opened(): void {
     this.#wasReached = true;
     this.#refused.clear();
   }
 
-  /** A stream has ended. That alone says nothing. */
+  /**
+   * Records that a stream has ended. That alone does not mean that the peer is gone, but it may have been the last open
+   * stream.
+   */
   ended(): void {
     this.#check();
   }
 
-  /** A dial of this address led to no stream. `error`: why, if the peer has not answered. */
+  /**
+   * Records that dialling this URL did not produce a stream. `error` is the network error, or undefined if the peer
+   * responded.
+   */
   failed(url: string, error: Error | undefined): void {
     if (isRefusedDial(error)) this.#refused.add(url);
     else this.#refused.clear();
@@ -53,8 +63,8 @@ export class PeerLoss {
 }
 
 /**
- * Whether connecting was refused at every address that the name stands for. The call is compared, too: a resolver that is not
- * reached has the same code.
+ * Returns whether a connection was refused at every IP address of the host. The system call is checked too, because an
+ * unreachable DNS server also gives ECONNREFUSED.
  */
 export function isRefusedDial(error: unknown): boolean {
   if (error instanceof AggregateError) {
@@ -62,6 +72,6 @@ export function isRefusedDial(error: unknown): boolean {
   }
   if (!(error instanceof Error)) return false;
   const { code, syscall }: NodeJS.ErrnoException = error;
-  // A member that exits normally removes its Unix socket.
+  // ENOENT counts as a refusal, because a member that exits normally removes its Unix socket file.
   return (code === 'ECONNREFUSED' || code === 'ENOENT') && syscall === 'connect';
 }

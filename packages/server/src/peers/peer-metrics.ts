@@ -1,8 +1,8 @@
-/** What goes between members, counted under etcd's names. */
+/** The metrics of the traffic between members, under etcd's metric names. */
 import { doublingBuckets, hexOf } from '@kv/member';
 import type { Counter, Gauge, Histogram, MemberId, Metrics } from '@kv/member';
 
-/** Counts the bytes between this member and one other. */
+/** Counts the bytes that this member exchanges with one peer. */
 export interface PeerBytes {
   readonly sent: (bytes: number) => void;
   readonly received: (bytes: number) => void;
@@ -31,25 +31,33 @@ export class PeerMetrics {
     );
     this.#failed = metrics.counter(
       'etcd_network_peer_sent_failures_total',
-      'Messages to peers that were lost before they were sent.',
+      'Number of failures to send messages to a peer.',
       ['To'],
     );
     this.#malformed = metrics.counter(
       'etcd_network_peer_received_failures_total',
-      'Messages of peers that could not be read.',
+      'Number of messages from a peer that could not be decoded.',
       ['From'],
     );
     const pair = ['Local', 'Remote'];
-    this.#known = metrics.gauge('etcd_network_known_peers', 'Members of the cluster.', pair);
-    this.#active = metrics.gauge('etcd_network_active_peers', 'Members that are reached.', pair);
+    this.#known = metrics.gauge(
+      'etcd_network_known_peers',
+      'Whether this member knows the remote member (1) or no longer does (0).',
+      pair,
+    );
+    this.#active = metrics.gauge(
+      'etcd_network_active_peers',
+      'Whether this member is connected to the remote member (1) or not (0).',
+      pair,
+    );
     this.#disconnected = metrics.counter(
       'etcd_network_disconnected_peers_total',
-      'Times that a member that was reached was lost.',
+      'Number of times that the connection to a peer was lost.',
       pair,
     );
     this.#roundTrip = metrics.histogram(
       'etcd_network_peer_round_trip_time_seconds',
-      'Time of a question to a member and its answer.',
+      'Round-trip time of probes to a peer, in seconds.',
       doublingBuckets(0.0001, 16),
       ['To'],
     );
@@ -61,7 +69,7 @@ export class PeerMetrics {
     if (!isKnown) this.#active.set(0, this.#local, hexOf(id));
   }
 
-  /** Told of each change. */
+  /** Records that a peer has become active or inactive. Call it only when that state changes. */
   reached(id: MemberId, isReached: boolean): void {
     this.#active.set(isReached ? 1 : 0, this.#local, hexOf(id));
     if (!isReached) this.#disconnected.inc(1, this.#local, hexOf(id));
@@ -75,7 +83,10 @@ export class PeerMetrics {
     this.#malformed.inc(1, hexOf(from));
   }
 
-  /** To be kept by who counts each message: the label is made once. */
+  /**
+   * Returns the byte counters of one peer. Callers keep the result, so that the label is not formatted again for every
+   * message.
+   */
   bytesOf(peer: MemberId): PeerBytes {
     const label = hexOf(peer);
     return {

@@ -1,4 +1,7 @@
-/** Messages as single posts: the way to a peer that has no stream open. Bounded; what does not fit is dropped and reported. */
+/**
+ * Sends Raft messages as individual POST requests, which is the fallback while a peer has no stream open. The queue is
+ * bounded: a message that does not fit is dropped and reported as lost.
+ */
 import type { Message } from '@kv/raft';
 import { encodeMessage } from '@kv/raft/codec';
 import { PeerError, errorOf } from '@kv/member';
@@ -15,15 +18,15 @@ export interface PipelineParts {
   readonly client: HttpClient;
   readonly status: LinkStatus;
   readonly sent: (bytes: number) => void;
-  /** A message was lost. */
+  /** Called when a message was dropped or could not be delivered. */
   readonly failed: () => void;
-  /** The peer has taken something, and named what it knows. */
-  readonly heard: (features: readonly string[]) => void;
-  /** The peer says that this member was removed from the cluster. */
+  /** Called when the peer has accepted a message and its response lists the features that it supports. */
+  readonly learnedFeatures: (features: readonly string[]) => void;
+  /** Called when the peer reports that this member was removed from the cluster. */
   readonly removed: () => void;
 }
 
-const STATUS_TAKEN = 204;
+const STATUS_ACCEPTED = 204;
 const STATUS_FORBIDDEN = 403;
 
 export class Pipeline {
@@ -54,7 +57,7 @@ export class Pipeline {
     const body = encodeMessage(message);
     this.#posts += 1;
     client
-      .ask({
+      .send({
         method: 'POST',
         url: `${url}/raft`,
         headers: { ...headersOf(local), 'content-type': 'application/protobuf' },
@@ -62,9 +65,9 @@ export class Pipeline {
         timeoutMs: REQUEST_TIMEOUT_MS,
       })
       .then(({ status, headers, body: why }) => {
-        if (status !== STATUS_TAKEN) throw this.#refusal(status, why);
+        if (status !== STATUS_ACCEPTED) throw this.#refusal(status, why);
         const features = namedFeaturesIn(headers);
-        if (features !== undefined) this.#parts.heard(features);
+        if (features !== undefined) this.#parts.learnedFeatures(features);
         this.#parts.status.reached();
         this.#parts.sent(body.length);
       })

@@ -1,7 +1,6 @@
-/** What a member answers below `/raft` to other members: streams, single messages, probes. */
+/** Serves the paths below `/raft` for other members: message streams, single messages, snapshots and probes. */
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import {
-  CLUSTER_ID_HEADER,
   PeerError,
   SERVER_VERSION,
   decodeSnapshotBody,
@@ -10,42 +9,30 @@ import {
   readMessage,
   snapshotFormsOf,
 } from '@kv/member';
-import type { Clock, LocalMember, Logger, MemberId, PeerReceiver } from '@kv/member';
+import type { Clock, LocalMember, MemberId, PeerReceiver } from '@kv/member';
 import { ChunkedBody } from './chunked-body.js';
-import { findRefusal } from './feature-refusal.js';
-import {
-  CLUSTER_ID_HINT,
-  FINGERPRINT_MISMATCH,
-  featureHeaders,
-  featuresIn,
-  findIncompatibility,
-  fingerprintHeaders,
-  HEADER_VERSION,
-  hasOurSnapshots,
-  isAdmitted,
-  isMeantFor,
-  memberIdOf,
-  peerUrlsOf,
-  snapshotFormIn,
-} from './headers.js';
-import { collect } from './http-client.js';
+import { hasOurSnapshots, isMeantFor, memberIdOf, peerUrlsOf, snapshotFormIn } from './headers.js';
+import { collect } from './collect-body.js';
 import { BODY_BYTES_MAX, SNAPSHOT_IDLE_MS_MAX, STATUS_INSUFFICIENT_STORAGE } from './limits.js';
 import type { StreamSink } from './outgoing-stream.js';
-import { refuse, refuseMethod } from './refusal.js';
-import type { LogThrottle } from './log-throttle.js';
+import { refuse, refuseMethod, refuseUpload } from './refusal.js';
+import { hasSameStart, isCompatible, isLeftOut, type SenderCheckParts } from './sender-checks.js';
 import { STREAM_NAMES, type StreamKind } from './stream-codec.js';
 
-export interface RaftRouteParts {
-  /** Lines about requests that were refused. */
-  readonly refusals: LogThrottle;
+export interface RaftRouteParts extends SenderCheckParts {
   readonly clock: Clock;
-  readonly logger: Logger;
-  /** Undefined until the transport has started, and after it has closed. */
+  /** Returns the identity of this member. It is undefined before the transport has started and after it has closed. */
   readonly local: () => LocalMember | undefined;
   readonly receiver: () => PeerReceiver | undefined;
-  /** A member of this cluster is not known here, and says where it is reached: this member may be behind. */
+  /**
+   * Called when an unknown member of this cluster opens a stream and advertises its URLs. This member's membership list
+   * may be out of date.
+   */
   readonly introduce: (id: MemberId, peerUrls: readonly string[]) => void;
-  /** A peer listens. Returns how to say that it stopped; undefined for a member that is not known. */
+  /**
+   * Attaches a stream that a peer has opened. Returns the function to call when the stream closes, or undefined if the
+   * peer is unknown.
+   */
   readonly attach: (
     id: MemberId,
     kind: StreamKind,
@@ -53,8 +40,6 @@ export interface RaftRouteParts {
     takesSnapshots: boolean,
   ) => (() => void) | undefined;
   readonly received: (from: MemberId, bytes: number) => void;
-  /** A member says what it knows. Returns what it lacks of the features that the cluster uses. */
-  readonly findLacking: (from: MemberId, features: readonly string[]) => readonly string[];
 }
 
 export function raftRoutes(parts: RaftRouteParts): RequestListener {
@@ -81,56 +66,6 @@ function probe(clock: Clock, response: ServerResponse): void {
   response.end(`${JSON.stringify({ OK: true, Now: now })}\n`);
 }
 
-/** False, and answered, when the other member is not one of this cluster and version. */
-function isCompatible(
-  { logger, refusals }: RaftRouteParts,
-  local: LocalMember,
-  request: IncomingMessage,
-  response: ServerResponse,
-): boolean {
-  response.setHeader('X-Etcd-Cluster-ID', hexOf(local.clusterId));
-  for (const [name, value] of Object.entries(featureHeaders(local))) {
-    response.setHeader(name, value);
-  }
-  const problem = findIncompatibility(request.headers, local.clusterId);
-  if (problem === undefined) return true;
-  const from = request.headers['x-server-from']?.toString() ?? '';
-  if (refusals.isDue(`${problem} ${from}`)) {
-    const isOfAnother = problem === 'cluster ID mismatch';
-    logger.log('warn', isOfAnother ? 'request cluster ID mismatch' : 'request version mismatch', {
-      'local-member-id': local.memberId,
-      'local-member-cluster-id': local.clusterId,
-      'local-member-server-version': SERVER_VERSION,
-      'remote-addr': request.socket.remoteAddress ?? '',
-      'remote-peer-server-name': from,
-      'remote-peer-server-version': request.headers[HEADER_VERSION]?.toString() ?? '',
-      'remote-peer-cluster-id': request.headers[CLUSTER_ID_HEADER]?.toString() ?? '',
-      error: problem,
-      ...(isOfAnother ? { hint: CLUSTER_ID_HINT } : {}),
-    });
-  }
-  refuse(response, 412, problem);
-  return false;
-}
-
-/**
- * False, and answered, when the other member started from another state. This is checked before removal: the cluster before a restore
- * may have removed a member whose id is in use again, and that member must not exit because of it.
- */
-function hasSameStart(
-  local: LocalMember,
-  receiver: PeerReceiver,
-  request: IncomingMessage,
-  response: ServerResponse,
-): boolean {
-  for (const [name, value] of Object.entries(fingerprintHeaders(local))) {
-    response.setHeader(name, value);
-  }
-  if (isAdmitted(receiver, request.headers)) return true;
-  refuseUpload(request, response, 412, FINGERPRINT_MISMATCH);
-  return false;
-}
-
 function post(
   parts: RaftRouteParts,
   local: LocalMember,
@@ -145,7 +80,8 @@ function post(
   if (!isCompatible(parts, local, request, response)) return;
   collect(request, BODY_BYTES_MAX)
     .then((body) => {
-      // Only now, because this member's fingerprint may have changed while the body was arriving.
+      // Check that the sender started from the same data only after the body is read, because this member's fingerprint
+      // of that data may have changed while the body was arriving.
       if (!hasSameStart(local, receiver, request, response)) return;
       const message = readMessage(body);
       if (receiver.isRemoved(message.from)) {
@@ -159,7 +95,7 @@ function post(
     })
     .catch((error: unknown) => {
       const { message } = errorOf(error);
-      parts.logger.log('warn', 'failed to read a message of another member', { error: message });
+      parts.logger.log('warn', 'failed to read a Raft message from a peer', { error: message });
       refuse(response, 400, 'error unmarshalling raft message');
     });
 }
@@ -184,7 +120,7 @@ function snapshot(
   }
   takeSnapshot(parts, local, receiver, request, response, isDatabase).catch((error: unknown) => {
     const { message } = errorOf(error);
-    parts.logger.log('warn', 'failed to take a snapshot of another member', { error: message });
+    parts.logger.log('warn', 'failed to receive a snapshot from a peer', { error: message });
     refuseUpload(request, response, statusOf(error), message);
   });
 }
@@ -203,9 +139,10 @@ async function takeSnapshot(
   response: ServerResponse,
   isDatabase: boolean,
 ): Promise<void> {
-  // A sender that is gone without a word does not hold the place for others.
+  // Time out a stalled transfer, so that a sender that vanished without closing its connection does not block snapshots
+  // from others.
   request.setTimeout(SNAPSHOT_IDLE_MS_MAX, () => {
-    request.destroy(new PeerError('unreachable', 'nothing of a snapshot came for too long'));
+    request.destroy(new PeerError('unreachable', 'timed out waiting for snapshot data'));
   });
   const { message, chunks } = await decodeSnapshotBody(request, isDatabase);
   if (!hasSameStart(local, receiver, request, response)) return;
@@ -222,17 +159,6 @@ async function takeSnapshot(
   parts.received(message.from, bytes);
   response.statusCode = 204;
   response.end();
-}
-
-/** Lets the rest of the body pass, so that the sender, who stops when it reads this, can read it. */
-function refuseUpload(
-  request: IncomingMessage,
-  response: ServerResponse,
-  status: number,
-  text: string,
-): void {
-  refuse(response, status, text);
-  request.resume();
 }
 
 function stream(
@@ -261,19 +187,6 @@ function stream(
   } else if (!isLeftOut(parts, from, request, response)) {
     serveStream(parts, local, from, kind, request, response);
   }
-}
-
-/** True, and answered, when the other member is of a release that does not know what the cluster uses. */
-function isLeftOut(
-  { findLacking, logger, refusals }: RaftRouteParts,
-  from: MemberId,
-  request: IncomingMessage,
-  response: ServerResponse,
-): boolean {
-  const lacking = findLacking(from, featuresIn(request.headers));
-  const refusal = findRefusal(from, lacking, logger, refusals);
-  if (refusal !== undefined) refuse(response, 412, refusal);
-  return refusal !== undefined;
 }
 
 function serveStream(

@@ -1,5 +1,7 @@
-/** Short answers that refuse, as Go's http.Error writes them: members of both kinds compare the text. */
-import type { ServerResponse } from 'node:http';
+/**
+ * Error responses to peers, in the format of Go's `http.Error`. Both etcd and this implementation compare their text.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
 
 export function refuse(response: ServerResponse, status: number, text: string): void {
   if (response.headersSent) {
@@ -15,4 +17,18 @@ export function refuse(response: ServerResponse, status: number, text: string): 
 export function refuseMethod(response: ServerResponse, allowed: 'GET' | 'POST'): void {
   response.setHeader('Allow', allowed);
   refuse(response, 405, 'Method Not Allowed');
+}
+
+/**
+ * Refuses a request and discards the rest of its body. Otherwise the sender could block in its upload and never read
+ * the response that tells it to stop.
+ */
+export function refuseUpload(
+  request: IncomingMessage,
+  response: ServerResponse,
+  status: number,
+  text: string,
+): void {
+  refuse(response, status, text);
+  request.resume();
 }

@@ -1,9 +1,12 @@
-/** Measuring the way to a peer. Goal: first after five seconds, then every thirty, sooner after a failure, and never once it is closed. */
+/**
+ * Tests the schedule of round-trip probes to a peer: the first after five seconds, then one every thirty, sooner after
+ * a failure, and none after `close`.
+ */
 import { expect, it } from 'vitest';
 import { FakeClock } from '@kv/member/testing';
 import { RoundTripProbe } from './round-trip.js';
 
-it('asks in its time, and measures answers only', async () => {
+it('probes on schedule, and measures only successful responses', async () => {
   const clock = new FakeClock();
   const asked: number[] = [];
   const measured: number[] = [];
@@ -13,7 +16,7 @@ it('asks in its time, and measures answers only', async () => {
     clock,
     urls: { current: () => 'http://b:1' },
     client: {
-      ask: ({ url, method }) => {
+      send: ({ url, method }) => {
         expect([method, url]).toEqual(['GET', 'http://b:1/raft/probing']);
         asked.push(clock.monotonicMs() - startMs);
         const answer = { status, headers: {}, body: Buffer.alloc(0) };
@@ -53,7 +56,7 @@ it.each([
       clock,
       urls: { current: () => 'http://b:1' },
       client: {
-        ask: async () => {
+        send: async () => {
           const body = Buffer.from(
             JSON.stringify({ OK: true, Now: new Date(clock.wallMs() + aheadMs) }),
           );

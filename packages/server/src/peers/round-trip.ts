@@ -6,10 +6,13 @@ import type { UrlRotation } from './url-rotation.js';
 
 export interface RoundTripParts {
   readonly clock: Clock;
-  readonly client: Pick<HttpClient, 'ask'>;
+  readonly client: Pick<HttpClient, 'send'>;
   readonly urls: Pick<UrlRotation, 'current'>;
   readonly measured: (durationMs: number) => void;
-  /** The clocks differ by at least `driftMs`, which is more than etcd tolerates. */
+  /**
+   * Called when the peer's clock differs from ours by at least `driftMs`, and that exceeds the one second that etcd
+   * tolerates.
+   */
   readonly drifted: (driftMs: number, durationMs: number) => void;
 }
 
@@ -46,8 +49,8 @@ export class RoundTripProbe {
     const { clock, measured, drifted } = this.#parts;
     measured(durationMs);
     const peerMs = Date.parse(/"Now":"([^"]+)"/.exec(body.toString('latin1'))?.[1] ?? '');
-    // The peer read its clock at some point during the round trip. Only the distance from that interval is certainly drift, so a slow
-    // response does not cause a warning.
+    // The peer read its clock at some unknown point during the round trip. Only the distance from that whole interval
+    // is certainly clock drift, so a slow response does not cause a warning.
     const nowMs = clock.wallMs();
     const driftMs = Math.max(peerMs - nowMs, nowMs - durationMs - peerMs);
     if (driftMs > CLOCK_DRIFT_MS_MAX) drifted(driftMs, durationMs);
@@ -57,8 +60,8 @@ export class RoundTripProbe {
     const { clock, client, urls } = this.#parts;
     const startedMs = clock.monotonicMs();
     const url = `${urls.current()}/raft/probing`;
-    const asked = { method: 'GET', url, headers: {}, body: NO_BODY } as const;
-    client.ask({ ...asked, timeoutMs: REQUEST_TIMEOUT_MS }).then(
+    const probe = { method: 'GET', url, headers: {}, body: NO_BODY } as const;
+    client.send({ ...probe, timeoutMs: REQUEST_TIMEOUT_MS }).then(
       ({ status, body }) => {
         if (status === 200 && !this.#closed) this.#report(clock.monotonicMs() - startedMs, body);
         this.#after(status === 200 ? PROBE_PERIOD_MS : PROBE_RETRY_MS);

@@ -1,7 +1,7 @@
 /**
- * The formats of the streams. Goal: what one side sends the other one hears, however the bytes are cut; and whatever a peer
- * sends is a message or a PeerError, never an invariant. Method: properties over random messages, and bytes worked out by
- * hand from etcd's format.
+ * Tests the stream formats. The decoder must return what the encoder was given, however the bytes are split into
+ * chunks. Arbitrary input must give messages or a PeerError, never a failed invariant. The tests are properties over
+ * random messages, plus fixed bytes derived from etcd's format.
  */
 import { describe, expect, it } from 'vitest';
 import fc from 'fast-check';
@@ -29,14 +29,16 @@ const append = (
   entries: readonly Entry[],
 ): MsgApp => ({
   type: 'MsgApp',
-  ...{ from, to, term: toTerm(term) },
+  from,
+  to,
+  term: toTerm(term),
   logTerm: toTerm(prev[0]),
   index: toIndex(prev[1]),
   entries,
   commit: toIndex(prev[1]),
 });
 
-/** Appends of which some continue those before and some do not. */
+/** Generates sequences of appends, of which only some continue the previous one. */
 const appends = fc
   .array(
     fc.record({
@@ -59,12 +61,12 @@ const appends = fc
     });
   });
 
-/** The bytes in pieces of these sizes, again and again. */
+/** Feeds the bytes to the decoder in chunks, cycling through the given sizes, and returns the decoded messages. */
 function feed(decoder: StreamDecoder, bytes: Uint8Array, sizes: readonly number[]): Message[] {
   const heard: Message[] = [];
   for (let at = 0, n = 0; at < bytes.length; n++) {
     const size = sizes[n % sizes.length] ?? 1;
-    // Copies: what a message refers to must not be what the next chunk overwrites.
+    // Pass a copy of each chunk, because the decoded messages keep referring to its memory.
     decoder.push(Uint8Array.from(bytes.subarray(at, at + size)), (message) => heard.push(message));
     at += size;
   }
@@ -77,7 +79,7 @@ const plain = (messages: readonly Message[]): readonly string[] =>
 const sizes = fc.array(fc.integer({ min: 1, max: 64 }), { minLength: 1, maxLength: 5 });
 
 describe('the stream of appends', () => {
-  it('is heard as it was said, however it is cut', () => {
+  it('decodes to what was encoded, however it is split', () => {
     fc.assert(
       fc.property(appends, sizes, fc.nat(5), (messages, cuts, batch) => {
         const encoder = new AppendEncoder();
@@ -91,7 +93,7 @@ describe('the stream of appends', () => {
     );
   });
 
-  it('says only the entries of an append that continues the one before, as etcd does', () => {
+  it('sends only the entries of an append that continues the previous one, as etcd does', () => {
     const encoder = new AppendEncoder();
     const first = append(1, [1, 4], [entry(1, 5, Uint8Array.of(7))]);
     const second = append(
@@ -122,7 +124,7 @@ describe('the stream of appends', () => {
     const encoder = new AppendEncoder();
     encoder.encode([append(1, [1, 4], [entry(1, 5, Uint8Array.of(7))])]);
     expect(encoder.encode([append(2, [1, 5], [])])[0]).toBe(2);
-    // The entry before it is of term 1, so the next one of term 2 does not follow from it.
+    // The preceding entry has term 1, so an append in term 2 cannot use the compact form.
     expect(encoder.encode([append(2, [1, 5], [])])[0]).toBe(2);
     expect(encoder.encode([append(2, [2, 5], [])])[0]).toBe(1);
   });
@@ -142,19 +144,23 @@ describe('the stream of appends', () => {
 describe('the stream of other messages', () => {
   const heartbeat: Message = {
     type: 'MsgHeartbeat',
-    ...{ from, to, term: toTerm(3) },
+    from,
+    to,
+    term: toTerm(3),
     commit: toIndex(2),
     context: Uint8Array.of(1, 2, 3),
   };
   const vote: Message = {
     type: 'MsgPreVote',
-    ...{ from, to, term: toTerm(4) },
+    from,
+    to,
+    term: toTerm(4),
     index: toIndex(9),
     logTerm: toTerm(3),
     transfer: false,
   };
 
-  it('is heard as it was said, however it is cut, and without its signs of life', () => {
+  it('decodes to what was encoded, however it is split, and omits link heartbeats', () => {
     fc.assert(
       fc.property(sizes, (cuts) => {
         const encoder = new MessageEncoder();
@@ -171,11 +177,11 @@ describe('the stream of other messages', () => {
     );
   });
 
-  it('gives signs of life in the bytes that etcd sends', () => {
+  it('encodes link heartbeats as etcd does', () => {
     expect(new MessageEncoder().heartbeat().toString('hex')).toBe('00000000000000020808');
   });
 
-  it('whatever comes is a message or a PeerError', () => {
+  it('any input gives messages or a PeerError', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), sizes, (noise, cuts) => {
         for (const decoder of [new MessageDecoder(), new AppendDecoder(to, from)]) {

@@ -1,6 +1,7 @@
 /**
- * The two formats in which messages travel on a stream, chosen by its kind. `message` is here: eight bytes of length, then
- * raftpb.Message (etcd v3.7.1 server/etcdserver/api/rafthttp/msg_codec.go). `msgapp` is in `append-codec.ts`.
+ * The interfaces for encoding Raft messages on a stream, and the format of the `message` stream: an eight-byte length
+ * followed by a raftpb.Message (etcd v3.7.1 server/etcdserver/api/rafthttp/msg_codec.go). The format of the `msgapp`
+ * stream is in `append-codec.ts`.
  */
 import type { Message } from '@kv/raft';
 import { messageSize, writeMessage } from '@kv/raft/codec';
@@ -11,27 +12,31 @@ import { FRAME_BYTES_MAX } from './limits.js';
 export type StreamKind = 'msgapp' | 'message';
 
 export interface StreamEncoder {
-  /** The bytes of these messages, in one piece. The messages are copied. */
+  /** Encodes the messages into one new buffer, which shares no memory with them. */
   encode(messages: readonly Message[]): Buffer;
-  /** A sign of life without a message. */
+  /** Returns the bytes of a link heartbeat, which keeps an idle stream alive and is not delivered to Raft. */
   heartbeat(): Buffer;
 }
 
 export interface StreamDecoder {
   /**
-   * Takes bytes as they come (they are the decoder's from now on), and hands over each message that is complete; what is
-   * in it is a view of those bytes. Throws `PeerError('malformed')`, after which the stream must be given up.
+   * Consumes the next chunk of the stream and calls `receive` for each message that is now complete. The caller must
+   * not modify the chunk afterwards, because the messages are views of it. Throws `PeerError('malformed')`, after which
+   * the stream must be closed.
    */
   push(chunk: Uint8Array, receive: (message: Message) => void): void;
 }
 
-/** raftpb.Message with nothing in it but its type, MsgHeartbeat: no member sends that to another one. */
+/**
+ * The link heartbeat: a raftpb.Message of type MsgHeartbeat with no other field. Raft never sends such a message, so it
+ * cannot be confused with a real one.
+ */
 const LINK_HEARTBEAT = Buffer.from([0x08, 0x08]);
 
 const LENGTH_BYTES = 8;
 
 const TWO_32 = 0x1_0000_0000;
-/** Upper half of the largest safe integer. */
+/** The upper 32 bits of `Number.MAX_SAFE_INTEGER`. */
 const HIGH_MAX = 0x1f_ffff;
 
 export class MessageEncoder implements StreamEncoder {
@@ -76,7 +81,10 @@ function isLinkHeartbeat(message: Message): boolean {
   return message.type === 'MsgHeartbeat' && message.from === 0n && message.to === 0n;
 }
 
-/** The next eight bytes of the queue, which must be there, as a number that is not above `max`. */
+/**
+ * Takes eight bytes, which must be available, from the queue and returns them as a big-endian number. Throws
+ * `PeerError('malformed')` if the number exceeds `max`.
+ */
 export function readSize(queue: ByteQueue, what: string, max: number): number {
   const high = queue.takeUint32();
   const low = queue.takeUint32();
@@ -87,13 +95,13 @@ export function readSize(queue: ByteQueue, what: string, max: number): number {
   return high * TWO_32 + low;
 }
 
-/** Returns the position after it. */
+/** Writes a number as eight big-endian bytes, and returns the offset after them. */
 export function writeUint64(bytes: Buffer, value: number, at: number): number {
   bytes.writeUInt32BE(Math.floor(value / TWO_32), at);
   return bytes.writeUInt32BE(value % TWO_32, at + 4);
 }
 
-/** What etcd calls each kind of stream in its log. */
+/** The name that etcd uses in its log for each kind of stream. */
 export const STREAM_NAMES: Readonly<Record<StreamKind, string>> = {
   msgapp: 'stream MsgApp v2',
   message: 'stream Message',

@@ -1,4 +1,4 @@
-/** Which of a peer's addresses is used: one until it fails, then the next. */
+/** Chooses which of a peer's URLs to dial. One URL is used until it fails, and then the next. */
 import { invariant } from '@kv/wire';
 
 export class UrlRotation {
@@ -13,7 +13,7 @@ export class UrlRotation {
     return this.#urls.length;
   }
 
-  /** All of them, without a slash at the end. */
+  /** All URLs of the peer, without trailing slashes. */
   get all(): readonly string[] {
     return this.#urls;
   }
@@ -23,14 +23,17 @@ export class UrlRotation {
     this.#at = 0;
   }
 
-  /** Without a slash at the end. */
+  /** Returns the URL that is currently in use, without a trailing slash. */
   current(): string {
     const url = this.#urls[this.#at];
     invariant(url !== undefined, 'a peer has an address');
     return url;
   }
 
-  /** This address did not work. Tells nothing when another one is in use by now. */
+  /**
+   * Reports that a URL failed, and moves on to the next one. A late report about a URL that is no longer the current
+   * one is ignored.
+   */
   failed(url: string): void {
     if (this.#urls[this.#at] === url) this.#at = (this.#at + 1) % this.#urls.length;
   }
@@ -38,6 +41,6 @@ export class UrlRotation {
 
 function withoutSlash(urls: readonly string[]): readonly string[] {
   invariant(urls.length > 0, 'a peer has an address');
-  // Only a socket's URL can have a path, and etcd ignores it between members.
+  // Drop the path of a Unix socket URL. Only those URLs can have one, and etcd ignores it between members.
   return urls.map((url) => url.replace(/^(unixs?:\/\/[^/]+)\/.*|\/+$/i, '$1'));
 }

@@ -1,4 +1,6 @@
-/** For tests: what `@kv/member/testing` offers, under its released name. */
+/**
+ * `@kv/server/testing`: re-exports the test helpers of `@kv/member/testing` under the name by which they were released.
+ */
 export {
   FakeClock,
   FakeStreamCall,

@@ -1,17 +1,19 @@
 /**
- * HTTP requests as streaming calls, so that they reach the main thread the way that gRPC does. The first message of a request is its head,
- * and the others are its body. Each message of the reply begins with a byte that says what it is.
+ * Forwards HTTP requests from an I/O thread to the main thread as streaming calls, over the same channel as gRPC calls.
+ * The first message of a request holds its method, path and headers, and the others hold its body. Each message of the
+ * reply begins with a byte that marks it as the head, a piece of the body, or the last piece.
  */
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { Peer, Service, StreamCall, StreamHandler } from '@kv/rpc';
 import type { HttpHandler, HttpReply, HttpRequest } from '../http/exchange.js';
+import { CLIENT_GONE } from '../http/exchange.js';
 
-export const httpService: string = 'kv.Http';
+export const HTTP_SERVICE: string = 'kv.Http';
 
-/** Status by which the handler `admission` says that a WebSocket may be opened. */
-export const switchingProtocols: number = 101;
+/** The HTTP status with which the `admission` handler permits the I/O thread to open a WebSocket. */
+export const SWITCHING_PROTOCOLS: number = 101;
 
-/** Which handler a request is for. */
+/** The handler on the main thread that a forwarded request is meant for. */
 export type HttpTarget = 'client' | 'gateway' | 'admission';
 
 type RequestHead = Pick<
@@ -36,7 +38,10 @@ function part(kind: number, bytes: Uint8Array | string): Uint8Array {
   return whole;
 }
 
-/** In the thread with the sockets: a handler that lets `handler` of {@link httpServices} answer, in the other thread. */
+/**
+ * Runs in the I/O thread. Returns an HTTP handler that forwards each request to the matching handler of {@link
+ * httpServices} on the main thread.
+ */
 export function forwardedHandler(forward: StreamHandler): HttpHandler {
   return (request, reply) =>
     new Promise((resolve, reject) => {
@@ -49,7 +54,7 @@ interface Outcome {
   readonly reject: (error: Error) => void;
 }
 
-/** One request as the client's end of a call. */
+/** Presents one HTTP request and its reply as a streaming call, which the I/O thread can forward. */
 class HttpCall implements StreamCall {
   readonly metadata = withoutMetadata;
   readonly peer: Peer;
@@ -78,7 +83,10 @@ class HttpCall implements StreamCall {
     return !this.#ended && this.#request.signal.aborted;
   }
 
-  /** The reply counts what the client has not taken, and `write` says when that is too much. */
+  /**
+   * Always 0, because the HTTP reply does its own accounting of unsent bytes. `write` returns false when too many are
+   * buffered.
+   */
   get bufferedBytes(): number {
     return 0;
   }
@@ -140,7 +148,10 @@ class HttpCall implements StreamCall {
     this.#outcome.resolve();
   }
 
-  /** `INTERNAL` means that the handler failed. Any other code means that the member gave the request up. */
+  /**
+   * Ends the request with an error. The code `INTERNAL` means that the handler threw. Any other code means that the
+   * member aborted the request on purpose.
+   */
   fail(error: RpcError): void {
     this.#finish();
     if (error.code === RpcCode.internal) {
@@ -155,22 +166,26 @@ class HttpCall implements StreamCall {
 
   #finish(): void {
     this.#ended = true;
-    // All requests of an HTTP/1.1 connection share the signal, which would keep each of them alive.
+    // Remove the listener: all requests of an HTTP/1.1 connection share one signal, which would otherwise keep each of
+    // them in memory.
     if (this.#onAbort !== undefined)
       this.#request.signal.removeEventListener('abort', this.#onAbort);
     this.#wake();
   }
 
-  /** Asked anew after each pause: meanwhile the call may have ended. */
+  /**
+   * Whether the call has ended. This is a method so that the compiler does not assume that the value is unchanged after
+   * an `await`.
+   */
   #isOver(): boolean {
     return this.#ended;
   }
 
-  /** Never rejects. */
+  /** Passes the head of the request and then the pieces of its body to `callback`. Never rejects. */
   async #send(callback: (message: Uint8Array) => void): Promise<void> {
     const { method, path, query, headers, secure, remoteAddress, commonName, body } = this.#request;
     const head = { method, path, query, headers, secure, remoteAddress, commonName };
-    // The call is known to its forwarder once that has returned.
+    // Yield once, because the forwarder registers this call only after `onMessage` has returned.
     await Promise.resolve();
     if (this.#isOver()) return;
     callback(Buffer.from(JSON.stringify(head)));
@@ -185,7 +200,7 @@ class HttpCall implements StreamCall {
         }
       }
     } catch {
-      // The client left in the middle; the signal of the request ends the call.
+      // The client disconnected while it was sending the body. The request's abort signal ends the call.
       return;
     }
     if (!this.#isOver()) this.#onHalfClose?.();
@@ -200,7 +215,7 @@ class HttpCall implements StreamCall {
   }
 }
 
-/** In the thread with the handlers: what {@link forwardedHandler} calls. */
+/** Runs on the main thread. Wraps HTTP handlers as the service that {@link forwardedHandler} calls. */
 export function httpServices(handlers: Partial<Record<HttpTarget, HttpHandler>>): Service {
   const methods = Object.entries(handlers).map(([name, handler]) => [
     name,
@@ -212,16 +227,15 @@ export function httpServices(handlers: Partial<Record<HttpTarget, HttpHandler>>)
       },
     } as const,
   ]);
-  return { name: httpService, methods: Object.fromEntries(methods) as Service['methods'] };
+  return { name: HTTP_SERVICE, methods: Object.fromEntries(methods) as Service['methods'] };
 }
 
 function serve(handler: HttpHandler, call: StreamCall): void {
   const body = new Body(call);
   const gone = new AbortController();
   const leave = (): void => {
-    const error = new Error('the client is gone');
-    gone.abort(error);
-    body.end(error);
+    gone.abort(CLIENT_GONE);
+    body.end(CLIENT_GONE);
     reply.wake();
   };
   const reply: Reply = new Reply(call, gone.signal, leave);
@@ -241,18 +255,22 @@ function serve(handler: HttpHandler, call: StreamCall): void {
     isServed = true;
     const head = JSON.parse(Buffer.from(message).toString()) as RequestHead;
     const request = { ...head, body, signal: gone.signal };
-    // The I/O thread reports what the handler throws, at once or later.
+    // Whether the handler throws synchronously or rejects, the error is sent to the I/O thread, which reports it.
     const run = async (): Promise<void> => {
       await handler(request, reply);
     };
     run().catch((error: unknown) => {
+      if (call.cancelled) return;
       const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
       call.fail(error instanceof RpcError ? error : new RpcError(RpcCode.internal, text));
     });
   });
 }
 
-/** The pieces that have come; the other thread sends no more than a bound of them before they are read. */
+/**
+ * The body of a forwarded request, as the handler reads it. The call is paused while pieces are unread, which bounds
+ * how much the I/O thread sends ahead.
+ */
 class Body implements AsyncIterable<Uint8Array> {
   readonly #call: StreamCall;
   readonly #pieces: Uint8Array[] = [];
@@ -300,7 +318,7 @@ class Reply implements HttpReply {
   #blocked = false;
   #waiting: (() => void)[] = [];
 
-  /** `leave` tells the handler that the request is over, and aborts `gone`. */
+  /** `leave` notifies the handler that the request is over, by aborting the signal `gone`. */
   constructor(call: StreamCall, gone: AbortSignal, leave: () => void) {
     this.#call = call;
     this.#gone = gone;

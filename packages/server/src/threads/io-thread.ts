@@ -1,27 +1,21 @@
-/** A thread that has a listener of its own: sockets, TLS, HTTP and HTTP/2 are here; the handlers are where the member is. */
-import { parentPort, workerData } from 'node:worker_threads';
+/** An I/O thread (`--io-threads`). It owns a listening socket, handles TLS, HTTP and HTTP/2, and forwards each call to the main thread. */
+import { workerData } from 'node:worker_threads';
 import type { MessagePort } from 'node:worker_threads';
 import { CallForwarder, ThreadBudget } from '@kv/rpc';
 import type { Transport } from '@kv/rpc';
 import type { Logger } from '@kv/member/ports';
+import { notifyOwner, serveRequests } from '@kv/threads/worker';
 import { invariant } from '@kv/wire';
 import { webSocketListener } from '../gateway/websocket.js';
 import type { HttpHandler } from '../http/exchange.js';
-import { TlsError } from '../tls/tls-error.js';
 import { http2ClientTransport, warmUpTransport } from '../transport/http2-client-transport.js';
 import { Listener } from '../transport/listener.js';
-import { forwardedHandler, httpService, switchingProtocols } from './http-calls.js';
+import { forwardedHandler, HTTP_SERVICE, SWITCHING_PROTOCOLS } from './http-calls.js';
 import type { HttpTarget } from './http-calls.js';
-import type { FromThread, ServingSetup, ThreadSetup, ToThread } from './protocol.js';
+import type { BoundAddress, IoRequest, LogNotice, ServingSetup, ThreadSetup } from './protocol.js';
 import { limitYoungGarbage } from './young-garbage.js';
 
-invariant(parentPort !== null, 'this module is the main one of a thread');
-const main: MessagePort = parentPort;
-const tell = (message: FromThread): void => {
-  main.postMessage(message);
-};
-
-/** The budget of a process whose heap has about 384 MiB. */
+/** With a memory budget up to this size (a heap of about 384 MiB), the thread forces minor garbage collections. */
 const LITTLE_BUDGET_BYTES = 128 * 1024 * 1024;
 
 const { listener: options, isDebugging, budget: shared } = workerData as ThreadSetup;
@@ -30,17 +24,19 @@ if (shared !== undefined && shared.limitBytes <= LITTLE_BUDGET_BYTES) limitYoung
 const logger: Logger = {
   enabled: (level) => level !== 'debug' || isDebugging,
   log(level, message, fields) {
-    if (logger.enabled(level)) tell({ type: 'log', level, message, fields });
+    if (logger.enabled(level)) notifyOwner({ level, message, fields } satisfies LogNotice);
   },
 };
 
-/** What is served, once it is known. */
+/** The listening socket; undefined until `listen` has succeeded. */
+let opened: Listener | undefined;
+/** The transport and its link to the main thread; undefined until the request `serve` has arrived. */
 let serving: { readonly transport: Transport; readonly forwarder: CallForwarder } | undefined;
 
 function serve(listener: Listener, setup: ServingSetup, port: MessagePort): void {
   const { services, isTimed, webSocketBytesMax, maxRequestBytes, daemon } = setup;
   const forwarder = new CallForwarder({ port, services, isTimed, budget });
-  const web = forwarder.services.find(({ name }) => name === httpService)?.methods ?? {};
+  const web = forwarder.services.find(({ name }) => name === HTTP_SERVICE)?.methods ?? {};
   const handlerOf = (target: HttpTarget): HttpHandler | undefined => {
     const method = web[target];
     return method?.type === 'stream' ? forwardedHandler(method.handler) : undefined;
@@ -52,8 +48,11 @@ function serve(listener: Listener, setup: ServingSetup, port: MessagePort): void
   ];
   const transport = http2ClientTransport(
     {
-      services: forwarder.services.filter(({ name }) => name !== httpService),
-      ...{ maxRequestBytes, daemon, logger },
+      services: forwarder.services.filter(({ name }) => name !== HTTP_SERVICE),
+      maxRequestBytes,
+      daemon,
+      logger,
+      waitingMethods: setup.waitingMethods,
       observe: forwarder.observe,
       budget,
       ...(handler && { handler }),
@@ -70,55 +69,52 @@ function serve(listener: Listener, setup: ServingSetup, port: MessagePort): void
       budget,
       guard: (next) => admitted(admission, next),
       messageBytesMax: webSocketBytesMax,
+      bidiPaths: setup.bidiPaths,
     });
   listener.serve({ transport, ...(handler && { handler }), ...(upgrade && { upgrade }) });
 }
 
-/** Asks the other thread first; what it answers to those who may not stay is passed on. */
+/** Asks the main thread whether a client may open a WebSocket before `next` runs. If the main thread refuses, the client gets its response. */
 const admitted =
   (admission: HttpHandler, next: HttpHandler): HttpHandler =>
   async (request, reply) => {
-    const answer = { isAdmitted: false };
+    const outcome = { isAdmitted: false };
     await admission(request, {
       start(status, headers) {
-        answer.isAdmitted = status === switchingProtocols;
-        if (!answer.isAdmitted) reply.start(status, headers);
+        outcome.isAdmitted = status === SWITCHING_PROTOCOLS;
+        if (!outcome.isAdmitted) reply.start(status, headers);
       },
-      write: (chunk) => answer.isAdmitted || reply.write(chunk),
+      write: (chunk) => outcome.isAdmitted || reply.write(chunk),
       drained: () => reply.drained(),
       end(chunk) {
-        if (!answer.isAdmitted) reply.end(chunk);
+        if (!outcome.isAdmitted) reply.end(chunk);
       },
     });
-    if (answer.isAdmitted) await next(request, reply);
+    if (outcome.isAdmitted) await next(request, reply);
   };
 
-async function close(listener: Listener, graceMs: number): Promise<void> {
-  await Promise.all([listener.close(graceMs), serving?.transport.stop(graceMs)]);
+async function listen(): Promise<BoundAddress> {
+  opened = await Listener.open({ ...options, logger, ...(budget && { budget }) });
+  // Start the JIT warm-up only after the reply was sent to the main thread, so that it does not delay the start of the
+  // daemon.
+  setImmediate(() => void warmUpTransport());
+  return { address: opened.address, port: opened.port };
+}
+
+async function close(graceMs: number): Promise<void> {
+  await Promise.all([opened?.close(graceMs), serving?.transport.stop(graceMs)]);
   serving?.forwarder.close();
-  main.close();
 }
 
-function failure(error: unknown): FromThread {
-  const { message } = error instanceof Error ? error : new Error(String(error));
-  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  return {
-    type: 'failed',
-    message,
-    code,
-    hint: error instanceof TlsError ? error.hint : undefined,
-  };
-}
-
-try {
-  const listener = await Listener.open({ ...options, logger, ...(budget && { budget }) });
-  main.on('message', (message: ToThread) => {
-    if (message.type === 'serve') serve(listener, message.setup, message.port);
-    else void close(listener, message.graceMs);
-  });
-  tell({ type: 'listening', address: listener.address, port: listener.port });
-  await warmUpTransport();
-} catch (error) {
-  tell(failure(error));
-  main.close();
-}
+serveRequests((request: IoRequest) => {
+  switch (request.type) {
+    case 'listen':
+      return listen();
+    case 'serve':
+      invariant(opened !== undefined, 'an I/O thread listens before it serves');
+      serve(opened, request.setup, request.port);
+      return undefined;
+    case 'close':
+      return close(request.graceMs);
+  }
+});

@@ -18,6 +18,7 @@ import type { Service, StreamCall, UnaryCall } from '@kv/rpc';
 import { gatewayHandler } from '../gateway/gateway.js';
 import { messageTable } from '../gateway/json/message-table.js';
 import { jsonOfMessage } from '../gateway/json/response.js';
+import { BIDI_PATHS } from '../gateway/routes.js';
 import { webSocketListener } from '../gateway/websocket.js';
 import type { HttpHandler } from '../http/exchange.js';
 import { grpcMetrics } from '../http/grpc-metrics.js';
@@ -32,7 +33,7 @@ import { ThreadedListener } from './threaded-listener.js';
 const MIB = 1024 * 1024;
 const kv = { key: Buffer.from('k'), value: Buffer.alloc(100_001, 'v'), modRevision: 2n };
 const onePair = RangeResponse.fromPartial({ kvs: [kv] });
-/** Encoded messages can be joined, so a response of any size is this part again and again. */
+/** Protobuf messages can be concatenated, so a response of any size is built by repeating this part. */
 const PART = encodeMessage(RangeResponse, onePair);
 const CHUNK = encodeMessage(RangeStreamResponse, { rangeResponse: onePair });
 const abandoned = new RpcError(RpcCode.unavailable, 'the response was abandoned');
@@ -40,7 +41,10 @@ const abandoned = new RpcError(RpcCode.unavailable, 'the response was abandoned'
 let producedBytes = 0;
 let cancelled = 0;
 
-/** The key `N` has N pairs; `N!` announces one more, and fails instead of it. */
+/**
+ * A request for the key `N` returns N key-value pairs. The key `N!` announces one more pair, and the response fails
+ * instead of sending it.
+ */
 function planOf(bytes: Uint8Array): {
   readonly count: number;
   readonly fails: boolean;
@@ -211,7 +215,7 @@ describe.each([0, 1])('with %d I/O threads', (threads) => {
     listener.serve({
       transport,
       handler,
-      upgrade: webSocketListener({ ...webSocket, logger, budget }),
+      upgrade: webSocketListener({ ...webSocket, bidiPaths: BIDI_PATHS, logger, budget }),
     });
     port = listener.port;
     close = () => Promise.all([listener.close(), transport.stop(0)]);
@@ -239,7 +243,7 @@ describe.each([0, 1])('with %d I/O threads', (threads) => {
       const stalled = await download('20000');
       let before = 0;
       await expect.poll(() => before === (before = producedBytes) && before > 0).toBe(true);
-      // Most of that is in the kernel's buffers.
+      // The limit is generous because the kernel's socket buffers hold most of the bytes that were produced.
       expect(producedBytes).toBeLessThan(64 * MIB);
       expect(budget.usedBytes).toBeLessThan(4 * MIB);
       stalled.leave();

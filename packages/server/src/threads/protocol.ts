@@ -1,43 +1,53 @@
-/** What the daemon's thread and those of its listeners tell each other beside calls: all of it plain data. */
+/**
+ * The control messages between the main thread and an I/O thread. The calls of clients use a separate `MessagePort`.
+ */
 import type { MessagePort } from 'node:worker_threads';
 import type { LogFields, LogLevel } from '@kv/member';
 import type { ServiceDescription } from '@kv/rpc';
 import type { ClientTransportOptions } from '../transport/http2-client-transport.js';
 import type { ListenerOptions } from '../transport/listener.js';
 
-/** How a thread begins. */
+/** The `workerData` of an I/O thread. */
 export interface ThreadSetup {
   readonly listener: Omit<ListenerOptions, 'logger' | 'budget'>;
-  /** The limit of the process's memory budget, and the port by which the thread reports its accounts. */
+  /**
+   * The limit of the process's memory budget for clients, and the `MessagePort` through which the I/O thread reports
+   * its memory use to the main thread.
+   */
   readonly budget: { readonly limitBytes: number; readonly port: MessagePort } | undefined;
-  /** Whether lines of the level `debug` are wanted. */
+  /** Whether the thread should send log messages of the level `debug`. */
   readonly isDebugging: boolean;
 }
 
-/** What is served, without its handlers. */
+/** Describes the services that an I/O thread offers. Their handlers stay on the main thread. */
 export interface ServingSetup extends Pick<ClientTransportOptions, 'maxRequestBytes' | 'daemon'> {
   readonly services: readonly ServiceDescription[];
   readonly isTimed: boolean;
-  /** Bytes of a message on a WebSocket; 0 where there are none. */
+  /** The maximum size of a WebSocket message in bytes; 0 if this listener serves no WebSockets. */
   readonly webSocketBytesMax: number;
+  /** The gateway's paths to which a client may send more than one message. */
+  readonly bidiPaths: readonly string[];
+  /** The gRPC paths of the methods whose calls can block until another call ends. */
+  readonly waitingMethods: readonly string[];
 }
 
-export type ToThread =
+export type IoRequest =
+  /** Opens the listening socket. The reply is a `BoundAddress`; the other requests reply with nothing. */
+  | { readonly type: 'listen' }
+  /** Starts serving connections, and forwards their calls to the main thread over the `MessagePort` in `port`. */
   | { readonly type: 'serve'; readonly setup: ServingSetup; readonly port: MessagePort }
+  /** Stops listening, and gives running calls `graceMs` to finish. */
   | { readonly type: 'close'; readonly graceMs: number };
 
-export type FromThread =
-  | { readonly type: 'listening'; readonly address: string; readonly port: number }
-  | {
-      readonly type: 'failed';
-      readonly message: string;
-      /** Of the system, or of `TlsError` when there is a hint. */
-      readonly code: string;
-      readonly hint: string | undefined;
-    }
-  | {
-      readonly type: 'log';
-      readonly level: LogLevel;
-      readonly message: string;
-      readonly fields: LogFields | undefined;
-    };
+/** The address on which an I/O thread listens. */
+export interface BoundAddress {
+  readonly address: string;
+  readonly port: number;
+}
+
+/** A log message of an I/O thread, which the main thread writes to the log. */
+export interface LogNotice {
+  readonly level: LogLevel;
+  readonly message: string;
+  readonly fields: LogFields | undefined;
+}

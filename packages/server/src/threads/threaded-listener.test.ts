@@ -1,6 +1,6 @@
 /**
- * Goal: whatever a client may send to a listener is answered alike when the sockets are in threads. Method: real threads, which run compiled
- * code, and clients of each protocol; the handlers are here.
+ * Goal: a listener with I/O threads responds to every kind of request as one without them does. Method: real worker
+ * threads, which run the compiled code, and a client for each protocol. The handlers run in the test's thread.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { request as plainRequest } from 'node:http';
@@ -50,9 +50,14 @@ function write(name: string, content: string): string {
 const tls = (): TlsSettings => ({
   certFile: write('cert.pem', server.cert),
   keyFile: write('key.pem', server.key),
-  ...{ trustedCaFile: write('ca.pem', alice.cert), clientCertAuth: true, crlFile: '' },
-  ...{ allowedCommonNames: [], allowedHostnames: [], cipherSuites: [] },
-  ...{ minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3' },
+  trustedCaFile: write('ca.pem', alice.cert),
+  clientCertAuth: true,
+  crlFile: '',
+  allowedCommonNames: [],
+  allowedHostnames: [],
+  cipherSuites: [],
+  minVersion: 'TLSv1.2',
+  maxVersion: 'TLSv1.3',
 });
 
 async function open(
@@ -81,10 +86,14 @@ function serve(
       replyText(reply, 421, 'not here\n');
     };
   listener.serve({
-    ...{ services: [{ name: 'test.Test', methods }], maxRequestBytes: 1024, logger },
+    services: [{ name: 'test.Test', methods }],
+    maxRequestBytes: 1024,
+    logger,
     daemon: {
-      ...{ maxConcurrentStreams: 10, grpcKeepaliveIntervalMs: 0 },
-      ...{ grpcKeepaliveTimeoutMs: 0, grpcKeepaliveMinTimeMs: 0 },
+      maxConcurrentStreams: 10,
+      grpcKeepaliveIntervalMs: 0,
+      grpcKeepaliveTimeoutMs: 0,
+      grpcKeepaliveMinTimeMs: 0,
     },
     observe: () => ({ started: nothing, received: nothing, sent: nothing, handled }),
     isTimed: false,
@@ -121,7 +130,7 @@ const call = (client: Client, message: string): Promise<string> =>
     );
   });
 
-/** Says who asked, and sends back what came. */
+/** A handler that reports the details of the request and its client, and echoes the body. */
 const echo: HttpHandler = async ({ method, path, query, secure, commonName, body }, reply) => {
   let all = '';
   for await (const piece of body) all += Buffer.from(piece).toString();
@@ -149,7 +158,7 @@ it('serves gRPC, knows who calls, and counts the calls', async () => {
     undefined,
     (code) => codes.push(code),
   );
-  // Connections of their own: the system gives them to either thread.
+  // Each request uses its own connection, so the kernel may assign it to either I/O thread.
   const answers = await Promise.all(
     Array.from({ length: 8 }, () => call(grpcClient(listener), 'hello')),
   );

@@ -1,47 +1,48 @@
 /**
- * A listener of clients whose sockets are in threads of their own (`--io-threads`): each has one listening socket on the same address,
- * among which the system shares out the connections.
+ * A client listener whose sockets are handled by worker threads (`--io-threads`). Each I/O thread has its own listening socket on the same
+ * address (`SO_REUSEPORT`), and the kernel distributes the connections among them. The request handlers stay on the main thread.
  */
 import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
 import type { ListenOptions, Server } from 'node:net';
-import { MessageChannel, Worker } from 'node:worker_threads';
-import type { MessagePort } from 'node:worker_threads';
+import { MessageChannel } from 'node:worker_threads';
 import { CallReceiver, describeServices, mirrorBudget } from '@kv/rpc';
 import type { MemoryBudget, Service } from '@kv/rpc';
-import type { Logger } from '@kv/member';
+import { WAITING_METHODS, type Logger } from '@kv/member';
+import { RequestThread } from '@kv/threads';
 import { invariant } from '@kv/wire';
+import { BIDI_PATHS } from '../gateway/routes.js';
 import type { WebSocketParts } from '../gateway/websocket.js';
 import type { HttpHandler } from '../http/exchange.js';
 import { TlsError } from '../tls/tls-error.js';
-import type { TlsErrorCode } from '../tls/tls-error.js';
 import { bindingsOf, listenOn } from '../transport/bindings.js';
-import { bufferedBytesPerCallMax, callOptions } from '../transport/http2-client-transport.js';
+import { BUFFERED_BYTES_PER_CALL_MAX, callOptions } from '../transport/http2-client-transport.js';
 import type { ClientTransportOptions } from '../transport/http2-client-transport.js';
 import type { ListenerOptions } from '../transport/listener.js';
-import { httpService, httpServices, switchingProtocols } from './http-calls.js';
-import type { FromThread, ServingSetup, ThreadSetup, ToThread } from './protocol.js';
-/** Longer than the grace that it got, a thread does not live. */
-const endMsMax = 2000;
+import { HTTP_SERVICE, httpServices, SWITCHING_PROTOCOLS } from './http-calls.js';
+import type { BoundAddress, IoRequest, LogNotice, ServingSetup, ThreadSetup } from './protocol.js';
 
-/** In a process with a budget below this, V8's default room for young objects in each thread would exceed the budget itself. */
+/** An I/O thread that has not exited this long after the end of its grace period is terminated. */
+const END_MS_MAX = 2000;
+
+/** With a memory budget below this, each I/O thread gets a small young generation, because V8's default size would exceed the budget. */
 const SMALL_BUDGET_BYTES = 256 * 1024 * 1024;
 const SMALL_YOUNG_MIB = 12;
 
-/** What the threads serve, by handlers that run here. */
-export interface ThreadedServices extends Omit<ClientTransportOptions, 'handler'> {
-  /** Absent where only gRPC is served. */
+/** The services that the I/O threads offer to clients. Their handlers run on the main thread. */
+export interface ThreadedServices extends Omit<
+  ClientTransportOptions,
+  'handler' | 'waitingMethods'
+> {
+  /** The handler of plain HTTP requests; absent if the listener serves only gRPC. */
   readonly client?: HttpHandler;
   readonly webSocket?: WebSocketParts;
-  /** Whether `observe` wants to know how long calls last. */
+  /** Whether the duration of each call is measured for `observe`. */
   readonly isTimed: boolean;
 }
 
-/** What a listener has to say of itself. */
-type Listening = Extract<FromThread, { readonly type: 'listening' }>;
-
 export class ThreadedListener {
-  /** `127.0.0.1:2379` */
+  /** The bound address, such as `127.0.0.1:2379`. */
   readonly address: string;
   readonly port: number;
   /** Whether connections are encrypted. */
@@ -49,7 +50,11 @@ export class ThreadedListener {
   readonly #threads: readonly IoThread[];
   #closed: Promise<void> | undefined;
 
-  private constructor(threads: readonly IoThread[], { address, port }: Listening, secure: boolean) {
+  private constructor(
+    threads: readonly IoThread[],
+    { address, port }: BoundAddress,
+    secure: boolean,
+  ) {
     this.#threads = threads;
     this.address = address;
     this.port = port;
@@ -57,19 +62,19 @@ export class ThreadedListener {
   }
 
   /**
-   * Takes the address with `count` threads: from now on clients connect, and wait until `serve`. Rejects as `Listener.open` does, or with
-   * `ENOTSUP` where the system can not share an address among several threads.
+   * Starts `count` threads that listen on the address. Clients can connect from then on, but wait until `serve` is called. Rejects as
+   * `Listener.open` does, or with `ENOTSUP` if the operating system cannot share an address among several sockets.
    */
   static async open(options: ListenerOptions, count: number): Promise<ThreadedListener> {
     const { logger, budget, ...listener } = options;
     const connectionsMax = Math.ceil(options.connectionsMax / count);
     const taken = count === 1 ? listener : { ...(await freeAddress(options)), reusePort: true };
     const threads: IoThread[] = [];
-    const open = (address: ListenerOptions['address']): Promise<Listening> => {
+    const open = (address: ListenerOptions['address']): Promise<BoundAddress> => {
       const setup = { ...listener, ...taken, address, connectionsMax };
       const thread = new IoThread(setup, logger, budget);
       threads.push(thread);
-      return thread.listening;
+      return thread.listen();
     };
     try {
       const address = 'address' in taken ? taken.address : listener.address;
@@ -83,12 +88,12 @@ export class ThreadedListener {
     }
   }
 
-  /** Serves the connections that wait, and those that come. Once. */
+  /** Starts serving the waiting connections and all later ones. It must be called only once. */
   serve(services: ThreadedServices): void {
     for (const thread of this.#threads) thread.serve(services);
   }
 
-  /** Accepts no more, lets calls that are under way end, and cuts what is left after `graceMs`. Idempotent. */
+  /** Stops accepting connections, lets running calls finish, and closes the remaining connections after `graceMs`. Idempotent. */
   close(graceMs = 0): Promise<void> {
     this.#closed ??= Promise.all(this.#threads.map((thread) => thread.close(graceMs))).then(
       () => undefined,
@@ -98,8 +103,8 @@ export class ThreadedListener {
 }
 
 /**
- * The address, with a port that was free just now. Threads that share an address would share it with another daemon as well, if that
- * has threads, too; so it is first taken alone.
+ * Checks that the address is free by briefly binding it exclusively, and returns it with port 0 replaced by the assigned port. Without
+ * this check, `SO_REUSEPORT` would let the threads silently share the address with another daemon that also uses I/O threads.
  */
 async function freeAddress({
   address,
@@ -127,14 +132,10 @@ function listening(server: Server, where: ListenOptions): Promise<void> {
   });
 }
 
-/** One thread with its listener, as the daemon's thread sees it. */
+/** The main thread's handle on one I/O thread. */
 class IoThread {
-  /** Rejects when the address can not be had. */
-  readonly listening: Promise<Listening>;
-  readonly #worker: Worker;
-  readonly #exited: Promise<void>;
+  readonly #thread: RequestThread<IoRequest, BoundAddress | undefined, LogNotice>;
   #receiver: CallReceiver | undefined;
-  #isClosing = false;
 
   constructor(listener: ThreadSetup['listener'], logger: Logger, budget: MemoryBudget | undefined) {
     const workerData: ThreadSetup = {
@@ -143,34 +144,35 @@ class IoThread {
       budget: budget && shareBudget(budget),
     };
     const transferList = workerData.budget === undefined ? [] : [workerData.budget.port];
-    // By its name, as a thread runs compiled code only.
+    // The module is resolved by its package name, because a worker thread runs compiled code only.
     const module = createRequire(import.meta.url).resolve('@kv/server/io-thread');
     const isSmall = budget !== undefined && budget.limitBytes < SMALL_BUDGET_BYTES;
     const resourceLimits = isSmall ? { maxYoungGenerationSizeMb: SMALL_YOUNG_MIB } : {};
-    const worker = new Worker(module, { workerData, transferList, resourceLimits, execArgv: [] });
-    this.#worker = worker;
-    this.#exited = new Promise((resolve) => {
-      worker.once('exit', () => {
-        resolve();
-        // Its clients are gone, and nobody would serve those that come.
-        invariant(this.#isClosing, 'a thread of --io-threads runs until it is closed');
-      });
+    this.#thread = new RequestThread({
+      module,
+      name: 'an I/O thread',
+      workerData,
+      transferList,
+      resourceLimits,
+      errorClasses: [TlsError],
+      onNotice: ({ level, message, fields }) => {
+        logger.log(level, message, fields);
+      },
+      // Losing an I/O thread ends the daemon, as an uncaught exception on the main thread would: the thread's clients are disconnected.
+      onFailure: (error) => {
+        invariant(error.code === 'crashed', 'a thread of --io-threads runs until it is closed');
+        throw error.cause;
+      },
     });
-    this.listening = new Promise((resolve, reject) => {
-      worker.on('message', (message: FromThread) => {
-        if (message.type === 'log') logger.log(message.level, message.message, message.fields);
-        else if (message.type === 'listening') resolve(message);
-        else {
-          this.#isClosing = true;
-          reject(errorOf(message));
-        }
-      });
-    });
-    worker.on('error', (error) => {
-      // As if it had been thrown here: what fails in one thread fails the daemon.
-      this.#isClosing = true;
-      throw error;
-    });
+    // Like a listening socket on the main thread, the thread keeps the process alive until it is closed.
+    this.#thread.hold();
+  }
+
+  /** Opens the thread's listening socket. Rejects if the address cannot be bound or the TLS files are unusable. */
+  async listen(): Promise<BoundAddress> {
+    const bound = await this.#thread.request({ type: 'listen' });
+    invariant(bound !== undefined, 'an I/O thread replies with its address');
+    return bound;
   }
 
   serve(services: ThreadedServices): void {
@@ -190,37 +192,35 @@ class IoThread {
     this.#receiver = new CallReceiver({
       ...callOptions(services),
       observe: (service, method, type) =>
-        service === httpService ? undefined : services.observe(service, method, type),
+        service === HTTP_SERVICE ? undefined : services.observe(service, method, type),
       services: all,
       port: port1,
-      bufferedBytesPerCallMax,
+      bufferedBytesPerCallMax: BUFFERED_BYTES_PER_CALL_MAX,
     });
     const setup: ServingSetup = {
       services: describeServices(all),
-      ...{ isTimed, maxRequestBytes },
+      isTimed,
+      maxRequestBytes,
       daemon: {
-        ...{ maxConcurrentStreams, grpcKeepaliveIntervalMs },
-        ...{ grpcKeepaliveTimeoutMs, grpcKeepaliveMinTimeMs },
+        maxConcurrentStreams,
+        grpcKeepaliveIntervalMs,
+        grpcKeepaliveTimeoutMs,
+        grpcKeepaliveMinTimeMs,
       },
       webSocketBytesMax: webSocket?.messageBytesMax ?? 0,
+      bidiPaths: BIDI_PATHS,
+      waitingMethods: WAITING_METHODS,
     };
-    this.#tell({ type: 'serve', setup, port: port2 }, [port2]);
+    this.#thread.send({ type: 'serve', setup, port: port2 }, [port2]);
   }
 
   async close(graceMs: number): Promise<void> {
-    if (!this.#isClosing) {
-      this.#isClosing = true;
-      this.#tell({ type: 'close', graceMs });
-    }
-    const late = setTimeout(() => void this.#worker.terminate(), graceMs + endMsMax);
-    await this.#exited;
+    this.#thread.send({ type: 'close', graceMs });
+    const late = setTimeout(() => void this.#thread.terminate(), graceMs + END_MS_MAX);
+    await this.#thread.close();
     clearTimeout(late);
-    // After a thread that had to be ended, calls are left.
+    // If the I/O thread had to be terminated, its forwarded calls are still open on the main thread, so close them.
     this.#receiver?.close();
-  }
-
-  #tell(message: ToThread, transfer: readonly MessagePort[] = []): void {
-    this.#worker.postMessage(message, transfer);
   }
 }
 
@@ -230,13 +230,8 @@ function shareBudget(budget: MemoryBudget): ThreadSetup['budget'] {
   return { limitBytes: budget.limitBytes, port: port2 };
 }
 
-/** Status by which a thread knows that it may open the WebSocket. */
+/** Responds with status 101, which tells the I/O thread that it may open the WebSocket. */
 const admit: HttpHandler = (_, reply) => {
-  reply.start(switchingProtocols, {});
+  reply.start(SWITCHING_PROTOCOLS, {});
   reply.end();
 };
-
-function errorOf({ message, code, hint }: Extract<FromThread, { type: 'failed' }>): Error {
-  if (hint !== undefined) return new TlsError(code as TlsErrorCode, message, hint);
-  return Object.assign(new Error(message), { code });
-}

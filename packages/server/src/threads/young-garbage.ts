@@ -1,14 +1,18 @@
 /**
- * Collects the young generation when V8 would wait too long. Sockets and large values make many buffers and few objects, and V8 lets some
- * 64 MiB of such buffers pile up in each thread. The allocator then keeps that memory resident.
+ * Forces minor garbage collections when V8 would wait too long. Sockets and large values allocate many buffers but few
+ * JavaScript objects, and V8 lets about 64 MiB of dead buffers pile up in each thread. The allocator then keeps that
+ * memory resident.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** Buffers may grow by this much between two collections. */
+/** A collection is forced when the memory of buffers has grown by this much since the last one. */
 const GROWTH_BYTES_MAX: number = 8 * 1024 * 1024;
 
-/** The buffers are looked at more often while they grow. */
+/**
+ * The polling period right after a forced collection. It lengthens gradually to `IDLE_PERIOD_MS` while no collection is
+ * needed.
+ */
 const BUSY_PERIOD_MS = 5;
 const IDLE_PERIOD_MS = 100;
 
@@ -17,14 +21,18 @@ let collect: ((options: { readonly type: 'minor' }) => void) | undefined;
 /** Collects the young generation of this thread, which takes about a millisecond. */
 export function collectYoungGarbage(): void {
   if (collect === undefined) {
-    // The flag belongs to the process. Clearing it could hide the function from another thread that is about to fetch it.
+    // `--expose-gc` applies to the whole process and is left set. Clearing it could hide `gc` from another thread that
+    // is about to fetch it.
     setFlagsFromString('--expose-gc');
     collect = runInNewContext('gc') as NonNullable<typeof collect>;
   }
   collect({ type: 'minor' });
 }
 
-/** Keeps the garbage of buffers in this thread small from now on. That costs CPU time, so it is for a process with little memory. */
+/**
+ * Starts polling this thread's buffer memory, and forces a collection whenever it has grown. That costs CPU time, so it
+ * is meant for a process with little memory.
+ */
 export function limitYoungGarbage(): void {
   let floorBytes = Infinity;
   let periodMs = IDLE_PERIOD_MS;

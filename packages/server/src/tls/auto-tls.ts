@@ -1,6 +1,9 @@
 /**
- * The certificate of `--auto-tls`: made once, kept in the data directory, as etcd makes it (client/pkg/transport/listener.go SelfCert), but for
- * its curve. Every new connection waits for a signature by this key: OpenSSL has fast code for P-256, and takes 50 times as long on P-521.
+ * Generates the self-signed certificate of `--auto-tls`. It is created once and kept in the data directory.
+ *
+ * The certificate is like etcd's (client/pkg/transport/listener.go SelfCert), except that its key uses the curve P-256
+ * instead of P-521. Every new connection waits for a signature by this key, and OpenSSL takes 50 times as long on
+ * P-521.
  */
 import {
   X509Certificate,
@@ -27,7 +30,7 @@ const oid = (hex: string): Uint8Array => der(Tag.oid, Buffer.from(hex, 'hex'));
 const octets = (value: Uint8Array): Uint8Array => der(Tag.octetString, value);
 const yes = der(Tag.boolean, Buffer.from([0xff]));
 
-/** 1.2.840.10045.4.3.2, ecdsa-with-SHA256, whose hash fits the curve. */
+/** The signature algorithm ecdsa-with-SHA256 (OID 1.2.840.10045.4.3.2), whose hash size matches the curve. */
 const ecdsaWithSha256 = sequence(oid('2a8648ce3d040302'));
 const organizationName = oid('55040a');
 const keyUsage = oid('551d0f');
@@ -36,10 +39,10 @@ const basicConstraints = oid('551d13');
 const subjectAltName = oid('551d11');
 const serverAuth = oid('2b06010505070301');
 const clientAuth = oid('2b06010505070302');
-/** digitalSignature, keyEncipherment and cRLSign; one bit of the last octet is unused. */
+/** The key usages digitalSignature, keyEncipherment and cRLSign, as a DER bit string with one unused bit. */
 const usageBits = der(Tag.bitString, Buffer.from([1, 0b1010_0010]));
 
-/** RFC 5280 §4.1.2.5: years from 2050 on take four digits. */
+/** Encodes a validity time. Years from 2050 on need four digits and therefore a different type (RFC 5280 §4.1.2.5). */
 function time(ms: number): Uint8Array {
   const digits = new Date(ms).toISOString().replaceAll(/\.\d+|[-:T]/g, '');
   return Number(digits.slice(0, 4)) < 2050
@@ -49,7 +52,7 @@ function time(ms: number): Uint8Array {
 
 function ipBytes(address: string): Buffer {
   if (isIPv4(address)) return Buffer.from(address.split('.').map(Number));
-  // The URL parser writes every form of an address in one; `::` is the only thing left to fill.
+  // The URL parser normalizes every notation of an IPv6 address, so that only `::` remains to be expanded.
   const [head = '', tail] = new URL(`http://[${address}]`).hostname.slice(1, -1).split('::');
   const words = (text: string): string[] => (text === '' ? [] : text.split(':'));
   const [before, after] = [words(head), words(tail ?? '')];
@@ -71,7 +74,7 @@ function extensions(hosts: readonly string[], alsoClient: boolean): Uint8Array {
   );
 }
 
-/** A certificate for these hosts that vouches for itself, and its key, both PEM. */
+/** Generates a self-signed certificate for these hosts, and its private key, both in PEM format. */
 export function selfSignedCertificate(
   { hosts, alsoClient }: Pick<AutoTls, 'hosts' | 'alsoClient'>,
   fromMs: number,
@@ -82,7 +85,7 @@ export function selfSignedCertificate(
     der(Tag.set, sequence(organizationName, der(Tag.utf8String, Buffer.from('etcd')))),
   );
   const serial = randomBytes(SERIAL_BYTES);
-  // Positive, and no leading zero byte.
+  // The serial number must be positive and must not start with a zero byte.
   serial[0] = ((serial[0] ?? 0) & 0x7f) | 0x40;
   const body = sequence(
     der(Tag.explicit0, der(Tag.integer, Buffer.from([2]))),
@@ -105,7 +108,9 @@ export function selfSignedCertificate(
   };
 }
 
-/** Whether both files are there and belong together. A power loss can leave either of them empty. */
+/**
+ * Returns whether both files can be read and the key matches the certificate. A power loss can leave either file empty.
+ */
 function isUsable(certFile: string, keyFile: string): boolean {
   try {
     const key = createPrivateKey(readFileSync(keyFile));
@@ -115,15 +120,18 @@ function isUsable(certFile: string, keyFile: string): boolean {
   }
 }
 
-/** What can not be used is kept under another name: somebody may have put it there. */
+/** Renames an unusable file instead of overwriting it, because the operator may have put it there. */
 function setAside(path: string, logger: Logger): void {
   if (!existsSync(path)) return;
   const kept = `${path}.broken`;
   renameSync(path, kept);
-  logger.log('warn', 'set an unusable file of the automatic certificate aside', { path, kept });
+  logger.log('warn', 'renamed an unusable file of the self-signed certificate', { path, kept });
 }
 
-/** The paths of the certificate and its key; they are made if one of them is missing or damaged. Throws a {@link TlsError}. */
+/**
+ * Returns the paths of the self-signed certificate and its key, and generates both if either is missing or damaged.
+ * Throws a {@link TlsError} if they cannot be written.
+ */
 export function autoCertificate(
   auto: AutoTls,
   logger: Logger,
@@ -136,7 +144,7 @@ export function autoCertificate(
   const untilMs = nowMs + validityYears * YEAR_MS;
   logger.log('warn', 'automatically generate certificates', {
     'certificate-validity-bound-not-after': new Date(untilMs).toISOString(),
-    note: 'such a certificate encrypts, but proves to nobody who answers',
+    note: 'a self-signed certificate encrypts connections but does not authenticate the server',
   });
   const { cert, key } = selfSignedCertificate(auto, nowMs, untilMs);
   try {

@@ -1,11 +1,11 @@
-/** Files with several certificates: which of them is damaged, and how all of them are trusted. */
+/** Handles PEM files with several certificates: finds the damaged ones, and marks each one as trusted for OpenSSL. */
 import { X509Certificate } from 'node:crypto';
 
 interface Block {
-  /** From 1, in the file. */
+  /** The position of the certificate among those in the file, starting at 1. */
   readonly number: number;
   readonly line: number;
-  /** Undefined when the block has no end, or holds no certificate. */
+  /** The parsed certificate, or undefined if the block has no END line or cannot be parsed. */
   readonly certificate: X509Certificate | undefined;
 }
 
@@ -21,7 +21,7 @@ function certificateIn(text: string): X509Certificate | undefined {
   }
 }
 
-/** Every block of a PEM file that says to be a certificate. */
+/** Returns every block of a PEM file that is labelled as a certificate. */
 export function certificateBlocks(pem: Uint8Array): readonly Block[] {
   const text = Buffer.from(pem).toString('latin1');
   const begins = [...text.matchAll(/-----BEGIN [A-Z0-9 ]+-----/g)];
@@ -35,18 +35,22 @@ export function certificateBlocks(pem: Uint8Array): readonly Block[] {
     }));
 }
 
-/** X509_CERT_AUX of OpenSSL: a list of purposes, of which there is one, any (2.5.29.37.0). */
-const trustedForAll = Buffer.from('300830060604551d2500', 'hex');
+/**
+ * OpenSSL's trust settings (X509_CERT_AUX) with a single purpose, anyExtendedKeyUsage (2.5.29.37.0). Appended to a
+ * certificate, they make it a trust anchor.
+ */
+const TRUSTED_FOR_ALL = Buffer.from('300830060604551d2500', 'hex');
 
 /**
- * The certificates of a PEM file, each trusted by itself, as by Go: also an intermediate authority whose own issuer is not in the file. OpenSSL
- * needs a flag or a mark for that; `tls.createServer` does not pass the flag on.
+ * Rewrites the certificates of a PEM file so that each one is a trust anchor, as in Go. That includes an intermediate
+ * CA whose issuer is not in the file. OpenSSL needs either a verification flag or explicit trust settings for this, and
+ * `tls.createServer` does not pass the flag on.
  */
 export function trustEach(pem: Uint8Array): string {
   return certificateBlocks(pem)
     .flatMap(({ certificate }) => certificate ?? [])
     .map(({ raw }) => {
-      const base64 = Buffer.concat([raw, trustedForAll]).toString('base64');
+      const base64 = Buffer.concat([raw, TRUSTED_FOR_ALL]).toString('base64');
       const lines = base64.replaceAll(/(.{64})(?=.)/g, '$1\n');
       return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}\n-----END TRUSTED CERTIFICATE-----\n`;
     })

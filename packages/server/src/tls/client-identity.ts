@@ -1,23 +1,31 @@
-/** Whether the certificate of a client lets it in: verified by Node, then names and revocation as etcd looks at them. */
+/**
+ * Decides whether a client certificate is accepted. Node verifies the chain; the allowed names and the revocation list
+ * are then checked as etcd checks them. Failures are described with Go's error texts.
+ */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { serialText } from './revocation-list.js';
 import type { TlsSettings } from './tls-settings.js';
 
-/** Go's reasons for the errors of verification that people meet (crypto/x509 verify.go); others keep OpenSSL's code. */
-const unknownAuthority = 'x509: certificate signed by unknown authority';
-const expired = 'x509: certificate has expired or is not yet valid';
-const reasons: ReadonlyMap<string, string> = new Map([
-  ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', unknownAuthority],
-  ['UNABLE_TO_GET_ISSUER_CERT', unknownAuthority],
-  ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', unknownAuthority],
-  ['SELF_SIGNED_CERT_IN_CHAIN', unknownAuthority],
-  ['DEPTH_ZERO_SELF_SIGNED_CERT', unknownAuthority],
-  ['CERT_HAS_EXPIRED', expired],
-  ['CERT_NOT_YET_VALID', expired],
+/**
+ * Go's texts for the common verification errors (crypto/x509 verify.go). Other errors are reported with OpenSSL's code.
+ */
+const UNKNOWN_AUTHORITY = 'x509: certificate signed by unknown authority';
+const EXPIRED = 'x509: certificate has expired or is not yet valid';
+const REASONS: ReadonlyMap<string, string> = new Map([
+  ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', UNKNOWN_AUTHORITY],
+  ['UNABLE_TO_GET_ISSUER_CERT', UNKNOWN_AUTHORITY],
+  ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', UNKNOWN_AUTHORITY],
+  ['SELF_SIGNED_CERT_IN_CHAIN', UNKNOWN_AUTHORITY],
+  ['DEPTH_ZERO_SELF_SIGNED_CERT', UNKNOWN_AUTHORITY],
+  ['CERT_HAS_EXPIRED', EXPIRED],
+  ['CERT_NOT_YET_VALID', EXPIRED],
   ['INVALID_PURPOSE', 'x509: certificate specifies an incompatible key usage'],
 ]);
+
+/** etcd's text for a certificate whose names are not among the allowed ones. */
+export const NAME_NOT_ALLOWED = 'client certificate authentication failed';
 
 function validFor(certificate: X509Certificate, name: string): boolean {
   return isIP(name) === 0
@@ -39,15 +47,15 @@ function namesAllowed(
   return allowedHostnames.some((name) => validFor(certificate, name));
 }
 
-/** Why no authority vouches for the client; undefined when that is not what the handshake ended with. */
+/** Returns why the client's certificate chain failed verification, or undefined if there was no verification error. */
 export function verificationProblem({ authorizationError }: TLSSocket): string | undefined {
-  // Node puts a code here on servers, though its types say that it is an error, and null where there is none.
+  // On a server socket, Node stores an error code here, or null, although its types declare an Error.
   const code = authorizationError as unknown;
   if (typeof code !== 'string') return undefined;
-  return `tls: failed to verify certificate: ${reasons.get(code) ?? code}`;
+  return `tls: failed to verify certificate: ${REASONS.get(code) ?? code}`;
 }
 
-/** Go's text for a certificate that is not valid for `host` (crypto/x509 HostnameError). */
+/** Returns Go's error text for a certificate that is not valid for `host` (crypto/x509 HostnameError). */
 function hostnameProblem(host: string, { subjectaltname = '' }: PeerCertificate): string {
   const isAddress = isIP(host) !== 0;
   const kind = isAddress ? 'IP Address:' : 'DNS:';
@@ -61,7 +69,10 @@ function hostnameProblem(host: string, { subjectaltname = '' }: PeerCertificate)
     : `x509: certificate is not valid for any names, but wanted to match ${host}`;
 }
 
-/** Why this side refused the certificate of a server, in Go's words; undefined if `error` has another cause. */
+/**
+ * Returns Go's text for the reason why this process rejected a server's certificate, or undefined if `error` has
+ * another cause.
+ */
 export function serverCertificateProblem(
   error: NodeJS.ErrnoException & { readonly host?: string; readonly cert?: PeerCertificate },
 ): string | undefined {
@@ -69,13 +80,13 @@ export function serverCertificateProblem(
   const reason =
     code === 'ERR_TLS_CERT_ALTNAME_INVALID' && host !== undefined && cert !== undefined
       ? hostnameProblem(host, cert)
-      : reasons.get(code);
+      : REASONS.get(code);
   return reason === undefined ? undefined : `tls: failed to verify certificate: ${reason}`;
 }
 
 /**
- * Why a client whose certificate was verified must go, in Go's words; undefined when it may stay. Call only where certificates are
- * demanded.
+ * Checks a verified client certificate against the allowed names and the revocation list. Returns Go's text for the
+ * reason to reject the client, or undefined to accept it. Call it only on listeners that require client certificates.
  */
 export function refusalOf(
   socket: TLSSocket,
@@ -85,7 +96,7 @@ export function refusalOf(
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return "tls: client didn't provide a certificate";
   if (!namesAllowed(socket, certificate, settings)) {
-    return 'client certificate authentication failed';
+    return NAME_NOT_ALLOWED;
   }
   for (let at: X509Certificate | undefined = certificate; at; at = at.issuerCertificate) {
     const serial = serialText(at.serialNumber);

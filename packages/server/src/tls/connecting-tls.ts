@@ -1,15 +1,24 @@
-/** TLS towards other members: the certificate that is shown to them, and what theirs must be. */
+/**
+ * The TLS options for outgoing connections to peers: the client certificate that this member presents, and how the
+ * peer's certificate is verified.
+ */
 import { checkServerIdentity } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 import type { Logger } from '@kv/member';
 import { systemAuthorities } from '@kv/rpc';
+import { NAME_NOT_ALLOWED } from './client-identity.js';
 import { TlsMaterial } from './tls-material.js';
 import type { TlsSettings } from './tls-settings.js';
 
 export interface ConnectingTlsOptions {
-  /** With the certificate that is shown. Its authorities, if any, replace those of the system. */
+  /**
+   * The client certificate to present, and the trusted CAs. If CAs are configured, they replace those of the system.
+   */
   readonly settings: TlsSettings;
-  /** Members that made their certificates themselves can not be verified: no authority vouches for them. */
+  /**
+   * Whether to verify the peer's certificate. It is false when members use self-signed certificates, which no CA has
+   * issued.
+   */
   readonly verify: boolean;
   readonly logger: Logger;
 }
@@ -20,20 +29,23 @@ export class ConnectingTls {
   #current: ConnectionOptions;
   #serverName: string | undefined;
 
-  /** Throws a `TlsError` when the files are not good. */
+  /** Throws a `TlsError` if the certificate, key or CA files are unusable. */
   constructor(options: ConnectingTlsOptions) {
     this.#options = options;
     this.#material = new TlsMaterial(options.settings, options.logger);
     this.#current = this.#connectionOptions();
   }
 
-  /** For the next connection: files that changed are read again. */
+  /** The options for the next connection. Files that have changed on disk are reloaded first. */
   get current(): ConnectionOptions {
     if (this.#material.refresh()) this.#current = this.#connectionOptions();
     return this.#current;
   }
 
-  /** From now on certificates of members must be valid for this name, whatever the address at which they are called. */
+  /**
+   * Requires the certificates of peers to be valid for this name from now on, regardless of the address that is
+   * dialled.
+   */
   expectServerName(serverName: string): void {
     this.#serverName = serverName;
     this.#current = this.#connectionOptions();
@@ -54,7 +66,7 @@ export class ConnectingTls {
         const name: unknown = certificate.subject.CN;
         return typeof name === 'string' && allowedCommonNames.includes(name)
           ? undefined
-          : new Error('client certificate authentication failed');
+          : new Error(NAME_NOT_ALLOWED);
       },
     };
   }

@@ -1,6 +1,9 @@
-/** The little of DER (X.690 §8, §10) that certificates and lists of revoked ones need: values are written, and walked over. */
+/**
+ * A minimal DER writer and reader (X.690 §8, §10): just enough to generate a certificate and to read a certificate
+ * revocation list.
+ */
 
-/** Tags that are used here. */
+/** The ASN.1 tags that this package uses. */
 export const Tag = {
   boolean: 0x01,
   integer: 0x02,
@@ -12,12 +15,12 @@ export const Tag = {
   generalizedTime: 0x18,
   sequence: 0x30,
   set: 0x31,
-  /** Of the context, constructed, number 0 and 3. */
+  /** The context-specific constructed tags [0] and [3]. */
   explicit0: 0xa0,
   explicit3: 0xa3,
 } as const;
 
-/** One value: its tag and length, then the parts. Shorter than 64 KiB. */
+/** Encodes one DER value from its tag and the concatenated parts. The content must be shorter than 64 KiB. */
 export function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
   const content = Buffer.concat(parts);
   const { length } = content;
@@ -32,11 +35,11 @@ export function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
 
 export interface DerValue {
   readonly tag: number;
-  /** A view of the bytes that were read. */
+  /** The content of the value, as a view of the input bytes. */
   readonly content: Uint8Array;
 }
 
-/** The values that follow one another in `bytes`; undefined when these are no whole values. */
+/** Splits `bytes` into consecutive DER values. Returns undefined if the input is malformed or truncated. */
 export function readDer(bytes: Uint8Array): readonly DerValue[] | undefined {
   const values: DerValue[] = [];
   let at = 0;
@@ -48,7 +51,7 @@ export function readDer(bytes: Uint8Array): readonly DerValue[] | undefined {
     at += 2;
     if (first >= 0x80) {
       const lengthBytes = first & 0x7f;
-      // DER has no indefinite length, and nothing here is longer than 4 GiB.
+      // DER forbids the indefinite length form, and no input here needs a length of more than four bytes.
       if (lengthBytes === 0 || lengthBytes > 4) return undefined;
       length = 0;
       for (let count = 0; count < lengthBytes; count += 1) {

@@ -1,4 +1,7 @@
-/** Goal: a member's certificate counts only from the addresses that it names. Method: certificates made here, a resolver from a table. */
+/**
+ * Tests that a peer's certificate is accepted only from the addresses that it names, with generated certificates and a
+ * fake resolver.
+ */
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { selfSignedCertificate } from './auto-tls.js';
@@ -41,13 +44,13 @@ describe('the address of a member', () => {
       '10.0.0.1',
       'tls: "10.0.0.1" does not match any of DNSNames ["three.example"]',
     ],
-    // A wildcard is compared with names of the address only; it can not be looked up itself.
+    // A wildcard name cannot be resolved, so it is compared only with the results of the reverse lookup.
     [
       ['*.example', 'x.y'],
       '10.0.0.2',
       'tls: "10.0.0.2" does not match any of DNSNames ["*.example" "x.y"]',
     ],
-  ])('%j is none for %s', async (hosts, address, problem) => {
+  ])('%j is not valid for %s', async (hosts, address, problem) => {
     expect(await check(hosts, address)).toBe(problem);
   });
 });

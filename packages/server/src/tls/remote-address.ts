@@ -1,12 +1,15 @@
-/** Whether the certificate of a member is one for the address that it calls from (etcd v3.7.1 client/pkg/transport/listener_tls.go). */
+/**
+ * Checks that a peer's client certificate is valid for the IP address from which the peer connects (etcd v3.7.1
+ * client/pkg/transport/listener_tls.go).
+ */
 import type { X509Certificate } from 'node:crypto';
 import { lookup, reverse } from 'node:dns/promises';
 
-/** The system's resolver, or a test's. Both reject when there is no such name. */
+/** A DNS resolver: the system's, or a fake in tests. Both methods reject if the lookup finds nothing. */
 export interface Resolver {
-  /** Names of an address. */
+  /** Returns the host names of an IP address. */
   reverse(address: string): Promise<readonly string[]>;
-  /** Addresses of a name. */
+  /** Returns the IP addresses of a host name. */
   forward(name: string): Promise<readonly string[]>;
 }
 
@@ -21,10 +24,13 @@ const alternatives = (certificate: X509Certificate, kind: string): readonly stri
     .filter((each) => each.startsWith(kind))
     .map((each) => each.slice(kind.length));
 
-/** Dual-stack sockets report IPv4 addresses like this. */
+/** Removes the prefix `::ffff:` with which dual-stack sockets report IPv4 addresses. */
 const plainAddress = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/, '');
 
-/** Why not, in Go's words; undefined when it may, also when the certificate names neither addresses nor hosts. */
+/**
+ * Returns Go's error text if the certificate is not valid for the remote address, and otherwise undefined. A
+ * certificate that lists neither IP addresses nor DNS names is valid for any address.
+ */
 export async function addressProblem(
   certificate: X509Certificate,
   remoteAddress: string,

@@ -1,8 +1,14 @@
-/** A list of revoked certificates (RFC 5280 §5.1), as far as etcd looks at it: the serial numbers (client/pkg/transport/listener_tls.go). */
+/**
+ * Reads a certificate revocation list (RFC 5280 §5.1). Like etcd, it uses only the serial numbers
+ * (client/pkg/transport/listener_tls.go).
+ */
 import { Tag, readDer } from './der.js';
 import type { DerValue } from './der.js';
 
-/** A serial number as lower-case hex without leading zeros, which is how Go prints it but for an odd digit. */
+/**
+ * Normalizes a serial number to lower-case hex with an even number of digits and no leading zero bytes. Go prints it in
+ * the same way, except that it does not pad to an even length.
+ */
 export function serialText(hex: string): string {
   const even = hex.length % 2 === 0 ? hex : `0${hex}`;
   return even.toLowerCase().replace(/^(?:00)+/, '');
@@ -11,8 +17,9 @@ export function serialText(hex: string): string {
 const isTime = ({ tag }: DerValue): boolean => tag === Tag.utcTime || tag === Tag.generalizedTime;
 
 /**
- * The serial numbers in a list in DER. undefined when that is no such list. Neither its signature nor its age is looked at, as in
- * etcd: whoever can write the file can do without it.
+ * Returns the serial numbers in a DER-encoded revocation list, or undefined if the bytes are not such a list. As in
+ * etcd, neither the signature nor the expiry date is checked. A signature would add nothing, because anyone who can
+ * write the file can also disable the revocations.
  */
 export function readRevocationList(bytes: Uint8Array): ReadonlySet<string> | undefined {
   const list = readDer(bytes);
@@ -23,7 +30,7 @@ export function readRevocationList(bytes: Uint8Array): ReadonlySet<string> | und
   if (body === undefined) return undefined;
   const thisUpdate = body.findIndex(isTime);
   if (thisUpdate < 2) return undefined;
-  // nextUpdate may be absent, and so may the entries when there are none.
+  // The field nextUpdate is optional, and the list of entries is omitted if it is empty.
   const entries = body.slice(thisUpdate + 1).find((value) => !isTime(value));
   if (entries?.tag !== Tag.sequence) return new Set();
   const revoked = readDer(entries.content);

@@ -1,4 +1,7 @@
-/** Goal: the log says why a handshake failed as etcd's does. Method: the errors that Node reports, by what it puts into them. */
+/**
+ * Tests that a failed handshake is logged with the same reason as in etcd. The inputs imitate the errors that Node
+ * reports.
+ */
 import { describe, expect, it } from 'vitest';
 import { handshakeProblem } from './tls-acceptor.js';
 

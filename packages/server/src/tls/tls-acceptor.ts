@@ -1,4 +1,7 @@
-/** From a plain socket to an encrypted one whose client may stay, or to the reason why not. */
+/**
+ * Performs the server side of the TLS handshake on a plain socket and checks the client's certificate. The result is an
+ * encrypted socket, or the reason why the client was rejected.
+ */
 import type { Socket } from 'node:net';
 import { createServer } from 'node:tls';
 import type { Server, TLSSocket, TlsOptions } from 'node:tls';
@@ -10,52 +13,62 @@ import { TlsMaterial, validityProblem } from './tls-material.js';
 import { demandsCertificates } from './tls-settings.js';
 import type { TlsSettings } from './tls-settings.js';
 
-/** etcd's limit (client/pkg/transport/listener_tls.go). */
+/** The time limit for a TLS handshake. etcd uses the same (client/pkg/transport/listener_tls.go). */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 export interface TlsAcceptorOptions {
   readonly settings: TlsSettings;
   readonly logger: Logger;
-  /** Default: {@link HANDSHAKE_TIMEOUT_MS}. */
+  /** The time limit for a handshake. The default is {@link HANDSHAKE_TIMEOUT_MS}. */
   readonly handshakeTimeoutMs?: number;
   /**
-   * Whether the clients are members. A member always sends a request, so one that closes right after it received our certificate has refused
-   * it. This has to be inferred, because Node sends no TLS alert in that case.
+   * Whether the connecting side is another member. A member always sends a request, so one that closes the connection
+   * right after receiving our certificate has rejected that certificate. This has to be inferred, because Node sends no
+   * TLS alert in that case.
    */
   readonly servesPeers?: boolean;
-  /** The handshake is done and the client may stay. */
+  /** Called when the handshake has completed and the client is accepted. */
   onSecure(socket: TLSSocket): void;
-  /** The client was sent away; the socket is, or is about to be, destroyed. `EOF` when it left by itself. */
+  /**
+   * Called when the handshake failed or the client was rejected. The socket is, or is about to be, destroyed. The
+   * reason is `EOF` if the client closed the connection itself.
+   */
   onRefused(socket: TLSSocket, reason: string): void;
 }
 
-/** What the listener offers, decided when it is given its services. */
+/**
+ * The protocols that the listener offers through ALPN. They are known only once the listener has been given its
+ * services.
+ */
 export interface Offered {
   readonly http2: boolean;
   readonly http1: boolean;
-  /** Whether HTTP/2 carries more than gRPC here. */
+  /** Whether HTTP/2 connections serve ordinary HTTP requests as well as gRPC. */
   readonly webOverHttp2: boolean;
 }
 
 const REFUSED_BY_PEER =
   'remote error: tls: bad certificate (the peer closed the connection after it received our certificate; its log says why)';
 
-/** The socket below a TLS socket. Only it counts the bytes of the handshake, and remembers the remote address after the close. */
+/**
+ * Returns the TCP socket underneath a TLS socket. Only the TCP socket counts the bytes of the handshake and remembers
+ * the remote address after the close.
+ */
 export function plainSocketOf(socket: Socket): Socket {
   return (socket as { readonly _parent?: Socket | null })._parent ?? socket;
 }
 
-const newestFirst = ['h2', 'http/1.1'] as const;
-const newestLast = ['http/1.1', 'h2'] as const;
+const HTTP2_FIRST = ['h2', 'http/1.1'] as const;
+const HTTP1_FIRST = ['http/1.1', 'h2'] as const;
 
 export class TlsAcceptor {
   readonly #options: TlsAcceptorOptions;
   readonly #material: TlsMaterial;
-  /** Never listens: sockets are handed to it. */
+  /** The TLS server that performs the handshakes. It never listens; `accept` hands sockets to it. */
   readonly #server: Server;
   #offered: Offered = { http2: true, http1: true, webOverHttp2: false };
 
-  /** Throws a `TlsError` when the files are not good. */
+  /** Throws a `TlsError` if the certificate, key, CA or revocation files are unusable. */
   constructor(options: TlsAcceptorOptions) {
     const { settings, logger } = options;
     this.#options = options;
@@ -90,21 +103,23 @@ export class TlsAcceptor {
       ...this.#material.loaded.context,
       handshakeTimeout: this.#options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS,
       requestCert: demands,
-      // Without a certificate the client gets an alert of TLS. For one that is not good Node has none: it cuts the connection.
+      // A client that presents no certificate gets a TLS alert. For an invalid certificate, Node sends no alert and
+      // just closes the connection.
       rejectUnauthorized: true,
-      // Sessions of one listener are not those of another.
+      // OpenSSL resumes a session only within the same session ID context. All our listeners use this one.
       sessionIdContext: 'kv',
       ALPNCallback: ({ protocols }) => this.#choose(protocols),
     };
   }
 
   /**
-   * HTTP/2 first, as etcd. Where it carries gRPC alone, a client that offers HTTP/1.1 as well is taken for one that wants the HTTP
-   * routes: libraries of gRPC offer h2 only. undefined ends the handshake with no_application_protocol.
+   * Selects the ALPN protocol. Like etcd, it prefers HTTP/2. But if HTTP/2 serves only gRPC here, HTTP/1.1 is
+   * preferred: gRPC libraries offer only h2, so a client that offers both must want the HTTP routes. Returning
+   * undefined fails the handshake with no_application_protocol.
    */
   #choose(protocols: readonly string[]): string | undefined {
     const { http1, http2, webOverHttp2 } = this.#offered;
-    const order = webOverHttp2 ? newestFirst : newestLast;
+    const order = webOverHttp2 ? HTTP2_FIRST : HTTP1_FIRST;
     const served = { h2: http2, 'http/1.1': http1 };
     return order.find((name) => served[name] && protocols.includes(name));
   }
@@ -116,7 +131,8 @@ export class TlsAcceptor {
       ? refusalOf(socket, settings, revoked)
       : undefined;
     if (this.#options.servesPeers === true) {
-      // With TLS 1.2, the handshake is complete on this side before the peer checks the certificate.
+      // With TLS 1.2, the handshake completes on our side before the peer checks our certificate. A peer that then
+      // closes without sending anything has rejected the certificate.
       socket.once('end', () => {
         if (socket.bytesRead === 0) this.#options.onRefused(socket, REFUSED_BY_PEER);
       });
@@ -126,7 +142,10 @@ export class TlsAcceptor {
     else void this.#admitFromItsAddress(socket);
   }
 
-  /** Never rejects. Nothing is read from the socket before it is handed over. */
+  /**
+   * Accepts the client if its certificate is valid for the address from which it connects. The promise never rejects,
+   * and nothing is read from the socket before the check has passed.
+   */
   async #admitFromItsAddress(socket: TLSSocket): Promise<void> {
     socket.on('error', () => undefined);
     const certificate = socket.getPeerX509Certificate();
@@ -146,7 +165,7 @@ export class TlsAcceptor {
   }
 }
 
-const plaintextCodes: ReadonlySet<string> = new Set([
+const PLAINTEXT_CODES: ReadonlySet<string> = new Set([
   'ERR_SSL_HTTP_REQUEST',
   'ERR_SSL_HTTPS_PROXY_REQUEST',
   'ERR_SSL_WRONG_VERSION_NUMBER',
@@ -154,17 +173,21 @@ const plaintextCodes: ReadonlySet<string> = new Set([
   'ERR_SSL_UNEXPECTED_MESSAGE',
 ]);
 
-/** Go's text where it has one that people look for; OpenSSL's reason otherwise. */
+/**
+ * Describes a failed handshake. It uses Go's text for the errors that operators search for, and OpenSSL's reason for
+ * the others.
+ */
 export function handshakeProblem(error: Error): string {
   const code = 'code' in error ? String(error.code) : '';
-  if (plaintextCodes.has(code)) return 'tls: first record does not look like a TLS handshake';
+  if (PLAINTEXT_CODES.has(code)) return 'tls: first record does not look like a TLS handshake';
   if (code === 'ECONNRESET') return 'EOF';
   if (code === 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE') {
     return "tls: client didn't provide a certificate";
   }
   if (code === 'ERR_TLS_HANDSHAKE_TIMEOUT') return 'i/o timeout';
   const reason = 'reason' in error && typeof error.reason === 'string' ? error.reason : undefined;
-  // The client sent us away, mostly because it does not know who signed our certificate.
+  // The client aborted the handshake with an alert, usually because it does not trust the CA that signed our
+  // certificate.
   const alert = /\balert (.*)$/.exec(reason ?? '')?.[1];
   if (alert === 'unknown ca') return 'remote error: tls: unknown certificate authority';
   if (alert !== undefined) return `remote error: tls: ${alert}`;

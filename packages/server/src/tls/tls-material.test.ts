@@ -1,4 +1,7 @@
-/** Goal: bad files stop the start with etcd's text and name what to look at; certificates that we make are good ones. */
+/**
+ * Tests that unusable TLS files stop the start-up with etcd's error text and a hint that names the file, and that the
+ * certificates we generate are valid.
+ */
 import { X509Certificate, createPrivateKey, createPublicKey } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -29,7 +32,10 @@ beforeAll(() => {
   writeFileSync(path('garbage'), 'hello\n');
   writeFileSync(path('broken'), one.cert.replace(/\n.{20}/, '\nAAAAAAAAAAAAAAAAAAAA'));
   const encrypted = createPrivateKey(one.key).export({
-    ...{ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'x' },
+    type: 'pkcs8',
+    format: 'pem',
+    cipher: 'aes-256-cbc',
+    passphrase: 'x',
   } as const);
   writeFileSync(path('encrypted'), encrypted);
   writeFileSync(path('bundle'), [other.cert, one.cert.slice(0, 200), other.cert].join('\n'));
@@ -47,10 +53,16 @@ const load = (certFile: string, keyFile: string, trustedCaFile = '', crlFile = '
   const named = (name: string): string => (name === '' ? '' : path(name));
   try {
     return loadTls({
-      ...{ certFile: named(certFile), keyFile: named(keyFile) },
-      ...{ trustedCaFile: named(trustedCaFile), crlFile: named(crlFile) },
-      ...{ clientCertAuth: false, allowedCommonNames: [], allowedHostnames: [], cipherSuites: [] },
-      ...{ minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3' },
+      certFile: named(certFile),
+      keyFile: named(keyFile),
+      trustedCaFile: named(trustedCaFile),
+      crlFile: named(crlFile),
+      clientCertAuth: false,
+      allowedCommonNames: [],
+      allowedHostnames: [],
+      cipherSuites: [],
+      minVersion: 'TLSv1.2',
+      maxVersion: 'TLSv1.3',
     });
   } catch (error) {
     return error;
@@ -82,11 +94,12 @@ describe('files of TLS', () => {
       { enabled: () => true, log: (_level, message) => warnings.push(message) },
     );
     const { loaded } = material;
-    // Unlike missing permissions, a link to itself also stops root.
+    // Use a symbolic link to itself to make the file unreadable. Unlike missing permissions, that also works when the
+    // test runs as root.
     pointTo(link);
     expect([material.refresh(), material.refresh()]).toEqual([false, false]);
     expect(material.loaded).toBe(loaded);
-    expect(warnings).toEqual(['failed to reload certificates; the ones before stay in use']);
+    expect(warnings).toEqual(['failed to reload certificates; the previous ones stay in use']);
     pointTo(path('cert'));
     expect([material.refresh(), material.refresh()]).toEqual([true, false]);
   });
@@ -166,7 +179,7 @@ describe('the certificate of --auto-tls', () => {
     expect(parsed.publicKey.asymmetricKeyDetails).toEqual({ namedCurve: 'prime256v1' });
   });
 
-  it('is made once, its key for nobody else to read', () => {
+  it('is generated once, with a key that only the owner can read', () => {
     const auto = {
       directory: path('fixtures/client'),
       hosts: ['127.0.0.1'],

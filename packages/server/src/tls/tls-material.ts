@@ -1,4 +1,7 @@
-/** Certificates, keys and lists from files, checked before they are used, and read again when the files change. */
+/**
+ * Loads certificates, keys, CAs and revocation lists from files, validates them before use, and reloads them when the
+ * files change.
+ */
 import { X509Certificate, constants, createPrivateKey } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
@@ -12,17 +15,17 @@ import { TlsError } from './tls-error.js';
 import { cipherList, demandsCertificates, groupList } from './tls-settings.js';
 import type { TlsSettings } from './tls-settings.js';
 
-/** What handshakes use. */
+/** The loaded TLS configuration that handshakes use. */
 export interface LoadedTls {
   readonly context: SecureContextOptions;
-  /** Serial numbers in lower-case hex. */
+  /** The serial numbers of the revoked certificates, in lower-case hex. */
   readonly revoked: ReadonlySet<string>;
 }
 
-/** Of OpenSSL 1.1.0h and later; Node has no name for it. */
+/** The OpenSSL option (1.1.0h and later) that disables renegotiation. Node exports no constant for it. */
 const SSL_OP_NO_RENEGOTIATION = 1 << 30;
 
-/** OpenSSL's at its security level 2, which is Node's. */
+/** The shortest RSA key that OpenSSL accepts at security level 2, which Node uses. */
 const RSA_BITS_MIN = 2048;
 
 function read(path: string, what: string): Buffer {
@@ -34,27 +37,30 @@ function read(path: string, what: string): Buffer {
   }
 }
 
-/** Throws for the first certificate of the file that can not be read: OpenSSL would drop it, and all behind it. */
+/**
+ * Throws if any certificate in the file cannot be parsed. OpenSSL would silently drop that certificate and all that
+ * follow it.
+ */
 function checkBlocks(pem: Buffer, path: string): void {
   const damaged = certificateBlocks(pem).find(({ certificate }) => certificate === undefined);
   if (damaged === undefined) return;
   const where = `certificate ${String(damaged.number)} in ${path}, line ${String(damaged.line)}`;
-  const hint = 'replace it by the whole certificate, from its BEGIN line to its END line';
+  const hint = 'replace it with the complete certificate, from its BEGIN line to its END line';
   throw new TlsError('malformed', `x509: malformed certificate: ${where}`, hint);
 }
 
 const pemOf = (pem: Buffer, label: RegExp): boolean => label.test(pem.toString('latin1'));
-const certificateLabel = /-----BEGIN CERTIFICATE-----/;
+const CERTIFICATE_LABEL = /-----BEGIN CERTIFICATE-----/;
 const reasonOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
 
 function certificateOf(pem: Buffer, path: string): X509Certificate {
   const hint = `check the certificate in ${path}`;
-  if (!pemOf(pem, certificateLabel)) {
+  if (!pemOf(pem, CERTIFICATE_LABEL)) {
     throw new TlsError(
       'malformed',
       'tls: failed to find any PEM data in certificate input',
-      `${hint}: no line says BEGIN CERTIFICATE`,
+      `${hint}: it has no BEGIN CERTIFICATE line`,
     );
   }
   try {
@@ -70,7 +76,7 @@ function keyOf(pem: Buffer, path: string): KeyObject {
     throw new TlsError(
       'malformed',
       'tls: failed to find any PEM data in key input',
-      `check the key in ${path}: no line says BEGIN PRIVATE KEY`,
+      `check the key in ${path}: it has no BEGIN PRIVATE KEY line`,
     );
   }
   try {
@@ -84,9 +90,9 @@ function keyOf(pem: Buffer, path: string): KeyObject {
 
 function authoritiesOf(path: string): string {
   const pem = read(path, '--trusted-ca-file');
-  const hint = `check the authorities in ${path}`;
-  // etcd starts with a file that holds none, and then refuses every client.
-  if (!pemOf(pem, certificateLabel)) {
+  const hint = `check the CA certificates in ${path}`;
+  // Refuse a CA file without certificates at start-up. etcd accepts such a file, and then rejects every client.
+  if (!pemOf(pem, CERTIFICATE_LABEL)) {
     throw new TlsError('malformed', `no certificate in the trusted CA file ${path}`, hint);
   }
   checkBlocks(pem, path);
@@ -100,7 +106,7 @@ function revokedIn(path: string): ReadonlySet<string> {
   throw new TlsError('malformed', text, `check ${path}: DER is expected`);
 }
 
-/** Reads and checks everything. Throws a {@link TlsError} that names the file. */
+/** Reads and validates all TLS files of the settings. Throws a {@link TlsError} that names the faulty file. */
 export function loadTls(settings: TlsSettings): LoadedTls {
   const { certFile, keyFile, trustedCaFile, crlFile } = settings;
   if (certFile === '' || keyFile === '') {
@@ -112,7 +118,7 @@ export function loadTls(settings: TlsSettings): LoadedTls {
   const leaf = certificateOf(cert, certFile);
   checkBlocks(cert, certFile);
   if (!leaf.checkPrivateKey(keyOf(key, keyFile))) {
-    const hint = `the key in ${keyFile} is not that of the certificate in ${certFile}`;
+    const hint = `the key in ${keyFile} does not belong to the certificate in ${certFile}`;
     throw new TlsError('mismatched', 'tls: private key does not match public key', hint);
   }
   const verifies = demandsCertificates(settings);
@@ -125,14 +131,17 @@ export function loadTls(settings: TlsSettings): LoadedTls {
     ciphers: cipherList(settings.cipherSuites),
     honorCipherOrder: true,
     ecdhCurve: groupList(),
-    // A resumed session would skip the verification, so where there is one, none is resumed.
+    // Disable session tickets if client certificates are required, because a resumed session would skip their
+    // verification.
     secureOptions: SSL_OP_NO_RENEGOTIATION | (verifies ? constants.SSL_OP_NO_TICKET : 0),
   };
   checkStrength(context, leaf, certFile);
   return { context, revoked: crlFile === '' ? new Set() : revokedIn(crlFile) };
 }
 
-/** What OpenSSL refuses though every file can be read: short keys, old hashes. */
+/**
+ * Throws if OpenSSL refuses the files although they are well-formed, for example because of a short key or a weak hash.
+ */
 function checkStrength(context: SecureContextOptions, leaf: X509Certificate, path: string): void {
   try {
     createSecureContext(context);
@@ -145,25 +154,34 @@ function checkStrength(context: SecureContextOptions, leaf: X509Certificate, pat
   }
 }
 
-/** When the clock is outside of the validity of the certificate: a warning and no more, as clients will say the same. */
+/**
+ * Returns a warning if the certificate has expired or is not valid yet. This does not prevent the start, because
+ * clients will report the problem themselves.
+ */
 export function validityProblem(certFile: string, nowMs: number): string | undefined {
   const { validFrom, validTo } = new X509Certificate(readFileSync(certFile));
   if (nowMs > Date.parse(validTo)) return `the certificate ${certFile} expired at ${validTo}`;
   if (nowMs >= Date.parse(validFrom)) return undefined;
-  return `the certificate ${certFile} is valid from ${validFrom} on: check the clock of this machine`;
+  return `the certificate ${certFile} is not valid before ${validFrom}: check the clock of this machine`;
 }
 
-/** The material of one listener. Files are compared by their state on every handshake: etcd reads them each time. */
+/**
+ * The current TLS files of one listener or client. etcd reads the files for every handshake. This class only calls
+ * `stat` on them each time, and reloads them if they have changed.
+ */
 export class TlsMaterial {
   readonly #settings: TlsSettings;
   readonly #logger: Logger;
   readonly #paths: readonly string[];
   #state: string;
   #loaded: LoadedTls;
-  /** A read can fail although the file is good, for example for lack of file descriptors. It is tried again at the next handshake. */
+  /**
+   * Whether the next handshake must reload the files although they have not changed. A read can fail while the file is
+   * fine, for example for lack of file descriptors.
+   */
   #mustRetry = false;
 
-  /** Throws a {@link TlsError} when the files are not good. */
+  /** Throws a {@link TlsError} if the files are unusable. */
   constructor(settings: TlsSettings, logger: Logger) {
     this.#settings = settings;
     this.#logger = logger;
@@ -178,7 +196,8 @@ export class TlsMaterial {
   }
 
   /**
-   * Reads the files again if any changed; whether there is something new. Broken files leave what was read before in force, and one warning per change.
+   * Reloads the files if any of them has changed, and returns whether a new configuration was loaded. If the new files
+   * are unusable, the previous configuration stays in use, and one warning is logged per change.
    */
   refresh(): boolean {
     const state = this.#stateOfFiles();
@@ -192,7 +211,7 @@ export class TlsMaterial {
     } catch (error) {
       this.#mustRetry = error instanceof TlsError && error.code === 'unreadable';
       if (!hasChanged) return false;
-      this.#logger.log('warn', 'failed to reload certificates; the ones before stay in use', {
+      this.#logger.log('warn', 'failed to reload certificates; the previous ones stay in use', {
         'cert-file': this.#settings.certFile,
         'key-file': this.#settings.keyFile,
         error: reasonOf(error),
@@ -206,7 +225,10 @@ export class TlsMaterial {
   }
 }
 
-/** A file that cannot be examined, for example in a folder without permissions, is one more state. Reading it then gives the warning. */
+/**
+ * Returns a string that changes whenever the file does. If `stat` fails, for example for lack of permission, the error
+ * is that string; the reload that follows then logs the warning.
+ */
 function stateOfFile(path: string): string {
   try {
     const { ino, size, ctimeNs } = statSync(path, { bigint: true });

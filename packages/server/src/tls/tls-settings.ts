@@ -1,44 +1,55 @@
-/** What a listener needs to know to speak TLS, and the names that Go and OpenSSL have for the same cipher suites. */
+/** The TLS settings of a listener, and the translation of cipher suite names from Go to OpenSSL. */
 import { createSecureContext } from 'node:tls';
 
 export interface TlsSettings {
-  /** PEM; the leaf first, then what leads to the authority. Empty: none given. */
+  /** The path of the PEM certificate chain, with the leaf certificate first. Empty if not configured. */
   readonly certFile: string;
-  /** PEM, not encrypted. Empty: none given. */
+  /** The path of the unencrypted PEM private key. Empty if not configured. */
   readonly keyFile: string;
-  /** PEM; its presence alone demands certificates of clients, as in etcd. Empty: none given. */
+  /**
+   * The path of the PEM file with the trusted CAs. As in etcd, setting it makes client certificates mandatory. Empty if
+   * not configured.
+   */
   readonly trustedCaFile: string;
   readonly clientCertAuth: boolean;
-  /** DER. Empty: nothing is revoked. */
+  /** The path of a DER-encoded certificate revocation list. If empty, no certificate is revoked. */
   readonly crlFile: string;
-  /** Of these common names the certificate of a client must have one. Empty: any. */
+  /** A client certificate must have one of these common names. An empty list allows any. */
   readonly allowedCommonNames: readonly string[];
-  /** Of these names its certificate must be valid for one. Empty: any. */
+  /** A client certificate must be valid for one of these host names or IP addresses. An empty list allows any. */
   readonly allowedHostnames: readonly string[];
-  /** Whether its certificate, if there is one, must be for the address that it calls from. Default: no. */
+  /**
+   * Whether a client certificate, if one is presented, must be valid for the address from which the client connects.
+   * The default is false.
+   */
   readonly verifyRemoteAddress?: boolean;
-  /** Go's names, known to {@link opensslCipher}. Empty: {@link defaultCiphers}. */
+  /**
+   * The allowed cipher suites, by Go's names (see {@link opensslCipher}). An empty list selects {@link defaultCiphers}.
+   */
   readonly cipherSuites: readonly string[];
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
   readonly maxVersion: 'TLSv1.2' | 'TLSv1.3';
 }
 
-/** A certificate that the daemon makes for itself. */
+/** The parameters of the self-signed certificate that the daemon generates for `--auto-tls` or `--peer-auto-tls`. */
 export interface AutoTls {
-  /** Where `cert.pem` and `key.pem` are kept. */
+  /** The directory that holds `cert.pem` and `key.pem`. */
   readonly directory: string;
-  /** Names and addresses that the certificate is for. */
+  /** The host names and IP addresses for which the certificate is valid. */
   readonly hosts: readonly string[];
-  /** Whether it is also shown to others when connecting to them. */
+  /** Whether the certificate is also used as a client certificate in outgoing connections. */
   readonly alsoClient: boolean;
-  /** Of 365 days. Not 0. */
+  /** How long the certificate is valid, in years of 365 days. It must not be 0. */
   readonly validityYears: number;
 }
 
-/** TLS 1.3 leaves nothing to choose: Go offers these three whatever is configured. */
-const tls13 = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
+/** The cipher suites of TLS 1.3. They are not configurable: like Go, we always offer these three. */
+const TLS13 = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
 
-/** Suites of TLS 1.2 that etcd takes and OpenSSL has (Go crypto/tls CipherSuites and InsecureCipherSuites). */
+/**
+ * Maps Go's name of each cipher suite that both etcd and OpenSSL support to OpenSSL's name (Go crypto/tls CipherSuites
+ * and InsecureCipherSuites).
+ */
 const opensslNames: ReadonlyMap<string, string> = new Map([
   ['TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256', 'ECDHE-ECDSA-AES128-GCM-SHA256'],
   ['TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256', 'ECDHE-RSA-AES128-GCM-SHA256'],
@@ -59,32 +70,37 @@ const opensslNames: ReadonlyMap<string, string> = new Map([
   ['TLS_RSA_WITH_AES_128_CBC_SHA256', 'AES128-SHA256'],
   ['TLS_RSA_WITH_AES_128_CBC_SHA', 'AES128-SHA'],
   ['TLS_RSA_WITH_AES_256_CBC_SHA', 'AES256-SHA'],
-  ...tls13.map((name): [string, string] => [name, name]),
+  ...TLS13.map((name): [string, string] => [name, name]),
 ]);
 
-/** Forward secrecy and authenticated encryption only, unless the operator asks for more. */
+/** The default cipher suites for TLS 1.2: only those with forward secrecy and authenticated encryption. */
 export const defaultCiphers: readonly string[] = [...opensslNames.keys()].slice(0, 6);
 
-/** OpenSSL's name; undefined for a suite that nobody knows or that OpenSSL dropped. */
+/**
+ * Returns OpenSSL's name for a Go cipher suite, or undefined if the suite is unknown or OpenSSL no longer supports it.
+ */
 export const opensslCipher = (goName: string): string | undefined => opensslNames.get(goName);
 
-/** The list as node:tls takes it. */
+/** Returns the value of the `ciphers` option of node:tls for these Go cipher suites. */
 export function cipherList(goNames: readonly string[]): string {
   const chosen = goNames.length === 0 ? defaultCiphers : goNames;
   const names = chosen.map(opensslCipher).filter((name) => name !== undefined);
-  return [...new Set([...tls13, ...names])].join(':');
+  return [...new Set([...TLS13, ...names])].join(':');
 }
 
 /**
- * Groups of the key exchange: Go's, in its order. With OpenSSL's own list, a client that offers X25519 and the curves of NIST gets P-384,
- * which costs more than all else of a connection together.
+ * The key exchange groups, the same as Go's and in Go's order. With OpenSSL's default list, a client that offers X25519
+ * and the NIST curves gets P-384, which costs more CPU time than all the rest of the connection setup.
  */
-const goGroups = ['X25519MLKEM768', 'X25519', 'P-256', 'P-384', 'P-521'];
+const GO_GROUPS = ['X25519MLKEM768', 'X25519', 'P-256', 'P-384', 'P-521'];
 let keyGroups: string | undefined;
 
-/** The list as node:tls takes it. Before 3.5 OpenSSL does not know the first group; where policy forbids others, it chooses itself. */
+/**
+ * Returns the value of the `ecdhCurve` option of node:tls. The post-quantum group is omitted for OpenSSL before 3.5,
+ * which lacks it. If the system's crypto policy forbids other groups too, the choice is left to OpenSSL.
+ */
 export function groupList(): string {
-  keyGroups ??= [goGroups.join(':'), goGroups.slice(1).join(':')].find((ecdhCurve) => {
+  keyGroups ??= [GO_GROUPS.join(':'), GO_GROUPS.slice(1).join(':')].find((ecdhCurve) => {
     try {
       createSecureContext({ ecdhCurve });
       return true;
@@ -95,6 +111,6 @@ export function groupList(): string {
   return (keyGroups ??= 'auto');
 }
 
-/** Whether clients must show a certificate that an authority vouches for. */
+/** Returns whether clients must present a certificate that is signed by a trusted CA. */
 export const demandsCertificates = (settings: TlsSettings): boolean =>
   settings.clientCertAuth || settings.trustedCaFile !== '';

@@ -1,6 +1,7 @@
 /**
- * The parts of OpenTelemetry that we use. Its packages are large, so they are loaded only with `--enable-distributed-tracing`. The package
- * `kv`, the archive and the image include them; a program that embeds this library installs them itself.
+ * Declares and loads the parts of OpenTelemetry that we use. Its packages are large, so they are loaded only with
+ * `--enable-distributed-tracing`. The npm package `kv`, the release archive and the container image include them. A
+ * program that embeds this library must install them itself.
  */
 
 export interface Span {
@@ -9,7 +10,7 @@ export interface Span {
   end(): void;
 }
 
-/** Where a trace of a client goes on; opaque. */
+/** An opaque OpenTelemetry context. It identifies the client's trace that a new span belongs to. */
 export type TraceContext = object;
 
 interface SpanContext {
@@ -60,8 +61,8 @@ export interface OpenTelemetry {
   readonly exporter: Exporter;
 }
 
-/** Versions that work together; the newest of each do not. */
-const packages: Readonly<Record<keyof OpenTelemetry, readonly [name: string, version: string]>> = {
+/** The OpenTelemetry packages, in versions that work together. The latest versions of all of them do not. */
+const PACKAGES: Readonly<Record<keyof OpenTelemetry, readonly [name: string, version: string]>> = {
   api: ['@opentelemetry/api', '1.9'],
   sdk: ['@opentelemetry/sdk-trace-node', '2.12'],
   resources: ['@opentelemetry/resources', '2.12'],
@@ -70,12 +71,14 @@ const packages: Readonly<Record<keyof OpenTelemetry, readonly [name: string, ver
 
 export type LoadPackage = (name: string) => Promise<unknown>;
 
-/** Rejects with a sentence that says what to install. */
+/**
+ * Loads the OpenTelemetry packages. If they are missing, rejects with an error that gives the command to install them.
+ */
 export async function loadOpenTelemetry(load: LoadPackage): Promise<OpenTelemetry> {
   const [api, sdk, resources, exporter] = await Promise.all(
-    [packages.api, packages.sdk, packages.resources, packages.exporter].map(([name]) => load(name)),
+    [PACKAGES.api, PACKAGES.sdk, PACKAGES.resources, PACKAGES.exporter].map(([name]) => load(name)),
   ).catch((error: unknown) => {
-    const command = Object.values(packages).map(([name, version]) => `${name}@${version}`);
+    const command = Object.values(PACKAGES).map(([name, version]) => `${name}@${version}`);
     throw new Error(
       `--enable-distributed-tracing needs packages that are not installed: npm install ${command.join(' ')}`,
       { cause: error },

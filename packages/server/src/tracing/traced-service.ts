@@ -1,4 +1,4 @@
-/** A service whose calls end a span when they end. */
+/** Wraps a gRPC service so that each call starts a tracing span, and ends it with the call's status. */
 import { replyInParts, RpcCode } from '@kv/rpc';
 import type { Method, PartialReply, RpcError, Service, StreamCall, UnaryCall } from '@kv/rpc';
 import type { Span } from './opentelemetry.js';
@@ -14,10 +14,14 @@ const CODE_NAMES: ReadonlyMap<number, string> = new Map(
   ]),
 );
 
-/** Codes that are the server's fault, by the conventions of OpenTelemetry. */
-const faults: readonly RpcCode[] = [
-  ...[RpcCode.unknown, RpcCode.deadlineExceeded, RpcCode.unimplemented],
-  ...[RpcCode.internal, RpcCode.unavailable, RpcCode.dataLoss],
+/** The status codes that mark a server span as failed, according to OpenTelemetry's conventions. */
+const FAULTS: readonly RpcCode[] = [
+  RpcCode.unknown,
+  RpcCode.deadlineExceeded,
+  RpcCode.unimplemented,
+  RpcCode.internal,
+  RpcCode.unavailable,
+  RpcCode.dataLoss,
 ];
 
 export function tracedService(service: Service, start: StartSpan): Service {
@@ -46,7 +50,10 @@ function tracedMethod(method: Method, start: (parent: string | undefined) => Spa
   };
 }
 
-/** What calls of both kinds have, handed on. */
+/**
+ * The common part of traced unary and streaming calls. It delegates to the wrapped call, and ends the span when the
+ * call ends.
+ */
 abstract class TracedCall<T extends UnaryCall | StreamCall> {
   protected readonly call: T;
   readonly #span: Span;
@@ -92,7 +99,7 @@ abstract class TracedCall<T extends UnaryCall | StreamCall> {
     if (this.#ended) return;
     this.#ended = true;
     this.#span.setAttribute('rpc.response.status_code', CODE_NAMES.get(code) ?? `CODE(${code})`);
-    if (faults.includes(code)) {
+    if (FAULTS.includes(code)) {
       this.#span.setStatus({ code: STATUS_ERROR, ...(message === undefined ? {} : { message }) });
     }
     this.#span.end();

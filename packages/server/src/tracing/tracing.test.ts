@@ -1,4 +1,4 @@
-/** Spans of calls, by a stand-in for OpenTelemetry's packages that keeps them. */
+/** Tests the spans of gRPC calls, with a fake of the OpenTelemetry packages that records them. */
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { Service, StreamCall, UnaryCall } from '@kv/rpc';
 import { FakeStreamCall, FakeUnaryCall, metadataOf } from '@kv/member/testing';
@@ -15,7 +15,7 @@ interface Kept {
   ended: number;
 }
 
-/** What the packages were given, and the spans. */
+/** Creates the fake OpenTelemetry packages, which record their configuration and the spans. */
 function telemetry() {
   const spans: Kept[] = [];
   const made: unknown[][] = [];
@@ -42,7 +42,8 @@ function telemetry() {
   const parts = ['BatchSpanProcessor', 'ParentBasedSampler', 'TraceIdRatioBasedSampler'];
   const all = {
     ...Object.fromEntries([...parts, 'AlwaysOffSampler'].map((name) => [name, part(name)])),
-    ...{ NodeTracerProvider, OTLPTraceExporter: part('exporter') },
+    NodeTracerProvider,
+    OTLPTraceExporter: part('exporter'),
     resourceFromAttributes: (attributes: object) => attributes,
     ROOT_CONTEXT: 'root',
     trace: { setSpanContext: (_: unknown, span: unknown) => span },
@@ -103,12 +104,16 @@ it('each call has a span with its name, its parent and how it ended', async () =
       ended: 1,
     },
     {
-      ...{ name: 'etcdserverpb.KV/Txn', parent: 'root', ended: 1 },
+      name: 'etcdserverpb.KV/Txn',
+      parent: 'root',
+      ended: 1,
       attributes: rpc('Txn', 'DEADLINE_EXCEEDED'),
       status: { code: 2, message: 'gone' },
     },
     {
-      ...{ name: 'etcdserverpb.KV/Watch', parent: 'root', ended: 1 },
+      name: 'etcdserverpb.KV/Watch',
+      parent: 'root',
+      ended: 1,
       attributes: rpc('Watch', 'OK'),
     },
   ]);
@@ -116,7 +121,7 @@ it('each call has a span with its name, its parent and how it ended', async () =
   expect(made).toContainEqual(['TraceIdRatioBasedSampler', 0.000005]);
   const resource = { 'service.name': 'etcd', 'service.instance.id': 'i' };
   expect(made).toContainEqual(['provider', expect.objectContaining({ resource })]);
-  // A collector that does not answer holds nobody up.
+  // Closing must not hang if the collector does not respond.
   await tracing.close(1);
 });
 

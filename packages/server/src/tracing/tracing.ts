@@ -1,4 +1,7 @@
-/** Traces of calls for `--enable-distributed-tracing`: a span for each call, named and sampled as etcd's, sent to a collector. */
+/**
+ * Implements `--enable-distributed-tracing`: one span per gRPC call, named and sampled as in etcd, is sent to an
+ * OpenTelemetry collector.
+ */
 import { setTimeout } from 'node:timers/promises';
 import type { Service } from '@kv/rpc';
 import { loadOpenTelemetry } from './opentelemetry.js';
@@ -6,28 +9,31 @@ import type { LoadPackage, OpenTelemetry, Span, TraceContext } from './opentelem
 import { tracedService } from './traced-service.js';
 
 export interface TracingSettings {
-  /** `host:port` of a collector that takes OTLP over gRPC, without TLS. */
+  /** The `host:port` of a collector that accepts OTLP over gRPC without TLS. */
   readonly address: string;
   readonly serviceName: string;
-  /** Empty for none. */
+  /** The value of the resource attribute `service.instance.id`. If empty, the attribute is omitted. */
   readonly instanceId: string;
-  /** Of calls whose client has not decided; 0 traces only what clients trace. */
+  /**
+   * How many of a million calls without a trace context are sampled. With 0, a call is traced only if its client traces
+   * it.
+   */
   readonly samplesPerMillion: number;
 }
 
 export interface Tracing {
-  /** The same services, whose calls are traced. */
+  /** Wraps the services so that their calls are traced. */
   trace(services: readonly Service[]): readonly Service[];
-  /** Sends what is left, but does not wait for longer than this. */
+  /** Sends the remaining spans to the collector, waiting at most `graceMs`. */
   close(graceMs: number): Promise<void>;
 }
 
-/** Starts the span of a call that came with this `traceparent`. */
+/** Starts the span of a call. `parent` is the call's `traceparent` header, if it has one. */
 export type StartSpan = (service: string, method: string, parent: string | undefined) => Span;
 
 const SPAN_KIND_SERVER = 1;
 
-/** Rejects when the packages of OpenTelemetry are not installed. */
+/** Starts tracing. Rejects if the OpenTelemetry packages are not installed. */
 export async function openTracing(
   settings: TracingSettings,
   load: LoadPackage = (name) => import(name),
@@ -40,7 +46,7 @@ export async function openTracing(
       `${service}/${method}`,
       {
         kind: SPAN_KIND_SERVER,
-        // The names of OpenTelemetry's semantic conventions 1.40, which etcd 3.7 uses.
+        // These attribute names follow OpenTelemetry's semantic conventions 1.40, which etcd 3.7 uses.
         attributes: { 'rpc.system.name': 'grpc', 'rpc.method': `${service}/${method}` },
       },
       contextOf(telemetry, parent),
@@ -74,11 +80,11 @@ function makeProvider(
   });
 }
 
-/** W3C Trace Context §3.2: version, trace, span and flags. */
-const traceparent = /^[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})(-|$)/;
+/** The syntax of the `traceparent` header (W3C Trace Context §3.2): version, trace ID, parent span ID and flags. */
+const TRACEPARENT = /^[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})(-|$)/;
 
 function contextOf({ api }: OpenTelemetry, parent: string | undefined): TraceContext {
-  const [, traceId, spanId, flags] = traceparent.exec(parent ?? '') ?? [];
+  const [, traceId, spanId, flags] = TRACEPARENT.exec(parent ?? '') ?? [];
   if (traceId === undefined || spanId === undefined || flags === undefined) return api.ROOT_CONTEXT;
   const span = { traceId, spanId, traceFlags: parseInt(flags, 16) & 1, isRemote: true };
   return api.trace.setSpanContext(api.ROOT_CONTEXT, span);

@@ -1,17 +1,17 @@
-/** Goal: those who come together begin together, and nobody waits for ever. Method: arrivals in turns of the event loop. */
+/** Tests that connections which arrive in a burst are started together, and that none is held back indefinitely. */
 import { expect, it } from 'vitest';
 import { Arrivals } from './arrivals.js';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-it('begins a lone one after a turn', async () => {
+it('starts a single connection after one event-loop iteration', async () => {
   const begun: number[] = [];
   new Arrivals<number>(4, (arrived) => begun.push(arrived)).add(1);
   expect(begun).toEqual([]);
   await expect.poll(() => begun, { interval: 1 }).toEqual([1]);
 });
 
-it('lets all wait while others come, then begins a few in each turn', async () => {
+it('holds connections back while more arrive, then starts a few per iteration', async () => {
   const begun: number[] = [];
   const mostAtOnce: number[] = [];
   const arrivals = new Arrivals<number>(4, (arrived) => begun.push(arrived));
@@ -28,7 +28,7 @@ it('lets all wait while others come, then begins a few in each turn', async () =
   expect(Math.max(...mostAtOnce)).toBe(4);
 });
 
-it('begins those that have waited for long although others still come', async () => {
+it('starts connections that have waited long, even while more arrive', async () => {
   const begun: number[] = [];
   const arrivals = new Arrivals<number>(4, (arrived) => begun.push(arrived));
   for (let at = 0; begun.length === 0; at += 1) {

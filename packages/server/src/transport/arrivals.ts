@@ -1,32 +1,37 @@
 /**
- * New connections, begun when all that came together are there. libuv accepts one in each turn of the event loop: if those that came first
- * were served meanwhile, every turn would grow by their requests, and the last of a thousand clients would wait for seconds.
+ * Delays new connections until a burst of them has been accepted completely, and then starts them in batches.
+ *
+ * libuv accepts only one connection per event-loop iteration. If the first connections were served meanwhile, their
+ * requests would make every iteration longer, and the last of a thousand clients would wait for seconds to be accepted.
  */
 
-/** Nobody waits longer for others that still come. */
-const patienceMs = 100;
+/** The longest time that a connection is held back while further connections keep arriving. */
+const DELAY_MS_MAX = 100;
 
 export class Arrivals<T> {
   readonly #begin: (arrived: T) => void;
-  readonly #perTurnMax: number;
+  readonly #batchMax: number;
   #waiting: T[] = [];
-  /** When the first of them came. */
+  /** The time at which the first of the waiting connections arrived. */
   #sinceMs = 0;
-  /** How many there were a turn ago. */
-  #before = 0;
-  readonly #onTurn = (): void => {
+  /** The number of connections that were waiting in the previous event-loop iteration. */
+  #previousCount = 0;
+  readonly #onIteration = (): void => {
     const { length } = this.#waiting;
-    const isCalm = length === this.#before;
-    if (isCalm || performance.now() - this.#sinceMs >= patienceMs) {
-      for (const arrived of this.#waiting.splice(0, this.#perTurnMax)) this.#begin(arrived);
+    const isBurstOver = length === this.#previousCount;
+    if (isBurstOver || performance.now() - this.#sinceMs >= DELAY_MS_MAX) {
+      for (const arrived of this.#waiting.splice(0, this.#batchMax)) this.#begin(arrived);
     }
-    this.#before = this.#waiting.length;
-    if (this.#before > 0) setImmediate(this.#onTurn);
+    this.#previousCount = this.#waiting.length;
+    if (this.#previousCount > 0) setImmediate(this.#onIteration);
   };
 
-  /** `begin` is called for at most `perTurnMax` in one turn: what follows for each of them takes time as well. */
-  constructor(perTurnMax: number, begin: (arrived: T) => void) {
-    this.#perTurnMax = perTurnMax;
+  /**
+   * `begin` starts serving a connection. That takes time too, so it is called for at most `batchMax` connections per
+   * event-loop iteration.
+   */
+  constructor(batchMax: number, begin: (arrived: T) => void) {
+    this.#batchMax = batchMax;
     this.#begin = begin;
   }
 
@@ -34,6 +39,6 @@ export class Arrivals<T> {
     this.#waiting.push(arrived);
     if (this.#waiting.length > 1) return;
     this.#sinceMs = performance.now();
-    setImmediate(this.#onTurn);
+    setImmediate(this.#onIteration);
   }
 }

@@ -1,4 +1,4 @@
-/** Goal: whoever calls one of the addresses that Go would take reaches the listener. Method: real sockets, both families. */
+/** Tests with real IPv4 and IPv6 sockets that a listener is reachable at every address that Go would bind. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';

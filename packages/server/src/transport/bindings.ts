@@ -1,17 +1,21 @@
-/** Which addresses a listener takes for the host of its URL: those that Go takes (net.Listen, "tcp"). */
+/**
+ * Chooses the addresses to bind for the host of a listen URL. They are the ones that Go's `net.Listen("tcp", ...)`
+ * binds.
+ */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { ListenOptions } from 'node:net';
 
-/** What `node:net` listens on. */
+/** The options with which `node:net` binds one address. */
 export type Binding = Required<Pick<ListenOptions, 'host' | 'ipv6Only'>>;
 
-/** Where the system has no IPv6. */
-const withoutIpv6: ReadonlySet<string> = new Set(['EAFNOSUPPORT', 'EADDRNOTAVAIL']);
+/** The error codes with which binding `::` fails on a system without IPv6. */
+const WITHOUT_IPV6: ReadonlySet<string> = new Set(['EAFNOSUPPORT', 'EADDRNOTAVAIL']);
 
 /**
- * For `0.0.0.0` both families, as for `::`, unless `ownFamilyOnly`; for a name its first address, IPv4 before IPv6, so that who calls
- * 127.0.0.1 reaches what listens on localhost.
+ * Returns the bindings to try for a host, in order of preference. Like `::`, the address `0.0.0.0` listens on both IPv4
+ * and IPv6, unless `ownFamilyOnly` is set. A host name binds its first address, preferring IPv4, so that a client that
+ * dials 127.0.0.1 reaches a listener on `localhost`.
  */
 export async function bindingsOf(host: string, ownFamilyOnly = false): Promise<readonly Binding[]> {
   const only = { host, ipv6Only: ownFamilyOnly };
@@ -21,7 +25,7 @@ export async function bindingsOf(host: string, ownFamilyOnly = false): Promise<r
   return [{ host: address, ipv6Only: false }];
 }
 
-/** Takes the first binding that this system can have. Rejects with the error of the last that was tried. */
+/** Listens on the first binding that the system supports. Rejects with the error of the last binding that was tried. */
 export async function listenOn(
   bindings: readonly Binding[],
   listen: (binding: Binding) => Promise<void>,
@@ -32,7 +36,7 @@ export async function listenOn(
       return;
     } catch (error) {
       const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-      if (at === bindings.length - 1 || !withoutIpv6.has(code)) throw error;
+      if (at === bindings.length - 1 || !WITHOUT_IPV6.has(code)) throw error;
     }
   }
 }

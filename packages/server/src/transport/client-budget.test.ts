@@ -1,4 +1,7 @@
-/** Goal: the operator learns who was shed, without a flood of lines, and sockets count from their arrival. */
+/**
+ * Tests that the log names the clients that were disconnected to free memory, without flooding, and that sockets are
+ * charged from when they are accepted.
+ */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { silentLogger } from '@kv/member';

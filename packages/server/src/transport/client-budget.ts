@@ -1,4 +1,7 @@
-/** The process's memory budget for clients, with its clock, its log lines and its metrics. */
+/**
+ * Creates the process-wide budget for memory held on behalf of clients, together with its timer, log messages and
+ * metrics.
+ */
 import type { Clock, Logger, Metrics } from '@kv/member';
 import { MemoryBudget } from '@kv/rpc';
 import type { BudgetHolder } from '@kv/rpc';
@@ -12,16 +15,18 @@ export interface ClientBudgetOptions {
 
 export interface ClientBudget {
   readonly budget: MemoryBudget;
-  /** Logs what has not been logged yet, and stops the clock. */
+  /** Stops the budget's timer, and logs the events that have not been logged yet. */
   close(): void;
 }
 
 const TICK_MS = 1000;
-/** Clients that are named in one tick. The rest are summed up in one line. */
+/**
+ * The most clients that get a log line of their own in each one-second interval. All others are summed up in one line.
+ */
 const NAMED_CLIENTS_MAX = 10;
 
-/** Writes one line per client and tick, however many of its streams were affected. */
-class ClientLines {
+/** Aggregates log messages into one line per client and second, however many of the client's streams were affected. */
+class ClientLogSummary {
   readonly #logger: Logger;
   readonly #message: string;
   readonly #limitBytes: number;
@@ -57,11 +62,11 @@ class ClientLines {
   }
 }
 
-/** Opens the budget that a member, its listeners and its transports share. */
+/** Opens the memory budget that a member, its listeners and its transports share. */
 export function openClientBudget(options: ClientBudgetOptions): ClientBudget {
   const { limitBytes, clock, metrics } = options;
-  const shedLines = new ClientLines(options, 'shed a client to stay within the memory budget');
-  const refusedLines = new ClientLines(options, 'refused a client: the memory budget is full');
+  const shedLines = new ClientLogSummary(options, 'shed a client to stay within the memory budget');
+  const refusedLines = new ClientLogSummary(options, 'refused a client: the memory budget is full');
   let shedTotal = 0;
   let refusedTotal = 0;
   const budget = new MemoryBudget({
@@ -87,7 +92,7 @@ export function openClientBudget(options: ClientBudgetOptions): ClientBudget {
   );
   metrics.gaugeOf(
     'kv_client_memory_standing_bytes',
-    'The part of the used memory that connections, streams and watchers take. At most half of the limit.',
+    'The part of the used memory that is reserved for open connections, streams and watchers. At most half of the limit.',
     () => budget.reservedBytes,
   );
   metrics.counterOf(

@@ -1,11 +1,14 @@
-/** Goal: `--max-concurrent-streams` means what it means to etcd, over both transports. Method: a client that reads the settings and makes more calls at a time than one. */
+/**
+ * Tests that `--max-concurrent-streams` works as in etcd, over both transports. The client reads the HTTP/2 settings
+ * and makes concurrent calls.
+ */
 import { connect, createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { wireTransport } from '@kv/rpc/client';
 import { echoTransport } from '../../test/echo-transport.js';
 
-/** Of SETTINGS (RFC 9113 §6.5.2). */
+/** The identifier of SETTINGS_MAX_CONCURRENT_STREAMS (RFC 9113 §6.5.2). */
 const concurrentStreamsSetting = 3;
 
 const opened: (() => Promise<void> | void)[] = [];
@@ -26,13 +29,13 @@ async function serve(kind: 'http2' | 'grpc-js', maxConcurrentStreams: number): P
   return (server.address() as AddressInfo).port;
 }
 
-/** The streams that the server announces in its first frame; undefined where it says nothing of them. */
+/** Returns the stream limit in the server's first SETTINGS frame, or undefined if the server announces none. */
 async function announcedStreams(port: number): Promise<number | undefined> {
   const socket = connect(port, '127.0.0.1');
   opened.push(() => {
     socket.destroy();
   });
-  // Without settings of our own some servers say nothing.
+  // Some servers send nothing until they have received the client's own SETTINGS frame.
   socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
   socket.write(Uint8Array.of(0, 0, 0, 4, 0, 0, 0, 0, 0));
   let bytes = Buffer.alloc(0);

@@ -1,4 +1,7 @@
-/** Goal: handlers learn the common name of a verified certificate, and of no other, over both transports. Method: grpc-js as the client. */
+/**
+ * Tests over both transports that handlers get the common name of a client certificate only if it was verified. The
+ * client is grpc-js.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +18,7 @@ const alice = selfSigned('alice');
 const pem = (text: string): Buffer => Buffer.from(text);
 const same = (bytes: Buffer): Buffer => bytes;
 
-/** Answers with the name of the caller. */
+/** A service that responds with the common name of the caller's certificate. */
 const whoAmI: Service = {
   name: 'test.Who',
   methods: {
@@ -54,13 +57,21 @@ async function open(kind: 'http2' | 'grpc-js', trustedCaFile: string): Promise<L
     tls: {
       certFile: write('cert.pem', server.cert),
       keyFile: write('key.pem', server.key),
-      ...{ trustedCaFile, clientCertAuth: trustedCaFile !== '', crlFile: '' },
-      ...{ allowedCommonNames: [], allowedHostnames: [], cipherSuites: [] },
-      ...{ minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3' },
+      trustedCaFile,
+      clientCertAuth: trustedCaFile !== '',
+      crlFile: '',
+      allowedCommonNames: [],
+      allowedHostnames: [],
+      cipherSuites: [],
+      minVersion: 'TLSv1.2',
+      maxVersion: 'TLSv1.3',
     },
   });
   const transport = clientTransport({
-    ...{ kind, services: [whoAmI], maxRequestBytes: 1024, logger: silentLogger },
+    kind,
+    services: [whoAmI],
+    maxRequestBytes: 1024,
+    logger: silentLogger,
     daemon: {
       maxConcurrentStreams: 10,
       grpcKeepaliveIntervalMs: 0,
@@ -68,8 +79,10 @@ async function open(kind: 'http2' | 'grpc-js', trustedCaFile: string): Promise<L
       grpcKeepaliveMinTimeMs: 0,
     },
     observe: () => ({
-      ...{ started: () => undefined, received: () => undefined },
-      ...{ sent: () => undefined, handled: () => undefined },
+      started: () => undefined,
+      received: () => undefined,
+      sent: () => undefined,
+      handled: () => undefined,
     }),
   });
   opened.push(async () => {
@@ -83,7 +96,7 @@ function ask(listener: Listener): Promise<string> {
   const secure = credentials.createSsl(pem(server.cert), pem(alice.key), pem(alice.cert));
   const client = new Client(listener.address, secure, {
     'grpc.use_local_subchannel_pool': 1,
-    // Node 26 refuses the address that grpc-js would send as the server's name.
+    // grpc-js would send the IP address as the TLS server name, which Node 26 refuses.
     'grpc.ssl_target_name_override': 'localhost',
   });
   opened.push(() => {

@@ -1,6 +1,7 @@
 /**
- * Goal: no byte is lost between the first ones of a connection, which say whom it belongs to, and those behind them. Method: a thousand clients that
- * connect at once; each sends its call in a second write, at one of three moments, and must get its own message back.
+ * Tests that no byte is lost when the listener hands a connection to the transport after detecting its protocol. A
+ * thousand clients connect at once. Each sends its call in a second write, with one of three timings, and must get its
+ * own message back.
  */
 import { connect } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
@@ -19,7 +20,8 @@ async function serveEcho(kind: 'http2' | 'grpc-js'): Promise<number> {
   const transport = echoTransport(kind, 100);
   const address = { host: '127.0.0.1', port: 0 };
   const listener = await Listener.open({
-    ...{ address, logger: silentLogger },
+    address,
+    logger: silentLogger,
     connectionsMax: CLIENTS,
   });
   listener.serve({ transport });
@@ -29,14 +31,14 @@ async function serveEcho(kind: 'http2' | 'grpc-js'): Promise<number> {
   return listener.port;
 }
 
-/** A frame of HTTP/2 (RFC 9113 §4.1) on stream 1, or on none. */
+/** Builds an HTTP/2 frame (RFC 9113 §4.1) for stream 1 or for the connection itself. */
 function frame(type: number, flags: number, payload: Uint8Array): Buffer {
   const isOfConnection = type === 4;
   const head = [0, payload.length >> 8, payload.length & 255, type, flags, 0, 0, 0];
   return Buffer.concat([Buffer.from([...head, isOfConnection ? 0 : 1]), payload]);
 }
 
-/** Literal header fields (RFC 7541 §6.2.2). */
+/** Encodes a string for a literal header field of HPACK (RFC 7541 §6.2.2). */
 const literal = (text: string): Buffer => Buffer.from(`${String.fromCharCode(text.length)}${text}`);
 const greeting = Buffer.concat([
   Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
@@ -55,10 +57,13 @@ const callOf = (text: string): Buffer =>
     frame(0, 1, Buffer.concat([Buffer.from([0, 0, 0, 0, text.length]), Buffer.from(text)])),
   ]);
 
-/** Behind the first write: in the same turn, a turn later, or when the server has answered it. */
+/**
+ * When the second write happens: in the same event-loop iteration as the first, in the next iteration, or after the
+ * server has responded.
+ */
 const moments = ['now', 'next turn', 'greeted'] as const;
 
-/** Resolves when `text` came back. */
+/** Makes an echo call on a new connection, and resolves when `text` has come back. */
 function echoed(port: number, text: string, moment: string | undefined): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect({ port, host: '127.0.0.1', noDelay: true });

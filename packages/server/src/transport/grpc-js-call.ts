@@ -1,4 +1,8 @@
-/** Calls as handlers see them, made out of grpc-js's intercepted calls. Invariants T1 to T4 of DESIGN.md live here. */
+/**
+ * Implements the `UnaryCall` and `StreamCall` that handlers see on top of the intercepted calls of grpc-js. This file
+ * upholds the invariants T1 to T4 of DESIGN.md, which say how a call ends, how its messages are delivered, and how its
+ * unsent bytes are counted.
+ */
 import type { Metadata as GrpcMetadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { RpcCode, RpcError, StreamBuffer, openStreamAccount } from '@kv/rpc';
 import type {
@@ -17,7 +21,7 @@ import type { GrpcStatus } from './grpc-js-status.js';
 
 type Listener = Parameters<ServerInterceptingCallInterface['start']>[0];
 
-/** What the calls of one method share. */
+/** The settings and observers that all calls of one method share. */
 export interface MethodContext {
   readonly path: string;
   readonly observer: MethodObserver | undefined;
@@ -49,14 +53,14 @@ function peerOf(call: ServerInterceptingCallInterface): Peer {
   return typeof commonName === 'string' ? { ...known, commonName } : known;
 }
 
-/** grpc-js counts deadlines on the wall clock; handlers on the monotonic one. */
+/** Converts a call's deadline from the wall clock, which grpc-js uses, to the monotonic clock, which handlers use. */
 function deadlineOf(call: ServerInterceptingCallInterface): number | undefined {
   const deadline = call.getDeadline();
   if (deadline === Infinity) return undefined;
   return systemClock.monotonicMs() + (Number(deadline) - systemClock.wallMs());
 }
 
-/** What unary and streaming calls have in common: how a call ends. */
+/** The common part of unary and streaming calls. It ensures that a call ends exactly once. */
 abstract class GrpcJsCall {
   readonly peer: Peer;
   readonly deadlineMs: number | undefined;
@@ -75,7 +79,8 @@ abstract class GrpcJsCall {
     this.deadlineMs = deadlineOf(wire);
     const send = wire.sendStatus.bind(wire);
     this.#sendStatus = send;
-    // grpc-js ends calls on its own (deadline, size, compression) through this method of its own object.
+    // grpc-js calls this method when it ends a call itself (deadline exceeded, oversized message, bad compression).
+    // Replace it, so that the handler sees a cancellation and the client gets etcd's error text.
     wire.sendStatus = (status): void => {
       this.#cancel(rpcCodeOf(status));
       send(etcdStatus(status));
@@ -99,28 +104,31 @@ abstract class GrpcJsCall {
     this.finish(statusOf(error));
   }
 
-  /** What a handler throws ends this call and nothing else (rule 5). */
+  /** Reports an exception from the handler and fails the call with INTERNAL. Other calls are not affected. */
   handlerThrew(error: unknown): void {
     this.context.onHandlerError(this.context.path, error);
     this.fail(internalError());
   }
 
-  /** Ends the call for both sides. grpc-js frees what it has queued only when the client takes it or leaves. */
+  /**
+   * Cancels the call for the handler and sends the error to the client. grpc-js frees the messages that it has queued
+   * only when the client reads them or disconnects.
+   */
   abandon(error: RpcError): void {
     this.#cancel(error.code);
     this.#sendStatus(statusOf(error));
   }
 
-  /** The call has ended or was cancelled. */
-  protected over(): void {
-    // A unary call holds nothing.
+  /** Releases the call's resources. Called once, when the call has ended or was cancelled. */
+  protected release(): void {
+    // A unary call has no resources to release.
   }
 
   protected finish(status: GrpcStatus): void {
     if (this.#state !== 'open') return;
     this.#state = 'ended';
     this.#onCancel = undefined;
-    this.#tellEnd(rpcCodeOf(status));
+    this.#reportEnd(rpcCodeOf(status));
     this.#sendStatus(status);
   }
 
@@ -132,8 +140,8 @@ abstract class GrpcJsCall {
     }
   }
 
-  #tellEnd(code: RpcCode): void {
-    this.over();
+  #reportEnd(code: RpcCode): void {
+    this.release();
     this.context.observer?.handled(code);
     this.context.observer?.lasted?.(performance.now() - this.#startedMs);
   }
@@ -160,24 +168,27 @@ abstract class GrpcJsCall {
     });
   }
 
-  /** The headers have arrived. */
+  /** Called when the request's metadata has arrived. */
   protected abstract ready(): void;
 
-  /** grpc-js reports the end of every call as a cancellation, also when we ended it (T2). */
+  /**
+   * Cancels the call unless it has already ended. The check is needed because grpc-js reports the end of every call as
+   * a cancellation, even if the handler ended it (invariant T2).
+   */
   #cancel(code: RpcCode): void {
     if (this.#state !== 'open') return;
     this.#state = 'cancelled';
-    this.#tellEnd(code);
+    this.#reportEnd(code);
     const callback = this.#onCancel;
     this.#onCancel = undefined;
     if (callback !== undefined) this.run(callback);
   }
 }
 
-const noMessage = new Uint8Array(0);
+const NO_MESSAGE = new Uint8Array(0);
 
 export class GrpcJsUnaryCall extends GrpcJsCall implements UnaryCall {
-  request: Uint8Array = noMessage;
+  request: Uint8Array = NO_MESSAGE;
   readonly #handler: UnaryHandler;
 
   constructor(
@@ -198,7 +209,7 @@ export class GrpcJsUnaryCall extends GrpcJsCall implements UnaryCall {
         });
       },
       onReceiveHalfClose: () => {
-        // grpc-go passes on the end of the stream as its own error.
+        // The client ended the stream without sending a request. grpc-go reports that as the error `EOF`, so we do too.
         this.finish(grpcStatus(RpcCode.unknown, 'EOF'));
       },
     });
@@ -266,7 +277,7 @@ export class GrpcJsStreamCall extends GrpcJsCall implements StreamCall {
     this.readMore();
   }
 
-  protected override over(): void {
+  protected override release(): void {
     this.#buffer.account?.close();
   }
 
@@ -320,7 +331,10 @@ export class GrpcJsStreamCall extends GrpcJsCall implements StreamCall {
     });
   }
 
-  /** Asks for the next message. It may come at once, and ask again: a loop, not recursion over a chunk full of messages. */
+  /**
+   * Asks grpc-js for the next message. The message may be delivered synchronously and cause another read. A loop
+   * handles that, because recursion over a chunk with many messages could overflow the stack.
+   */
   #read(): void {
     this.#wantsMore = true;
     if (this.#reading) return;

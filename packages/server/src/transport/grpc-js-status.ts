@@ -1,11 +1,14 @@
-/** Statuses that grpc-js makes on its own, in the words of grpc-go: clients of etcd compare texts. */
+/**
+ * Translates statuses between grpc-js and our codes. Errors that grpc-js generates itself get the texts of grpc-go,
+ * because etcd's clients compare those.
+ */
 import { createRequire } from 'node:module';
 import type * as GrpcJs from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface, status as GrpcCode } from '@grpc/grpc-js';
 import { RpcCode } from '@kv/rpc';
 import type { RpcError } from '@kv/rpc';
 
-/** A status as grpc-js takes it. */
+/** A gRPC status in the form that grpc-js expects. */
 export type GrpcStatus = Parameters<ServerInterceptingCallInterface['sendStatus']>[0];
 
 const require = createRequire(import.meta.url);
@@ -30,10 +33,15 @@ const codesOf = ({ status }: typeof GrpcJs): Readonly<Record<RpcCode, GrpcCode>>
   [RpcCode.unauthenticated]: status.UNAUTHENTICATED,
 });
 
-/** Made for the first status: most members never load the library. */
+/**
+ * Maps our status codes to those of grpc-js. It is built on first use, because most members never load that library.
+ */
 let codes: ReturnType<typeof codesOf> | undefined;
 
-/** Lone surrogates can not be percent-encoded; UTF-8 has replacement characters instead. */
+/**
+ * Builds a status for grpc-js. The round trip through UTF-8 replaces lone surrogates in the message, which could not be
+ * percent-encoded.
+ */
 export function grpcStatus(code: RpcCode, details: string): GrpcStatus {
   codes ??= codesOf(require('@grpc/grpc-js') as typeof GrpcJs);
   return { code: codes[code], details: Buffer.from(details).toString() };
@@ -45,7 +53,7 @@ export function statusOf(error: RpcError): GrpcStatus {
 
 const byNumber = new Map<number, RpcCode>(Object.values(RpcCode).map((code) => [code, code]));
 
-/** The code of a status that grpc-js made. */
+/** Returns our status code for a status from grpc-js. */
 export function rpcCodeOf(status: GrpcStatus): RpcCode {
   return byNumber.get(status.code) ?? RpcCode.unknown;
 }
@@ -68,7 +76,10 @@ const rewrites: readonly (readonly [RegExp, (match: RegExpExecArray) => string])
   [/^Invalid grpc-timeout value (.*)$/, ([, value = '']) => `malformed grpc-timeout: ${value}`],
 ];
 
-/** The same status as grpc-go words it (google.golang.org/grpc rpc_util.go, stream.go). */
+/**
+ * Rewrites the message of a status from grpc-js to the text that grpc-go uses for the same error
+ * (google.golang.org/grpc rpc_util.go, stream.go).
+ */
 export function etcdStatus(status: GrpcStatus): GrpcStatus {
   for (const [pattern, text] of rewrites) {
     const match = pattern.exec(status.details);
@@ -77,17 +88,17 @@ export function etcdStatus(status: GrpcStatus): GrpcStatus {
   return status;
 }
 
-/** How grpc-go answers a path that no service has. */
+/** Returns the status with which grpc-go responds to a path that matches no method. */
 export function unimplementedStatus(
   path: string,
   hasService: (name: string) => boolean,
 ): GrpcStatus {
   const slash = path.lastIndexOf('/');
-  const answer = (details: string): GrpcStatus => grpcStatus(RpcCode.unimplemented, details);
+  const unimplemented = (details: string): GrpcStatus => grpcStatus(RpcCode.unimplemented, details);
   if (!path.startsWith('/') || slash <= 0) {
-    return answer(`malformed method name: ${JSON.stringify(path)}`);
+    return unimplemented(`malformed method name: ${JSON.stringify(path)}`);
   }
   const service = path.slice(1, slash);
-  if (!hasService(service)) return answer(`unknown service ${service}`);
-  return answer(`unknown method ${path.slice(slash + 1)} for service ${service}`);
+  if (!hasService(service)) return unimplemented(`unknown service ${service}`);
+  return unimplemented(`unknown method ${path.slice(slash + 1)} for service ${service}`);
 }

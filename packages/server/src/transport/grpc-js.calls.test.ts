@@ -1,4 +1,4 @@
-/** Goal: grpc-js as a server's transport understands our client as our own does. Method: the suite for any two ends. */
+/** Runs the client-server contract suite with our client and grpc-js as the server transport. */
 import { wireTransport } from '@kv/rpc/client';
 import { callContract, selfSigned } from '@kv/rpc/testing';
 import { grpcJsTransport } from './grpc-js.js';

@@ -1,4 +1,7 @@
-/** grpc-js against the contract of transports. Each exception is something that no client library of etcd sends. */
+/**
+ * Runs the transport contract suite against grpc-js. Each declared exception concerns input that no etcd client library
+ * sends.
+ */
 import { transportContract } from '@kv/rpc/testing';
 import type { ExpectedExceptions } from '@kv/rpc/testing';
 import { grpcJsTransport } from './grpc-js.js';

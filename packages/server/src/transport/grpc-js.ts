@@ -1,4 +1,7 @@
-/** `Transport` by way of `@grpc/grpc-js`: the second transport, which keeps ours honest. DESIGN.md says how it is attached. */
+/**
+ * Implements `Transport` with `@grpc/grpc-js`. This second transport exists so that the contract suite can compare our
+ * own with an independent implementation. DESIGN.md describes how it hooks into grpc-js.
+ */
 import { createRequire } from 'node:module';
 import type { Duplex } from 'node:stream';
 import type * as GrpcJs from '@grpc/grpc-js';
@@ -15,19 +18,25 @@ interface Registered {
 }
 
 const require = createRequire(import.meta.url);
-/** Loaded by whoever serves through it: the default transport does without. */
+/** Loads grpc-js on first use. A member with the default transport never loads it. */
 const library = (): typeof GrpcJs => require('@grpc/grpc-js') as typeof GrpcJs;
 
-/** grpc-js copies messages with methods of Buffer; handlers give plain arrays. */
+/** Wraps a handler's Uint8Array in a Buffer without copying it, because grpc-js calls Buffer methods on messages. */
 const asBuffer = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
 const asBytes = (bytes: Buffer): Uint8Array => bytes;
 
-/** The interceptor answers every call, so what grpc-js has registered never runs. */
+/**
+ * A placeholder for the handlers that are registered with grpc-js. They never run, because the interceptor takes over
+ * every call.
+ */
 const neverCalled = (): void => undefined;
 
-/** Which of its kinds metrics call a method. We have no method whose client alone streams; it would be reported as both. */
+/**
+ * Returns the call type under which the metrics report a method. No method of ours is client-streaming only; such a
+ * method would be reported as bidirectional.
+ */
 function callType(method: Method): CallType {
   if (method.type === 'unary') return 'unary';
   return method.requestStream ? 'bidi_stream' : 'server_stream';
@@ -56,7 +65,7 @@ function takeOver(options: TransportOptions): ServerInterceptor {
   const serviceNames = new Set(options.services.map((service) => service.name));
   return (definition, wire) =>
     new (library().ServerInterceptingCall)(wire, {
-      // `next` would hand the call to grpc-js's own streams; it is not called.
+      // Do not call the `next` callback of `start`, which would pass the call on to the stream wrappers of grpc-js.
       start() {
         const found = table.get(definition.path);
         if (found === undefined) {
@@ -79,7 +88,7 @@ function serverOf(options: TransportOptions): Server {
     'grpc.enable_channelz': 0,
     'grpc.max_receive_message_length': limits.receiveMessageBytesMax,
     'grpc.max_send_message_length': -1,
-    // Without a limit none is announced.
+    // If the number of streams is unlimited, announce no limit in the HTTP/2 settings.
     ...(limits.concurrentStreamsMax < 2 ** 32 - 1
       ? { 'grpc.max_concurrent_streams': limits.concurrentStreamsMax }
       : {}),
@@ -92,7 +101,7 @@ function serverOf(options: TransportOptions): Server {
       server.register(`/${service.name}/${name}`, neverCalled, asBuffer, asBytes, 'bidi');
     }
   }
-  // An unknown path gets a handler too, so that the interceptor can answer it in etcd's words.
+  // Give unknown paths a handler too, so that they reach the interceptor, which responds with etcd's error text.
   answerUnknownPaths(server);
   return server;
 }
@@ -128,7 +137,7 @@ class GrpcJsTransport implements Transport {
       return;
     }
     this.#sockets.add(socket);
-    // A reset connection ends its session; there is nobody left to tell.
+    // Ignore socket errors. A reset connection ends its HTTP/2 session, and there is no client left to notify.
     socket.on('error', neverCalled);
     socket.once('close', () => {
       this.#sockets.delete(socket);
@@ -150,7 +159,7 @@ class GrpcJsTransport implements Transport {
   }
 }
 
-/** A transport that serves these services through grpc-js. */
+/** Creates a transport that serves the given services through grpc-js. */
 export function grpcJsTransport(options: TransportOptions): Transport {
   return new GrpcJsTransport(options);
 }

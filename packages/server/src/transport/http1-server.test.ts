@@ -1,11 +1,12 @@
 /**
- * Goal: no HTTP/1.1 or WebSocket client makes the member hold more than its memory budget, and small requests work meanwhile. Method: raw
- * sockets against a listener with a small budget; the gateway calls services of our own.
+ * Tests that no HTTP/1.1 or WebSocket client can make the member exceed its memory budget, and that small requests
+ * still work meanwhile. Raw sockets connect to a listener with a small budget, whose gateway calls test services.
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '@kv/member';
 import { InProcessCalls, MemoryBudget } from '@kv/rpc';
 import { gatewayHandler } from '../gateway/gateway.js';
+import { BIDI_PATHS } from '../gateway/routes.js';
 import { webSocketListener } from '../gateway/websocket.js';
 import type { HttpHandler } from '../http/exchange.js';
 import { RawClient, upgradeRequest } from '../http/testing/raw-client.js';
@@ -21,7 +22,10 @@ const get = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
 const post = (path: string, length: number): string =>
   `POST ${path} HTTP/1.1\r\nHost: x\r\nContent-Length: ${String(length)}\r\n\r\n`;
 
-/** `/bytes/N` answers with N bytes, `/hang` never, and any other path outside the gateway with itself. */
+/**
+ * Starts a listener. `/bytes/N` responds with N bytes, `/hang` never responds, and any other path outside the gateway
+ * responds with the path.
+ */
 async function serve(limitBytes: number) {
   const shed: string[] = [];
   const started: string[] = [];
@@ -67,7 +71,14 @@ async function serve(limitBytes: number) {
   const listener = await Listener.open({ address, logger, connectionsMax: 1000, budget });
   stops.push(() => listener.close());
   const guard = (next: HttpHandler): HttpHandler => next;
-  const upgrade = webSocketListener({ gateway, guard, messageBytesMax: 4 * MIB, logger, budget });
+  const upgrade = webSocketListener({
+    gateway,
+    guard,
+    messageBytesMax: 4 * MIB,
+    bidiPaths: BIDI_PATHS,
+    logger,
+    budget,
+  });
   listener.serve({ handler, upgrade });
   const dial = (bytes: string | Uint8Array): RawClient => {
     const client = new RawClient(listener.port, bytes);
@@ -103,7 +114,7 @@ describe('pipelined requests', () => {
 
   it('wait while an earlier response is unread, and are not read ahead', async () => {
     const { budget, started, dial, put } = await serve(256 * MIB);
-    // More than the kernel's buffers take.
+    // The response must be larger than the kernel's socket buffers.
     const large = `/bytes/${String(48 * MIB)}`;
     dial(get(large) + get('/next').repeat(20_000));
     await expect.poll(() => budget.usedBytes).toBeGreaterThan(48 * MIB);
@@ -138,7 +149,7 @@ it.each([
   await expect.poll(() => client.text).toMatch(expected);
 });
 
-/** The head of a masked text frame of 3 MiB. */
+/** The header of a masked WebSocket text frame of 3 MiB. */
 const FRAME_HEAD = '\x81\xff\x00\x00\x00\x00\x00\x30\x00\x00\x00\x00\x00\x00';
 
 it.each([
@@ -166,7 +177,7 @@ it.each([
   for (let n = 0; n < 8; n += 1) dial(Buffer.from(bytes, 'latin1'));
   await expect.poll(async () => [await put(), shed.length >= 3]).toEqual([200, true]);
   expect(budget.usedBytes).toBeLessThanOrEqual(budget.limitBytes);
-  // A quiet stream holds nothing that shedding would free.
+  // The idle stream stays open, because disconnecting it would free no memory.
   expect(watcher.socket.destroyed).toBe(false);
   await close();
   await expect.poll(() => budget.usedBytes).toBe(0);
@@ -194,6 +205,6 @@ it('a WebSocket message in too many fragments ends the connection', async () => 
   const fragment = (opcode: string): string => `${opcode}\x81\x00\x00\x00\x00 `;
   const bytes = upgradeRequest('/v3/watch') + fragment('\x01') + fragment('\x00').repeat(5000);
   const client = dial(Buffer.from(bytes, 'latin1')).read();
-  // A close frame with the code 1008.
+  // These bytes are a WebSocket close frame with the code 1008.
   await expect.poll(() => client.text).toContain('\x88\x02\x03\xf0');
 });

@@ -1,4 +1,7 @@
-/** The HTTP/1.1 side of a listener: Node's server, which never listens itself and is handed its connections. */
+/**
+ * The HTTP/1.1 part of a listener. It wraps Node's HTTP server, which does not listen itself but is handed connections
+ * by the listener.
+ */
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Logger } from '@kv/member';
@@ -10,25 +13,30 @@ import { Http1Connection } from '../http/http1-connection.js';
 import type { ServeRequest } from '../http/http1-connection.js';
 import { serveRequest } from '../http/http1.js';
 
-// Not imported, for the reason that sniff.ts gives.
+// An ES import of node:http would evaluate every export, and so load Node's WebSocket client and `fetch`, which cost 7
+// MiB.
 const { createServer, setMaxIdleHTTPParsers } = process.getBuiltinModule('node:http');
 
-/** Node keeps the parsers of 1,000 closed connections for reuse, each with the memory of its last head, which may be a megabyte. */
+/**
+ * The number of HTTP parsers of closed connections that Node keeps for reuse. Its default is 1,000, and each retains
+ * the memory of its last request head, which can be a megabyte.
+ */
 const IDLE_PARSERS_MAX = 8;
 
 export interface Http1ServerOptions {
   /**
-   * A handler is served within the bounds of `Http1Connection`. A listener in Node's form gets Node's behaviour unchanged: Raft messages
-   * come that way, and they must not wait behind clients.
+   * The code that serves the requests. A `handler` runs under the time and memory limits of `Http1Connection`. A Node
+   * request listener (`http`) gets Node's unmodified behaviour: Raft messages arrive that way, and they must not wait
+   * behind client requests.
    */
   readonly serves: { readonly handler: HttpHandler } | { readonly http: RequestListener };
   readonly upgrade: UpgradeListener | undefined;
   readonly budget: MemoryBudget | undefined;
   readonly logger: Logger;
   readonly headBytesMax: number;
-  /** A request begins on the socket, or a WebSocket. */
+  /** Called when a request starts on the socket, or when the socket is upgraded to a WebSocket. */
   readonly onBusy: (socket: Socket) => void;
-  /** The response has ended. */
+  /** Called when a response on the socket has ended. */
   readonly onIdle: (socket: Socket) => void;
 }
 
@@ -45,13 +53,15 @@ export class Http1Server {
     this.#server = createServer({
       maxHeaderSize: options.headBytesMax,
       keepAliveTimeout: 0,
-      // Node would answer some requests by itself, and any number of those responses could pile up unread.
+      // For clients, we check the `Host` header ourselves. Node would send its 400 responses outside our queue, and any
+      // number of them could pile up unread.
       requireHostHeader: 'http' in serves,
       shouldUpgradeCallback: (message) =>
         upgrade !== undefined && wantsWebSocket(message) && !isBusy(message.socket),
     });
     this.#server.on('upgrade', (message: IncomingMessage, socket: Socket, head: Buffer) => {
-      // Versions of Node without `shouldUpgradeCallback` get here in the middle of a response.
+      // Node versions without `shouldUpgradeCallback` also emit an upgrade while an earlier response is still being
+      // written.
       if (isBusy(socket)) {
         socket.destroy();
         return;
@@ -85,11 +95,14 @@ export class Http1Server {
     this.#connections.set(socket, new Http1Connection(socket, this.#options.budget));
   }
 
-  /** Serves the requests of an event of Node's server when their connection gets to them. */
+  /**
+   * Listens for one kind of request event of Node's server. Each request is queued on its connection, and served when
+   * the earlier ones have finished.
+   */
   #queue(event: 'request' | 'checkContinue' | 'checkExpectation', serve: ServeRequest): void {
     const start: ServeRequest = (message, response, flow) => {
       this.#track(message, response);
-      // RFC 9112, section 3.2.
+      // An HTTP/1.1 request without a `Host` header must be rejected (RFC 9112, section 3.2).
       if (message.headers.host === undefined && message.httpVersion === '1.1') {
         response.writeHead(400, { Connection: 'close' }).end();
       } else {

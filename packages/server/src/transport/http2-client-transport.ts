@@ -1,4 +1,4 @@
-/** Our transport for the clients of a member's services, with the limits that users set. */
+/** Configures our own HTTP/2 gRPC transport to serve a member's clients, with the limits that the operator has set. */
 import { Http2Transport, warmUp } from '@kv/rpc';
 import type {
   Backlog,
@@ -13,15 +13,15 @@ import type { ObserveMethod } from '../http/grpc-metrics.js';
 import type { HttpHandler } from '../http/exchange.js';
 import { webHandler } from '../http/http2.js';
 
-/** What a message may be longer than the largest request: keys of an answer, headers. */
+/**
+ * The number of bytes by which a gRPC message may exceed `--max-request-bytes`, to leave room for protocol overhead.
+ * etcd allows the same.
+ */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
-/** `write` says "wait" above this; two of the largest frames that clients ask for. */
-export const bufferedBytesPerCallMax: number = 64 * 1024;
-/** What the flag says by default: the transports announce nothing then. */
+/** The number of unsent bytes per stream above which `write` signals backpressure to the handler. */
+export const BUFFERED_BYTES_PER_CALL_MAX: number = 64 * 1024;
+/** The default of `--max-concurrent-streams`. With this value, the transports announce no limit to clients. */
 const CONCURRENT_STREAMS_UNLIMITED = 2 ** 32 - 1;
-
-/** Their calls wait until other calls end, so they must never keep others from starting. */
-const WAITING_METHODS = ['/v3lockpb.Lock/Lock', '/v3electionpb.Election/Campaign'];
 
 export interface ClientTransportOptions {
   readonly services: readonly Service[];
@@ -33,11 +33,15 @@ export interface ClientTransportOptions {
     | 'grpcKeepaliveTimeoutMs'
     | 'grpcKeepaliveMinTimeMs'
   >;
+  /** `WAITING_METHODS` of `@kv/member`. It is passed in so that an I/O thread need not load that package. */
+  readonly waitingMethods?: readonly string[];
   readonly observe: ObserveMethod;
   readonly logger: Logger;
-  /** Answers requests of HTTP/2 that are no gRPC. The second transport refuses them instead. */
+  /**
+   * Serves the HTTP/2 requests that are not gRPC. The grpc-js transport ignores this option and refuses such requests.
+   */
   readonly handler?: HttpHandler;
-  /** Counts the memory that is held for clients. */
+  /** The budget to which the memory held on behalf of clients is charged. */
   readonly budget?: MemoryBudget | undefined;
 }
 
@@ -46,7 +50,7 @@ export type CallOptions = Pick<
   'services' | 'maxRequestBytes' | 'observe' | 'logger' | 'budget'
 >;
 
-/** What every way to call the services has in common. */
+/** Returns the options that all ways of calling the services share: both gRPC transports and in-process calls. */
 export function callOptions({
   services,
   maxRequestBytes,
@@ -58,7 +62,7 @@ export function callOptions({
     services,
     limits: {
       receiveMessageBytesMax: maxRequestBytes + GRPC_OVERHEAD_BYTES,
-      bufferedBytesPerCallMax,
+      bufferedBytesPerCallMax: BUFFERED_BYTES_PER_CALL_MAX,
     },
     observe,
     budget,
@@ -78,12 +82,12 @@ export function transportOptions(options: ClientTransportOptions): TransportOpti
   const shared = callOptions(options);
   return {
     ...shared,
-    waitingMethods: WAITING_METHODS,
+    waitingMethods: options.waitingMethods ?? [],
     limits: {
       ...shared.limits,
-      // 0 is no limit, as for grpc-go.
+      // As in grpc-go, 0 means no limit.
       concurrentStreamsMax: daemon.maxConcurrentStreams || CONCURRENT_STREAMS_UNLIMITED,
-      // etcd pings only when both are set.
+      // etcd sends keepalive pings only if both the interval and the timeout are set.
       keepaliveIntervalMs: both ? daemon.grpcKeepaliveIntervalMs : 0,
       keepaliveTimeoutMs: daemon.grpcKeepaliveTimeoutMs,
       keepaliveMinTimeMs: daemon.grpcKeepaliveMinTimeMs,
@@ -91,11 +95,17 @@ export function transportOptions(options: ClientTransportOptions): TransportOpti
   };
 }
 
-/** Enough for the engine to compile the way of a call; more changed nothing. */
+/**
+ * The number of warm-up calls. It is enough for V8 to optimize the code path of a call; more calls brought no further
+ * gain.
+ */
 const WARM_UP_CALLS = 2000;
 const WARM_UP_MS_MAX = 500;
 
-/** Lets the engine compile what serves connections. While something else is waited for, it costs little time. */
+/**
+ * Runs dummy calls through the transport so that V8 optimizes its code. This adds little to the start-up time if it
+ * runs while the process is waiting for something else.
+ */
 export async function warmUpTransport(): Promise<void> {
   await warmUp({ calls: WARM_UP_CALLS, durationMsMax: WARM_UP_MS_MAX });
 }

@@ -1,4 +1,7 @@
-/** The listener with a transport that only notes what it gets; both protocols together are tested by the daemon's own suite. */
+/**
+ * Tests the listener with a fake transport that only records its input. The daemon's own suite tests gRPC and HTTP
+ * together.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:http';
@@ -34,7 +37,7 @@ async function open(options: Partial<ListenerOptions> = {}): Promise<Listener> {
   return listener;
 }
 
-/** Keeps the sockets that it is given, and what they say. */
+/** Creates a fake transport that records the sockets it is given and the bytes that arrive on them. */
 function recordingTransport(): Transport & { readonly heard: Promise<string> } {
   let tell: (text: string) => void = () => undefined;
   const heard = new Promise<string>((resolve) => {
@@ -112,7 +115,8 @@ describe('a listener', () => {
     const most = existsSync(setting) ? Number(readFileSync(setting, 'latin1')) : 0;
     context.skip(most < 1000, 'the system lets fewer connections wait');
     const { port } = await open();
-    // Meanwhile this process accepts nobody; whom the system has no place for connects a second later.
+    // This process accepts no connections while the child runs. A client that does not fit into the accept queue would
+    // retry a second later.
     const program = `
       let connected = 0;
       const end = () => { console.log(connected); process.exit(); };
@@ -169,7 +173,7 @@ describe('a listener', () => {
       });
     const { headers, socket } = await ask();
     expect(headers['keep-alive']).toBeUndefined();
-    // Another one, that has sent nothing, is ended meanwhile.
+    // Meanwhile a second connection, which has sent nothing, times out.
     await closed(dial(listener));
     expect((await ask()).socket).toBe(socket);
     agent.destroy();
@@ -241,7 +245,7 @@ describe('a listener', () => {
     const path = join(directory, 's');
     const killed = createServer().listen(join(directory, 'moved'));
     await new Promise((resolve) => killed.once('listening', resolve));
-    // Moved, so that closing does not find it: what kill -9 leaves.
+    // Rename the socket file so that closing the server cannot delete it. That leaves a stale file, as kill -9 does.
     renameSync(join(directory, 'moved'), path);
     await new Promise((resolve) => killed.close(resolve));
     expect(existsSync(path)).toBe(true);

@@ -1,4 +1,7 @@
-/** Goal: a TLS listener lets in whom etcd's would, and nobody else. Method: real handshakes with certificates made on the spot. */
+/**
+ * Tests that a TLS listener accepts exactly the clients that etcd would accept, with real handshakes and freshly
+ * generated certificates.
+ */
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect as connectPlain } from 'node:net';
@@ -12,7 +15,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Transport } from '@kv/rpc';
 import { selfSigned, signedBy } from '@kv/rpc/testing';
 import type { LogFields, Logger } from '@kv/member';
-import { Listener, listenerLimits } from './listener.js';
+import { Listener, LISTENER_LIMITS } from './listener.js';
 import type { ListenerOptions } from './listener.js';
 import { Tag, der } from '../tls/der.js';
 import type { TlsSettings } from '../tls/tls-settings.js';
@@ -71,7 +74,7 @@ function settings(changes: Partial<TlsSettings> = {}): TlsSettings {
   };
 }
 
-/** Answers "rpc" on every connection. */
+/** A fake gRPC transport that writes "rpc" to every connection. */
 const transport: Transport = {
   accept(socket: Duplex) {
     socket.once('data', () => socket.write('rpc'));
@@ -84,8 +87,11 @@ async function open(
   options: Partial<ListenerOptions> = {},
 ): Promise<Listener> {
   const listener = await Listener.open({
-    ...{ address: { host: '127.0.0.1', port: 0 }, logger, connectionsMax: 100 },
-    ...{ tls: settings(tls), ...options },
+    address: { host: '127.0.0.1', port: 0 },
+    logger,
+    connectionsMax: 100,
+    tls: settings(tls),
+    ...options,
   });
   opened.push(listener);
   listener.serve({
@@ -100,7 +106,7 @@ function track<T extends Socket>(socket: T): T {
   return socket;
 }
 
-/** What comes back for these bytes, or the code of the error, or `closed`. */
+/** Sends the bytes, and returns the response, or the error code, or `closed`. */
 function say(
   listener: Listener,
   text: string,
@@ -158,7 +164,11 @@ function revocationList(...serials: readonly number[]): Uint8Array {
   const algorithm = der(Tag.sequence);
   const body = der(
     Tag.sequence,
-    ...[der(Tag.integer, Buffer.from([1])), algorithm, der(Tag.sequence), time, time],
+    der(Tag.integer, Buffer.from([1])),
+    algorithm,
+    der(Tag.sequence),
+    time,
+    time,
     ...(entries.length === 0 ? [] : [der(Tag.sequence, ...entries)]),
   );
   return der(Tag.sequence, body, algorithm, der(Tag.bitString, Buffer.from([0])));
@@ -180,7 +190,9 @@ describe('a TLS listener', () => {
   it('prefers HTTP/2 where it carries all, and HTTP/1.1 where it carries gRPC alone', async () => {
     const both = { ALPNProtocols: ['h2', 'http/1.1'] };
     const all = await Listener.open({
-      ...{ address: { host: '127.0.0.1', port: 0 }, logger, connectionsMax: 100 },
+      address: { host: '127.0.0.1', port: 0 },
+      logger,
+      connectionsMax: 100,
       tls: settings(),
     });
     opened.push(all);
@@ -201,7 +213,9 @@ describe('a TLS listener', () => {
 
   it('lets clients connect before it serves, and answers them then', async () => {
     const listener = await Listener.open({
-      ...{ address: { host: '127.0.0.1', port: 0 }, logger, connectionsMax: 100 },
+      address: { host: '127.0.0.1', port: 0 },
+      logger,
+      connectionsMax: 100,
       tls: settings(),
     });
     opened.push(listener);
@@ -213,9 +227,11 @@ describe('a TLS listener', () => {
     expect((await early).answer).toContain('late');
   });
 
-  it('spreads the handshakes of clients that come together over several turns', async () => {
+  it('spreads the handshakes of a burst of clients over several event-loop iterations', async () => {
     const listener = await Listener.open({
-      ...{ address: { host: '127.0.0.1', port: 0 }, logger, connectionsMax: 100 },
+      address: { host: '127.0.0.1', port: 0 },
+      logger,
+      connectionsMax: 100,
       tls: settings(),
     });
     opened.push(listener);
@@ -250,11 +266,13 @@ describe('a TLS listener', () => {
     await Promise.all(
       clients.map((client) => new Promise((resolve) => client.once('connect', resolve))),
     );
-    // Each turn accepts one, so all are there, with their first bytes, before the first is served.
+    // One connection is accepted per event-loop iteration, so all have arrived, with their first bytes, before the
+    // first is served.
     const connectedAt = turn;
     await expect.poll(() => turn).toBeGreaterThan(connectedAt + 2 * clients.length);
     listener.serve({ transport });
-    // Four in a turn would take ten turns; a loaded machine may hand over the bytes of two turns at once.
+    // Four handshakes per iteration would take ten iterations. A loaded machine may deliver the bytes of two iterations
+    // at once, so five are enough.
     expect(new Set(await Promise.all(turns)).size).toBeGreaterThanOrEqual(5);
   });
 
@@ -303,12 +321,12 @@ describe('a TLS listener', () => {
       await new Promise((resolve) => socket.once('close', resolve));
     });
     await Promise.all(knocks);
-    // The knocks may fall into two seconds.
-    expect(rejections().length).toBeGreaterThanOrEqual(listenerLimits.refusalLinesPerSecondMax);
-    expect(rejections().length).toBeLessThanOrEqual(2 * listenerLimits.refusalLinesPerSecondMax);
+    // The connection attempts may span two one-second windows of the rate limit.
+    expect(rejections().length).toBeGreaterThanOrEqual(LISTENER_LIMITS.refusalLinesPerSecondMax);
+    expect(rejections().length).toBeLessThanOrEqual(2 * LISTENER_LIMITS.refusalLinesPerSecondMax);
   });
 
-  it('says nothing above debug about those who only knock', async () => {
+  it('logs clients that connect and close at once only at debug level', async () => {
     const listener = await open();
     const socket = track(connectPlain(listener.port, '127.0.0.1'));
     socket.once('connect', () => socket.end());
@@ -340,7 +358,7 @@ describe('a TLS listener', () => {
     const idle = track(connect({ port: listener.port, host: '127.0.0.1', ca: server.cert }));
     idle.on('error', () => undefined);
     await new Promise((resolve) => idle.once('secureConnect', resolve));
-    // The server's end of the handshake comes after the client's.
+    // The server completes the handshake later than the client, so make a request to wait for it.
     await say(listener, get);
     const closed = new Promise((resolve) => idle.once('close', resolve));
     await listener.close(60_000);
@@ -363,7 +381,7 @@ describe('certificates of clients', () => {
     await expectRefused(listener, h2, "tls: client didn't provide a certificate");
   });
 
-  it('do not help when nobody trusted vouches for them', async () => {
+  it('are rejected unless a trusted CA has signed them', async () => {
     const listener = await open(withCa());
     const reason =
       'tls: failed to verify certificate: x509: certificate signed by unknown authority';
@@ -394,12 +412,15 @@ describe('certificates of clients', () => {
     expect((await say(listener, preface, shows(client))).answer).toBe('rpc');
     const other = await open({ ...withCa(), allowedCommonNames: ['bob'] });
     await expectRefused(other, shows(client), 'client certificate authentication failed');
+    const fields = lines.find((line) => line.fields?.['hint'] !== undefined)?.fields;
+    expect(fields?.['certificate-subject']).toContain('CN=alice');
+    expect(fields?.['hint']).toContain('--client-cert-allowed-hostname');
   });
 
   it.each([
     ['127.0.0.1', true],
     ['localhost', true],
-    // A common name is no host name.
+    // A common name does not count as a host name.
     ['alice', false],
     ['127.0.0.2', false],
   ])('are compared with the host name %s', async (name, allowed) => {
@@ -446,7 +467,7 @@ describe('files that change', () => {
     expect(socket.getPeerCertificate().subject.CN).toBe('renewed');
   });
 
-  it('leave the ones before in use while they are broken, with one line', async () => {
+  it('leave the previous ones in use while they are broken, with one warning', async () => {
     const listener = await open();
     write('cert.pem', 'garbage');
     expect((await say(listener, preface, h2)).answer).toBe('rpc');

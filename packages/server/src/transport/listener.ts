@@ -1,10 +1,13 @@
-/** A listening socket, plain or TLS, whose connections go to gRPC or to HTTP/1.1 by their first bytes; it owns them until they close. */
+/**
+ * A listening socket, with or without TLS. The first bytes of each connection decide whether it goes to the gRPC
+ * transport or to the HTTP/1.1 server. The listener tracks every connection until it closes.
+ */
 import { lstatSync, unlinkSync } from 'node:fs';
 import type { RequestListener } from 'node:http';
 import { createServer } from 'node:net';
 import type { AddressInfo, ListenOptions, Server, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { remoteAddressOf } from '@kv/rpc';
+import { acceptBursts, remoteAddressOf } from '@kv/rpc';
 import type { MemoryBudget, Transport } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import type { Logger } from '@kv/member';
@@ -14,29 +17,38 @@ import { Arrivals } from './arrivals.js';
 import { bindingsOf, listenOn } from './bindings.js';
 import { Http1Server } from './http1-server.js';
 import type { Http1ServerOptions } from './http1-server.js';
+import { RejectionLog } from './rejection-log.js';
 import { sniff } from './sniff.js';
 import { SocketAccounts } from './socket-accounts.js';
-import { TlsAcceptor, plainSocketOf } from '../tls/tls-acceptor.js';
+import { TlsAcceptor } from '../tls/tls-acceptor.js';
 import type { TlsSettings } from '../tls/tls-settings.js';
 
-/** Bounds of a listener. */
-export const listenerLimits: {
+/** The timeouts and limits of a listener. */
+export const LISTENER_LIMITS: {
   /**
-   * How long a connection may wait for a whole request head: etcd's limit. Node's own timeouts count from `listen`, which its
-   * HTTP server here never does, and bytes that trickle in reset the timeout of the socket.
+   * How long a new connection may take to send a complete request head. etcd has the same limit. The listener enforces
+   * it itself: Node starts checking its own timeouts only on `listen`, which our HTTP server never calls, and a socket
+   * timeout would be reset by every byte that trickles in.
    */
   readonly requestHeadTimeoutMs: number;
-  /** How long a connection may wait for its next request: longer than load balancers keep theirs, which answer 502 otherwise. */
+  /**
+   * How long a connection may stay idle between requests. This is longer than the idle timeout of common load
+   * balancers, which return 502 if the server closes a connection first.
+   */
   readonly idleTimeoutMs: number;
-  /** Silence after which the system asks whether the client is still there: etcd's. */
+  /** The idle time after which the kernel sends TCP keepalive probes. etcd uses the same value. */
   readonly tcpKeepaliveMs: number;
   /**
-   * Connections that wait to be accepted. The system takes what it allows (Linux: net.core.somaxconn), as Go does. Whoever meets a
-   * full queue tries again after one second, then three: with Node's 511, that happens when a thousand clients come back together.
+   * The length of the kernel's accept queue. The kernel caps it (on Linux at net.core.somaxconn), which gives the same
+   * length as in Go. A client that finds the queue full retries after one second, and then after three. With Node's
+   * default of 511, that happens when a thousand clients reconnect at once.
    */
   readonly backlog: number;
   readonly http1HeaderBytesMax: number;
-  /** Lines about clients that were sent away; what is above is counted in the next line. */
+  /**
+   * The most log lines per second about rejected connections. Further rejections are counted, and the next line reports
+   * their number.
+   */
   readonly refusalLinesPerSecondMax: number;
 } = Object.freeze({
   requestHeadTimeoutMs: 5 * 60_000,
@@ -47,47 +59,63 @@ export const listenerLimits: {
   refusalLinesPerSecondMax: 20,
 });
 
-/** New connections that are begun in one turn. */
-const BEGUN_PER_TURN_MAX = 64;
+/** The most new connections that start being served in one event-loop iteration. */
+const CONNECTIONS_PER_ITERATION_MAX = 64;
 
-/** Handshakes that are begun in one turn: each takes about a millisecond, which other clients and members wait for. */
-const HANDSHAKES_PER_TURN_MAX = 4;
+/**
+ * The most TLS handshakes that start in one event-loop iteration. Each takes about a millisecond, during which other
+ * clients and Raft have to wait.
+ */
+const HANDSHAKES_PER_ITERATION_MAX = 4;
 
-/** Sweeps for connections that have waited too long, per timeout. */
+/** How many times per timeout period the listener looks for connections that have timed out. */
 const SWEEPS_PER_TIMEOUT = 10;
 
-/** Who serves the connections. */
+/** The services to which a listener passes its connections. */
 export interface ListenerServices {
-  /** gRPC; absent on listeners that serve HTTP only. */
+  /** The gRPC transport. Absent on listeners that serve only HTTP. */
   readonly transport?: Transport;
-  /** All but gRPC; absent on listeners that serve gRPC only. */
+  /** The handler for all requests other than gRPC. Absent on listeners that serve only gRPC. */
   readonly handler?: HttpHandler;
-  /** The same as Node has it, for programs that bring their own; instead of `handler`. */
+  /**
+   * A `node:http` request listener to use instead of `handler`. The peer listeners and embedding programs use this
+   * form.
+   */
   readonly http?: RequestListener;
-  /** Takes the connections whose request asks for a WebSocket. */
+  /** Takes over the connections that request an upgrade to WebSocket. */
   readonly upgrade?: UpgradeListener;
 }
 
 export interface ListenerOptions {
-  /** Where to listen: a host and port (0 takes a free one), or a path of the file system. */
+  /** The address to listen on: a host and port (0 picks a free port), or the path of a Unix socket. */
   readonly address: { readonly host: string; readonly port: number } | { readonly path: string };
   readonly logger: Logger;
-  /** More connections than this are closed at once. */
+  /** The most connections that may be open. Further connections are closed immediately. */
   readonly connectionsMax: number;
   readonly reusePort?: boolean;
-  /** Whether a listener on all addresses leaves those of the other family to another one. Default: no. */
+  /**
+   * Whether a wildcard address binds only its own IP family, so that another listener can bind the other family. The
+   * default is false.
+   */
   readonly ownFamilyOnly?: boolean;
-  /** Default: {@link listenerLimits}. */
+  /** How long a new connection may take to send a complete request head. The default is in {@link listenerLimits}. */
   readonly requestHeadTimeoutMs?: number;
-  /** Absent: plain. `open` throws a `TlsError` when the files are not good. */
+  /** The TLS settings. If absent, the listener uses no TLS. `open` throws a `TlsError` if the files are unusable. */
   readonly tls?: TlsSettings;
-  /** With `tls`: also serves clients that do not use TLS. The first byte of a connection decides. Default: no. */
+  /**
+   * Whether a TLS listener also serves clients without TLS. The first byte of each connection tells them apart. The
+   * default is false.
+   */
   readonly allowsPlaintext?: boolean;
-  /** Who connects here, for the log. Default: clients. */
+  /**
+   * Whether clients or other members connect to this listener, which affects its log messages. The default is `client`.
+   */
   readonly endpoint?: 'client' | 'peer';
-  /** Default: etcd's. */
+  /** The time limit for a TLS handshake. The default is 10 seconds, as in etcd. */
   readonly handshakeTimeoutMs?: number;
-  /** Counts the connections and what they hold. Absent: only their number is limited. */
+  /**
+   * The budget to which the memory of the connections is charged. If absent, only the number of connections is limited.
+   */
   readonly budget?: MemoryBudget;
 }
 
@@ -95,45 +123,53 @@ export class Listener implements AsyncDisposable {
   readonly #server: Server;
   readonly #options: ListenerOptions;
   readonly #sockets = new Set<Socket>();
-  /** Connections that wait for their first or their next request, and until when they may. */
+  /** The connections that are waiting for their first or next request, each with the time at which it times out. */
   readonly #waitingUntil = new Map<Socket, number>();
   readonly #headTimeoutMs: number;
   readonly #sweeper: NodeJS.Timeout;
   readonly #tls: TlsAcceptor | undefined;
   readonly #accounts: SocketAccounts | undefined;
-  /** Whether every connection begins with a TLS handshake. */
+  readonly #rejections: RejectionLog;
+  /** Whether every connection must begin with a TLS handshake. */
   readonly #requiresTls: boolean;
-  readonly #arrivals = new Arrivals<Socket>(BEGUN_PER_TURN_MAX, (socket) => {
+  readonly #arrivals = new Arrivals<Socket>(CONNECTIONS_PER_ITERATION_MAX, (socket) => {
     if (!socket.destroyed) this.#route(socket);
   });
-  readonly #handshakes = new Arrivals<Socket>(HANDSHAKES_PER_TURN_MAX, (socket) => {
+  readonly #handshakes = new Arrivals<Socket>(HANDSHAKES_PER_ITERATION_MAX, (socket) => {
     if (socket.destroyed) return;
-    // From here on the acceptor's shorter timeout counts, and then the encrypted socket instead of this one.
+    // Cancel this socket's timeout for the first request. The shorter handshake timeout applies from here on, and
+    // afterwards the TLS socket gets the request timeout instead.
     this.#waitingUntil.delete(socket);
-    // A socket remembers its remote address once it was asked, so a peer that leaves during the handshake can be named.
+    // Node caches the remote address when it is first read. Read it now, so that the log can name a peer that
+    // disconnects during the handshake.
     if (this.#options.endpoint === 'peer') remoteAddressOf(socket);
     this.#tls?.accept(socket);
   });
   #transport: Transport | undefined;
   #http: Http1Server | undefined;
   #serving = false;
-  /** Lines about refusals in the second that began then. */
-  #refusalLines = { sinceMs: 0, count: 0, suppressed: 0 };
   #closed: Promise<void> | undefined;
 
   private constructor(options: ListenerOptions) {
     this.#options = options;
+    this.#rejections = new RejectionLog({
+      logger: options.logger,
+      endpoint: options.endpoint ?? 'client',
+      isSecure: options.tls !== undefined,
+      isUnixSocket: 'path' in options.address,
+      linesPerSecondMax: LISTENER_LIMITS.refusalLinesPerSecondMax,
+    });
     this.#tls = this.#tlsAcceptor();
     this.#accounts = options.budget && new SocketAccounts(options.budget, this.#tls !== undefined);
     this.#requiresTls = this.#tls !== undefined && options.allowsPlaintext !== true;
-    const { tcpKeepaliveMs: keepAliveInitialDelay } = listenerLimits;
+    const { tcpKeepaliveMs: keepAliveInitialDelay } = LISTENER_LIMITS;
     const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay };
-    // Until its handshake begins, TLS has nobody to read: what comes waits in the system.
+    // Do not read from a TLS connection before its handshake starts. Until then, its data stays in the kernel's buffer.
     const pauseOnConnect = this.#requiresTls;
     this.#server = createServer({ ...socketOptions, pauseOnConnect }, (socket) => {
       this.#accept(socket);
     });
-    this.#headTimeoutMs = options.requestHeadTimeoutMs ?? listenerLimits.requestHeadTimeoutMs;
+    this.#headTimeoutMs = options.requestHeadTimeoutMs ?? LISTENER_LIMITS.requestHeadTimeoutMs;
     this.#sweeper = setInterval(() => {
       this.#sweep(performance.now());
     }, this.#headTimeoutMs / SWEEPS_PER_TIMEOUT);
@@ -146,11 +182,14 @@ export class Listener implements AsyncDisposable {
     });
   }
 
-  /** Takes the address: from now on clients connect, and wait until `serve`. Rejects with the error of the system. */
+  /**
+   * Binds the address. Clients can connect from now on, but they wait until `serve` is called. Rejects with the
+   * operating system's error.
+   */
   static async open(options: ListenerOptions): Promise<Listener> {
     const listener = new Listener(options);
     const { address } = options;
-    // A socket file that a killed process left behind is no reason not to start.
+    // A Unix socket file that a killed process left behind must not prevent the start.
     if ('path' in address) removeStale(address.path);
     try {
       if ('path' in address) await listener.#listen(address);
@@ -170,14 +209,14 @@ export class Listener implements AsyncDisposable {
   #listen(where: ListenOptions): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#server.once('error', reject);
-      this.#server.listen({ backlog: listenerLimits.backlog, ...where }, () => {
+      this.#server.listen({ backlog: LISTENER_LIMITS.backlog, ...where }, () => {
         this.#server.removeAllListeners('error');
         resolve();
       });
     });
   }
 
-  /** Serves the connections that wait, and those that come. Once. */
+  /** Starts serving the waiting connections and all future ones. It may be called only once. */
   serve(services: ListenerServices): void {
     invariant(!this.#serving, 'a listener is given its services once');
     this.#serving = true;
@@ -193,7 +232,7 @@ export class Listener implements AsyncDisposable {
     for (const socket of this.#sockets) this.#begin(socket);
   }
 
-  /** `127.0.0.1:2379`, `[::1]:2379`, or the path. */
+  /** The bound address, such as `127.0.0.1:2379` or `[::1]:2379`, or the path of the Unix socket. */
   get address(): string {
     const address: AddressInfo | string | null = this.#server.address();
     if (address === null) return 'closed';
@@ -202,20 +241,21 @@ export class Listener implements AsyncDisposable {
     return `${host}:${address.port.toString()}`;
   }
 
-  /** Whether connections are encrypted. */
+  /** Whether the listener is configured for TLS. */
   get secure(): boolean {
     return this.#tls !== undefined;
   }
 
-  /** The port that was taken; 0 for paths. */
+  /** The bound TCP port, or 0 for a Unix socket. */
   get port(): number {
     const address = this.#server.address();
     return typeof address === 'object' && address !== null ? address.port : 0;
   }
 
   /**
-   * Accepts no more, lets answers that are under way end, and cuts what is left after `graceMs`. Connections that belong to the
-   * transport are its own to stop; they are cut here if it has not. Idempotent.
+   * Stops accepting connections, lets the responses in progress finish, and destroys the connections that remain after
+   * `graceMs`. The caller should stop the gRPC transport separately; any of its connections that remain are destroyed
+   * here too. Calling this method again has no further effect.
    */
   close(graceMs = 0): Promise<void> {
     this.#closed ??= this.#close(graceMs);
@@ -233,7 +273,7 @@ export class Listener implements AsyncDisposable {
       });
     });
     clearInterval(this.#sweeper);
-    // Connections between two requests would keep the listener open for minutes.
+    // Close the idle connections now. Otherwise they would keep the listener open for minutes.
     this.#sweep(Infinity);
     const cut = setTimeout(() => {
       for (const socket of this.#sockets) socket.destroy();
@@ -242,12 +282,13 @@ export class Listener implements AsyncDisposable {
     clearTimeout(cut);
   }
 
-  /** Ends connections that may wait no longer. */
+  /** Destroys the connections that have waited too long for a request. */
   #sweep(nowMs: number): void {
     for (const [socket, untilMs] of this.#waitingUntil) if (untilMs < nowMs) socket.destroy();
   }
 
   #accept(socket: Socket): void {
+    acceptBursts.accepted();
     if (this.#accounts?.admit(socket) === false) return;
     this.#own(socket);
     if (this.#serving) this.#begin(socket);
@@ -277,12 +318,13 @@ export class Listener implements AsyncDisposable {
       ...(handshakeTimeoutMs === undefined ? {} : { handshakeTimeoutMs }),
       onSecure: (socket) => {
         this.#own(socket);
-        // Between the end of listening and this moment nobody counted it among those that wait.
+        // If the listener was closed during the handshake, its sweep of idle connections has missed this one, so
+        // destroy it here.
         if (this.#closed === undefined) this.#route(socket);
         else socket.destroy();
       },
       onRefused: (socket, reason) => {
-        this.#logRefusal(socket, reason);
+        this.#rejections.log(socket, reason);
       },
     });
   }
@@ -291,7 +333,7 @@ export class Listener implements AsyncDisposable {
     sniff(socket, (protocol, first) => {
       const transport = this.#transport;
       if (protocol === 'http2' && transport !== undefined) {
-        // From here on the transport knows whether the connection is idle.
+        // From here on, the gRPC transport tracks whether the connection is idle.
         this.#accounts?.use(socket);
         this.#waitingUntil.delete(socket);
         if (transport.acceptRead !== undefined) {
@@ -321,7 +363,7 @@ export class Listener implements AsyncDisposable {
       upgrade,
       budget: this.#options.budget,
       logger: this.#options.logger,
-      headBytesMax: listenerLimits.http1HeaderBytesMax,
+      headBytesMax: LISTENER_LIMITS.http1HeaderBytesMax,
       onBusy: (socket) => {
         this.#waitingUntil.delete(socket);
         this.#accounts?.use(socket);
@@ -329,54 +371,22 @@ export class Listener implements AsyncDisposable {
       onIdle: (socket) => {
         if (this.#closed !== undefined) socket.destroySoon();
         else if (!socket.destroyed) {
-          this.#waitingUntil.set(socket, performance.now() + listenerLimits.idleTimeoutMs);
+          this.#waitingUntil.set(socket, performance.now() + LISTENER_LIMITS.idleTimeoutMs);
         }
       },
     });
   }
 
-  /** Whoever speaks another protocol is told so by the end of the connection, and the operator by one line. */
+  /** Closes a connection that uses a protocol which this listener does not serve, and logs one line about it. */
   #refuse(socket: Socket, protocol: string): void {
     const names: Readonly<Record<string, string>> = { tls: 'TLS', unknown: 'an unknown protocol' };
     const what = names[protocol] ?? protocol;
-    this.#logRefusal(socket, `the client speaks ${what}; this listener does not`);
+    this.#rejections.log(socket, `the client speaks ${what}; this listener does not`);
     socket.destroy();
-  }
-
-  #logRefusal(socket: Socket, error: string): void {
-    const nowMs = performance.now();
-    const { sinceMs, count, suppressed } = this.#refusalLines;
-    if (nowMs - sinceMs >= 1000) {
-      this.#refusalLines = { sinceMs: nowMs, count: 1, suppressed: 0 };
-    } else if (count >= listenerLimits.refusalLinesPerSecondMax) {
-      this.#refusalLines.suppressed += 1;
-      return;
-    } else {
-      this.#refusalLines.count += 1;
-    }
-    const left = this.#refusalLines.count === 1 && suppressed > 0 ? { suppressed } : {};
-    const name = socket instanceof TLSSocket ? socket.servername : undefined;
-    // Whoever only looks whether the port is open deserves no warning, as in etcd.
-    this.#options.logger.log(
-      error === 'EOF' ? 'debug' : 'warn',
-      `rejected connection on ${this.#options.endpoint ?? 'client'} endpoint`,
-      {
-        'remote-addr': this.#remoteOf(socket),
-        ...(this.#tls === undefined ? {} : { 'server-name': typeof name === 'string' ? name : '' }),
-        error,
-        ...left,
-      },
-    );
-  }
-
-  /** A connection that is closed already does not tell any more. */
-  #remoteOf(socket: Socket): string {
-    const address = remoteAddressOf(socket) ?? remoteAddressOf(plainSocketOf(socket));
-    return address ?? ('path' in this.#options.address ? 'unix' : 'unknown');
   }
 }
 
-/** Only a socket is removed: a path that names anything else by mistake keeps what it has. */
+/** Removes a leftover Unix socket file. Any other kind of file is left alone, in case the path was given by mistake. */
 function removeStale(path: string): void {
   if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() === true) unlinkSync(path);
 }

@@ -24,7 +24,7 @@ describe('the first bytes of a connection', () => {
     expect(protocolOf(bytes('PROPFIND /'))).toBe('http1');
   });
 
-  // As etcd 3.7.1 does.
+  // etcd 3.7.1 classifies these inputs in the same way.
   it.each([
     ['INVALID CONNECTION PREFACE\r\n\r\n', 'unknown'],
     ['SSH-2.0-OpenSSH_9.6\r\n', 'unknown'],

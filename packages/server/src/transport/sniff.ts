@@ -1,27 +1,34 @@
-/** Who is calling: HTTP/2 with prior knowledge, TLS by mistake, or anything else, decided by as few bytes as possible. */
+/**
+ * Detects the protocol of a new connection from as few bytes as possible: HTTP/2 with prior knowledge, HTTP/1.x, TLS,
+ * or none of these.
+ */
 import type { Socket } from 'node:net';
 
-// Not imported: that would touch each export of the module, and so load a client of WebSockets and `fetch` (7 MiB).
+// An ES import of node:http would evaluate every export, and so load Node's WebSocket client and `fetch`, which cost 7
+// MiB.
 const { METHODS } = process.getBuiltinModule('node:http');
 
 export type Protocol = 'http2' | 'http1' | 'tls' | 'unknown';
 
-/** RFC 9113 §3.4. */
-const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
-/** The first byte of a TLS record that carries a handshake (RFC 8446 §5.1). */
+/** The connection preface with which every HTTP/2 client starts (RFC 9113 §3.4). */
+const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
+/** The first byte of a TLS handshake record (RFC 8446 §5.1). */
 const TLS_HANDSHAKE = 0x16;
 
-const noBytes = Buffer.alloc(0);
-const methods: ReadonlySet<string> = new Set(METHODS);
-/** No line of a request with a method that Node does not know is longer. */
+const NO_BYTES = Buffer.alloc(0);
+const KNOWN_METHODS: ReadonlySet<string> = new Set(METHODS);
+/** The longest request line that is recognized as HTTP/1.x if its method is unknown to Node. */
 const REQUEST_LINE_BYTES_MAX = 256;
 
-/** HTTP/1 by its method; for a method of somebody's own the whole line must be that of a request, as for etcd. */
+/**
+ * Recognizes HTTP/1.x, or returns undefined if more bytes are needed. A known method is enough. With an unknown method,
+ * the whole first line must look like a request line, as in etcd.
+ */
 function requestOf(first: Uint8Array): 'http1' | 'unknown' | undefined {
   const text = Buffer.from(first.subarray(0, REQUEST_LINE_BYTES_MAX)).toString('latin1');
   const [method = '', next] = /^[!-~]*(.?)/s.exec(text) ?? [];
   const word = method.trimEnd();
-  if (next === ' ' && methods.has(word)) return 'http1';
+  if (next === ' ' && KNOWN_METHODS.has(word)) return 'http1';
   // eslint-disable-next-line no-control-regex -- no request has any of these
   if ((next !== ' ' && next !== '') || /[\0-\x08]/.test(text)) return 'unknown';
   const [line = '', rest] = text.split('\n', 2);
@@ -29,42 +36,43 @@ function requestOf(first: Uint8Array): 'http1' | 'unknown' | undefined {
   return text.length < REQUEST_LINE_BYTES_MAX ? undefined : 'unknown';
 }
 
-/** undefined while more bytes are needed. */
+/** Returns the protocol that the first bytes of a connection indicate, or undefined if more bytes are needed. */
 export function protocolOf(first: Uint8Array): Protocol | undefined {
   if (first[0] === TLS_HANDSHAKE) return 'tls';
-  const length = Math.min(first.length, preface.length);
-  for (let at = 0; at < length; at += 1) if (first[at] !== preface[at]) return requestOf(first);
-  return length === preface.length ? 'http2' : undefined;
+  const length = Math.min(first.length, PREFACE.length);
+  for (let at = 0; at < length; at += 1) if (first[at] !== PREFACE[at]) return requestOf(first);
+  return length === PREFACE.length ? 'http2' : undefined;
 }
 
 /**
- * Reads the first bytes of a connection, and reports once, with all that was read. A connection that ends before is destroyed and not
- * reported; how long one may be silent is its owner's business.
+ * Reads from a new connection until its protocol is known, and then calls `decide` once with all the bytes that were
+ * read. A connection that ends before that is destroyed without a callback. The caller is responsible for timing out a
+ * silent connection.
  */
 export function sniff(socket: Socket, decide: (protocol: Protocol, first: Buffer) => void): void {
-  let seen: Buffer = noBytes;
-  const look = (): Protocol | undefined => {
+  let seen: Buffer = NO_BYTES;
+  const readAndDetect = (): Protocol | undefined => {
     const chunk: unknown = socket.read();
     if (!Buffer.isBuffer(chunk)) return undefined;
     seen = seen.length === 0 ? chunk : Buffer.concat([seen, chunk]);
     return protocolOf(seen);
   };
-  // Of many clients that come together, most have spoken by now.
-  const early = look();
+  // Try synchronously first. In a burst of connections, most clients have already sent their first bytes by now.
+  const early = readAndDetect();
   if (early !== undefined) {
     decide(early, seen);
     return;
   }
-  const give = (): void => {
+  const onEnd = (): void => {
     socket.destroy();
   };
   const onReadable = (): void => {
-    const protocol = look();
+    const protocol = readAndDetect();
     if (protocol === undefined) return;
     socket.off('readable', onReadable);
-    socket.off('end', give);
+    socket.off('end', onEnd);
     decide(protocol, seen);
   };
   socket.on('readable', onReadable);
-  socket.on('end', give);
+  socket.on('end', onEnd);
 }

@@ -1,10 +1,12 @@
-/** Charges a listener's sockets to the memory budget, from their arrival until they close. */
+/** Charges a listener's sockets to the memory budget, from when they are accepted until they close. */
 import type { Socket } from 'node:net';
 import { remoteAddressOf } from '@kv/rpc';
 import type { BudgetAccount, MemoryBudget } from '@kv/rpc';
 import { plainSocketOf } from '../tls/tls-acceptor.js';
 
-/** Resident memory, on and off the heap. The DESIGN.md of `@kv/rpc` has the measurements. */
+/**
+ * The resident memory of one socket, on and off the JavaScript heap. The DESIGN.md of `@kv/rpc` has the measurements.
+ */
 const PLAIN_SOCKET_BYTES = 8 * 1024;
 const TLS_SOCKET_BYTES = 64 * 1024;
 
@@ -18,7 +20,10 @@ export class SocketAccounts {
     this.#bytes = isSecure ? TLS_SOCKET_BYTES : PLAIN_SOCKET_BYTES;
   }
 
-  /** Charges a new socket, which counts as idle until {@link use}. If there is no room, it destroys the socket and returns false. */
+  /**
+   * Charges a new socket, which counts as idle until {@link use} is called. If the budget has no room, destroys the
+   * socket and returns false.
+   */
   admit(socket: Socket): boolean {
     const account = this.#budget.open({
       client: remoteAddressOf(socket) ?? 'unix',
@@ -38,7 +43,10 @@ export class SocketAccounts {
     return true;
   }
 
-  /** The client has begun to use this socket, or the TLS socket on top of it. */
+  /**
+   * Marks a socket as no longer idle, because the client has started to use it. The argument may also be the TLS socket
+   * on top of it.
+   */
   use(socket: Socket): void {
     (this.#accounts.get(socket) ?? this.#accounts.get(plainSocketOf(socket)))?.setIdle(false);
   }

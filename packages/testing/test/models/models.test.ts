@@ -1,7 +1,11 @@
 /** Goal: every recipe keeps its promises through faults. Method: each runs in the world of `world.ts`, beside a model of what it promises. */
 import { KvError, type Cache, type Held, type Registration } from '@kv/client';
 import { describe, expect, test } from 'vitest';
-import { seeds, ttlSeconds, World, type AppProcess, type Model } from './world.js';
+import { counter } from './counter.js';
+import { delayedJobs } from './delayed-jobs.js';
+import { getMany } from './get-many.js';
+import { readWriteLock } from './read-write-lock.js';
+import { seeds, TTL_SECONDS, World, type AppProcess, type Model } from './world.js';
 
 type Acquire = (process: AppProcess, name: string) => Promise<Held | undefined>;
 
@@ -163,10 +167,12 @@ function topic(world: World): Model {
       }
     },
     step: async () => {
-      for (let count = world.pick([0, 0, 1, 3]); count > 0; count--) {
+      const publish = async (): Promise<(typeof published)[number]> => {
         const text = `message ${publishedCount++}`;
-        published.push({ text, revision: await world.admin.topic('news').publish(text) });
-      }
+        return { text, revision: await world.admin.topic('news').publish(text) };
+      };
+      const batch = await Promise.all(Array.from({ length: world.pick([0, 0, 1, 3]) }, publish));
+      published.push(...batch.sort((a, b) => a.revision - b.revision));
     },
     snapshot: () => {
       const kept = [...published];
@@ -197,7 +203,7 @@ function service(world: World): Model {
     const first = `host-${addressCount++}:1`;
     await using registration = await process.client
       .service('pay')
-      .register({ address: first, ttlSeconds });
+      .register({ address: first, ttlSeconds: TTL_SECONDS });
     own.set(registration, first);
     try {
       while (world.isStopping || world.random() < 0.8) {
@@ -295,7 +301,7 @@ function cache(world: World): Model {
   };
 }
 
-const models: Readonly<Record<string, (world: World) => Model>> = {
+const models: Readonly<Record<string, (world: World) => Model | Promise<Model>>> = {
   lock: (world) =>
     exclusion(world, 1, async (process, name) => {
       const options = await process.leaseOptions();
@@ -312,6 +318,10 @@ const models: Readonly<Record<string, (world: World) => Model>> = {
   topic,
   service,
   cache,
+  'read-write lock': readWriteLock,
+  'delayed jobs': delayedJobs,
+  counter,
+  getMany,
 };
 
 describe.each(Object.entries(models))('%s follows its model', (_name, modelOf) => {

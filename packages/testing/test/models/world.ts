@@ -15,10 +15,10 @@ export const seeds: readonly number[] = Array.from(
   { length: Number(process.env['KV_RECIPE_SEEDS'] ?? 1) },
   (_, n) => n + 1,
 );
-export const ttlSeconds = 5;
+export const TTL_SECONDS = 5;
 
-const unavailable = 14;
-const stepCount = 16;
+const UNAVAILABLE = 14;
+const STEP_COUNT = 16;
 
 export interface Model {
   /** Starts the callers of one process. `slot` stays the same for the process that replaces a crashed one. */
@@ -48,7 +48,7 @@ export class AppProcess {
   /** The shared lease, or a new one if that was lost. */
   async session(): Promise<LeaseSession> {
     for (;;) {
-      const opening = (this.#session ??= this.client.lease.session(ttlSeconds));
+      const opening = (this.#session ??= this.client.lease.session(TTL_SECONDS));
       const session = await opening.catch(() => undefined);
       if (session?.isAlive === true) return session;
       if (this.#session === opening) this.#session = undefined;
@@ -60,7 +60,9 @@ export class AppProcess {
   async leaseOptions(): Promise<{ lease?: LeaseSession; ttlSeconds?: number; timeoutMs?: number }> {
     const { random } = this.#world;
     const limit = random() < 0.3 ? { timeoutMs: 1 + Math.floor(random() * 1_500) } : {};
-    return random() < 0.7 ? { ...limit, lease: await this.session() } : { ...limit, ttlSeconds };
+    return random() < 0.7
+      ? { ...limit, lease: await this.session() }
+      : { ...limit, ttlSeconds: TTL_SECONDS };
   }
 
   /** Waits up to `msMax`. */
@@ -84,11 +86,11 @@ export class AppProcess {
   }
 }
 
-const expectedCodes =
+const EXPECTED_CODES =
   /^(deadline|lost|lease(Lost|NotFound)|connectionLost|timeout.*|noLeader|leaderChanged|proposalDropped|stopped)$/;
 
 function isExpected(error: unknown): boolean {
-  return error instanceof KvError && expectedCodes.test(error.code);
+  return error instanceof KvError && EXPECTED_CODES.test(error.code);
 }
 
 export class World {
@@ -143,7 +145,7 @@ export class World {
     ];
     let backup:
       { readonly disks: ClusterSnapshot; readonly rewind: (() => void) | undefined } | undefined;
-    for (let step = 0; step < stepCount; step++) {
+    for (let step = 0; step < STEP_COUNT; step++) {
       await model.step?.();
       await this.cluster.advance(Math.floor(this.random() * 1_000));
       if (step === snapshotAt)
@@ -151,7 +153,7 @@ export class World {
       if (step === restoreAt && backup !== undefined)
         await this.#restore(backup.disks, backup.rewind);
       // The last steps go through every kind of fault once.
-      else await (faults[stepCount - 1 - step] ?? this.pick(faults))();
+      else await (faults[STEP_COUNT - 1 - step] ?? this.pick(faults))();
     }
     this.#isLossy = false;
     await model.finish();
@@ -173,9 +175,9 @@ export class World {
   #lossy(transport: Transport, isDead: () => boolean): Transport {
     return intercepted(transport, async (method, send) => {
       const draw = this.#isLossy && method.endsWith('/Txn') ? this.random() : 1;
-      if (isDead() || draw < 0.04) throw new StatusError(unavailable, 'the request was lost');
+      if (isDead() || draw < 0.04) throw new StatusError(UNAVAILABLE, 'the request was lost');
       const response = await send();
-      if (draw < 0.1) throw new StatusError(unavailable, 'the response was lost');
+      if (draw < 0.1) throw new StatusError(UNAVAILABLE, 'the response was lost');
       return response;
     });
   }
@@ -207,7 +209,7 @@ export class World {
   async #restore(disks: ClusterSnapshot, rewind: (() => void) | undefined): Promise<void> {
     await restoreUnnoticed(this.cluster, disks, async () => {
       // As in practice, the outage outlasts the sessions.
-      await this.cluster.advance(ttlSeconds * 1_000 + 1_000);
+      await this.cluster.advance(TTL_SECONDS * 1_000 + 1_000);
       this.era += 1;
       rewind?.();
     });

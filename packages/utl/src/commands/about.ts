@@ -18,14 +18,14 @@ export const help: UtilityCommand = ({ flags: { args }, io }) => {
   return Promise.resolve(ExitCode.success);
 };
 
-const compatibleVersion = '3.7.1';
-const apiVersion = '3.7';
+const COMPATIBLE_VERSION = '3.7.1';
+const API_VERSION = '3.7';
 
 export const version: UtilityCommand = ({ io }) => {
   const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
   const own = (JSON.parse(text) as { readonly version: string }).version;
   io.stdout(
-    `etcdutl version: ${compatibleVersion}\nAPI version: ${apiVersion}\nkvutl version: ${own}\n`,
+    `etcdutl version: ${COMPATIBLE_VERSION}\nAPI version: ${API_VERSION}\nkvutl version: ${own}\n`,
   );
   return Promise.resolve(ExitCode.success);
 };

@@ -19,7 +19,7 @@ export const convert: UtilityCommand = async (utility) => {
     throw failure(`stat ${path}: no such file or directory`);
   }
   if (!isPending && !isStore(path)) {
-    throw failure(`${path} is a database of etcd: start a member on it once, which takes it over`);
+    throw failure(`${path} is an etcd database: start a member on it once to import it`);
   }
   const converted = await withLock(utility, path, () => takeTo(utility, path, engine));
   const place = fromText(path);

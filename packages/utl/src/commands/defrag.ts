@@ -11,7 +11,7 @@ import { withEtcdLock, withLock } from '../lock.js';
 import { rewriteDatabase } from '../rewrite-database.js';
 import { failure, logTo, type UtilityCommand } from '../utility.js';
 
-const lookMs = 100;
+const LOOK_MS = 100;
 
 export const defrag: UtilityCommand = async (utility) => {
   const { flags, io } = utility;
@@ -31,7 +31,9 @@ export const defrag: UtilityCommand = async (utility) => {
   }
   const after = sizeOf(path);
   logTo(io, 'info', 'finished defragmenting directory', {
-    ...{ path, 'current-db-size-bytes-before': before, 'current-db-size-bytes-after': after },
+    path,
+    'current-db-size-bytes-before': before,
+    'current-db-size-bytes-after': after,
   });
   return ExitCode.success;
 };
@@ -45,7 +47,7 @@ async function defragmentStore(path: string, progress: Progress): Promise<void> 
     const { bytes } = store.size();
     progress.add(last - bytes);
     last = bytes;
-  }, lookMs);
+  }, LOOK_MS);
   try {
     await store.defragment(new AbortController().signal);
   } finally {

@@ -17,7 +17,7 @@ export const exportMember: UtilityCommand = async (utility) => {
   const store = currentStoreOf(dataDir);
   if (!existsSync(store)) throw failure(`stat ${store}: no such file or directory`);
   // Before the lock, whose file does not belong in a directory of etcd.
-  if (isDatabase(store)) throw failure(`${store} is a database of etcd already`);
+  if (isDatabase(store)) throw failure(`${store} is already an etcd database`);
   using progress = new Progress(io);
   const { revision } = await withLock(utility, store, () =>
     runOperation(exportOperation({ dataDir, walDir, output, progress })),

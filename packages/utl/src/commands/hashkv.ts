@@ -11,7 +11,7 @@ import { placeToImport } from '../space.js';
 import { withUnpacked } from '../unpack.js';
 import { failure, type UtilityCommand } from '../utility.js';
 
-const problems = {
+const PROBLEMS = {
   compacted: 'mvcc: required revision has been compacted',
   future: 'mvcc: required revision is a future revision',
 } as const;
@@ -26,11 +26,15 @@ export const hashkv: UtilityCommand = async (utility) => {
   output.print([
     { title: 'hash', key: 'hash', field: 'Hash', value: found.hash },
     {
-      ...{ title: 'hash revision', key: 'hashRevision', field: 'Hash revision' },
+      title: 'hash revision',
+      key: 'hashRevision',
+      field: 'Hash revision',
       value: found.hashRevision,
     },
     {
-      ...{ title: 'compact revision', key: 'compactRevision', field: 'Compact revision' },
+      title: 'compact revision',
+      key: 'compactRevision',
+      field: 'Compact revision',
       value: found.compactRevision,
     },
   ]);
@@ -52,7 +56,7 @@ function hashOfDatabase(database: ByteSource, revision: number): Promise<KeyValu
 
 function hashOf(store: MvccStore, revision: number): KeyValueHash {
   const task = store.hashKv(revision);
-  if (!('step' in task)) throw failure(problems[task.type]);
+  if (!('step' in task)) throw failure(PROBLEMS[task.type]);
   for (;;) {
     const hash = task.step();
     if (hash !== undefined) return hash;

@@ -14,7 +14,7 @@ import { fromText } from '@kv/ctl/grammar';
 import { assertContinuous, historyOf, withBackup } from '../continuous-backup.js';
 import { failure, type UtilityCommand } from '../utility.js';
 
-const badFeature = 4;
+const BAD_FEATURE = 4;
 
 interface Listed {
   readonly history: BackupHistory;
@@ -32,7 +32,7 @@ export const list: UtilityCommand = async ({ args, flags, io }) => {
   const place = args[0] ?? '';
   const format = flags.string('write-out');
   if (format !== 'simple' && format !== 'json') {
-    throw new ExitError(badFeature, 'unsupported output format: use simple or json');
+    throw new ExitError(BAD_FEATURE, 'unsupported output format: use simple or json');
   }
   assertContinuous(place, 'snapshot list');
   const listed = await withBackup(place, async ({ target, catalogue: { histories } }) => {

@@ -17,11 +17,11 @@ interface Version {
   readonly minor: number;
 }
 
-const oldest: Version = { major: 3, minor: 5 };
-const newest: Version = { major: 3, minor: 7 };
+const OLDEST: Version = { major: 3, minor: 5 };
+const NEWEST: Version = { major: 3, minor: 7 };
 /** The first release that writes its version into the store. */
-const firstWithVersion = 6;
-const versionKey = 'storageVersion';
+const FIRST_WITH_VERSION = 6;
+const VERSION_KEY = 'storageVersion';
 
 const shortText = ({ major, minor }: Version): string => `${major}.${minor}`;
 const fullText = (version: Version): string => `${shortText(version)}.0`;
@@ -34,7 +34,7 @@ export const migrate: UtilityCommand = async (utility) => {
   if (!existsSync(path)) throw failure(`stat ${path}: no such file or directory`);
   if (isStore(path)) {
     throw failure(
-      `${path} is a store of kv, which no release of etcd reads: "kvutl export" makes a directory for etcd of it`,
+      `${path} is a kv store, which etcd cannot read: use "kvutl export" to create a data directory for etcd from it`,
     );
   }
   await withEtcdLock(utility, path, () => migrateDatabase(utility, path, directory, target));
@@ -51,9 +51,9 @@ function targetOf(text: string): Version {
     throw bad(`failed to parse target version: ${reason}`);
   });
   const target = { major, minor };
-  if (isOlder(target, oldest)) {
+  if (isOlder(target, OLDEST)) {
     throw bad(
-      `target version "${shortText(target)}" not supported. Minimal "${shortText(oldest)}"`,
+      `target version "${shortText(target)}" not supported. Minimal "${shortText(OLDEST)}"`,
     );
   }
   return target;
@@ -75,7 +75,7 @@ async function migrateDatabase(
   }
   const problem = await findProblem(directory, current, target);
   if (problem === undefined) {
-    await setVersion(io, path, target.minor < firstWithVersion ? undefined : fullText(target));
+    await setVersion(io, path, target.minor < FIRST_WITH_VERSION ? undefined : fullText(target));
     const step = target.minor > current.minor ? 1 : -1;
     for (let minor = current.minor; minor !== target.minor;) {
       minor += step;
@@ -86,7 +86,7 @@ async function migrateDatabase(
   }
   if (!flags.bool('force')) throw failure(problem);
   logTo(io, 'info', 'normal migrate failed, trying with force', { error: problem });
-  if (isOlder(target, { major: 3, minor: firstWithVersion })) {
+  if (isOlder(target, { major: 3, minor: FIRST_WITH_VERSION })) {
     await setVersion(io, path, undefined);
     logTo(io, 'warn', 'forcefully cleared storage version');
   } else {
@@ -98,16 +98,16 @@ async function migrateDatabase(
 async function setVersion(io: Io, path: string, version: string | undefined): Promise<void> {
   const value = version === undefined ? undefined : utf8Encoder.encode(version);
   using progress = new Progress(io);
-  await rewriteDatabase(path, progress, new Map([[versionKey, value]]));
+  await rewriteDatabase(path, progress, new Map([[VERSION_KEY, value]]));
 }
 
 function currentVersion(path: string): Version {
   const source = new FileSource(path);
   try {
     const meta = new BoltReader(source).root.bucket(utf8Encoder.encode('meta'));
-    const stored = meta?.get(utf8Encoder.encode(versionKey));
+    const stored = meta?.get(utf8Encoder.encode(VERSION_KEY));
     if (stored !== undefined) return parseVersion(Buffer.from(stored).toString('latin1'));
-    if (meta?.get(utf8Encoder.encode('term')) !== undefined) return oldest;
+    if (meta?.get(utf8Encoder.encode('term')) !== undefined) return OLDEST;
     throw failure('missing term information');
   } finally {
     source.close();
@@ -130,7 +130,7 @@ async function findProblem(
     return `${plan} changing major storage version is not supported`;
   }
   for (const version of [current, target]) {
-    if (isOlder(newest, version)) return `${plan} version "${fullText(version)}" is not supported`;
+    if (isOlder(NEWEST, version)) return `${plan} version "${fullText(version)}" is not supported`;
   }
   if (!isOlder(target, current)) return undefined;
   const needed = await versionOfLog(directory);
@@ -145,11 +145,11 @@ async function findProblem(
 async function versionOfLog(directory: string): Promise<Version> {
   const { snapshots } = await loadSnapshots(join(directory, 'member', 'snap'));
   const { entries } = readLog(join(directory, 'member', 'wal'), { snapshots });
-  let needed = oldest;
+  let needed = OLDEST;
   for (const { type, data } of entries) {
     if (type !== 'normal' || data.length === 0) continue;
     const { downgradeVersionTest: test } = InternalRaftRequest.decode(data);
-    const version = test === undefined ? oldest : parseVersion(test.ver);
+    const version = test === undefined ? OLDEST : parseVersion(test.ver);
     if (isOlder(needed, version)) needed = version;
   }
   return needed;

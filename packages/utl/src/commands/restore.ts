@@ -15,7 +15,7 @@ import {
   type Parsed,
 } from '@kv/member';
 import { runOperation } from '@kv/mvcc/offline';
-import { assertContinuous, historyOf, parseMoment } from '../continuous-backup.js';
+import { assertContinuous, historyOf, parseRestoreQuery } from '../continuous-backup.js';
 import { restoreOperation } from '../restore-operation.js';
 import { engineOf } from '../storage-engine.js';
 import { failure, logTo, type Utility, type UtilityCommand } from '../utility.js';
@@ -32,7 +32,7 @@ export const restore: UtilityCommand = async (utility) => {
     throw new ExitError(ExitCode.badArgs, message);
   }
   const at = toText(flags.string('at'));
-  parseMoment(at);
+  parseRestoreQuery(at);
   if (at !== '') assertContinuous(path, '--at');
   if (historyOf(utility) !== undefined) assertContinuous(path, '--history');
   const engine = engineOf(utility);
@@ -88,7 +88,8 @@ async function configOf({ flags }: Utility): Promise<MemberConfig> {
   const dataDir = toText(flags.string('data-dir')) || `${name}.etcd`;
   const config: MemberConfig = {
     ...defaultMemberConfig,
-    ...{ name, dataDir },
+    name,
+    dataDir,
     walDir: toText(flags.string('wal-dir')) || join(dataDir, 'member', 'wal'),
     initialAdvertisePeerUrls: urls.map(({ text }) => text),
     initialCluster: valueOf(parseInitialCluster(toText(flags.string('initial-cluster')))),
@@ -97,7 +98,8 @@ async function configOf({ flags }: Utility): Promise<MemberConfig> {
   const own = config.initialCluster.find((member) => member.name === name)?.peerUrls ?? [];
   const difference = await findDifference(config.initialAdvertisePeerUrls, own, {
     network: { resolve: async (host) => (await lookup(host)).address },
-    ...{ clock: systemClock, logger: silentLogger },
+    clock: systemClock,
+    logger: silentLogger,
   });
   const problem = bootstrapProblem(config, difference);
   if (problem !== undefined) throw failure(problem);

@@ -34,7 +34,10 @@ export const status: UtilityCommand = async (utility) => {
     { title: 'revision', key: 'revision', field: 'Revision', value: found.revision },
     { title: 'total keys', key: 'totalKey', field: 'Keys', value: found.totalKey },
     {
-      ...{ title: 'total size', key: 'totalSize', field: 'Size', value: found.totalSize },
+      title: 'total size',
+      key: 'totalSize',
+      field: 'Size',
+      value: found.totalSize,
       text: sizeText(found.totalSize),
     },
     { title: 'version', key: 'version', field: 'Version', value: found.version },
@@ -65,7 +68,9 @@ export function statusOf(source: FileSource): BackupStatus {
     }
   }
   return {
-    ...{ hash, revision: history.revision, totalKey: history.live.size },
+    hash,
+    revision: history.revision,
+    totalKey: history.live.size,
     totalSize: database.bytes,
     version: versionOf(database.root.bucket(utf8Encoder.encode('meta'))),
   };
@@ -91,27 +96,27 @@ class History {
   }
 }
 
-const keyField = 0x0a;
+const KEY_FIELD = 0x0a;
 
 /** The key of an encoded `mvccpb.KeyValue`, one character for each byte. */
 function keyOf(keyValue: Uint8Array): string {
   const reader = new WireReader(keyValue);
   while (!reader.done) {
     const tag = reader.fieldTag();
-    if (tag === keyField) return Buffer.from(reader.bytes()).toString('latin1');
+    if (tag === KEY_FIELD) return Buffer.from(reader.bytes()).toString('latin1');
     reader.skip(tag);
   }
   return '';
 }
 
-const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const;
+const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const;
 
 /** Powers of 1000, with a digit after the point below 10, as etcdutl prints sizes. */
 export function sizeText(bytes: number): string {
   if (bytes < 10) return `${bytes} B`;
-  const power = Math.min(Math.floor(Math.log(bytes) / Math.log(1000)), units.length - 1);
+  const power = Math.min(Math.floor(Math.log(bytes) / Math.log(1000)), UNITS.length - 1);
   const value = Math.floor((bytes / 1000 ** power) * 10 + 0.5) / 10;
-  return `${value < 10 ? value.toFixed(1) : halfToEven(value)} ${units[power] ?? ''}`;
+  return `${value < 10 ? value.toFixed(1) : halfToEven(value)} ${UNITS[power] ?? ''}`;
 }
 
 /** As Go rounds for output: 20.5 is 20. */

@@ -14,7 +14,8 @@ import {
   withRestorePoint,
   type OpenBackup,
 } from '../continuous-backup.js';
-import { withDatabase, withScratch } from '../database-file.js';
+import { withDatabase } from '../database-file.js';
+import { withScratch } from '../scratch.js';
 import { withDigest } from '../digest.js';
 import { placeToImport } from '../space.js';
 import { withUnpacked } from '../unpack.js';
@@ -76,7 +77,7 @@ async function checkDatabaseFile(
   if (problems.length > 0) throw failure(problems.join('\n'));
   return withScratch(async (folder) => {
     const backend = await SqliteBackend.open(join(folder, 'db'), { locked: false, isDraft: true });
-    await readDatabase(database, backend);
+    await readDatabase(database, backend, { keepsTables: true });
     const store = await MvccStore.open(backend);
     try {
       const wrong = [...store.verify(), ...unknownLeases(store)];
@@ -94,5 +95,5 @@ function unknownLeases(store: MvccStore): readonly string[] {
     Array.from(store.bucket('lease').entries(), ([id]) => Buffer.from(id).readBigInt64BE()),
   );
   const missing = new Set([...store.takeRecoveredLeases().values()].filter((id) => !known.has(id)));
-  return Array.from(missing, (id) => `lease ${id.toString(16)} has keys, and is not there`);
+  return Array.from(missing, (id) => `lease ${id.toString(16)} has keys but does not exist`);
 }

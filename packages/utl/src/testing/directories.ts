@@ -11,8 +11,8 @@ import { run } from '../run.js';
 
 export const backup: string = new URL('../../testdata/backup.db', import.meta.url).pathname;
 /** What etcdutl 3.7.1 answers to `hashkv` for that backup. */
-export const backupState = { revision: 15, hash: 290_291_335 } as const;
-export const firstSegment = '0000000000000000-0000000000000000.wal';
+export const BACKUP_STATE = { revision: 15, hash: 290_291_335 } as const;
+export const FIRST_SEGMENT = '0000000000000000-0000000000000000.wal';
 
 export interface Answer {
   readonly code: number;
@@ -55,7 +55,7 @@ export const newFolder = (): string =>
 /** A stopped member of ours, with its log cut down from the 64 MB that are allocated for it. */
 export async function makeMember(dataDir: string, ...flags: readonly string[]): Promise<void> {
   await mustRun('snapshot', 'restore', backup, '--data-dir', dataDir, ...flags);
-  fs.truncateSync(join(dataDir, 'member/wal', firstSegment), 8192);
+  fs.truncateSync(join(dataDir, 'member/wal', FIRST_SEGMENT), 8192);
 }
 
 /** A stopped member of etcd. */
@@ -63,7 +63,7 @@ export async function makeEtcdMember(dataDir: string): Promise<void> {
   const ours = `${dataDir}.ours`;
   await makeMember(ours);
   await mustRun('export', '--data-dir', ours, '--output', dataDir);
-  fs.truncateSync(join(dataDir, 'member/wal', firstSegment), 8192);
+  fs.truncateSync(join(dataDir, 'member/wal', FIRST_SEGMENT), 8192);
   for (const name of fs.readdirSync(join(ours, 'member/snap'))) {
     const path = join('member/snap', name);
     if (name.endsWith('.snap')) fs.copyFileSync(join(ours, path), join(dataDir, path));

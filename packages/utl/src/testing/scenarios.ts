@@ -3,9 +3,19 @@ import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { findEngine } from '@kv/engine';
 import { expect } from 'vitest';
-import { adopt, backup, backupState, contentsOf, kvutl } from './directories.js';
-import { makeEtcdMember, makeMember, namesBelow, newFolder } from './directories.js';
-import { stateOf, type Answer } from './directories.js';
+import {
+  adopt,
+  backup,
+  BACKUP_STATE,
+  contentsOf,
+  kvutl,
+  makeEtcdMember,
+  makeMember,
+  namesBelow,
+  newFolder,
+  stateOf,
+  type Answer,
+} from './directories.js';
 
 const folder = newFolder();
 
@@ -35,7 +45,7 @@ export interface Scenario {
 }
 
 const expectMember = async (dataDir: string, walDir = ''): Promise<void> => {
-  expect(await stateOf(dataDir, walDir)).toEqual(backupState);
+  expect(await stateOf(dataDir, walDir)).toEqual(BACKUP_STATE);
 };
 
 const takeover = (name: string, walDir: string, arrange = (): void => undefined): Scenario => ({
@@ -98,7 +108,7 @@ export const scenarios: readonly Scenario[] = [
     expectResult: async () => {
       expect(contentsOf(data)).toEqual(contentsOf(join(template, 'data')));
       const { stdout } = await kvutl('hashkv', join(output, 'member/snap/db'));
-      expect(stdout).toBe(`${backupState.hash}, ${backupState.revision}, 7\n`);
+      expect(stdout).toBe(`${BACKUP_STATE.hash}, ${BACKUP_STATE.revision}, 7\n`);
       expect((await kvutl('wal', 'dump', join(output, 'member/wal'))).stdout).toContain(
         '"index":1',
       );

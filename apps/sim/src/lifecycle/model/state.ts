@@ -37,7 +37,7 @@ export interface Contents {
   readonly users: readonly string[];
 }
 
-export const emptyState: State = { revisions: [[]], compactRevision: 0, leases: [], users: [] };
+export const EMPTY_STATE: State = { revisions: [[]], compactRevision: 0, leases: [], users: [] };
 
 export const revisionOf = (state: State): number => state.revisions.length;
 

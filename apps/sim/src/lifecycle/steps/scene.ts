@@ -1,6 +1,6 @@
 /** What the steps of a seed work on: the clusters that exist now, and the copies of disks that they can be rolled back to. */
 import { cpSync } from 'node:fs';
-import { emptyState } from '../model/state.js';
+import { EMPTY_STATE } from '../model/state.js';
 import { Timeline } from '../model/timeline.js';
 import { Cluster } from '../world/cluster.js';
 import type { World } from '../world/world.js';
@@ -31,7 +31,7 @@ export class Scene {
   /** A cluster with the usual flags and empty disks. It is not started. */
   emptyCluster(): Cluster {
     const { world } = this;
-    const cluster = new Cluster(world, Timeline.startingWith(emptyState, world.time.nowMs));
+    const cluster = new Cluster(world, Timeline.startingWith(EMPTY_STATE, world.time.nowMs));
     for (const { name } of world.settings.founders) cluster.add(name, world.newPath(name));
     return cluster;
   }

@@ -1,7 +1,7 @@
 /** What a seed decides once: the flags that all of its clusters share. */
 import type { BackupSettings } from '@kv/backup';
 import type { InitialMember, MemberConfig } from '@kv/member';
-import type { Chance } from '@kv/member/sim';
+import type { Chance } from '@kv/simulator';
 
 export interface Settings {
   /** The members that found each cluster. They are always the same, so all clusters of a seed have the same cluster id. */

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Chance } from '@kv/member/sim';
+import { Chance } from '@kv/simulator';
 import { OperationCounts } from '../statistics.js';
 import { BackupFolder } from './backup-folder.js';
 import type { Defect } from './defect.js';

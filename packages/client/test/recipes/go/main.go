@@ -25,6 +25,7 @@ type agent struct {
 	mutex    *concurrency.Mutex
 	election *concurrency.Election
 	meeting  *recipes.DoubleBarrier
+	rwMutex  *recipes.RWMutex
 }
 
 func main() {
@@ -67,6 +68,14 @@ func (a *agent) do(command string, words []string) (string, error) {
 		return "", err
 	case "unlock":
 		return "", a.mutex.Unlock(a.ctx)
+	case "read":
+		a.rwMutex = recipes.NewRWMutex(a.session, words[0])
+		return "", a.rwMutex.RLock()
+	case "write":
+		a.rwMutex = recipes.NewRWMutex(a.session, words[0])
+		return "", a.rwMutex.Lock()
+	case "rwunlock":
+		return "", a.rwMutex.Unlock()
 	case "campaign":
 		a.election = concurrency.NewElection(a.session, words[0])
 		return "", a.election.Campaign(a.ctx, words[1])

@@ -1,4 +1,5 @@
 /** What both checks do with the cluster before and after their puts. */
+import { quote, toBytes, type ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import {
   CompactionRequest,
@@ -8,16 +9,14 @@ import {
   kvService,
 } from '@kv/proto/kv';
 import { maintenanceService } from '@kv/proto/maintenance';
-import { toBytes, type ByteString } from '../../bytes.js';
 import type { Configuration } from '../../connect/session.js';
 import type { CommandContext } from '../../context.js';
 import { ExitCode, ExitError } from '../../exit.js';
-import { quote } from '../../go/quote.js';
 import { orFail } from '../shared/calls.js';
 import { prefixEnd, range } from '../shared/range.js';
 
 /** Limit for each step of tidying up. */
-const tidyMsMax = 30_000;
+const TIDY_MS_MAX = 30_000;
 
 /** Opens so many clients: each has a connection of its own. */
 export async function openClients(
@@ -66,7 +65,7 @@ export function putMaker(
 export async function deleteKeys(
   client: RawClient,
   prefix: ByteString,
-  timeoutMs: number = tidyMsMax,
+  timeoutMs: number = TIDY_MS_MAX,
 ): Promise<bigint> {
   const request = DeleteRangeRequest.create(range(prefix, prefixEnd(prefix)));
   const { header } = await client.call(kvService.deleteRange, request, { timeoutMs });
@@ -80,7 +79,7 @@ export async function compact(
 ): Promise<void> {
   io.stdout(`Compacting with revision ${revision}\n`);
   const request = CompactionRequest.create({ revision, physical: true });
-  await orFail(client.call(kvService.compact, request, { timeoutMs: tidyMsMax }));
+  await orFail(client.call(kvService.compact, request, { timeoutMs: TIDY_MS_MAX }));
   io.stdout(`Compacted with revision ${revision}\n`);
 }
 
@@ -91,7 +90,7 @@ export async function defragmentAll(
   for (const endpoint of config.endpoints) {
     io.stdout(`Defragmenting ${quote(endpoint)}\n`);
     const client = await connect([endpoint]);
-    await orFail(client.call(maintenanceService.defragment, {}, { timeoutMs: tidyMsMax }));
+    await orFail(client.call(maintenanceService.defragment, {}, { timeoutMs: TIDY_MS_MAX }));
     io.stdout(`Defragmented ${quote(endpoint)}\n`);
   }
 }

@@ -1,7 +1,7 @@
 /** `check datascale`: how much memory a member needs to hold so many keys. */
+import type { ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import { kvService } from '@kv/proto/kv';
-import type { ByteString } from '../../bytes.js';
 import type { CommandContext } from '../../context.js';
 import { ExitCode, ExitError } from '../../exit.js';
 import { errorText } from '../../connect/error-text.js';
@@ -22,21 +22,21 @@ interface Model {
   readonly pairs: number;
   readonly clients: number;
 }
-const models = {
+const MODELS = {
   s: { pairs: 10_000, clients: 50 },
   m: { pairs: 100_000, clients: 200 },
   l: { pairs: 1_000_000, clients: 500 },
   xl: { pairs: 3_000_000, clients: 1_000 },
 } as const satisfies Readonly<Record<string, Model>>;
 
-const keyBytes = 512;
-const valueBytes = 512;
-const bytesPerMegabyte = 1024 * 1024;
+const KEY_BYTES = 512;
+const VALUE_BYTES = 512;
+const BYTES_PER_MEGABYTE = 1024 * 1024;
 
 export async function datascale(context: CommandContext): Promise<ExitCode> {
   const { flags, io } = context;
   const name = flags.string('load');
-  const model = loadModel<Model>(models, name);
+  const model = loadModel<Model>(MODELS, name);
   if (model === undefined) throw new ExitError(ExitCode.badFeature, `unknown load option ${name}`);
   const prefix = flags.string('prefix');
   const configuration = await context.configure();
@@ -46,7 +46,7 @@ export async function datascale(context: CommandContext): Promise<ExitCode> {
   const before = await memory();
   if (before === undefined) return unreadable(context, 'before');
   io.stdout(
-    `Start data scale check for work load [${model.pairs} key-value pairs, ${keyBytes + valueBytes} bytes per key-value, ${model.clients} concurrent clients].\n`,
+    `Start data scale check for work load [${model.pairs} key-value pairs, ${KEY_BYTES + VALUE_BYTES} bytes per key-value, ${model.clients} concurrent clients].\n`,
   );
   const errors = await putAll(context, clients, model, prefix);
   const after = await memory();
@@ -56,7 +56,7 @@ export async function datascale(context: CommandContext): Promise<ExitCode> {
   if (flags.bool('auto-defrag')) await defragmentAll(context, configuration);
   io.stdout(errorLines(errors));
   if (errors.size > 0) return ExitCode.error;
-  const megabytes = ((after - before) / bytesPerMegabyte).toFixed(2);
+  const megabytes = ((after - before) / BYTES_PER_MEGABYTE).toFixed(2);
   io.stdout(`PASS: Approximate system memory used : ${megabytes} MB.\n`);
   return ExitCode.success;
 }
@@ -74,7 +74,7 @@ async function putAll(
   prefix: ByteString,
 ): Promise<ReadonlyMap<ByteString, number>> {
   const meter = new LoadMeter();
-  const makePut = putMaker(prefix, keyBytes, valueBytes);
+  const makePut = putMaker(prefix, KEY_BYTES, VALUE_BYTES);
   const step = pairs / 100;
   let begun = 0;
   let done = 0;

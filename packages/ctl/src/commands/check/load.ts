@@ -1,5 +1,5 @@
 /** What `check perf` and `check datascale` measure with: puts at a pace, and what they cost (etcd pkg/report). */
-import type { ByteString } from '../../bytes.js';
+import type { ByteString } from '@kv/cli';
 
 /** The sizes of load by their names, short and long. */
 export function loadModel<T>(
@@ -116,9 +116,9 @@ export function errorLines(errors: ReadonlyMap<ByteString, number>): ByteString 
   return `FAIL: too many errors\n${lines.join('')}`;
 }
 
-const shareMin = 0.9;
-const slowestSecondsMax = 0.5;
-const stddevSecondsMax = 0.1;
+const SHARE_MIN = 0.9;
+const SLOWEST_SECONDS_MAX = 0.5;
+const STDDEV_SECONDS_MAX = 0.1;
 
 /** What `check perf` says; `perSecond` is what was asked for. */
 export function perfReport(
@@ -126,9 +126,9 @@ export function perfReport(
   perSecond: number,
 ): { readonly text: ByteString; readonly passed: boolean } {
   const writes = Math.trunc(rate) + 1;
-  const tooFew = rate / perSecond <= shareMin;
-  const tooSlow = slowest > slowestSecondsMax;
-  const tooUneven = stddev > stddevSecondsMax;
+  const tooFew = rate / perSecond <= SHARE_MIN;
+  const tooSlow = slowest > SLOWEST_SECONDS_MAX;
+  const tooUneven = stddev > STDDEV_SECONDS_MAX;
   const passed = errors.size === 0 && !tooFew && !tooSlow && !tooUneven;
   const lines = [
     tooFew

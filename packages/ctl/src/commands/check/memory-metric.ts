@@ -1,10 +1,10 @@
 /** The memory that a member's process holds, from its metrics page. */
-import { fromText, type ByteString } from '../../bytes.js';
+import { fromText, type ByteString } from '@kv/cli';
 import type { ClientConfig } from '../../connect/config.js';
 import { fetchPage, pageUrl } from '../../connect/fetch-page.js';
 import type { Io } from '../../io.js';
 
-const metric = 'process_resident_memory_bytes';
+const METRIC = 'process_resident_memory_bytes';
 
 /** Of the first endpoint. Undefined, and a line on stdout, when it cannot be read. */
 export async function residentBytes(config: ClientConfig, io: Io): Promise<number | undefined> {
@@ -25,9 +25,9 @@ async function readMetric(config: ClientConfig): Promise<number | ByteString> {
     const reason = error instanceof Error ? error.message : String(error);
     return `fetch error: Get "${url}": ${fromText(reason)}`;
   }
-  const line = page.split('\n').find((text) => text.startsWith(metric));
-  if (line === undefined) return `could not find: ${metric}`;
-  const text = line.slice(metric.length).trim();
+  const line = page.split('\n').find((text) => text.startsWith(METRIC));
+  if (line === undefined) return `could not find: ${METRIC}`;
+  const text = line.slice(METRIC.length).trim();
   const bytes = Number(text);
   if (!Number.isNaN(bytes)) return bytes;
   return `parse error: strconv.ParseFloat: parsing "${text}": invalid syntax`;

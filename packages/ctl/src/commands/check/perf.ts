@@ -1,7 +1,7 @@
 /** `check perf`: a minute of puts at a fixed rate, and whether the cluster kept up. */
+import type { ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import { kvService } from '@kv/proto/kv';
-import type { ByteString } from '../../bytes.js';
 import type { CommandContext } from '../../context.js';
 import { ExitCode, ExitError } from '../../exit.js';
 import { errorText } from '../../connect/error-text.js';
@@ -20,28 +20,28 @@ interface Model {
   readonly perSecond: number;
   readonly clients: number;
 }
-const models = {
+const MODELS = {
   s: { perSecond: 150, clients: 50 },
   m: { perSecond: 1_000, clients: 200 },
   l: { perSecond: 8_000, clients: 500 },
   xl: { perSecond: 15_000, clients: 1_000 },
 } as const satisfies Readonly<Record<string, Model>>;
 
-const durationMs = 60_000;
+const DURATION_MS = 60_000;
 /** How often permits are handed out: fine enough for the highest rate, which is 75 each time. */
-const tickMs = 5;
-const keyBytes = 256;
-const valueBytes = 1_024;
+const TICK_MS = 5;
+const KEY_BYTES = 256;
+const VALUE_BYTES = 1_024;
 
 export async function perf(context: CommandContext): Promise<ExitCode> {
   const { flags, io } = context;
   const name = flags.string('load');
-  const model = loadModel<Model>(models, name);
+  const model = loadModel<Model>(MODELS, name);
   if (model === undefined) throw new ExitError(ExitCode.badFeature, `unknown load option ${name}`);
   const prefix = flags.string('prefix');
   const configuration = await context.configure();
   const clients = await openClients(configuration, model.clients);
-  await requireEmpty(clients[0], prefix, "'", durationMs);
+  await requireEmpty(clients[0], prefix, "'", DURATION_MS);
   const stats = await measure(context, clients, model, prefix);
   await cleanUp(context, clients[0], prefix);
   if (flags.bool('auto-defrag')) await defragmentAll(context, configuration);
@@ -60,11 +60,11 @@ async function measure(
   const startMs = performance.now();
   const pacer = new Pacer(perSecond, clients.length, startMs);
   const meter = new LoadMeter();
-  const makePut = putMaker(prefix, keyBytes, valueBytes);
+  const makePut = putMaker(prefix, KEY_BYTES, VALUE_BYTES);
   context.io.onStop(['SIGINT'], () => {
     pacer.stop();
   });
-  const totalSeconds = durationMs / 1_000;
+  const totalSeconds = DURATION_MS / 1_000;
   let seconds = 0;
   const timer = setInterval(() => {
     const elapsedMs = performance.now() - startMs;
@@ -72,8 +72,8 @@ async function measure(
     const passed = Math.min(totalSeconds, Math.floor(elapsedMs / 1_000));
     if (passed > seconds) drawProgress(context, passed, totalSeconds);
     seconds = passed;
-    if (elapsedMs >= durationMs) pacer.stop();
-  }, tickMs);
+    if (elapsedMs >= DURATION_MS) pacer.stop();
+  }, TICK_MS);
   const worker = async (client: RawClient): Promise<void> => {
     while (await pacer.permit()) {
       const sentMs = performance.now();

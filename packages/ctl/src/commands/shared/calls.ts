@@ -1,10 +1,8 @@
 /** What nearly every command needs around its call: arguments counted, failures told, time limited and measured. */
-import type { ByteString } from '../../bytes.js';
+import { formatDuration, type ByteString, type FlagSet } from '@kv/cli';
 import type { ClientConfig } from '../../connect/config.js';
 import { errorText } from '../../connect/error-text.js';
 import { ExitCode, ExitError, badArgs } from '../../exit.js';
-import { formatDuration } from '../../go/values.js';
-import type { FlagSet } from '../../grammar/flags.js';
 
 /** How many arguments a command takes, with etcdctl's complaint about any other number. */
 export function noArguments(args: readonly ByteString[], complaint: ByteString): void {
@@ -46,7 +44,7 @@ export function explicitTimeoutMs(flags: FlagSet, config: ClientConfig): number 
 }
 
 /** Longest delay of a timer here; longer limits are none. */
-const timerMsMax = 2 ** 31 - 1;
+const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** A limit for streams, which know none of their own. Clear it to let the process end. */
 export interface Limit {
@@ -56,7 +54,7 @@ export interface Limit {
 
 export function limit(timeoutMs: number): Limit {
   const controller = new AbortController();
-  if (timeoutMs > timerMsMax) return { signal: controller.signal, clear: () => undefined };
+  if (timeoutMs > TIMER_MS_MAX) return { signal: controller.signal, clear: () => undefined };
   const timer = setTimeout(() => {
     controller.abort(new ExitError(ExitCode.error, 'context deadline exceeded'));
   }, timeoutMs);

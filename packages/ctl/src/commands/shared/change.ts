@@ -1,7 +1,7 @@
 /** What most commands of `user` and `role` are: one call that changes something, and a sentence that says so. */
+import type { ByteString } from '@kv/cli';
 import type { ResponseHeader } from '@kv/proto/kv';
 import type { UnaryMethod } from '@kv/proto';
-import type { ByteString } from '../../bytes.js';
 import type { CommandContext } from '../../context.js';
 import { ExitCode } from '../../exit.js';
 import { headerReport } from '../../print/reports.js';

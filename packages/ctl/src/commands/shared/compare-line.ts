@@ -1,12 +1,10 @@
 /** One comparison of a transaction: `mod("key") > "0"`. */
+import { NumError, parseInt64, quote, toBytes, type ByteString } from '@kv/cli';
 import { Compare, Compare_CompareResult, Compare_CompareTarget } from '@kv/proto/kv';
-import { toBytes, type ByteString } from '../../bytes.js';
 import { ExitCode, ExitError } from '../../exit.js';
-import { quote } from '../../go/quote.js';
 import { scanComparison } from '../../go/scan.js';
-import { NumError, parseInt64 } from '../../go/values.js';
 
-const results: ReadonlyMap<string, Compare_CompareResult> = new Map([
+const RESULTS: ReadonlyMap<string, Compare_CompareResult> = new Map([
   ['=', Compare_CompareResult.EQUAL],
   ['!=', Compare_CompareResult.NOT_EQUAL],
   ['>', Compare_CompareResult.GREATER],
@@ -25,7 +23,7 @@ export function parseComparison(line: ByteString): Compare {
     );
   }
   const operand = operandOf(target, value, line);
-  const result = results.get(operator);
+  const result = RESULTS.get(operator);
   // etcdctl panics here.
   if (result === undefined) {
     throw invalid(`malformed comparison: ${line} (unknown operator ${operator})`);

@@ -1,7 +1,7 @@
 /** What a hint tells the user to type must be what a shell and kvctl then understand. */
+import { fromText } from '@kv/cli';
 import type { NeededPermission } from '@kv/client/raw';
 import { expect, test } from 'vitest';
-import { fromText } from '../../bytes.js';
 import { grantCommands, permissionWords, shellWord } from './permission-words.js';
 import { range } from './range.js';
 

@@ -1,10 +1,10 @@
 /** Permissions as words that can be typed again: what `role grant-permission` takes. */
+import { fromBytes, fromText, toText, type ByteString } from '@kv/cli';
 import type { NeededPermission } from '@kv/client/raw';
-import { fromBytes, fromText, toText, type ByteString } from '../../bytes.js';
-import { openEnd, prefixEnd } from './range.js';
+import { OPEN_END, prefixEnd } from './range.js';
 
 /** More commands than this make no readable line. */
-const commandsMax = 3;
+const COMMANDS_MAX = 3;
 
 /** `write --prefix /app/`. */
 export function permissionWords(
@@ -14,8 +14,9 @@ export function permissionWords(
   const start = fromBytes(key);
   const end = fromBytes(rangeEnd);
   if (end === '') return words(access, '', start);
-  if (end === openEnd && (start === '' || start === openEnd)) return words(access, '--prefix', '');
-  if (end === openEnd) return words(access, '--from-key', start);
+  if (end === OPEN_END && (start === '' || start === OPEN_END))
+    return words(access, '--prefix', '');
+  if (end === OPEN_END) return words(access, '--from-key', start);
   if (start !== '' && prefixEnd(start) === end) return words(access, '--prefix', start);
   return words(access, '', start, end);
 }
@@ -36,9 +37,9 @@ export function grantCommands(needs: readonly NeededPermission[]): ByteString {
   const commands = [...accessOf.values()].map(
     ({ access, need }) => `\`kvctl role grant-permission ROLE ${permissionWords(access, need)}\``,
   );
-  const rest = commands.length - commandsMax;
+  const rest = commands.length - COMMANDS_MAX;
   const more = rest > 0 ? `, and ${rest} more` : '';
-  return `${commands.slice(0, commandsMax).join(', ')}${more}`;
+  return `${commands.slice(0, COMMANDS_MAX).join(', ')}${more}`;
 }
 
 /** A word as a shell takes it; bytes that are no text as bash, zsh and ksh write them. */

@@ -1,8 +1,7 @@
 /** Programs that a command runs, and signals that end it. */
 import { spawn } from 'node:child_process';
-import { fromText, toText, type ByteString } from '../../bytes.js';
+import { fromText, quote, toText, type ByteString } from '@kv/cli';
 import { ExitCode, ExitError } from '../../exit.js';
-import { quote } from '../../go/quote.js';
 import type { Io, StopSignal } from '../../io.js';
 
 /** How a program failed; `text` in Go's words. */
@@ -37,7 +36,7 @@ function statusFailure(status: number): ProgramFailure | undefined {
 }
 
 function signalFailure(signal: string): ProgramFailure {
-  return { kind: 'signal', text: `signal: ${signalTexts.get(signal) ?? signal}` };
+  return { kind: 'signal', text: `signal: ${SIGNAL_TEXTS.get(signal) ?? signal}` };
 }
 
 function startFailure(program: string, error: NodeJS.ErrnoException): ByteString {
@@ -48,7 +47,7 @@ function startFailure(program: string, error: NodeJS.ErrnoException): ByteString
 }
 
 /** Go prints what strsignal says. */
-const signalTexts: ReadonlyMap<string, string> = new Map([
+const SIGNAL_TEXTS: ReadonlyMap<string, string> = new Map([
   ['SIGHUP', 'hangup'],
   ['SIGINT', 'interrupt'],
   ['SIGQUIT', 'quit'],

@@ -2,6 +2,7 @@
  * The queue that locks and elections stand in: keys under one prefix, each bound to a lease; the smallest create revision has the turn
  * (etcd client/v3/concurrency/key.go).
  */
+import { toBytes, type ByteString } from '@kv/cli';
 import { keepAliveMessages } from '@kv/client/lease-messages';
 import type { RawClient } from '@kv/client/raw';
 import { watchMessages } from '@kv/client/watch-messages';
@@ -23,7 +24,6 @@ import {
 } from '@kv/proto/kv';
 import { LeaseGrantRequest, leaseService } from '@kv/proto/lease';
 import { Event_EventType, WatchCreateRequest } from '@kv/proto/watch';
-import { toBytes, type ByteString } from '../../bytes.js';
 import { ExitCode, ExitError } from '../../exit.js';
 import { prefixEnd, range } from './range.js';
 

@@ -1,11 +1,9 @@
 /** Which keys a command is about, and how fresh an answer must be. */
-import { toBytes, type ByteString } from '../../bytes.js';
+import { quote, toBytes, type ByteString, type FlagSet } from '@kv/cli';
 import { ExitCode, ExitError, badArgs } from '../../exit.js';
-import { quote } from '../../go/quote.js';
-import type { FlagSet } from '../../grammar/flags.js';
 
 /** A range end that means: no end. As a key: the first possible one. */
-export const openEnd = '\0';
+export const OPEN_END = '\0';
 
 export interface Range {
   readonly key: Uint8Array;
@@ -22,7 +20,7 @@ export function rangeOfFlags(flags: FlagSet, key: ByteString, end: ByteString | 
     );
   }
   if (prefix && key !== '') return range(key, prefixEnd(key));
-  if (prefix || fromKey) return range(key === '' ? openEnd : key, openEnd);
+  if (prefix || fromKey) return range(key === '' ? OPEN_END : key, OPEN_END);
   return range(key, end ?? '');
 }
 
@@ -36,7 +34,7 @@ export function prefixEnd(prefix: ByteString): ByteString {
     const byte = prefix.charCodeAt(i);
     if (byte < 0xff) return prefix.slice(0, i) + String.fromCharCode(byte + 1);
   }
-  return openEnd;
+  return OPEN_END;
 }
 
 /** Throws `ExitError` for anything but `l` and `s`; `shown` is the value that the message names. */

@@ -1,28 +1,36 @@
 /**
- * Turning features off is itself something that older releases lack. It counts as two features, because its two parts exclude
- * different members for different lengths of time.
+ * The ability to turn features off is itself something that older releases lack. It counts as two features, because its two parts
+ * exclude different members for different lengths of time.
  */
-import { featureSetFormat } from '@kv/mvcc';
-import { RequestField } from '../entry-codec.js';
-import type { Feature } from './feature.js';
+import { featureSetFormat, releaseOf } from '@kv/mvcc';
+import { decodeFeatureSwitch } from '../feature-codec.js';
+import { featureField } from './define.js';
+import type { Feature, FeatureField } from './feature.js';
+
+/** The field number of the log entry that disables a feature or allows it again. */
+export const FEATURE_SWITCH_FIELD: FeatureField = featureField(20_002);
 
 /**
- * The stored set of features, which is permanent. Release 0.2.0 would ignore the set and turn a disabled feature on again, so it is
- * excluded. etcd keeps the row and never turns one of our features on, so it is accepted.
+ * The ability to read the set of enabled and disabled features, which a store keeps for good once it has one. Release
+ * 0.2.0 would ignore the set and turn a disabled feature on again, so its members are refused. etcd preserves the row
+ * that holds the set and never turns one of our features on, so its members are accepted.
  */
 export const featureSet: Feature = {
   name: 'feature-set',
-  entries: [],
+  release: releaseOf(featureSetFormat),
   storeFormat: featureSetFormat,
-  snapshotForm: 'sqlite-4',
   isInEtcd: true,
   isImpliedBy: () => false,
+  decoders: new Map(),
 };
 
-/** The entry that disables or enables a feature. A member requires this of its peers only until it has cut the entry from its log. */
+/**
+ * The ability to apply the log entry that disables or allows a feature. A member requires this of its peers only while
+ * such an entry is in its log.
+ */
 export const featureSwitches: Feature = {
   ...featureSet,
   name: 'feature-switches',
-  entries: [RequestField.featureSwitch],
   isInEtcd: false,
+  decoders: new Map([[FEATURE_SWITCH_FIELD, decodeFeatureSwitch]]),
 };

@@ -1,17 +1,22 @@
 /**
- * The feature `users-and-roles`. etcd has the same entries and buckets, so the feature never prevents a return to etcd, and there is
- * no way to disable it. It is not part of the stored set either: a member of etcd can add the first user, and would not update the set.
+ * The feature `users-and-roles`. etcd has the same log entries and buckets, so the feature never prevents a return to etcd, and cannot
+ * be disabled. Its entries are applied like etcd's other requests, in `state/auth.ts`. It is not part of the stored set of features
+ * either: a member of etcd can add the first user, and would not update the set.
  */
-import { AuthField } from '../auth-codec.js';
+import { releaseOf, usersFormat } from '@kv/mvcc';
+import { AuthField, decodeAuthRequest } from '../auth-codec.js';
 import type { Feature } from './feature.js';
-
-const FORMAT = 3;
 
 export const usersAndRoles: Feature = {
   name: 'users-and-roles',
-  entries: Object.values(AuthField),
-  storeFormat: FORMAT,
-  snapshotForm: 'sqlite-3',
+  release: releaseOf(usersFormat),
+  storeFormat: usersFormat,
   isInEtcd: true,
-  isImpliedBy: ({ format }) => format >= FORMAT,
+  isImpliedBy: ({ format }) => format >= usersFormat,
+  decoders: new Map(
+    Object.values(AuthField).map((field) => [
+      field,
+      (request: Buffer) => decodeAuthRequest(field, request),
+    ]),
+  ),
 };

@@ -1,4 +1,7 @@
-/** What the audit knows of callers: all that may have changed something, and all that was refused; never a value or a password. */
+/**
+ * Tests the audit log. It records every request that may have changed something or was refused, and never a value or a
+ * password.
+ */
 import {
   authService,
   kvService,

@@ -1,36 +1,19 @@
-/** A unary call whose end is written into the audit, if it may have changed something or was refused. */
-import { AlarmRequest, AlarmRequest_AlarmAction, AuthEnableResponse } from '@kv/proto';
+/**
+ * Wraps a unary call and writes an audit record when it ends, if the method's audit rule asks for one or access control
+ * refused the call.
+ */
+import { AuthEnableResponse } from '@kv/proto';
 import { replyInParts, RpcCode } from '@kv/rpc';
 import type { Metadata, PartialReply, Peer, RpcError, UnaryCall } from '@kv/rpc';
 import { WireReader } from '@kv/wire';
 import type { AuditLog } from '../../ports/audit.js';
-import { bufferOver } from '../../ports/buffer.js';
 import { counterFromInt64 } from '../../ports/int64.js';
-import { decodeTxn } from '../../requests/kv-codec.js';
-import { isReadOnly } from '../../state/txn.js';
 import type { Caller, Identifiable } from '../auth/caller.js';
 import { rpcErrorOf } from '../status.js';
+import { isRecorded, subjectsOf, type AuditRule } from './audit-rule.js';
 import { boundedRecord } from './bounded-record.js';
-import { namedIn } from './named-in-request.js';
 
-/** All others are taken to change something. */
-const READING: ReadonlySet<string> = new Set([
-  'etcdserverpb.KV/Range',
-  'etcdserverpb.Lease/LeaseTimeToLive',
-  'etcdserverpb.Lease/LeaseLeases',
-  'etcdserverpb.Cluster/MemberList',
-  'kv.admin.v1.Features/List',
-  ...['Status', 'Hash', 'HashKV'].map((name) => `etcdserverpb.Maintenance/${name}`),
-  ...['AuthStatus', 'UserGet', 'UserList', 'RoleGet', 'RoleList'].map(
-    (name) => `etcdserverpb.Auth/${name}`,
-  ),
-  ...['Check', 'List'].map((name) => `grpc.health.v1.Health/${name}`),
-  // What these change they ask of the services above, where it is recorded with its keys.
-  ...['Lock', 'Unlock'].map((name) => `v3lockpb.Lock/${name}`),
-  ...['Campaign', 'Proclaim', 'Leader', 'Resign'].map((name) => `v3electionpb.Election/${name}`),
-]);
-
-/** Whether a call failed for who made it. */
+/** Returns whether an error means that authentication or authorization refused the caller. */
 export function isRefusal(error: RpcError): boolean {
   return (
     error.code === RpcCode.permissionDenied ||
@@ -43,16 +26,18 @@ export function isRefusal(error: RpcError): boolean {
 
 export class AuditedCall implements UnaryCall, Identifiable {
   readonly request: Uint8Array;
-  /** Known once access control has found it out. */
+  /** The authenticated user. Access control sets it once it has identified the caller. */
   caller: Caller | undefined;
   readonly #inner: UnaryCall;
   readonly #method: string;
+  readonly #rule: AuditRule;
   readonly #log: AuditLog;
   #hasResponded = false;
 
-  constructor(inner: UnaryCall, method: string, log: AuditLog) {
+  constructor(inner: UnaryCall, method: string, rule: AuditRule, log: AuditLog) {
     this.#inner = inner;
     this.#method = method;
+    this.#rule = rule;
     this.#log = log;
     this.request = Uint8Array.from(inner.request);
   }
@@ -77,13 +62,19 @@ export class AuditedCall implements UnaryCall, Identifiable {
     this.#inner.onCancel(callback);
   }
 
-  /** Also called when the client has gone: what was proposed is done all the same. */
+  /**
+   * Records the response and passes it on. This also runs after the client has disconnected, because a proposed write
+   * takes effect regardless.
+   */
   reply(response: Uint8Array): void {
     this.#recordResponse(response);
     this.#inner.reply(response);
   }
 
-  /** The first part of a response holds its whole header. */
+  /**
+   * Records a response that is sent in parts. The record is made from the first part, which always holds the whole
+   * response header.
+   */
   replyInParts(byteLength: number): PartialReply {
     const inner = replyInParts(this.#inner, byteLength);
     return {
@@ -98,37 +89,25 @@ export class AuditedCall implements UnaryCall, Identifiable {
   }
 
   fail(error: RpcError): void {
-    // A write whose response is abandoned halfway has been recorded already.
-    if (!this.#hasResponded && (isRefusal(error) || this.#mayChange()))
+    // If the response has begun, the call is already recorded as successful. Abandoning that response must not add a
+    // second record.
+    if (!this.#hasResponded && (isRefusal(error) || isRecorded(this.#rule, this.request)))
       this.#record(error.message, undefined);
     this.#inner.fail(error);
   }
 
-  /** Reads only the first field, which is the header, because `start` may end anywhere after it. */
+  /**
+   * Records a successful call with the revision from its response header. `start` may be only the beginning of the
+   * response, so only its first field, the header, is decoded.
+   */
   #recordResponse(start: Uint8Array): void {
     if (this.#hasResponded) return;
     this.#hasResponded = true;
-    if (!this.#mayChange()) return;
+    if (!isRecorded(this.#rule, this.request)) return;
     const reader = new WireReader(start);
     const header = reader.next() ? start.subarray(0, reader.to) : start;
     const revision = AuthEnableResponse.decode(header).header?.revision;
     this.#record('ok', revision === undefined ? undefined : counterFromInt64(revision));
-  }
-
-  #mayChange(): boolean {
-    if (READING.has(this.#method)) return false;
-    try {
-      if (this.#method === 'etcdserverpb.KV/Txn') {
-        return !isReadOnly(decodeTxn(bufferOver(this.request), 0, this.request.length));
-      }
-      if (this.#method === 'etcdserverpb.Maintenance/Alarm') {
-        return AlarmRequest.decode(this.request).action !== AlarmRequest_AlarmAction.GET;
-      }
-    } catch {
-      // No request at all.
-      return false;
-    }
-    return true;
   }
 
   #record(outcome: string, revision: number | undefined): void {
@@ -140,6 +119,6 @@ export class AuditedCall implements UnaryCall, Identifiable {
       revision,
       outcome,
     };
-    this.#log.record(boundedRecord(event, namedIn(method, this.request)));
+    this.#log.record(boundedRecord(event, subjectsOf(this.#rule, this.request)));
   }
 }

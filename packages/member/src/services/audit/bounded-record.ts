@@ -1,18 +1,24 @@
-/** Builds an audit record of bounded size. Anybody can have a request recorded by having it refused, and chooses the keys and names in it. */
+/**
+ * Builds an audit record of bounded size. The bound is needed because any client can cause a record by sending a
+ * request that is refused, and the client chooses the keys and names in it.
+ */
 import { keyToBytes, type Key, type KeyRange } from '@kv/mvcc';
 import type { AuditedKey, AuditedKeys, AuditRecord } from '../../ports/audit.js';
 import { bufferOver } from '../../ports/buffer.js';
-import type { Named } from './named-in-request.js';
+import type { AuditSubjects } from './audit-rule.js';
 
-/** `textBytesMax` cuts one key, name or outcome. `keysBytesMax` ends the list of keys. Both are measured as JSON. */
-const OF_SUCCESS = { textBytesMax: 1024, keysBytesMax: 32 * 1024 };
-const OF_FAILURE = { textBytesMax: 256, keysBytesMax: 1024 };
+/**
+ * The limits for the record of a successful call and of a failed call. `textBytesMax` limits each key, name and
+ * outcome; `keysBytesMax` limits the whole list of keys. Both count bytes of JSON.
+ */
+const SUCCESS_LIMITS = { textBytesMax: 1024, keysBytesMax: 32 * 1024 };
+const FAILURE_LIMITS = { textBytesMax: 256, keysBytesMax: 1024 };
 
 export function boundedRecord(
   { user, address, method, revision, outcome }: Omit<AuditRecord, 'keys' | 'names'>,
-  { ranges, names }: Named,
+  { ranges, names }: AuditSubjects,
 ): AuditRecord {
-  const { textBytesMax, keysBytesMax } = outcome === 'ok' ? OF_SUCCESS : OF_FAILURE;
+  const { textBytesMax, keysBytesMax } = outcome === 'ok' ? SUCCESS_LIMITS : FAILURE_LIMITS;
   const cutter = new Cutter(textBytesMax);
   const keys: AuditedKeys[] = [];
   let keysBytes = 0;
@@ -69,7 +75,10 @@ class Cutter {
     });
   }
 
-  /** Escapes can make JSON six times as long as its text, so the prefix is halved until it fits. */
+  /**
+   * Returns a prefix of a value whose JSON fits the limit. Escapes can make JSON six times as long as the text, so the
+   * prefix is halved until it fits.
+   */
   #cut<Shown extends AuditedKey>(wholeLength: number, prefix: (length: number) => Shown): Shown {
     const quotesBytes = 2;
     for (let length = Math.min(wholeLength, this.#bytesMax); ; length >>= 1) {

@@ -1,4 +1,7 @@
-/** What each service but KV asks of its callers while access control is on, with the answers of etcd. */
+/**
+ * Tests the permissions that each service other than KV requires while authentication is enabled. The expected
+ * responses are etcd's.
+ */
 import {
   AlarmRequest,
   AlarmRequest_AlarmAction,
@@ -43,7 +46,7 @@ afterAll(async () => {
   await world.member.stop();
 });
 
-/** `ok`, or the text of the error without etcd's name before it. */
+/** Makes a request, and returns `ok` or the text of the error without the prefix `etcdserver:`. */
 async function answer<T>(
   method: UnaryMethod<T, unknown>,
   request: T,
@@ -93,7 +96,7 @@ describe('of someone unknown, of a user, and of root', () => {
   ] as [string, UnaryMethod<unknown, unknown>, unknown][])('%s', async (_, method, request) => {
     expect(await answer(method, request, '')).toBe('user name is empty');
     expect(await answer(method, request, 'ann')).toBe('permission denied');
-    // What is asked for makes no sense: it is looked at.
+    // The request's arguments are meaningless, so it may fail for root too, but not for lack of permission.
     expect(await answer(method, request, 'root')).not.toMatch(/permission|user name/);
   });
 

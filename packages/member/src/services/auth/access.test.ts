@@ -1,5 +1,5 @@
 /**
- * What callers of the KV service may do while access control is on, with the answers of etcd.
+ * Tests what callers of the KV service may do while authentication is enabled. The expected responses are etcd's.
  * Promise: private
  */
 import { kvService, TxnRequest } from '@kv/proto';
@@ -88,7 +88,7 @@ describe('a caller', () => {
     const { member } = await open();
     await expect(member.call(kvService.range, range('a'))).rejects.toMatchObject(nobody);
     await expect(member.call(kvService.put, put('a', '1'))).rejects.toMatchObject(nobody);
-    // There is nothing in it to be denied.
+    // An empty transaction touches no key, so it needs no permission.
     await member.call(kvService.txn, TxnRequest.create({}));
   });
 
@@ -100,7 +100,8 @@ describe('a caller', () => {
       const call = member.begin(kvService.range, kvService.range.request.encode(range('a')), {
         token: bad,
       });
-      // A token of an entry that does not come is waited for as long as a read.
+      // The member waits for the log entry that the token names for as long as the request timeout, and then refuses
+      // the token.
       await member.clock.advance(7000);
       expect(call.end, bad).toMatchObject({ type: 'failed', error: badToken });
     }

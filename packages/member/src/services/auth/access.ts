@@ -1,13 +1,12 @@
 /**
- * What stands before handlers while access control is on: finds out who calls, and whether that user may call this method. While it is
- * off none of this runs.
+ * The access check that runs before a handler while authentication is enabled. It identifies the caller and decides
+ * whether that user may call the method. While authentication is disabled, none of this runs.
  */
 import type { AuthState } from '@kv/auth';
 import type { MemoryBudget, UnaryCall } from '@kv/rpc';
-import { invariant } from '@kv/wire';
 import type { PermissionProblem } from '../../requests/outcome.js';
 import { adminProblem, type PermissionView } from '../../state/permissions.js';
-import { ruleOf, type Requirement, type Rule } from './access-rules.js';
+import type { Requirement } from './access-rules.js';
 import type { Identities, Identity } from './identities.js';
 import { NOTHING_TO_CANCEL, type Cancel } from './tokens.js';
 
@@ -15,20 +14,20 @@ export interface AccessView extends PermissionView {
   readonly auth: PermissionView['auth'] & Pick<AuthState, 'isEnabled'>;
 }
 
-/** Why a call does not reach its handler. */
+/** The reason why the access check refuses a request before it reaches its handler. */
 export type AccessProblem = PermissionProblem | 'invalidAuthToken';
 
-/** What became of a call: who makes it, or why it is refused. */
+/** The result of the access check: the caller's identity and, if the request is refused, the reason. */
 export interface Admitted {
   readonly identity: Identity;
   readonly problem: AccessProblem | undefined;
 }
 
-const ANYBODY: Admitted = { identity: 'userEmpty', problem: undefined };
+const ANONYMOUS: Admitted = { identity: 'userEmpty', problem: undefined };
 
 export class Access {
   readonly identities: Identities;
-  /** Counts the requests that wait for their token to be verified. */
+  /** The memory budget that is charged for requests while they wait for their token to be verified. */
   readonly budget: MemoryBudget;
   readonly #view: AccessView;
   readonly #changed = new Set<() => void>();
@@ -47,31 +46,27 @@ export class Access {
     return this.#view.auth.isEnabled;
   }
 
-  /** What this method asks of callers. It must be decided for each: a forgotten one would be open to all. */
-  ruleOf(service: string, method: string): Rule {
-    const rule = ruleOf(service, method);
-    invariant(rule !== undefined, 'it is decided who may call a method', { service, method });
-    return rule;
-  }
-
-  /** Why this caller may not call a method that requires this. */
+  /** Returns the reason why this caller does not meet a method's requirement, or undefined if the caller does. */
   problem(identity: Identity, requirement: Requirement): AccessProblem | undefined {
     if (requirement === 'nothing' || requirement === 'noted') return undefined;
     if (identity === 'invalidAuthToken') return identity;
     if (identity === 'userEmpty') return requirement === 'valid' ? undefined : identity;
-    // Only a signed token can be older than the users. It does not tell which change came after it, so any change outdates it.
+    // Only a signed token can carry an older auth revision than the member's. The token does not show whether a later
+    // change concerned its user, so any change of users or roles makes it outdated.
     if (identity.authRevision < this.#view.auth.revision) return 'authOldRevision';
     return requirement === 'root' ? adminProblem(identity, this.#view) : undefined;
   }
 
-  /** Calls back at once where that is possible. */
+  /**
+   * Identifies the caller and checks the requirement. Calls `then` synchronously unless a token must be verified first.
+   */
   admit(
     call: Pick<UnaryCall, 'metadata' | 'peer'>,
     requirement: Requirement,
     then: (admitted: Admitted) => void,
   ): Cancel {
     if (requirement === 'nothing' || !this.isEnabled) {
-      then(ANYBODY);
+      then(ANONYMOUS);
       return NOTHING_TO_CANCEL;
     }
     return this.identities.find(call, (identity) => {
@@ -79,7 +74,7 @@ export class Access {
     });
   }
 
-  /** Checks a token that arrives outside of a gRPC call. */
+  /** Checks a token that did not arrive in the metadata of a gRPC request, such as the token of an HTTP request. */
   admitToken(
     token: string | undefined,
     requirement: 'user' | 'root',
@@ -94,7 +89,7 @@ export class Access {
     return NOTHING_TO_CANCEL;
   }
 
-  /** Calls back whenever users, roles or permissions have changed. Returns how to end that. */
+  /** Registers a callback for every change of users, roles or permissions. Returns a function that unregisters it. */
   onChange(callback: () => void): Cancel {
     this.#changed.add(callback);
     return () => {

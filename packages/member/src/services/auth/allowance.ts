@@ -1,12 +1,16 @@
 /**
- * The memory of one table that access control keeps for clients, such as tokens or failed logins. The table has a limit in bytes, and is
- * counted in the member's budget. When there is no room, the table evicts an entry: a client can always log in again.
+ * Accounts for the memory of one table that access control keeps for clients, such as tokens or failed logins. The
+ * table has its own limit in bytes, and also counts against the member's memory budget. When there is no room, the
+ * table evicts an entry instead of refusing a new one: a client that loses its token can always log in again.
  */
 import type { BudgetAccount, MemoryBudget } from '@kv/rpc';
 
-/** No table takes more than this part of the budget. */
+/** The largest fraction of the member's memory budget that one table may take. */
 const BUDGET_PART = 1 / 16;
-/** This much needs no reservation, so that an administrator can log in even if other clients have used up the budget. */
+/**
+ * A table may use this many bytes without reserving them in the memory budget, so that an administrator can log in even
+ * if other clients have used up the budget.
+ */
 const GUARANTEED_BYTES: number = 64 * 1024;
 
 export class Allowance {
@@ -25,7 +29,7 @@ export class Allowance {
     });
   }
 
-  /** Returns false, and takes nothing, if there is no room. */
+  /** Reserves memory for an entry of the table. Returns false, and reserves nothing, if there is no room. */
   take(bytes: number): boolean {
     const after = this.#bytes + bytes;
     if (after > this.#bytesMax) return false;

@@ -1,6 +1,7 @@
 /**
- * Goal: users, roles and logins as etcd answers them, and no password in the log. Method: the service on replicated state that is applied
- * directly; the answers were taken from etcd 3.7.1.
+ * Goal: requests about users, roles and logins get the same responses as from etcd, and no password reaches the log.
+ * Method: the service runs on state to which its entries are applied directly, without Raft. The expected responses
+ * were taken from etcd 3.7.1.
  * Promise: private
  */
 import { authService as api, Permission_Type as Type, type Permission } from '@kv/proto';
@@ -21,7 +22,7 @@ const perm = (permType: Type, key: string, rangeEnd = ''): Permission => ({
 });
 const ok = expect.objectContaining({ header: expect.anything() as unknown }) as unknown;
 
-/** Users `root`, `ann` with a role and `bob` without one; access control is on. */
+/** Adds the users `root`, `ann` (with a role) and `bob` (without one), and enables authentication. */
 async function turnOn(): Promise<void> {
   for (const name of ['root', 'ann', 'bob']) {
     expect(await bench.call(api.userAdd, { name, password: `${name}'s` })).toEqual(ok);
@@ -219,7 +220,7 @@ it('while a member is of an older release, users are not changed, and the refusa
   const rest = { peerUrls: [], clientUrls: [], isLearner: false };
   bench.older = [{ id: 0xabcn as MemberId, name: 'm1', ...rest }];
   const refusal =
-    'etcdserver: the feature users-and-roles can not be used until all members know it: start m1 (abc) with release 0.2.0 or newer';
+    'etcdserver: the feature users-and-roles cannot be used until all members know it: start m1 (abc) with release 0.2.0 or newer';
   expect(await bench.call(api.userAdd, { name: 'u', password: 'x' })).toBe(refusal);
   expect(await bench.call(api.roleAdd, { name: 'r' })).toBe(refusal);
   expect(bench.member.entries).toEqual([]);

@@ -1,28 +1,26 @@
 /**
- * `etcdserverpb.Auth`: users, roles, permissions and logins. Changes go through the log, where `state/permissions.ts` decides; questions
- * are answered from the newest state, without it.
+ * The `etcdserverpb.Auth` service: users, roles, permissions and logins. Changes go through the Raft log, and
+ * `state/permissions.ts` authorizes them when they are applied. Queries write no log entry: they are linearizable reads
+ * of the member's own state.
  */
 import { PermissionType, ROOT, type AuthState, type Permission as AuthPermission } from '@kv/auth';
 import { keyToBytes, type MvccStore } from '@kv/mvcc';
 import {
   AuthEnableResponse,
-  AuthRoleGetRequest,
+  type AuthRoleGetRequest,
   AuthRoleGetResponse,
-  AuthRoleListRequest,
   AuthRoleListResponse,
-  AuthStatusRequest,
   AuthStatusResponse,
-  AuthUserGetRequest,
+  type AuthUserGetRequest,
   AuthUserGetResponse,
-  AuthUserListRequest,
   AuthUserListResponse,
   type Permission,
   type ResponseHeader,
 } from '@kv/proto';
-import type { Method, Service, UnaryCall } from '@kv/rpc';
+import type { UnaryCall, UnaryHandler } from '@kv/rpc';
 import { errorOf } from '../../ports/errors.js';
 import type { MemberRecord } from '../../ports/member-record.js';
-import { AuthField } from '../../requests/auth-codec.js';
+import type { AuthField } from '../../requests/auth-codec.js';
 import type { Command } from '../../requests/command.js';
 import { usersAndRoles } from '../../requests/features.js';
 import type { Draft } from '../../replication/proposer.js';
@@ -33,18 +31,21 @@ import { failedWith, membersLack, nameTooLong, rpcErrorOf, type CallProblem } fr
 import type { Identifiable } from './caller.js';
 import { Credentials } from './credentials.js';
 import { logIn, PASSWORD_BYTES_MAX, type LoginParts } from './login.js';
-import { readUserAdd, readUserChangePassword, type PasswordRequest } from './password-requests.js';
+import type { PasswordRequest } from './password-requests.js';
 
 export interface AuthServiceParts extends LoginParts {
   readonly auth: AuthState;
   readonly store: Pick<MvccStore, 'format' | 'revision'>;
-  /** Members that do not know users and roles, as far as they have said. */
+  /** Returns the members that have not announced support for the feature "users and roles". */
   readonly lacking: () => readonly MemberRecord[];
 }
 
 type Call = UnaryCall & Identifiable;
 
-/** What the role `root` shows: it may do everything, whatever it was granted. */
+/**
+ * The permission that `RoleGet` reports for the role `root`: read and write on all keys, regardless of what the role
+ * was granted.
+ */
 const ROOT_PERMISSION: Permission = {
   permType: 2,
   key: new Uint8Array(0),
@@ -52,8 +53,9 @@ const ROOT_PERMISSION: Permission = {
 };
 
 /**
- * A name is a key in etcd's database, and bbolt allows no longer keys. A longer name would make every backup fail and would stop the etcd
- * members of a mixed cluster. It is refused before it is proposed, because older releases apply such an entry and all members must agree.
+ * The longest name of a user or role. A name is a key in etcd's database, and bbolt allows no longer keys. A longer
+ * name would make every backup fail and would stop the etcd members of a mixed cluster. It is refused before it is
+ * proposed, not when it is applied, because older releases apply such an entry and all members must agree.
  */
 const NAME_BYTES_MAX = 32_768;
 
@@ -64,86 +66,56 @@ export class AuthService {
     this.#parts = parts;
   }
 
-  get service(): Service {
-    return {
-      name: 'etcdserverpb.Auth',
-      methods: {
-        Authenticate: {
-          type: 'unary',
-          handler: (call) => {
-            logIn(call, this.#parts);
-          },
-        },
-        AuthEnable: this.#change(AuthField.authEnable),
-        AuthDisable: this.#change(AuthField.authDisable),
-        UserAdd: this.#changeWithPassword(AuthField.userAdd, readUserAdd),
-        UserDelete: this.#change(AuthField.userDelete),
-        UserChangePassword: this.#changeWithPassword(
-          AuthField.userChangePassword,
-          readUserChangePassword,
-        ),
-        UserGrantRole: this.#change(AuthField.userGrantRole),
-        UserRevokeRole: this.#change(AuthField.userRevokeRole),
-        RoleAdd: this.#change(AuthField.roleAdd),
-        RoleDelete: this.#change(AuthField.roleDelete),
-        RoleGrantPermission: this.#change(AuthField.roleGrantPermission),
-        RoleRevokePermission: this.#change(AuthField.roleRevokePermission),
-        AuthStatus: this.#question(AuthStatusRequest, this.#status),
-        UserGet: this.#question(AuthUserGetRequest, this.#user),
-        UserList: this.#question(AuthUserListRequest, this.#users),
-        RoleGet: this.#question(AuthRoleGetRequest, this.#role),
-        RoleList: this.#question(AuthRoleListRequest, this.#roles),
-      },
-    };
-  }
+  readonly authenticate = (call: Call): void => {
+    logIn(call, this.#parts);
+  };
 
-  #change(field: AuthField): Method {
+  change(field: AuthField): UnaryHandler {
     const { proposer } = this.#parts;
-    return {
-      type: 'unary',
-      handler: (call: Call) => {
-        // Holds a copy of the request, which is gone when there was time to read.
-        const draft = readRequest(call, () => proposer.draft(field, call.request, call.caller));
-        if (draft === undefined) return;
-        this.#whenAllowed(call, () => {
-          this.#propose(call, draft);
-        });
-      },
+    return (call: Call) => {
+      // Copy the request into a log entry now, because the request's bytes are no longer valid after the wait for the
+      // read index.
+      const draft = readRequest(call, () => proposer.draft(field, call.request, call.caller));
+      if (draft === undefined) return;
+      this.#whenAllowed(call, () => {
+        this.#propose(call, draft);
+      });
     };
   }
 
-  #changeWithPassword(field: AuthField, read: (bytes: Uint8Array) => PasswordRequest): Method {
+  changeWithPassword(field: AuthField, read: (bytes: Uint8Array) => PasswordRequest): UnaryHandler {
     const { proposer, passwords } = this.#parts;
-    return {
-      type: 'unary',
-      handler: (call: Call) => {
-        const request = readRequest(call, () => read(call.request));
-        if (request === undefined) return;
-        const { password, encode } = request;
-        const credentials = Credentials.of(call, this.#parts.auth);
-        const propose = (hash: Uint8Array | undefined): void => {
-          if (this.#failIfRevoked(call, credentials)) return;
-          this.#propose(call, proposer.draft(field, encode(hash), call.caller));
-        };
-        // Hashing is costly: nobody makes this member do it who may not.
-        this.#whenAllowed(call, () => {
-          if (password === undefined) propose(undefined);
-          else if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX) {
-            call.fail(rpcErrorOf('passwordTooLong'));
-          } else {
-            passwords.hash(password, { peer: call.peer }).then(propose, (error: unknown) => {
-              call.fail(failedWith(errorOf(error)));
-            });
-          }
-        });
-      },
+    return (call: Call) => {
+      const request = readRequest(call, () => read(call.request));
+      if (request === undefined) return;
+      const { password, encode } = request;
+      const credentials = Credentials.of(call, this.#parts.auth);
+      const propose = (hash: Uint8Array | undefined): void => {
+        if (this.#failIfRevoked(call, credentials)) return;
+        this.#propose(call, proposer.draft(field, encode(hash), call.caller));
+      };
+      // Authorize first: hashing a password is expensive, and a caller without permission must not be able to cause
+      // that work.
+      this.#whenAllowed(call, () => {
+        if (password === undefined) propose(undefined);
+        else if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX) {
+          call.fail(rpcErrorOf('passwordTooLong'));
+        } else {
+          passwords.hash(password, { peer: call.peer }).then(propose, (error: unknown) => {
+            call.fail(failedWith(errorOf(error)));
+          });
+        }
+      });
     };
   }
 
-  /** Goes on when the newest state allows this caller to change users, and all members know what users are. */
+  /**
+   * Waits for a linearizable read, then calls `then` if the caller may change users and roles and every member supports
+   * them. Otherwise it fails the request.
+   */
   #whenAllowed(call: Call, then: () => void): void {
     const { store, lacking } = this.#parts;
-    this.#whenRead(call, () => {
+    this.#afterReadIndex(call, () => {
       const problem = this.#adminProblem(call);
       const isKnown = store.format >= usersAndRoles.storeFormat;
       const older = isKnown || problem !== undefined ? [] : lacking();
@@ -159,17 +131,20 @@ export class AuthService {
     if (problem !== undefined) call.fail(rpcErrorOf(problem));
     else if (nameBytes > NAME_BYTES_MAX) call.fail(nameTooLong(nameBytes, NAME_BYTES_MAX));
     else if (!call.cancelled)
-      this.#parts.proposer.propose(draft, new CallWaiter(call, this.#answer));
+      this.#parts.proposer.propose(draft, new CallWaiter(call, this.#respond));
   }
 
-  /** All answers to changes have a header and nothing else. */
-  readonly #answer: AnswerOutcome = (call, outcome) => {
+  /**
+   * Sends the response to a change of users or roles. All of these responses consist of a header alone, so one encoder
+   * serves them all.
+   */
+  readonly #respond: AnswerOutcome = (call, outcome) => {
     const revision = 'revision' in outcome ? outcome.revision : this.#parts.store.revision;
     const header = this.#parts.headers.message(revision);
     call.reply(AuthEnableResponse.encode({ header }).finish());
   };
 
-  #whenRead(call: Call, then: () => void): void {
+  #afterReadIndex(call: Call, then: () => void): void {
     const credentials = Credentials.of(call, this.#parts.auth);
     this.#parts.readIndex.join({
       ready: () => {
@@ -182,8 +157,11 @@ export class AuthService {
   }
 
   /**
-   * A member that lags accepts a revoked token, and learns of the change while the request waits. The check cannot be left to the applier,
-   * which must decide as etcd does and looks only at the user's roles.
+   * Fails the request, and returns true, if its token was revoked while the request waited.
+   *
+   * A member that lags can accept a revoked token, and learn of the revocation only while the request waits for the
+   * read index. The check cannot be left to the applier, which must decide as etcd does and looks only at the user's
+   * roles.
    */
   #failIfRevoked(call: Call, credentials: Credentials | undefined): boolean {
     const { auth } = this.#parts;
@@ -192,33 +170,33 @@ export class AuthService {
     return true;
   }
 
-  /** `answer` gives the response, or why there is none. */
-  #question<Request>(
+  /**
+   * Builds a read-only method. After a linearizable read, `respond` returns the encoded response or the reason for a
+   * refusal.
+   */
+  query<Request>(
     { decode }: { readonly decode: (bytes: Uint8Array) => Request },
-    answer: (request: Request, call: Call, header: ResponseHeader) => Uint8Array | CallProblem,
-  ): Method {
-    return {
-      type: 'unary',
-      handler: (call: Call) => {
-        const request = readRequest(call, () => decode(call.request));
-        if (request === undefined) return;
-        this.#whenRead(call, () => {
-          const { headers, store } = this.#parts;
-          const answered = answer(request, call, headers.message(store.revision));
-          if (typeof answered === 'string') call.fail(rpcErrorOf(answered));
-          else call.reply(answered);
-        });
-      },
+    respond: (request: Request, call: Call, header: ResponseHeader) => Uint8Array | CallProblem,
+  ): UnaryHandler {
+    return (call: Call) => {
+      const request = readRequest(call, () => decode(call.request));
+      if (request === undefined) return;
+      this.#afterReadIndex(call, () => {
+        const { headers, store } = this.#parts;
+        const response = respond(request, call, headers.message(store.revision));
+        if (typeof response === 'string') call.fail(rpcErrorOf(response));
+        else call.reply(response);
+      });
     };
   }
 
-  readonly #status = (_: unknown, _call: Call, header: ResponseHeader): Uint8Array => {
+  readonly status = (_: unknown, _call: Call, header: ResponseHeader): Uint8Array => {
     const { isEnabled: enabled, revision } = this.#parts.auth;
     const authRevision = BigInt(revision);
     return AuthStatusResponse.encode({ header, enabled, authRevision }).finish();
   };
 
-  readonly #user = (
+  readonly user = (
     { name }: AuthUserGetRequest,
     call: Call,
     header: ResponseHeader,
@@ -230,11 +208,11 @@ export class AuthService {
     return AuthUserGetResponse.encode({ header, roles: [...user.roles] }).finish();
   };
 
-  readonly #users = (_: unknown, call: Call, header: ResponseHeader): Uint8Array | CallProblem =>
+  readonly users = (_: unknown, call: Call, header: ResponseHeader): Uint8Array | CallProblem =>
     this.#adminProblem(call) ??
     AuthUserListResponse.encode({ header, users: [...this.#parts.auth.userNames()] }).finish();
 
-  readonly #role = (
+  readonly role = (
     { role: name }: AuthRoleGetRequest,
     call: Call,
     header: ResponseHeader,
@@ -249,7 +227,7 @@ export class AuthService {
     return AuthRoleGetResponse.encode({ header, perm }).finish();
   };
 
-  readonly #roles = (_: unknown, call: Call, header: ResponseHeader): Uint8Array | CallProblem =>
+  readonly roles = (_: unknown, call: Call, header: ResponseHeader): Uint8Array | CallProblem =>
     this.#adminProblem(call) ??
     AuthRoleListResponse.encode({ header, roles: [...this.#parts.auth.roleNames()] }).finish();
 
@@ -267,7 +245,7 @@ function wirePermissionOf({ type, key, rangeEnd }: AuthPermission): Permission {
   };
 }
 
-/** A permission of a type that does not exist would grant nothing. etcd takes it. */
+/** Refuses to grant a permission of an unknown type, because it would grant nothing. etcd accepts such a permission. */
 function problemOf(command: Command): CallProblem | undefined {
   if (command.type !== 'auth' || command.operation.type !== 'roleGrantPermission') return undefined;
   const { permission } = command.operation;
@@ -275,7 +253,7 @@ function problemOf(command: Command): CallProblem | undefined {
   return isKnown ? undefined : 'invalidAuthManagement';
 }
 
-/** The size of the name of the user or role that the command adds; 0 if it adds none. */
+/** Returns the length in bytes of the name of the user or role that the command adds, or 0 if it adds neither. */
 function newNameBytesOf(command: Command): number {
   if (command.type !== 'auth') return 0;
   const { operation } = command;

@@ -1,8 +1,11 @@
-/** Lines of the log about users and roles, in etcd's words. Names of users and roles are in them, never passwords, hashes or tokens. */
+/**
+ * Logs changes of users and roles with etcd's messages. The lines contain the names of users and roles, but never
+ * passwords, hashes or tokens.
+ */
 import type { AuthOperation } from '@kv/auth';
 import type { LogFields, Logger } from '../../ports/logger.js';
 
-const messages: Readonly<Record<AuthOperation['type'], string>> = {
+const MESSAGES: Readonly<Record<AuthOperation['type'], string>> = {
   enable: 'enabled authentication',
   disable: 'disabled authentication',
   userAdd: 'added a user',
@@ -16,8 +19,8 @@ const messages: Readonly<Record<AuthOperation['type'], string>> = {
   roleRevokePermission: 'revoked a permission on range',
 };
 
-export function tellAuthChange(logger: Logger, operation: AuthOperation): void {
-  logger.log('info', messages[operation.type], fieldsOf(operation));
+export function logAuthChange(logger: Logger, operation: AuthOperation): void {
+  logger.log('info', MESSAGES[operation.type], fieldsOf(operation));
 }
 
 function fieldsOf(operation: AuthOperation): LogFields {

@@ -1,5 +1,5 @@
 /**
- * What changes of users and roles do to calls, tokens and watchers that are there already.
+ * Tests how changes of users and roles affect existing requests, tokens and watchers.
  * Promise: private
  */
 import {
@@ -36,7 +36,8 @@ describe('a call under way', () => {
     );
     const begin = (key: string) =>
       member.begin(kvService.put, kvService.put.request.encode(put(key, '1')), as('ann'));
-    // The change is proposed with the next read index, which this waits for, too: what is written then comes right behind the change.
+    // The change of users is proposed after the next read-index round. This read waits for the same round, so a write
+    // that is sent after the read lands in the log right behind that change.
     const reading = member.begin(
       kvService.range,
       kvService.range.request.encode(range('a')),

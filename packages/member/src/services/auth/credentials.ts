@@ -1,8 +1,9 @@
 /**
- * What a token stood for when it was accepted. A request or stream may outlive its token, which expires or, if it is signed, is outdated by
- * any change of users. It must not outlive the password that the token was issued for.
+ * Remembers the user and password that a token stood for when it was accepted, in order to detect a later revocation.
  *
- * The password is compared by its hash, so it makes no difference whether the member learns of a change from the log or from a snapshot.
+ * A request or stream may outlive its token, which expires or, if it is signed, is outdated by any change of users. But
+ * it must not outlive the password that the token was issued for. The check compares password hashes, so it works
+ * whether the member learns of a change from the log or from a snapshot.
  */
 import type { AuthState } from '@kv/auth';
 import type { Identifiable } from './caller.js';
@@ -21,20 +22,25 @@ export class Credentials {
     this.#passwordHash = auth.findUser(user)?.passwordHash;
   }
 
-  /** Undefined if the caller is unknown or is identified by a certificate, which does not depend on a password. */
+  /**
+   * Captures the caller's credentials. Returns undefined if the caller is unknown, or is identified by a client
+   * certificate, which does not depend on a password.
+   */
   static of(call: Identifiable, auth: Users): Credentials | undefined {
     const { caller } = call;
     if (caller === undefined || tokenOf(call) === undefined) return undefined;
     const credentials = new Credentials(caller.user, caller.authRevision, auth);
-    // A token that is already outdated may belong to an earlier password.
+    // A token with an older auth revision may have been issued for an earlier password, so it must not be tied to the
+    // user's current password hash.
     if (caller.authRevision < auth.revision) credentials.#passwordHash = undefined;
     return credentials;
   }
 
-  /** Whether the user has been deleted, or has another password. */
+  /** Whether the user has been deleted, or the password has changed, since the token was issued. */
   isRevoked(auth: Users): boolean {
     const now = auth.findUser(this.user)?.passwordHash;
-    // A member that lags is still applying changes that came before the login.
+    // This member lags and has not yet passed the auth revision of the login. The changes that it applies now came
+    // before the login and do not revoke the token, so remember the user's current password hash as the token's.
     if (auth.revision <= this.#authRevision) {
       this.#passwordHash = now;
       return false;

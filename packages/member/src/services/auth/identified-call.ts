@@ -1,6 +1,7 @@
 /**
- * Finds out who makes a unary call before its handler runs; only while access control is on. A client that is known costs next to nothing:
- * its handler gets the call itself. Any other waits in a {@link WaitingCall}.
+ * Identifies the caller of a unary RPC before its handler runs, while authentication is enabled. If the identity is
+ * cached, the handler gets the original call object at almost no cost. Otherwise the request waits in a {@link
+ * WaitingCall} until its token is verified.
  */
 import { replyInParts } from '@kv/rpc';
 import type { Metadata, PartialReply, Peer, RpcError, UnaryCall, UnaryHandler } from '@kv/rpc';
@@ -15,10 +16,10 @@ import { NOTHING_TO_CANCEL } from './tokens.js';
 
 type Call = UnaryCall & Identifiable;
 
-/** The objects of a call that waits, without its request. */
+/** The estimated memory of a call that waits for its token, excluding the bytes of the request. */
 const WAITING_BYTES = 2048;
 
-/** The handler of one method behind the check of its callers. */
+/** Wraps the handler of a method so that it runs only for callers who satisfy the method's access rule. */
 export function identified(access: Access, rule: Rule, handler: UnaryHandler): UnaryHandler {
   const run = (call: Call, identity: Identity, requirement: Requirement): void => {
     if (typeof identity !== 'string') call.caller = identity;
@@ -40,7 +41,10 @@ export function identified(access: Access, rule: Rule, handler: UnaryHandler): U
   };
 }
 
-/** A call whose user may be known only later, when the bytes of the request are gone: it has a copy. */
+/**
+ * A call that waits for its token to be verified. It copies the request, because the transport's bytes are no longer
+ * valid by the time the user is known.
+ */
 class WaitingCall implements UnaryCall, Identifiable {
   readonly request: Uint8Array;
   readonly #inner: Call;
@@ -57,7 +61,8 @@ class WaitingCall implements UnaryCall, Identifiable {
   }
 
   identify(access: Access, then: (call: Call, identity: Identity) => void): void {
-    // Anybody can make a request wait, with a token that names an entry of the future.
+    // Charge the wait to the memory budget: any client can make a request wait, by sending a token that names a future
+    // log index.
     const account = access.budget.open({
       client: this.peer.address,
       what: 'a request that waits for its token',

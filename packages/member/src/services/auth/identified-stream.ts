@@ -1,6 +1,7 @@
 /**
- * A stream of which it is known who makes it, anew for each message while access control is on: a stream may outlive its user. Messages
- * that come while that is being found out wait. A stream that sends no more messages is still ended when its user's password changes.
+ * A gRPC stream that identifies its caller. While authentication is enabled it does so again for each message, because
+ * a stream may outlive its user. Messages that arrive while a token is being verified are queued. A stream that sends
+ * no more messages is still aborted when its user's password changes.
  */
 import type { KeyRange } from '@kv/mvcc';
 import type { RpcError, StreamCall } from '@kv/rpc';
@@ -16,27 +17,33 @@ import { Credentials } from './credentials.js';
 import type { Identity } from './identities.js';
 import { NOTHING_TO_CANCEL } from './tokens.js';
 
-const NOTHING_ASKED: Uint8Array = new Uint8Array(0);
+const NO_REQUEST: Uint8Array = new Uint8Array(0);
 
-/** What the client has done, in its order; `message` where it has sent one. */
+/**
+ * A queued action of the client: a message, or the half-close if `message` is undefined. The actions are handled in the
+ * order of their arrival.
+ */
 interface Step {
   readonly message: Uint8Array | undefined;
   readonly run: () => void;
 }
 
 export class IdentifiedStream extends GuardedStream implements Identifiable {
-  /** As of the last message. */
+  /** The caller's identity, as determined for the most recent message. */
   identity: Identity = 'userEmpty';
   readonly #access: Access;
   readonly #rule: Rule;
   readonly #audit: StreamAudit | undefined;
   readonly #steps: Step[] = [];
-  /** What the client asked for last, where it matters who it is. */
-  #asked: Uint8Array = NOTHING_ASKED;
+  /** The client's most recent request, kept only if the audit log needs it to record a refusal. */
+  #lastRequest: Uint8Array = NO_REQUEST;
   #stopWaiting = NOTHING_TO_CANCEL;
   #stopReviewing = NOTHING_TO_CANCEL;
   #credentials: Credentials | undefined;
-  /** Set while a backup runs whose start is in the audit log: the outcome to record if it ends now. */
+  /**
+   * Set while the stream sends a backup whose start is in the audit log. It holds the outcome to record if the stream
+   * ends now.
+   */
   #backupOutcome: string | undefined;
   #isWaiting = false;
   #handlerPaused = false;
@@ -51,8 +58,7 @@ export class IdentifiedStream extends GuardedStream implements Identifiable {
     super(inner, (stream) => {
       this.#stopWaiting();
       this.#stopReviewing();
-      if (this.#backupOutcome !== undefined)
-        audit?.record(this, NOTHING_ASKED, this.#backupOutcome);
+      if (this.#backupOutcome !== undefined) audit?.record(this, NO_REQUEST, this.#backupOutcome);
       onEnd(stream);
     });
     this.#access = access;
@@ -108,13 +114,16 @@ export class IdentifiedStream extends GuardedStream implements Identifiable {
 
   #auditFailure(error: RpcError): void {
     if (this.#backupOutcome !== undefined) this.#backupOutcome = error.message;
-    else if (isRefusal(error)) this.#audit?.record(this, this.#asked, error.message);
+    else if (isRefusal(error)) this.#audit?.record(this, this.#lastRequest, error.message);
   }
 
-  /** Called before the handler gets a message. */
+  /**
+   * Runs before the handler gets a message. It audits the start of a backup, and subscribes once to changes of users
+   * and roles.
+   */
   #admitted(): void {
-    if (this.#audit?.isOfBackups === true) {
-      this.#audit.record(this, NOTHING_ASKED, 'started');
+    if (this.#audit?.recordsAll === true) {
+      this.#audit.record(this, NO_REQUEST, 'started');
       this.#backupOutcome = 'context canceled';
     }
     if (this.caller === undefined || this.#stopReviewing !== NOTHING_TO_CANCEL) return;
@@ -124,19 +133,20 @@ export class IdentifiedStream extends GuardedStream implements Identifiable {
     });
   }
 
-  /** Users or roles have changed. */
+  /** Runs after users or roles have changed, and aborts the stream if its caller has lost access. */
   #review(): void {
     const { auth } = this.#access;
     const user = this.#credentials?.user ?? this.caller?.user;
     if (!auth.isEnabled || user === undefined) return;
-    // The watchers of a deleted user are cancelled one by one, with a reason that must still reach the client.
+    // Keep the watch stream of a deleted user open: its watchers are cancelled one by one, and their cancel reason must
+    // still reach the client.
     if (this.#rule === 'noted' && auth.findUser(user) === undefined) return;
     if (this.#credentials?.isRevoked(auth) === true) this.abort(rpcErrorOf('invalidAuthToken'));
     else if (this.#rule === 'root' && !auth.isAdmin(user))
       this.abort(rpcErrorOf('permissionDenied'));
   }
 
-  /** For what is refused without an end of the stream. */
+  /** Records in the audit log a refusal that does not end the stream, such as a denied watch creation. */
   refused(range: KeyRange, reason: string): void {
     this.#audit?.recordRange(this, range, reason);
   }
@@ -169,12 +179,16 @@ export class IdentifiedStream extends GuardedStream implements Identifiable {
     return this.#isWaiting;
   }
 
-  /** Runs a step, at once or, with nothing read in the meantime, later. */
+  /**
+   * Identifies the sender of a message and then calls `run`. If the token cannot be verified at once, the stream is
+   * paused until it has been.
+   */
   #identify(message: Uint8Array, run: () => void): void {
     const requirement = readRequest(this, () => requirementOf(this.#rule, message));
     if (requirement === undefined) return;
-    // Only RangeStream names keys for the audit. A long-lived stream must not keep its last message.
-    if (this.#audit !== undefined && this.#rule === 'valid') this.#asked = message;
+    // Only RangeStream has keys that the audit log needs. Other streams can live long, and must not retain their last
+    // message.
+    if (this.#audit?.needsRequest === true) this.#lastRequest = message;
     let isLate = false;
     this.#isWaiting = true;
     this.#stopWaiting = this.#access.admit(this, requirement, ({ identity, problem }) => {
@@ -196,7 +210,10 @@ export class IdentifiedStream extends GuardedStream implements Identifiable {
     this.#countWait(message.length);
   }
 
-  /** Anybody can make a message wait, with a token that names an entry of the future. */
+  /**
+   * Charges a waiting message to the memory budget: any client can make a message wait, by sending a token that names a
+   * future log index.
+   */
   #countWait(messageBytes: number): void {
     const account = this.#access.budget.open({
       client: this.peer.address,

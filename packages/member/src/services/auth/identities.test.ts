@@ -1,4 +1,7 @@
-/** Who calls: by a token first, else by the name in a certificate, with the rules of etcd. */
+/**
+ * Tests that callers are identified by etcd's rules: by a token first, and otherwise by the name in a client
+ * certificate.
+ */
 import { expect, it } from 'vitest';
 import { metadataOf } from '../../testing/fake-calls.js';
 import { Identities, type Identity } from './identities.js';

@@ -1,8 +1,9 @@
 /**
- * From a call to its user (etcd v3.7.1 server/auth/store.go): a token first, whatever else there is; without one the name in a verified
- * client certificate.
+ * Determines the user who makes a request (etcd v3.7.1 server/auth/store.go). A token takes precedence. Without a
+ * token, the user is the common name in a verified client certificate.
  *
- * Most calls come from clients that are known: their tokens are remembered as they were written, and their certificates by connection.
+ * Most requests come from clients that were identified before, so results are cached: tokens by their exact text in the
+ * metadata, and certificates by connection.
  */
 import type { AuthState } from '@kv/auth';
 import type { MemoryBudget, Peer, UnaryCall } from '@kv/rpc';
@@ -10,27 +11,30 @@ import type { Caller } from '../../requests/caller.js';
 import { Allowance } from './allowance.js';
 import { NOTHING_TO_CANCEL, type Cancel, type Tokens, type ValidToken } from './tokens.js';
 
-/** Who calls, or why that is not known. */
+/** The authenticated caller, or the reason why there is none: no credentials (`userEmpty`) or an invalid token. */
 export type Identity = Caller | 'userEmpty' | 'invalidAuthToken';
 
 type Call = Pick<UnaryCall, 'metadata' | 'peer'>;
 
 const BEARER = 'Bearer ';
-/** The memory for tokens that were found valid. A token that has been evicted is verified again when it is next used. */
+/**
+ * The memory limit of the cache of verified tokens. A token that has been evicted is verified again when it is next
+ * used.
+ */
 const REMEMBERED_BYTES_MAX: number = 8 * 1024 * 1024;
 const ENTRY_BYTES = 256;
 
 export interface IdentitiesParts {
   readonly auth: Pick<AuthState, 'revision'>;
   readonly tokens: Tokens;
-  /** Whether clients must show a certificate, so that the name in it can be trusted. */
+  /** Whether clients must present a verified certificate, so that its common name can be trusted as a user name. */
   readonly clientCertAuth: boolean;
   readonly budget?: MemoryBudget;
 }
 
 export class Identities {
   readonly #parts: IdentitiesParts;
-  /** Valid ones only, by what stands in the metadata. */
+  /** The cache of valid tokens, keyed by the token's exact text in the metadata. Invalid tokens are never cached. */
   readonly #remembered = new Map<string, ValidToken>();
   readonly #allowance: Allowance;
   readonly #certified = new WeakMap<Peer, Caller>();
@@ -40,7 +44,7 @@ export class Identities {
     this.#allowance = new Allowance('verified tokens', REMEMBERED_BYTES_MAX, parts.budget);
   }
 
-  /** Calls back at once where that is possible. */
+  /** Identifies the caller. Calls `then` synchronously unless a token must be verified first. */
   find(call: Call, then: (identity: Identity) => void): Cancel {
     const known = this.known(call);
     if (known === undefined) return this.ofToken(tokenOf(call) ?? '', then);
@@ -48,7 +52,10 @@ export class Identities {
     return NOTHING_TO_CANCEL;
   }
 
-  /** Undefined for a token that is not remembered: {@link find} looks at it. */
+  /**
+   * Identifies the caller without waiting. Returns undefined for a token that is not cached, which {@link find} must
+   * then verify.
+   */
   known(call: Call): Identity | undefined {
     const token = tokenOf(call);
     if (token === undefined) return this.#ofCertificate(call);
@@ -60,7 +67,10 @@ export class Identities {
     return 'invalidAuthToken';
   }
 
-  /** `token`: as in the metadata. */
+  /**
+   * Verifies a token and caches it if it is valid. `token` is the text from the metadata, with or without the `Bearer`
+   * prefix.
+   */
   ofToken(token: string, then: (identity: Identity) => void): Cancel {
     const bare = token.startsWith(BEARER) ? token.slice(BEARER.length) : token;
     return this.#parts.tokens.find(bare, (valid) => {
@@ -85,7 +95,7 @@ export class Identities {
 
   #ofCertificate({ metadata, peer }: Call): Identity {
     const { auth, clientCertAuth } = this.#parts;
-    // What a gateway passes on comes with the gateway's own certificate.
+    // A request that a JSON gateway forwards carries the gateway's certificate, which does not identify the client.
     const isOwn = clientCertAuth && metadata.get('grpcgateway-accept') === undefined;
     if (!isOwn || peer.commonName === undefined) return 'userEmpty';
     const before = this.#certified.get(peer);
@@ -96,7 +106,10 @@ export class Identities {
   }
 }
 
-/** The token, and the user's name that it may contain. */
+/**
+ * Estimates the memory of a cache entry. The token counts twice, because the entry also holds the user name that the
+ * token may contain.
+ */
 const bytesOf = (token: string): number => ENTRY_BYTES + 2 * token.length;
 
 export function tokenOf({ metadata }: Pick<Call, 'metadata'>): string | undefined {

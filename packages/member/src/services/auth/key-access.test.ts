@@ -1,4 +1,4 @@
-/** A read that has waited while users changed: it is decided for its caller as that user is now. */
+/** Tests that a read which has waited while users changed is authorized with its user's current permissions. */
 import type { AuthState, KeyRange } from '@kv/auth';
 import { expect, it } from 'vitest';
 import { metadataOf } from '../../testing/fake-calls.js';
@@ -10,7 +10,10 @@ import { KeyAccess } from './key-access.js';
 const REVISION = 5;
 const range: KeyRange = { type: 'all' };
 
-/** What a caller of before a change is told, and who it is then. */
+/**
+ * Authorizes a read whose caller was identified before a change of users. Returns the refusal, if any, and the caller's
+ * identity afterwards.
+ */
 function read(now: Identity | undefined): readonly [problem: unknown, caller: unknown] {
   const auth: Pick<AuthState, 'isEnabled' | 'revision' | 'may' | 'isAdmin' | 'findUser'> = {
     isEnabled: true,

@@ -1,6 +1,7 @@
 /**
- * What a call may do with keys, for services that do it without the log. Writes are decided when they are applied: see `state/permissions.ts`,
- * which has the rules. While access control is off everything is allowed.
+ * Permission checks on keys for requests that do not go through the Raft log. Writes are authorized when they are
+ * applied, by `state/permissions.ts`, which also holds the rules used here. Each check returns the reason for a
+ * refusal, or undefined if the access is allowed. While authentication is disabled, everything is allowed.
  */
 import type { Key, KeyRange } from '@kv/mvcc';
 import type { LeaseId } from '@kv/lease';
@@ -27,7 +28,7 @@ export class KeyAccess {
     this.#identities = identities;
   }
 
-  /** Whether the range may be read now. */
+  /** Checks that the caller may read the key range. */
   range(call: Identifiable, range: KeyRange): Problem {
     if (!this.#view.auth.isEnabled) return undefined;
     return (
@@ -37,25 +38,28 @@ export class KeyAccess {
     );
   }
 
-  /** Whether a transaction that only reads may do so now. */
+  /** Checks that the caller may run a read-only transaction. */
   txn(call: Identifiable, command: TxnCommand): Problem {
     if (!this.#view.auth.isEnabled) return undefined;
     return this.#refresh(call) ?? txnProblem(command, call.caller, this.#view) ?? this.#newer(call);
   }
 
-  /** What applying it would say if it came to that now. */
+  /** Runs the permission check that the applier would run on this command, against the current users and roles. */
   command(call: Identifiable, command: Command): Problem {
     if (!this.#view.auth.isEnabled) return undefined;
     return this.#refresh(call) ?? commandProblem(command, call.caller, this.#view);
   }
 
-  /** Whether a lease may be renewed: its keys live on with it. */
+  /**
+   * Checks that the caller may renew a lease. That needs write permission on the lease's keys, because a renewal keeps
+   * them alive.
+   */
   renewal(call: Identifiable, id: LeaseId): Problem {
     if (!this.#view.auth.isEnabled) return undefined;
     return this.#refresh(call) ?? leaseProblem(id, 'write', call.caller, this.#view);
   }
 
-  /** Whether it may be shown which keys these leases have. */
+  /** Checks that the caller may read all keys that are attached to these leases. */
   leases(call: Identifiable, ids: readonly LeaseId[]): Problem {
     if (!this.#view.auth.isEnabled) return undefined;
     const ended = this.#refresh(call);
@@ -67,7 +71,7 @@ export class KeyAccess {
     return undefined;
   }
 
-  /** Whether these keys of a lease may be shown. */
+  /** Checks that the caller may read each of these keys, which a response about a lease is going to list. */
   keys(call: Identifiable, keys: readonly Key[]): Problem {
     if (!this.#view.auth.isEnabled) return undefined;
     const ended = this.#refresh(call);
@@ -80,7 +84,10 @@ export class KeyAccess {
     return undefined;
   }
 
-  /** Users may have changed since the call came in: its caller becomes that user as of now. */
+  /**
+   * Identifies the caller again if users or roles have changed since the request arrived, so that the check uses the
+   * current auth revision. Returns a refusal if the token has become invalid or outdated.
+   */
   #refresh(call: Identifiable): Problem {
     const { caller } = call;
     if (caller !== undefined && caller.authRevision >= this.#view.auth.revision) return undefined;
@@ -91,7 +98,10 @@ export class KeyAccess {
     return isOld ? 'authOldRevision' : undefined;
   }
 
-  /** A signed token may know of changes that this member has not applied: what it would read is too old for it. */
+  /**
+   * Refuses a signed token whose auth revision is newer than this member's. The member has not applied all changes that
+   * preceded the login, so it would check the read against outdated permissions.
+   */
   #newer({ caller }: Identifiable): Problem {
     const isNewer = caller !== undefined && caller.authRevision > this.#view.auth.revision;
     return isNewer ? 'authOldRevision' : undefined;

@@ -1,6 +1,7 @@
 /**
- * Limits guesses of passwords: a few per minute for one user from one address. An attempt counts when it begins, because otherwise a
- * thousand concurrent guesses would be free. Callers on this machine are exempt.
+ * Limits password guessing to a few failed logins per minute for each pair of user and client address. An attempt
+ * counts as a failure from the moment it begins, because otherwise a thousand concurrent guesses would all start before
+ * the first one was counted. Clients on the same machine are exempt.
  */
 import { createHash } from 'node:crypto';
 import type { MemoryBudget } from '@kv/rpc';
@@ -9,12 +10,15 @@ import { Allowance } from './allowance.js';
 
 const FAILURES_MAX = 10;
 const WINDOW_MS = 60_000;
-/** Every pair of user and address takes the same memory, because only its digest is kept. */
+/**
+ * The memory charged for one pair of user and address. Every pair takes the same amount, because only its digest is
+ * kept.
+ */
 const PAIR_BYTES = 256;
 const TABLE_BYTES_MAX: number = 10_000 * PAIR_BYTES;
 const LOOPBACK = /^(?:127\.|\[::1\]|\[::ffff:127\.|unix$)/;
 
-/** Ends an attempt with the right password. */
+/** Reports that a login attempt had the right password, so that it no longer counts as a failure. */
 export type Succeeded = () => void;
 
 const NOTHING_TO_FORGET: Succeeded = () => undefined;
@@ -22,7 +26,10 @@ const NOTHING_TO_FORGET: Succeeded = () => undefined;
 export class LoginAttempts {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #ofUsers: Failures;
-  /** Kept apart, so that a flood of invented names cannot evict the count of guesses for a real user. */
+  /**
+   * Failed logins for names that are not users. They have their own table, so that a flood of invented names cannot
+   * evict the count of guesses for a real user.
+   */
   readonly #ofUnknownNames: Failures;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, budget?: MemoryBudget) {
@@ -31,7 +38,10 @@ export class LoginAttempts {
     this.#ofUnknownNames = new Failures(budget);
   }
 
-  /** `address` includes the port. Returns undefined if the attempt is refused. */
+  /**
+   * Counts a login attempt. Returns undefined if the attempt must be refused because of too many failures. `address`
+   * includes the port, which is ignored.
+   */
   begin(user: string, address: string, userExists = true): Succeeded | undefined {
     if (LOOPBACK.test(address)) return NOTHING_TO_FORGET;
     const failures = userExists ? this.#ofUsers : this.#ofUnknownNames;
@@ -48,7 +58,10 @@ export class LoginAttempts {
   }
 }
 
-/** The start times of attempts that have not succeeded, by pair. The pair that was tried last comes last. */
+/**
+ * The start times of login attempts that have not succeeded, for each pair of user and address. The most recently tried
+ * pair comes last.
+ */
 class Failures {
   readonly #times = new Map<string, readonly number[]>();
   readonly #allowance: Allowance;

@@ -1,4 +1,7 @@
-/** Goal: what access control remembers for clients is bounded in bytes and counted in the budget, and a flood evicts only the flooder's. */
+/**
+ * Goal: the memory that access control keeps for clients is limited in bytes and counted in the budget, and a flood of
+ * logins evicts only the flooding user's entries.
+ */
 import { authService, kvService } from '@kv/proto';
 import { MemoryBudget } from '@kv/rpc';
 import { afterEach, expect, it } from 'vitest';

@@ -1,6 +1,7 @@
 /**
- * From name and password to a token (etcd v3.7.1 server/etcdserver/v3_server.go, `Authenticate`). The password is checked here, on the newest
- * state, and the log then tells all members that the user has logged in:
+ * Logs a user in: turns a name and a password into a token (etcd v3.7.1 server/etcdserver/v3_server.go,
+ * `Authenticate`). This member checks the password after a linearizable read. A log entry then informs all members of
+ * the login. If users changed between the check and that entry, the password may be outdated, and the login restarts:
  *
  * ```
  *   read index ─▶ compare with the hash ─▶ log entry, without the password ─▶ token
@@ -23,22 +24,28 @@ import type { LoginAttempts } from './login-attempts.js';
 import { failedWith, rpcErrorOf } from '../status.js';
 
 /**
- * bcrypt reads only this many bytes. As in etcd, a longer password cannot be set, but a login ignores the excess: early releases of etcd 3.5
- * accepted longer passwords, and their users still send them in full.
+ * The longest password in bytes, because bcrypt reads no more. As in etcd, a longer password cannot be set, but a login
+ * ignores the excess: early releases of etcd 3.5 accepted longer passwords, and their users still send them in full.
  */
 export const PASSWORD_BYTES_MAX = 72;
 
-/** The objects of a login that waits, without its request. */
+/** The estimated memory of a login in progress, excluding the bytes of the request. */
 const LOGIN_BYTES = 2048;
-/** The request is held as bytes, and as strings of up to two bytes a character. */
+/**
+ * A login is charged this multiple of its request's size, because it holds the request as bytes, and as strings of up
+ * to two bytes a character.
+ */
 const COPIES_OF_REQUEST = 3;
 const CANCELLED = new RpcError(RpcCode.cancelled, 'context canceled');
 
-/** Makes what a user shows from then on. */
+/** Issues the token that a user presents after logging in. */
 export interface LoginTokens {
-  /** For the log entry of a login, which makes the token known to all members. Empty where that is not needed. */
+  /**
+   * Returns the random part of a new simple token. It goes into the login's log entry, so that all members learn the
+   * token. Signed tokens need none, and return an empty string.
+   */
   newPrefix(): string;
-  /** The token for a login that was applied. */
+  /** Returns the token for a login whose log entry has been applied. */
   issue(login: Login): Promise<string>;
 }
 
@@ -50,7 +57,7 @@ export interface LoginParts {
   readonly passwords: PasswordHasher;
   readonly tokens: LoginTokens;
   readonly attempts: LoginAttempts;
-  /** Counts the logins that wait. */
+  /** The memory budget that is charged for logins in progress. */
   readonly budget?: MemoryBudget;
 }
 
@@ -59,7 +66,10 @@ export function logIn(call: UnaryCall, parts: LoginParts): void {
   if (request !== undefined) new LoggingIn(call, request, parts).begin();
 }
 
-/** One login. When it ends it lets go of its request, because a queue that it has joined may refer to it for some time longer. */
+/**
+ * One login in progress. It drops its reference to the request when it ends, because a queue that it has joined may
+ * keep this object alive for some time longer.
+ */
 class LoggingIn {
   readonly #parts: LoginParts;
   readonly #account: BudgetAccount | undefined;
@@ -109,7 +119,8 @@ class LoggingIn {
       return;
     }
     const { revision } = auth;
-    // A user who does not exist takes as long as a wrong password.
+    // The comparison also runs for a user who does not exist, so that the response time does not reveal which users
+    // exist.
     passwords
       .matches(password, user?.passwordHash, { peer, signal: this.#ended.signal })
       .then((isRight) => {
@@ -120,7 +131,7 @@ class LoggingIn {
       .catch(this.#failWith);
   }
 
-  /** `revision`: of the users among whom the password was right. */
+  /** Proposes the login's log entry. `revision` is the auth revision at which the password was checked. */
   #propose(revision: number): void {
     if (this.#open === undefined) return;
     this.#account?.progress();
@@ -139,13 +150,13 @@ class LoggingIn {
   #applied(outcome: Outcome, revision: number): void {
     if (outcome.type === 'rejected') this.#fail(rpcErrorOf(outcome.reason));
     else if (outcome.type === 'authenticate') {
-      // The password may have changed since it was checked.
+      // If the auth revision has moved since the check, the password may have changed, so the login starts over.
       if (outcome.login.authRevision !== revision) this.begin();
-      else this.#answer(outcome.login, outcome.revision);
+      else this.#respond(outcome.login, outcome.revision);
     }
   }
 
-  #answer(login: Login, storeRevision: number): void {
+  #respond(login: Login, storeRevision: number): void {
     const { headers, tokens } = this.#parts;
     tokens.issue(login).then((token) => {
       const header = headers.message(storeRevision);
@@ -157,7 +168,10 @@ class LoggingIn {
     this.#fail(failedWith(errorOf(error)));
   };
 
-  /** The transport ignores this status, but the audit log records it: a client cannot hide a guess by leaving early. */
+  /**
+   * Fails a login whose client has cancelled it. The transport ignores this status, but the audit log records it, so a
+   * client cannot hide a password guess by disconnecting early.
+   */
   #cancelled(): void {
     this.#fail(CANCELLED);
   }
@@ -166,7 +180,10 @@ class LoggingIn {
     this.#end()?.fail(error);
   }
 
-  /** Returns the call, unless the login had ended before. */
+  /**
+   * Ends the login and releases its memory. Returns the call to respond to, or undefined if the login had already
+   * ended.
+   */
   #end(): UnaryCall | undefined {
     const call = this.#open?.call;
     this.#open = undefined;

@@ -1,14 +1,20 @@
-/** Requests that bring a password, which never reaches the log: its hash does, in Base64, as in etcd. */
+/**
+ * Decodes the requests that contain a password, and encodes them again for the Raft log. The password never reaches the
+ * log: as in etcd, the entry holds its hash in Base64.
+ */
 import { AuthUserAddRequest, AuthUserChangePasswordRequest } from '@kv/proto';
 
-/** What is hashed, and the request to propose once it is. */
+/** A decoded request: the password to hash, and a function that encodes the request to propose from that hash. */
 export interface PasswordRequest {
-  /** Undefined where nothing is to be hashed. */
+  /** The plain-text password, or undefined if the request has none to hash. */
   readonly password: string | undefined;
   readonly encode: (hash: Uint8Array | undefined) => Uint8Array;
 }
 
-/** A hash that came along is not taken: the password counts, also an empty one. */
+/**
+ * Decodes a `UserAdd` request. A hash supplied by the client is ignored: the password is hashed even if it is empty,
+ * unless the user is created without one.
+ */
 export function readUserAdd(bytes: Uint8Array): PasswordRequest {
   const { name, password, options } = AuthUserAddRequest.decode(bytes);
   return {
@@ -23,7 +29,10 @@ export function readUserAdd(bytes: Uint8Array): PasswordRequest {
   };
 }
 
-/** Without a password the hash that came along is taken; without either the user can not log in. */
+/**
+ * Decodes a `UserChangePassword` request. If the password is empty, the hash supplied by the client is used. If both
+ * are empty, the user can no longer log in.
+ */
 export function readUserChangePassword(bytes: Uint8Array): PasswordRequest {
   const { name, password, hashedPassword } = AuthUserChangePasswordRequest.decode(bytes);
   return {

@@ -1,6 +1,7 @@
 /**
- * Users have changed between the proposal of a request and its entry, so that no member has executed it. It is proposed again for the same
- * user as that is now: whoever is still allowed does not hear of it.
+ * Retries a proposal that was rejected for an outdated auth revision. That happens when users or roles change between
+ * proposing a request and applying its entry. No member has executed the request, so it is safe to propose it again for
+ * the same user at the current auth revision. A client that still has permission notices nothing.
  */
 import type { Proposer } from '../../replication/proposer.js';
 import { callerOf, requestIn } from '../../requests/entry-codec.js';
@@ -18,11 +19,11 @@ export class ProposalRenewal {
     this.#proposer = proposer;
   }
 
-  /** `entry`: that was refused. */
+  /** Identifies the caller again and proposes the request once more. `entry` is the log entry that was rejected. */
   renew(call: UnaryCall, entry: Buffer, waiter: Waiter): void {
     this.#identities.find(call, (identity) => {
       if (typeof identity === 'string') call.fail(rpcErrorOf(identity));
-      // A signed token stays as old as it is.
+      // A signed token keeps the auth revision that it was issued with, so a retry would be rejected again.
       else if (identity.authRevision === callerOf(entry)?.authRevision) {
         call.fail(rpcErrorOf('authOldRevision'));
       } else if (!call.cancelled) {

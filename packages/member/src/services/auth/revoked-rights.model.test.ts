@@ -1,7 +1,7 @@
 /**
  * Goal: a token whose rights were revoked is refused by every method and ends every open stream, on every member, whether that member
  * learns of the change from the log, from a snapshot or after a restart. Method: a seed chooses logins, streams and changes on three
- * members, one of which misses each change in some way; a model says which tokens and streams are still good.
+ * members, one of which misses each change in some way; a model predicts which tokens and streams are still valid.
  * More seeds: `KV_REVOKE_SEEDS=100 pnpm --filter @kv/member test src/services/auth/revoked-rights`.
  * Promise: private
  */
@@ -21,7 +21,7 @@ import { FakeStreamCall, FakeUnaryCall, metadataOf } from '../../testing/fake-ca
 import { MemoryCluster, type MemoryMember } from '../../testing/index.js';
 import { seededRandom } from '../../testing/memory-member.js';
 import { bytes, put, range } from '../../testing/requests.js';
-import { ruleOf } from './access-rules.js';
+import { DECLARED_RPCS } from '../../member-services.js';
 
 const SEEDS = Number(process.env['KV_REVOKE_SEEDS'] ?? '1');
 const USERS = ['ann', 'bob'] as const;
@@ -81,13 +81,17 @@ async function open(seed: number, isSigned: boolean, logger: Logger = silentLogg
   await call(leader, authService.authEnable, {});
 }
 
-/** The methods that did not refuse the token. Those that need no caller are made of requests to the others. */
+/**
+ * Calls the gRPC methods with the token, and returns those that did not refuse it. Methods that ignore tokens are
+ * skipped. Those among them that reach data, such as Lock, do so through methods that check the caller.
+ */
 async function methodsThatAccept({ member }: MemoryMember, token: string): Promise<string[]> {
   const metadata = metadataOf({ token });
   const outcomes = new Map<string, () => string>();
   for (const { name: service, methods } of member.services) {
     for (const [name, method] of Object.entries(methods)) {
-      if (ruleOf(service, name) === 'nothing') continue;
+      const rpc = DECLARED_RPCS.find(({ descriptor }) => descriptor.path === `/${service}/${name}`);
+      if (rpc?.access === 'nothing') continue;
       if (method.type === 'unary') {
         const unary = new FakeUnaryCall(new Uint8Array(0), metadata);
         method.handler(unary);
@@ -122,7 +126,7 @@ interface Session {
   readonly user: string;
   readonly token: string;
   readonly watches: Map<MemoryMember, FakeStreamCall>;
-  /** Its client does not read, so it stays open. */
+  /** The open snapshot stream on each member. Its client does not read, so the stream stays open. */
   readonly backups: Map<MemoryMember, FakeStreamCall>;
 }
 
@@ -168,7 +172,8 @@ it.each(runs)(
     const passwords = new Map<string, string>(USERS.map((name) => [name, name]));
     const revokedTokens: string[] = [];
 
-    // Every way meets a revoked password, and one more change of any kind.
+    // Each way in which a member can miss a change of users is tested twice: with a change that revokes a password, and
+    // with a change of any kind.
     const steps = WAYS.flatMap((way) => [
       { way, change: pick(CHANGES.slice(0, 2)) },
       { way, change: pick(CHANGES) },
@@ -200,7 +205,8 @@ it.each(runs)(
       if (change === 'unrelated') await asRoot(leader, authService.roleAdd, { name: `role ${n}` });
       const root = await logIn(leader, 'root', 'root');
       const snapshotsBefore = snapshots;
-      // After a snapshot, the leader keeps its log for a while.
+      // After sending a snapshot, the leader keeps its log for a while. Wait that out, so that the lagging member will
+      // need a new snapshot.
       if (way === 'snapshot') await cluster.clock.advance(40_000);
       for (let puts = way === 'snapshot' ? 60 : 1; puts > 0; puts--) {
         await call(leader, kvService.put, put('k', 'after the change'), root);

@@ -1,9 +1,10 @@
 /**
- * Random tokens that each member keeps in memory (etcd v3.7.1 server/auth/simple_token.go): `<letters>.<index>`, where the index is that
- * of the log entry of the login. A member that has not applied that entry waits for it, so that a fresh token is good everywhere.
+ * Simple tokens: random tokens that each member keeps in memory (etcd v3.7.1 server/auth/simple_token.go). A token has
+ * the form `<letters>.<index>`, where the index is that of the login's log entry. A member that has not applied that
+ * entry yet waits for it, so a fresh token is valid on every member.
  *
- * A token lives until it was not used for a while, on the member that sees it used; none survives a restart. When the
- * memory for tokens is used up, the user who has the most tokens loses one that has not been used lately.
+ * Each member expires a token that has not been used on that member for the TTL, and no token survives a restart. When
+ * the memory for tokens is used up, the user who has the most tokens loses one that has not been used recently.
  */
 import type { AuthOperation, AuthState } from '@kv/auth';
 import { toIndex } from '@kv/raft';
@@ -23,38 +24,45 @@ import {
 } from './tokens.js';
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
-/** More than 128 bits. */
+/** The number of random letters in a token, which gives more than 128 bits of entropy. */
 const PREFIX_LETTERS = 24;
 /**
- * etcd's tokens have fewer letters, and name the entry before the login: etcd takes the index from its store before it has applied the entry.
- * We keep our own form, because members of release 0.2.0 accept no other.
+ * The number of letters in a token issued by etcd. Such a token names the log entry before the login, because etcd
+ * takes the index from its store before it has applied the login. Our tokens keep their own form, because members of
+ * release 0.2.0 accept no other.
  */
 const ETCD_PREFIX_LETTERS = 16;
 const OWN_TOKEN = new RegExp(String.raw`^((?:Bearer )?[a-zA-Z]{${PREFIX_LETTERS}})\.(\d{1,15})$`);
 const TOKEN = /^([^.]*)\.(\d{1,15})$/;
-/** Tokens that are looked at when another one comes: more than one, or those that expire could outnumber those that are dropped. */
+/**
+ * The number of stored tokens that each login checks for expiry. It must be more than one, or tokens could expire
+ * faster than they are removed.
+ */
 const CHECKED_PER_LOGIN = 2;
 const HELD_BYTES_MAX: number = 32 * 1024 * 1024;
-/** A token's objects and table entries, without its strings. */
+/** The estimated memory of a token's objects and table entries, excluding its strings. */
 const ENTRY_BYTES = 256;
 
 export interface SimpleTokensParts {
   readonly auth: Pick<AuthState, 'revision'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs' | 'after' | 'soon'>;
-  /** Of the kind that can not be guessed. */
+  /** The source of the tokens' letters. It must be cryptographically secure. */
   readonly random: Random;
   readonly appliedIndex: Pick<AppliedIndex, 'index' | 'whenReached'>;
   readonly budget: MemoryBudget;
   readonly ttlMs: number;
-  /** Bounds how long a token is waited for: its index is whatever the caller wrote there. */
+  /**
+   * The longest wait for the log entry that a token names. A limit is needed because a client can put any index into a
+   * token.
+   */
   readonly waitMs: number;
 }
 
-class Held implements ValidToken {
+class StoredToken implements ValidToken {
   readonly user: string;
   readonly prefix: string;
   readonly index: number;
-  /** Since the eviction last looked at it. */
+  /** Whether the token has been used since the eviction last examined it. */
   wasUsed = false;
   readonly #parts: Pick<SimpleTokensParts, 'auth' | 'clock' | 'ttlMs'>;
   #expiresMs: number;
@@ -78,7 +86,7 @@ class Held implements ValidToken {
     return this.#expiresMs <= nowMs;
   }
 
-  /** From now on it is not valid, whoever remembers it. */
+  /** Invalidates the token at once, also for caches that still refer to it. */
   end(): void {
     this.#expiresMs = -Infinity;
   }
@@ -99,11 +107,16 @@ class Held implements ValidToken {
 
 export class SimpleTokens implements Tokens {
   readonly #parts: SimpleTokensParts;
-  /** By the index in the token, which is no secret; in the order in which they were looked at last. */
-  readonly #held = new Map<number, Held>();
-  readonly #byUser = new Map<string, Set<Held>>();
+  /**
+   * All tokens, keyed by the log index in the token, which is not secret. The token that has gone longest without an
+   * expiry check comes first.
+   */
+  readonly #held = new Map<number, StoredToken>();
+  readonly #byUser = new Map<string, Set<StoredToken>>();
   readonly #allowance: Allowance;
-  /** The revision of users up to which every change has been applied to the tokens. */
+  /**
+   * The auth revision up to which this table has processed all changes of users, by invalidating the affected tokens.
+   */
   #authRevision: number;
 
   constructor(parts: SimpleTokensParts) {
@@ -123,18 +136,21 @@ export class SimpleTokens implements Tokens {
     return Promise.resolve(`${tokenPrefix}.${index}`);
   }
 
-  /** A login was applied, on whichever member it was asked for. */
+  /** Stores the token of a login whose entry has been applied, no matter which member received the login. */
   loggedIn(login: Login): void {
-    // One that was asked for on a member with signed tokens.
+    // The login was served by a member that issues signed tokens, so there is no simple token to store.
     if (login.tokenPrefix === '') return;
     this.#dropExpired();
-    const held = new Held(this.#parts, login);
+    const held = new StoredToken(this.#parts, login);
     while (!this.#allowance.take(held.bytes)) if (!this.#evictFor(held.user)) return;
     this.#held.set(held.index, held);
-    this.#byUser.set(held.user, (this.#byUser.get(held.user) ?? new Set<Held>()).add(held));
+    this.#byUser.set(held.user, (this.#byUser.get(held.user) ?? new Set<StoredToken>()).add(held));
   }
 
-  /** A user's tokens end with the user or the password. All tokens end when access control is turned off. */
+  /**
+   * Invalidates a user's tokens when the user is deleted or the password changes, and all tokens when authentication is
+   * disabled.
+   */
   authChanged(operation: AuthOperation): void {
     this.#authRevision = this.#parts.auth.revision;
     if (operation.type === 'disable') this.#endAll(this.#held.values());
@@ -143,14 +159,17 @@ export class SimpleTokens implements Tokens {
     }
   }
 
-  /** A snapshot has replaced the users. It does not say which changes it skips, so all tokens end if there were any. */
+  /**
+   * Called after a snapshot has replaced the users. A snapshot does not show which changes it skips, so all tokens are
+   * invalidated if the auth revision has changed.
+   */
   restored(): void {
     const { revision } = this.#parts.auth;
     if (revision !== this.#authRevision) this.#endAll(this.#held.values());
     this.#authRevision = revision;
   }
 
-  #endAll(tokens: Iterable<Held>): void {
+  #endAll(tokens: Iterable<StoredToken>): void {
     for (const held of tokens) this.#end(held);
   }
 
@@ -165,7 +184,8 @@ export class SimpleTokens implements Tokens {
     let isWanted = true;
     const stop = appliedIndex.whenReached(index, () => {
       timer.cancel();
-      // What follows from the entry is done later in the same turn.
+      // Defer the lookup: the applied index advances first, and the login's token is stored later in the same
+      // event-loop iteration.
       clock.soon(() => {
         if (isWanted) then(this.#find(index, prefix));
       });
@@ -186,7 +206,10 @@ export class SimpleTokens implements Tokens {
     return held !== undefined && isSame(held.prefix, prefix) ? held : undefined;
   }
 
-  /** Looks at a few in turn: each use of a token changes when it expires, and nothing else. */
+  /**
+   * Checks a few tokens for expiry, round robin. The table is not ordered by expiry time, so using a token only has to
+   * update that time.
+   */
   #dropExpired(): void {
     const nowMs = this.#parts.clock.monotonicMs();
     for (let checked = 0; checked < CHECKED_PER_LOGIN; checked++) {
@@ -198,14 +221,16 @@ export class SimpleTokens implements Tokens {
     }
   }
 
-  /** Makes room for a token of `user`. Returns false if there is no token to evict. */
+  /** Evicts one token to make room for a token of `user`. Returns false if there is no token to evict. */
   #evictFor(user: string): boolean {
     let tokens = this.#byUser.get(user) ?? new Set();
-    // The search is needed only when the user who logs in is not one of those who hold more than their share.
+    // A user who holds more tokens than the average loses one of their own. Only otherwise is it necessary to search
+    // for the user with the most.
     if (tokens.size * this.#byUser.size <= this.#held.size) {
       for (const other of this.#byUser.values()) if (other.size > tokens.size) tokens = other;
     }
-    // A token that was used since it was last looked at gets a second chance at the back.
+    // Second-chance eviction: a token that was used since it was last examined moves to the back instead of being
+    // evicted.
     for (const held of tokens) {
       if (!held.wasUsed) {
         this.#end(held);
@@ -218,7 +243,7 @@ export class SimpleTokens implements Tokens {
     return false;
   }
 
-  #end(held: Held): void {
+  #end(held: StoredToken): void {
     held.end();
     this.#held.delete(held.index);
     const ofUser = this.#byUser.get(held.user);
@@ -228,13 +253,19 @@ export class SimpleTokens implements Tokens {
   }
 }
 
-/** The same token as a member of etcd knows it. Only simple tokens that we have issued differ. */
+/**
+ * Translates a token into the form that an etcd member accepts, which names the log entry before the login. Only simple
+ * tokens issued by our members change.
+ */
 export function tokenForEtcd(token: string): string {
   const [, prefix, digits] = OWN_TOKEN.exec(token) ?? [];
   return prefix === undefined ? token : `${prefix}.${Number(digits) - 1}`;
 }
 
-/** Takes as long for a wrong letter at the start as for one at the end. */
+/**
+ * Compares two strings in constant time, so that the response time does not reveal how many letters of a guessed token
+ * were right.
+ */
 function isSame(secret: string, given: string): boolean {
   if (secret.length !== given.length) return false;
   let difference = 0;

@@ -1,29 +1,38 @@
-/** What a caller shows in place of a password: one interface for tokens that members remember and for those that are signed. */
+/**
+ * The tokens that clients present in place of a password. One interface covers simple tokens, which members keep in
+ * memory, and signed tokens.
+ */
 import type { Caller } from '../../requests/caller.js';
 import type { Login } from '../../requests/outcome.js';
 import type { Clock } from '../../ports/clock.js';
 import type { SignedTokens } from '../../ports/signed-tokens.js';
 
-/** Stops waiting: nothing is called back any more. */
+/** Cancels a wait. Its callback is not called afterwards. */
 export type Cancel = () => void;
 
 export const NOTHING_TO_CANCEL: Cancel = () => undefined;
 
-/** A token that was found to be valid: what is kept of it, so that it need not be looked at again with each call. */
+/** A token that has been verified. It can be cached, so that the token need not be verified again for each request. */
 export interface ValidToken {
-  /** Whose it is now, the same object until users change; undefined when it is no longer valid. Counts as a use. */
+  /**
+   * Returns the token's user, or undefined if the token is no longer valid. The result is the same object until users
+   * or roles change. Each call counts as a use, which extends the life of a simple token.
+   */
   use(): Caller | undefined;
 }
 
-/** Undefined for a token that is not valid. */
+/** Receives the result of verifying a token: undefined if the token is not valid. */
 export type TokenListener = (token: ValidToken | undefined) => void;
 
 export interface Tokens {
-  /** For the log entry of a login, which makes the token known to all members. Empty where that is not needed. */
+  /**
+   * Returns the random part of a new simple token. It goes into the login's log entry, so that all members learn the
+   * token. Signed tokens need none, and return an empty string.
+   */
   newPrefix(): string;
-  /** The token for a login that was applied. */
+  /** Returns the token for a login whose log entry has been applied. */
   issue(login: Login): Promise<string>;
-  /** Calls back at once where that is possible. */
+  /** Verifies a token. Calls `then` synchronously if that needs no waiting. */
   find(token: string, then: TokenListener): Cancel;
 }
 

@@ -1,4 +1,7 @@
-/** The lines that operators look for when the membership has changed, in etcd's words. */
+/**
+ * Logs changes of the membership, the cluster version and the data format. Where etcd has such a message, the text is
+ * etcd's, because operators search for it.
+ */
 import type { Effect, MembershipChange } from '../../state/applier.js';
 import type { ClusterId, MemberId } from '../../ports/ids.js';
 import type { LogFields, Logger } from '../../ports/logger.js';
@@ -6,21 +9,24 @@ import type { MemberRecord } from '../../ports/member-record.js';
 import { releaseWith } from '../../requests/features.js';
 import { shortVersion } from '../../startup/version-text.js';
 
-const messages: Readonly<Record<MembershipChange, string>> = {
+const MESSAGES: Readonly<Record<MembershipChange, string>> = {
   added: 'added member',
   promoted: 'promote member',
   removed: 'removed member',
   updated: 'updated member',
 };
 
-/** Whose log it is. */
+/** The ids of this cluster and this member, which are included in the log lines. */
 interface Identity {
   readonly clusterId: ClusterId;
   readonly memberId: MemberId;
 }
 
-/** The names that etcd has for the member that a change is about; here it is `member-id` in all of them, too. */
-const prefixes: Readonly<Record<MembershipChange, string>> = {
+/**
+ * The prefixes of the log fields in which etcd names the changed member. We also log the member as `member-id` for
+ * every kind of change.
+ */
+const PREFIXES: Readonly<Record<MembershipChange, string>> = {
   added: 'added-peer',
   promoted: 'promoted-member',
   removed: 'removed-remote-peer',
@@ -32,7 +38,7 @@ function namedAsInEtcd(
   id: MemberId,
   record: MemberRecord | undefined,
 ): LogFields {
-  const prefix = prefixes[change];
+  const prefix = PREFIXES[change];
   if (record === undefined || change === 'promoted') return { [`${prefix}-id`]: id };
   return {
     [`${prefix}-id`]: id,
@@ -41,7 +47,7 @@ function namedAsInEtcd(
   };
 }
 
-export function tellVersion(
+export function logClusterVersion(
   logger: Logger,
   { clusterId, memberId }: Identity,
   { version, before }: Extract<Effect, { readonly type: 'clusterVersionSet' }>,
@@ -61,8 +67,11 @@ export function tellVersion(
   }
 }
 
-/** `record`: the member that the change is about, as it is now; undefined when it is gone. `used`: the features that members must know. */
-export function tellChange(
+/**
+ * Logs a membership change, or its refusal. `record` is the changed member after the change, or undefined if it is no
+ * longer a member. `used` lists the features in use, which a new member must support.
+ */
+export function logMembershipChange(
   logger: Logger,
   { clusterId, memberId: self }: Identity,
   { change, memberId, problem }: Extract<Effect, { readonly type: 'membershipChanged' }>,
@@ -78,7 +87,7 @@ export function tellChange(
     });
     return;
   }
-  logger.log('info', messages[change], {
+  logger.log('info', MESSAGES[change], {
     'cluster-id': clusterId,
     'local-member-id': self,
     ...namedAsInEtcd(change, memberId, record),
@@ -92,8 +101,8 @@ export function tellChange(
   });
 }
 
-/** The store has a newer data format: there is no way back to older releases from here. */
-export function tellFormat(logger: Logger, storeFormat: number, used: readonly string[]): void {
+/** Logs that the store's data format was raised. From then on, older releases cannot open the data directory. */
+export function logDataFormat(logger: Logger, storeFormat: number, used: readonly string[]): void {
   logger.log('info', 'raised the data format of the store', {
     'data-format': storeFormat,
     features: used,

@@ -1,7 +1,7 @@
 /**
- * The Cluster service over whole members in memory. Goal: who asks, whom it concerns and in which state the cluster is decide
- * the answer as in etcd, with its codes and texts. Method: one or three members on one clock; members
- * that are added do not exist.
+ * Tests the Cluster service on complete in-memory members. Goal: for each member that is asked, member that is changed
+ * and state of the cluster, the response is etcd's, with its codes and texts. Method: one or three members share a fake
+ * clock. Members that the tests add are never started.
  */
 import {
   clusterService,
@@ -20,7 +20,7 @@ afterEach(async () => {
   await cluster.stop();
 });
 
-/** A cluster whose members have been connected for long enough. */
+/** Opens a cluster whose members have been connected for long enough to pass the strict reconfiguration check. */
 async function open(size: number, config: Partial<MemberConfig> = {}): Promise<MemoryMember> {
   cluster = await MemoryCluster.open(size, config);
   await cluster.clock.advance(6000);
@@ -36,7 +36,7 @@ const update = (m: MemoryMember, ID: bigint, peerURLs: string[]) =>
 const list = async (m: MemoryMember, linearizable = true) =>
   (await m.call(clusterService.memberList, MemberListRequest.create({ linearizable }))).members;
 
-/** Promotes, letting time pass: another member may have to be asked. */
+/** Promotes a learner while the clock advances, because the request may have to be forwarded to the leader. */
 async function promote(m: MemoryMember, ID: bigint): Promise<string> {
   const call = m.begin(clusterService.memberPromote, MemberPromoteRequest.encode({ ID }).finish());
   await cluster.until(() => call.end !== undefined, 'the promotion ends');
@@ -79,7 +79,7 @@ describe('MemberAdd', () => {
     const alone = await open(1, { maxLearners: 3 });
     await urlExists.rejects(add(alone, ['http://a:2380', 'http://x:1'], true));
     await add(alone, ['http://x:1'], true);
-    // In the same second the id would be the same as well.
+    // Advance the clock. A member added with the same URL in the same second would also get the same id.
     await cluster.clock.advance(1000);
     await urlExists.rejects(add(alone, ['http://x:1'], true));
   });

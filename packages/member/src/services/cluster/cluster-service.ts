@@ -1,4 +1,4 @@
-/** `etcdserverpb.Cluster`: who is a member, and changes of that. */
+/** The `etcdserverpb.Cluster` service: lists, adds, removes, updates and promotes members. */
 import {
   MemberAddRequest,
   MemberAddResponse,
@@ -13,7 +13,7 @@ import {
 } from '@kv/proto';
 import type { Member, ResponseHeader } from '@kv/proto';
 import type { ConfChange } from '@kv/raft';
-import type { Service, UnaryCall, UnaryHandler } from '@kv/rpc';
+import type { UnaryCall } from '@kv/rpc';
 import type { Clock } from '../../ports/clock.js';
 import { addedMemberId } from '../../startup/identity.js';
 import { memberToJson, type MemberRecord } from '../../ports/member-record.js';
@@ -39,7 +39,10 @@ export interface ClusterServiceParts {
   readonly membership: Membership;
   readonly reconfiguration: Pick<Reconfiguration, 'propose'>;
   readonly promotion: Pick<Promotion, 'promote'>;
-  /** What the strict check looks at, as of now; undefined when it is off. */
+  /**
+   * Returns this member's current view of the cluster for `--strict-reconfig-check`, or undefined if that check is
+   * disabled.
+   */
   readonly strictView: () => StrictView | undefined;
   readonly readIndex: ReadIndexRounds;
   readonly scheduler: Scheduler;
@@ -48,8 +51,8 @@ export interface ClusterServiceParts {
   readonly logger: Logger;
 }
 
-/** What most answers hold. */
-interface MembersAnswer {
+/** The fields that the responses of the Cluster service have in common. */
+interface CommonFields {
   readonly header: ResponseHeader;
   readonly members: Member[];
 }
@@ -63,52 +66,25 @@ const NO_MEMBER: Omit<MemberRecord, 'id'> = {
 };
 
 export class ClusterService {
-  readonly service: Service;
   readonly #parts: ClusterServiceParts;
 
   constructor(parts: ClusterServiceParts) {
     this.#parts = parts;
-    const unary = (
-      handle: (call: UnaryCall) => void,
-    ): { type: 'unary'; handler: UnaryHandler } => ({
-      type: 'unary',
-      handler: handle,
-    });
-    this.service = {
-      name: 'etcdserverpb.Cluster',
-      methods: {
-        MemberList: unary((call) => {
-          this.#list(call);
-        }),
-        MemberAdd: unary((call) => {
-          this.#add(call);
-        }),
-        MemberRemove: unary((call) => {
-          this.#remove(call);
-        }),
-        MemberUpdate: unary((call) => {
-          this.#update(call);
-        }),
-        MemberPromote: unary((call) => {
-          this.#promote(call);
-        }),
-      },
-    };
   }
 
-  #list(call: UnaryCall): void {
+  readonly list = (call: UnaryCall): void => {
     const request = readRequest(call, () => MemberListRequest.decode(call.request));
     if (request === undefined) return;
-    const answer = (): void => {
-      call.reply(MemberListResponse.encode(this.#answer()).finish());
+    const respond = (): undefined => {
+      call.reply(MemberListResponse.encode(this.#commonFields()).finish());
     };
-    if (!request.linearizable) answer();
+    if (!request.linearizable) respond();
     else {
-      this.#parts.readIndex.join(new CallReader(this.#parts.scheduler, call, request, 0, answer));
+      this.#parts.readIndex.join(new CallReader(this.#parts.scheduler, call, request, 0, respond));
     }
-  }
+  };
 
-  #add(call: UnaryCall): void {
+  readonly add = (call: UnaryCall): void => {
     const request = readRequest(call, () => MemberAddRequest.decode(call.request));
     if (request === undefined) return;
     const peerUrls = peerUrlsOf(request.peerURLs);
@@ -128,12 +104,12 @@ export class ClusterService {
     const record = { ...NO_MEMBER, id, peerUrls, isLearner };
     const type = isLearner ? 'addLearnerNode' : 'addNode';
     this.#change(call, { type, nodeId: id, context: utf8(memberToJson(record)) }, () => {
-      const response = { ...this.#answer(), member: wireMemberOf(record) };
+      const response = { ...this.#commonFields(), member: wireMemberOf(record) };
       return MemberAddResponse.encode(response).finish();
     });
-  }
+  };
 
-  #remove(call: UnaryCall): void {
+  readonly remove = (call: UnaryCall): void => {
     const request = readRequest(call, () => MemberRemoveRequest.decode(call.request));
     if (request === undefined) return;
     const id = request.ID as MemberId;
@@ -144,12 +120,15 @@ export class ClusterService {
       return;
     }
     this.#change(call, { type: 'removeNode', nodeId: id, context: NO_CONTEXT }, () =>
-      MemberRemoveResponse.encode(this.#answer()).finish(),
+      MemberRemoveResponse.encode(this.#commonFields()).finish(),
     );
-  }
+  };
 
-  /** etcd does not look at the addresses, and can be broken by them; here they are checked as those of a new member. */
-  #update(call: UnaryCall): void {
+  /**
+   * Updates a member's peer URLs. They are validated like those of a new member. etcd does not validate them, and
+   * invalid ones can break it.
+   */
+  readonly update = (call: UnaryCall): void => {
     const request = readRequest(call, () => MemberUpdateRequest.decode(call.request));
     if (request === undefined) return;
     if (peerUrlsOf(request.peerURLs) === undefined) {
@@ -159,16 +138,16 @@ export class ClusterService {
     const id = request.ID as MemberId;
     const context = utf8(memberToJson({ ...NO_MEMBER, id, peerUrls: request.peerURLs }));
     this.#change(call, { type: 'updateNode', nodeId: id, context }, () =>
-      MemberUpdateResponse.encode(this.#answer()).finish(),
+      MemberUpdateResponse.encode(this.#commonFields()).finish(),
     );
-  }
+  };
 
-  #promote(call: UnaryCall & Identifiable): void {
+  readonly promote = (call: UnaryCall & Identifiable): void => {
     const request = readRequest(call, () => MemberPromoteRequest.decode(call.request));
     if (request === undefined) return;
     const listener: PromotionListener = {
       promoted: (members) => {
-        call.reply(MemberPromoteResponse.encode(this.#answer(members)).finish());
+        call.reply(MemberPromoteResponse.encode(this.#commonFields(members)).finish());
       },
       failed: (failure) => {
         call.fail(rpcErrorOf(failure));
@@ -177,12 +156,13 @@ export class ClusterService {
         call.fail(rpcErrorOf(problem));
       },
     };
-    // Without access control there is no caller, and a token has not been validated.
+    // Forward the token to the leader only if it was validated here. While authentication is disabled, there is no
+    // caller and no validation.
     const isIdentified = call.caller !== undefined;
     const token = isIdentified ? tokenOf(call) : undefined;
     const options = { token, mayProposeHere: isIdentified && token === undefined };
     call.onCancel(this.#parts.promotion.promote(request.ID as MemberId, listener, options));
-  }
+  };
 
   #change(call: UnaryCall, change: Omit<ConfChange, 'id'>, response: () => Uint8Array): void {
     const cancel = this.#parts.reconfiguration.propose(change, {
@@ -206,13 +186,19 @@ export class ClusterService {
     call.fail(error);
   }
 
-  /** Cluster methods show no revision. */
-  #answer(members: readonly MemberRecord[] = this.#parts.membership.members()): MembersAnswer {
+  /**
+   * Builds the common fields of a response. The header has revision 0, because responses of the Cluster service report
+   * no revision.
+   */
+  #commonFields(members: readonly MemberRecord[] = this.#parts.membership.members()): CommonFields {
     return { header: this.#parts.headers.message(0), members: members.map(wireMemberOf) };
   }
 }
 
-/** Addresses of a new member as etcd stores them: trimmed, their scheme in lower case, sorted. Undefined for bad ones. */
+/**
+ * Normalizes a new member's peer URLs as etcd stores them: trimmed, with a lower-case scheme, and sorted. Returns
+ * undefined if one is invalid or there are none.
+ */
 function peerUrlsOf(texts: readonly string[]): readonly string[] | undefined {
   const urls: string[] = [];
   for (const text of texts) {

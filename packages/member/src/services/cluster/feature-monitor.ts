@@ -1,7 +1,7 @@
 /**
- * Turns features on that older releases do not know, as leader, once every member has said that it knows them: learners and members that
- * are away included. Until then the cluster goes on without, and one line of the log names the members that it waits for.
- * A feature that an operator has disabled stays off.
+ * On the leader, enables the configured features that older releases lack, once every member has announced that it
+ * supports them. That includes learners and members that are unreachable. Until then the cluster runs without the
+ * feature, and a log line names the members that it waits for. A feature that an operator has disabled stays disabled.
  */
 import type { MvccStore } from '@kv/mvcc';
 import type { Term } from '@kv/raft';
@@ -11,7 +11,6 @@ import { hexOf } from '../../ports/int64.js';
 import type { Logger } from '../../ports/logger.js';
 import type { MemberRecord } from '../../ports/member-record.js';
 import type { Proposer } from '../../replication/proposer.js';
-import { RequestField } from '../../requests/entry-codec.js';
 import { encodeNumber } from '../../requests/feature-codec.js';
 import {
   featuresUsedIn,
@@ -25,18 +24,21 @@ import {
 import { logIgnoredFlag } from '../features/feature-log.js';
 
 const CHECK_INTERVAL_MS = 1000;
-/** Members of one cluster are not all started, or connected, in the same second. */
-const PATIENCE_MS = 5000;
+/**
+ * How long the leader waits before it warns about members that lack a feature. The members of a cluster do not all
+ * start, or connect, in the same second.
+ */
+const WARN_AFTER_MS = 5000;
 
 export interface FeatureMonitorParts {
-  /** What the configuration asks for. */
+  /** The features that this member's configuration asks to enable. */
   readonly wanted: readonly SwitchableFeature[];
   readonly store: FeatureSource & Pick<MvccStore, 'newestFormat'>;
-  /** Members but this one. */
+  /** Returns all members except this one. */
   readonly others: () => readonly MemberRecord[];
-  /** Undefined until a member was heard. */
+  /** Returns the features that a member has announced, or undefined if nothing has been received from it yet. */
   readonly featuresOf: (id: MemberId) => readonly string[] | undefined;
-  /** Undefined while this member does not lead. */
+  /** Returns the current term if this member is the leader, and undefined otherwise. */
   readonly leaderTerm: () => Term | undefined;
   readonly proposer: Proposer;
   readonly clock: Clock;
@@ -47,11 +49,14 @@ export class FeatureMonitor {
   readonly #parts: FeatureMonitorParts;
   #timer: Timer | undefined;
   #proposed = false;
-  /** Since when this leader waits for others; undefined while it does not. */
+  /**
+   * The monotonic time at which this leader began to wait for members that lack a feature. Undefined while it is not
+   * waiting.
+   */
   #waitingSinceMs: number | undefined;
-  /** Members that were named in the log. */
+  /** The members that a warning has already named, so that the warning is not repeated. */
   readonly #named = new Set<MemberId>();
-  /** The wanted features that were disabled at the last look. */
+  /** The configured features that were found disabled at the previous check, and have therefore been warned about. */
   #ignored: readonly SwitchableFeature[] = [];
 
   constructor(parts: FeatureMonitorParts) {
@@ -66,7 +71,10 @@ export class FeatureMonitor {
     });
   }
 
-  /** Also called right after the first entry of a term of this member. */
+  /**
+   * Proposes to enable the next configured feature if all members support it. Runs periodically, and right after this
+   * member has applied its first entry as leader.
+   */
   check(): void {
     const { wanted, store, leaderTerm } = this.#parts;
     const term = leaderTerm();
@@ -85,7 +93,10 @@ export class FeatureMonitor {
     else if (!this.#proposed) this.#turnOn(next, term);
   }
 
-  /** Members that do not know this feature and those that are in use already, as far as they have said. */
+  /**
+   * Returns the other members that have not announced support for this feature, or for one of the features already in
+   * use.
+   */
   lacking({ name: wanted }: Feature): readonly MemberRecord[] {
     const { store, others, featuresOf } = this.#parts;
     const needed = [...featuresUsedIn(store), wanted];
@@ -95,7 +106,9 @@ export class FeatureMonitor {
     });
   }
 
-  /** Warns once of each flag whose feature is disabled: at the start, and when the feature is disabled later. */
+  /**
+   * Warns once about each flag that asks for a disabled feature: at start-up, or when the feature is disabled later.
+   */
   logIgnoredFlags(): void {
     const { wanted, store, logger } = this.#parts;
     const ignored = wanted.filter((feature) => isDisabledIn(store, feature));
@@ -108,15 +121,16 @@ export class FeatureMonitor {
     this.#timer?.cancel();
   }
 
-  #turnOn({ storeFormat }: Feature, term: Term): void {
+  #turnOn({ turnOnField, storeFormat }: SwitchableFeature, term: Term): void {
     const { proposer } = this.#parts;
     this.#proposed = true;
     const ended = (): void => {
       this.#proposed = false;
     };
-    // In no later term: who is a member may have changed by then.
+    // Propose only in the current term. By a later term the membership may have changed, and a new member may lack the
+    // feature.
     proposer.propose(
-      proposer.draft(RequestField.storeFormatSet, encodeNumber(storeFormat)),
+      proposer.draft(turnOnField, encodeNumber(storeFormat)),
       { applied: ended, failed: ended },
       term,
     );
@@ -126,7 +140,7 @@ export class FeatureMonitor {
     const { clock, logger } = this.#parts;
     const nowMs = clock.monotonicMs();
     this.#waitingSinceMs ??= nowMs;
-    if (nowMs - this.#waitingSinceMs < PATIENCE_MS) return;
+    if (nowMs - this.#waitingSinceMs < WARN_AFTER_MS) return;
     if (lacking.every(({ id }) => this.#named.has(id))) return;
     for (const { id } of lacking) this.#named.add(id);
     logger.log('warn', 'a feature waits for members that do not know it', {

@@ -1,7 +1,13 @@
-/** Every bound of membership, with its reason. */
+/** The limits that apply to membership changes, each with its reason. */
 
-/** Changes of membership that wait for their outcome here. People make them, one after the other: more is a mistake. */
+/**
+ * The most membership changes that may wait for their outcome on one member. Operators make such changes one at a time,
+ * so more than this is a mistake.
+ */
 export const CHANGES_WAITING_MAX = 1000;
 
-/** A removed member goes on for this long after it has applied its own removal, so that others hear of it (etcd's delay). */
+/**
+ * How long a member keeps running after it has applied its own removal, so that the other members learn of the removal.
+ * etcd uses the same delay.
+ */
 export const REMOVED_LINGER_MS = 1000;

@@ -1,4 +1,4 @@
-/** Which version another member runs, asked of it. */
+/** Asks another member which version it runs, through `/version` on its peer port. */
 import type { MemberId } from '../../ports/ids.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 import { parseClusterVersion } from '../../startup/version-text.js';
@@ -6,7 +6,10 @@ import { parseClusterVersion } from '../../startup/version-text.js';
 const TIMEOUT_MS = 3000;
 const NO_BODY: Uint8Array = new Uint8Array(0);
 
-/** `3.7.0` for a member of version 3.7.1; undefined when it does not answer, or not with a version. */
+/**
+ * Returns the member's version with the patch level set to zero, such as `3.7.0` for 3.7.1. Returns undefined if the
+ * member does not respond with a version.
+ */
 export async function askVersion(
   peers: Pick<PeerTransport, 'call'>,
   id: MemberId,
@@ -21,7 +24,7 @@ export async function askVersion(
     const { status, body } = await peers.call(id, request);
     return status === 200 ? versionIn(body.toString('utf8')) : undefined;
   } catch {
-    // What is no answer is no version; the monitor asks again.
+    // A failed request or an unreadable response leaves the version unknown. The version monitor asks again later.
     return undefined;
   }
 }

@@ -1,12 +1,12 @@
-/** Promotions that were made and refused here. */
+/** The metrics that count the learner promotions that this member has made or refused. */
 import { rpcErrorOf } from '../status.js';
 import type { Metrics } from '../../ports/metrics.js';
-import { promotionRefusals, type PromotionFailure, type PromotionParts } from './promotion.js';
+import { PROMOTION_REFUSALS, type PromotionFailure, type PromotionParts } from './promotion.js';
 
 export function promotionMetrics(metrics: Metrics): PromotionParts['metrics'] {
   const refusals = metrics.counter(
     'etcd_server_learner_promote_failures',
-    'Promotions of learners that this member refused, by reason.',
+    'Learner promotions that this member refused, by reason.',
     ['Reason'],
   );
   return {
@@ -25,7 +25,7 @@ function reasonOf(failure: PromotionFailure): string {
     case 'memberNotFound':
     case 'notLearner':
     case 'learnerNotReady':
-      return promotionRefusals[failure].text;
+      return PROMOTION_REFUSALS[failure].text;
     default:
       return rpcErrorOf(failure).message;
   }

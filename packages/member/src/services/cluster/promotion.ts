@@ -1,10 +1,11 @@
 /**
- * Promotion of a learner: only the leader knows how far the learner is, so other members pass the request on to it, again and
- * again until it answers or time is up (etcd v3.7.1 server/etcdserver/server.go `PromoteMember`).
+ * Promotes a learner to a voting member. Only the leader knows how far the learner has caught up, so other members
+ * forward the request to the leader, and retry until it responds or the request times out (etcd v3.7.1
+ * server/etcdserver/server.go `PromoteMember`).
  *
- * While access control is on, the leader demands the token of an administrator, which the follower passes along. A client that is
- * identified by its certificate has no token. Its follower therefore asks the leader only whether the learner is ready, and then proposes
- * the change itself, as it does with every other change of membership.
+ * While authentication is enabled, the leader demands the token of an administrator, which the follower passes along. A
+ * client that is identified by its certificate has no token. Its follower therefore asks the leader only whether the
+ * learner is ready, and then proposes the change itself, as it does with every other membership change.
  */
 import type { LogIndex, ProgressStatus } from '@kv/raft';
 import type { MemberId } from '../../ports/ids.js';
@@ -18,11 +19,14 @@ import type { Reconfiguration, ReconfigurationFailure } from './reconfiguration.
 import type { StrictProblem } from './strict-check.js';
 import { utf8 } from '../../ports/buffer.js';
 
-/** Where members pass promotions on; the id follows, in decimal. */
+/** The path on the peer port to which members forward a promotion. The learner's id follows it, in decimal. */
 export const PROMOTE_PATH = '/members/promote/';
 
-/** What the peer port says of the refusals that are final. Members of both kinds compare the text. */
-export const promotionRefusals = {
+/**
+ * The HTTP status and body with which the peer port refuses a promotion for good. Both etcd and our members compare the
+ * text, so it must not change.
+ */
+export const PROMOTION_REFUSALS = {
   memberNotFound: { status: 404, text: 'membership: ID not found' },
   notLearner: { status: 412, text: 'membership: can only promote a learner member' },
   learnerNotReady: {
@@ -31,8 +35,11 @@ export const promotionRefusals = {
   },
 } as const;
 
-/** The statuses with which the peer port refuses a caller. The body is the text of the error. etcd responds with 500 and no reason. */
-export const promotionDenials: Readonly<Record<AccessProblem, number>> = {
+/**
+ * The HTTP statuses with which the peer port refuses an unauthorized promotion. The body is the text of the error. etcd
+ * responds with 500 and no reason.
+ */
+export const PROMOTION_DENIALS: Readonly<Record<AccessProblem, number>> = {
   userEmpty: 401,
   invalidAuthToken: 401,
   authOldRevision: 401,
@@ -40,12 +47,21 @@ export const promotionDenials: Readonly<Record<AccessProblem, number>> = {
   permissionDenied: 403,
 };
 
-/** The body with which a follower offers to propose the change itself. etcd and older releases ignore the body. */
+/**
+ * The request body with which a follower offers to propose the promotion itself. etcd and older releases ignore the
+ * body.
+ */
 export const OFFER_TO_PROPOSE = 'propose-here';
-/** The leader's response to that offer: the learner is ready, and nothing has been changed. */
+/**
+ * The leader's response to a follower's offer to propose the promotion: the learner is ready, and nothing has been
+ * changed.
+ */
 export const STATUS_READY = 202;
 
-/** A learner is in sync when it has this part of what the leader has (etcd's readyPercentThreshold). */
+/**
+ * A learner is in sync once its match index has reached this fraction of the leader's match index (etcd's
+ * readyPercentThreshold).
+ */
 const READY_PART = 0.9;
 
 const NO_BODY: Uint8Array = new Uint8Array(0);
@@ -60,32 +76,41 @@ export type PromotionFailure =
   | 'timedOut';
 
 export interface PromotionListener {
-  /** All members afterwards, ascending by id. */
+  /** Called when the learner has been promoted, with all members in ascending order of id. */
   promoted(members: readonly MemberRecord[]): void;
   failed(failure: PromotionFailure): void;
-  /** The leader has refused the caller. Without this method, the leader is asked again until the time is up. */
+  /**
+   * Called when the leader has refused the caller's credentials. If the listener lacks this method, the request to the
+   * leader is retried until it times out.
+   */
   denied?(problem: AccessProblem): void;
 }
 
 export interface PromotionOptions {
-  /** The caller's token, for the leader. */
+  /** The caller's token, which is forwarded to the leader. */
   readonly token?: string | undefined;
-  /** This member has authorized the caller, and may propose the change if the leader cannot verify that. */
+  /**
+   * Whether this member has authorized the caller itself, and so may propose the promotion if the leader cannot verify
+   * the caller.
+   */
   readonly mayProposeHere?: boolean;
-  /** Makes it a mere check: the leader calls this instead of proposing the change, and any other member fails. */
+  /**
+   * Turns the promotion into a readiness check. The leader calls this function instead of proposing the change, and any
+   * other member fails the request.
+   */
   readonly onReady?: () => void;
 }
 
 export interface PromotionParts extends AskLeaderParts {
   readonly reconfiguration: Pick<Reconfiguration, 'propose'>;
   readonly members: () => readonly MemberRecord[];
-  /** What the strict check says to one more voter. */
+  /** Runs the `--strict-reconfig-check` for one more voter. Returns the reason for a refusal, if there is one. */
   readonly check: () => StrictProblem | undefined;
-  /** On the leader: how far each member is. Empty elsewhere. */
+  /** Returns each member's replication progress on the leader, and an empty map on other members. */
   readonly progress: () => ReadonlyMap<MemberId, Pick<ProgressStatus, 'match'>>;
-  /** Calls back with true once everything committed is applied, false when that takes too long. */
+  /** Calls back with true once every committed entry has been applied, or with false if that takes too long. */
   readonly whenCaughtUp: (then: (caughtUp: boolean) => void) => void;
-  /** Of promotions that this member, as leader, has made; and of those that failed, by reason. */
+  /** Counts the promotions that this member has made as leader, and the refused ones by reason. */
   readonly metrics: {
     readonly promoted: Counter;
     readonly refused: (why: PromotionFailure) => void;
@@ -99,13 +124,13 @@ export class Promotion {
     this.#parts = parts;
   }
 
-  /** Returns how to stop waiting: nothing is called back any more. */
+  /** Starts a promotion. Returns a function that cancels the wait, after which the listener is not called. */
   promote(id: MemberId, listener: PromotionListener, options: PromotionOptions = {}): () => void {
     return new Promoting(id, this.#parts, listener, options).begin();
   }
 }
 
-/** One promotion on its way. */
+/** One promotion in progress. */
 class Promoting {
   readonly #id: MemberId;
   readonly #parts: PromotionParts;
@@ -148,18 +173,21 @@ class Promoting {
         const progress = this.#parts.progress();
         if (progress.size > 0) return this.#decide(progress);
         if (onReady === undefined) return undefined;
-        // A check is never passed on, because a leader of an older release would carry it out.
+        // Never forward a readiness check, because a leader of an older release would carry out the promotion.
         this.#fail('noLeader');
         return () => undefined;
       },
-      heard: (answer) => this.#heard(answer),
+      heard: (response) => this.#onLeaderResponse(response),
       failed: (why) => {
         this.#fail(why);
       },
     });
   }
 
-  /** As leader. Returns how to stop. */
+  /**
+   * On the leader, checks that the learner is ready and proposes its promotion. Returns a function that cancels the
+   * wait.
+   */
   #decide(progress: ReturnType<PromotionParts['progress']>): () => void {
     const match = progress.get(this.#id)?.match;
     if (match === undefined) return this.#refuse('memberNotFound');
@@ -188,8 +216,11 @@ class Promoting {
     });
   }
 
-  /** False for what is no answer: the leader is asked again. */
-  #heard({ status, body }: PeerAnswer): boolean {
+  /**
+   * Handles the leader's response to a forwarded promotion. Returns false if the response settles nothing, so that the
+   * request is retried.
+   */
+  #onLeaderResponse({ status, body }: PeerAnswer): boolean {
     const text = body.toString('utf8');
     const members = status === STATUS_OK ? membersFromJson(text) : undefined;
     const refusal = refusalIn(status, text.trim());
@@ -202,8 +233,8 @@ class Promoting {
   }
 
   #denied(status: number, text: string): boolean {
-    const problem = (Object.keys(promotionDenials) as AccessProblem[]).find(
-      (each) => promotionDenials[each] === status && rpcErrorOf(each).message === text,
+    const problem = (Object.keys(PROMOTION_DENIALS) as AccessProblem[]).find(
+      (each) => PROMOTION_DENIALS[each] === status && rpcErrorOf(each).message === text,
     );
     if (problem === undefined || this.#listener.denied === undefined) return false;
     this.#over = true;
@@ -217,7 +248,10 @@ class Promoting {
     this.#listener.promoted(members);
   }
 
-  /** This member has decided; nothing is left to stop. */
+  /**
+   * Fails the promotion by this member's own decision, and counts the refusal. Returns a cancel function that does
+   * nothing.
+   */
   #refuse(failure: PromotionFailure): () => void {
     if (!this.#over) this.#parts.metrics.refused(failure);
     this.#fail(failure);
@@ -235,10 +269,10 @@ function isInSync(match: LogIndex, leaderMatch: LogIndex | undefined): boolean {
   return leaderMatch === undefined || match >= READY_PART * leaderMatch;
 }
 
-/** The refusal that ends a promotion; any other answer may be another one next time. */
-function refusalIn(status: number, text: string): keyof typeof promotionRefusals | undefined {
+/** Recognizes a response that refuses the promotion for good. After any other error, a retry may succeed. */
+function refusalIn(status: number, text: string): keyof typeof PROMOTION_REFUSALS | undefined {
   const names = ['memberNotFound', 'notLearner', 'learnerNotReady'] as const;
   return names.find(
-    (name) => promotionRefusals[name].status === status && promotionRefusals[name].text === text,
+    (name) => PROMOTION_REFUSALS[name].status === status && PROMOTION_REFUSALS[name].text === text,
   );
 }

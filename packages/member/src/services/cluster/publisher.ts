@@ -1,4 +1,7 @@
-/** Tells the cluster this member's name and client URLs, through the log, at each start, until it has worked. */
+/**
+ * Publishes this member's name and client URLs to the cluster through the Raft log at each start, and retries until
+ * that succeeds.
+ */
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeMemberAttributesSet } from '../../requests/state-codec.js';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -19,7 +22,7 @@ export interface PublisherParts {
   readonly clusterId: ClusterId;
   readonly name: string;
   readonly clientUrls: readonly string[];
-  /** How long an attempt may take. */
+  /** The timeout of one attempt to publish, which the log lines report. */
   readonly requestTimeoutMs: number;
 }
 
@@ -29,7 +32,7 @@ export class Publisher {
   #retry: Timer | undefined;
   #closed = false;
 
-  /** `published` is called once, when the entry has been applied here. */
+  /** `published` is called once, when this member has applied the entry that holds its name and client URLs. */
   constructor(parts: PublisherParts, published: () => void) {
     this.#parts = parts;
     this.#published = published;
@@ -49,7 +52,7 @@ export class Publisher {
         logger.log('warn', 'failed to publish local member to cluster through raft', {
           ...fields,
           error: rpcErrorOf(failure).message,
-          // Nobody took it.
+          // The proposal never reached a leader, so the cluster probably has none.
           ...(failure === 'notHandedOver' ? { hint: NO_LEADER_HINT } : {}),
         });
         this.#retry = clock.after(RETRY_MS, () => {

@@ -1,6 +1,7 @@
 /**
- * Changes of membership on their way through the log, and who waits for them. A change is bounded by its caller's deadline only
- *: one that Raft drops on its way, or refuses because another is under way, has no outcome, as with etcd.
+ * Proposes membership changes and tracks the callers that wait for them. Only the caller's deadline limits the wait. As
+ * in etcd, a change has no outcome if Raft loses it on its way to the log, or ignores it because another change is in
+ * progress.
  */
 import type { ConfChange } from '@kv/raft';
 import type { RequestIds } from '../../requests/request-id.js';
@@ -9,16 +10,19 @@ import type { MembershipProblem } from '../../state/membership.js';
 
 export type ReconfigurationFailure = MembershipProblem | 'dropped' | 'stopped' | 'tooManyRequests';
 
-/** Hears at most one of the two, once, in a turn of the loop. Must not throw. */
+/**
+ * Receives the outcome of a membership change. At most one of the methods is called, once, from the replication loop.
+ * They must not throw.
+ */
 export interface ChangeWaiter {
-  /** The change was applied here. */
+  /** Called when this member has applied the change. */
   applied(): void;
   failed(failure: ReconfigurationFailure): void;
 }
 
 export interface ReconfigurationParts {
   readonly ids: Pick<RequestIds, 'next' | 'full'>;
-  /** Hands a change to Raft, now or when there is a leader; `dropped` when Raft refuses it then. */
+  /** Hands a change to Raft, at once or as soon as there is a leader. Calls `dropped` if Raft refuses the proposal. */
   readonly propose: (change: ConfChange, dropped: () => void) => void;
 }
 
@@ -31,7 +35,10 @@ export class Reconfiguration {
     this.#parts = parts;
   }
 
-  /** Proposes a change. Returns how to stop waiting; the change may happen all the same. */
+  /**
+   * Proposes a membership change. Returns a function that cancels the wait; the change may still take effect after
+   * that.
+   */
   propose(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): () => void {
     if (this.#stopped || this.#waiting.size >= CHANGES_WAITING_MAX) {
       waiter.failed(this.#stopped ? 'stopped' : 'tooManyRequests');
@@ -48,14 +55,17 @@ export class Reconfiguration {
     };
   }
 
-  /** A change, of any member, was applied; or refused as this problem, in which case it changed nothing. */
+  /**
+   * Reports the outcome of a committed membership change, whichever member proposed it. If `problem` is set, the change
+   * was refused and had no effect.
+   */
   settled(id: bigint, problem: MembershipProblem | undefined): void {
     const waiter = this.#take(id);
     if (problem === undefined) waiter?.applied();
     else waiter?.failed(problem);
   }
 
-  /** Fails everybody, now and from now on. Idempotent. */
+  /** Fails all waiting changes, and all later ones, with `stopped`. Idempotent. */
   close(): void {
     this.#stopped = true;
     for (const id of [...this.#waiting.keys()]) this.#take(id)?.failed('stopped');

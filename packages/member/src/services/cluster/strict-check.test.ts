@@ -1,5 +1,6 @@
 /**
- * The strict check row by row. Method: members that have started or not, connected since when.
+ * Table tests of the strict reconfiguration check. Method: each case lists whether the members have started, and since
+ * when they are connected.
  * Promise: reconfigurable
  */
 import { describe, expect, it } from 'vitest';
@@ -12,7 +13,7 @@ const self = 1n as MemberId;
 
 type Kind = 'healthy' | 'new link' | 'away' | 'not started' | 'learner';
 
-/** Members 1, 2, 3 ... of these kinds; the first is the one that is asked. */
+/** Builds a view of a cluster with members 1, 2, 3 and so on, of the given kinds. Member 1 receives the request. */
 function viewOf(...kinds: readonly Kind[]): StrictView {
   const members = kinds.map((kind, n): MemberRecord => ({
     id: BigInt(n + 1) as MemberId,

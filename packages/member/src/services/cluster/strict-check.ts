@@ -1,26 +1,33 @@
 /**
- * What `--strict-reconfig-check` refuses, on the view of the member that was asked, before anything is proposed (etcd v3.7.1 server/etcdserver/server.go `mayAddMember`, `mayRemoveMember`, `mayPromoteMember`): a change must leave a
- * quorum of members that have started, and of members that are in touch with this one.
+ * The checks of `--strict-reconfig-check` (etcd v3.7.1 server/etcdserver/server.go `mayAddMember`, `mayRemoveMember`,
+ * `mayPromoteMember`). The member that receives a membership change runs them on its own view of the cluster, before it
+ * proposes anything. After the change, a quorum of members must have started, and a quorum must be connected to this
+ * member.
  */
 import type { MemberId } from '../../ports/ids.js';
 import type { MemberRecord } from '../../ports/member-record.js';
 import type { Membership } from '../../state/membership.js';
 
-/** A member counts as connected once it has been for this long without a break (etcd's HealthInterval). */
+/**
+ * A member counts as connected once its connection has been up for this long without a break (etcd's HealthInterval).
+ */
 export const HEALTHY_MS = 5000;
 
 export type StrictProblem = 'notEnoughStarted' | 'unhealthy';
 
-/** What the check looks at. */
+/** One member's view of the cluster, on which the strict reconfiguration check decides. */
 export interface StrictView {
   readonly membership: Pick<Membership, 'members' | 'find'>;
   readonly self: MemberId;
   readonly nowMs: number;
-  /** Monotonic; undefined while the member is not connected. */
+  /** Returns the monotonic time since which a member has been connected, or undefined while it is not connected. */
   readonly connectedSinceMs: (id: MemberId) => number | undefined;
 }
 
-/** A member that is added may never start. */
+/**
+ * Checks the addition of a member. The new member may never start, so the existing voters alone must make up the
+ * enlarged quorum.
+ */
 export function mayAdd(view: StrictView, isLearner: boolean): StrictProblem | undefined {
   const voters = votersOf(view);
   const isFirstAddition = voters.length === 1 && startedCount(voters) === 1;
@@ -35,13 +42,16 @@ export function mayRemove(view: StrictView, id: MemberId): StrictProblem | undef
   const voters = votersOf(view);
   const left = voters.filter((voter) => voter.id !== id);
   if (startedCount(left) < quorumOf(left.length)) return 'notEnoughStarted';
-  // Whoever is out of reach is no part of the quorum that works now.
+  // An unreachable member is not part of the quorum that works now, so removing it cannot break that quorum.
   if (id !== view.self && view.connectedSinceMs(id) === undefined) return undefined;
   const needed = 1 + Math.floor((voters.length - 1) / 2);
   return connectedCount(view, voters) - 1 < needed ? 'unhealthy' : undefined;
 }
 
-/** The learner has been heard, or it would not be in sync: it counts as started. */
+/**
+ * Checks the promotion of a learner. The learner counts as started, because otherwise it could not be in sync with the
+ * leader.
+ */
 export function mayPromote(view: Pick<StrictView, 'membership'>): StrictProblem | undefined {
   const voters = votersOf(view);
   return startedCount(voters) + 1 < quorumOf(voters.length + 1) ? 'notEnoughStarted' : undefined;
@@ -52,7 +62,10 @@ const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
 const votersOf = ({ membership }: Pick<StrictView, 'membership'>): readonly MemberRecord[] =>
   membership.members().filter((member) => !member.isLearner);
 
-/** A member without a name has not started yet. */
+/**
+ * Counts the members that have started. A member publishes its name when it starts, so one without a name has never
+ * started.
+ */
 const startedCount = (members: readonly MemberRecord[]): number =>
   members.filter(({ name }) => name !== '').length;
 

@@ -1,7 +1,7 @@
 /**
- * Decides the cluster's version, as leader: the lowest version of its members, never lower than before unless a downgrade
- * was enabled.
- * A member that is alone knows its own; others are asked, each time. As long as one does not answer, the version does not rise.
+ * On the leader, sets the cluster version to the lowest version among the members. The cluster version never falls
+ * unless a downgrade was enabled. Each check asks all other members for their versions, and the cluster version does
+ * not rise while one of them fails to respond.
  */
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeClusterVersionSet } from '../../requests/state-codec.js';
@@ -19,16 +19,18 @@ export interface VersionMonitorParts {
   readonly proposer: Proposer;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Feature level of this program: `3.7.0`. */
+  /** This program's version with the patch level set to zero, such as `3.7.0`. */
   readonly ownVersion: string;
   readonly isLeader: () => boolean;
-  /** Members but this one. */
+  /** Returns the ids of all members except this one. */
   readonly others: () => readonly MemberId[];
-  /** Feature level of another member; undefined while it does not answer. Never rejects. */
+  /** Asks another member for its version. Resolves to undefined if the member does not respond, and never rejects. */
   readonly versionOf: (id: MemberId) => Promise<string | undefined>;
 }
 
-/** What a cluster is said to be before all of its members were heard: the lowest that there is. */
+/**
+ * The initial cluster version if not all members have reported their versions yet. It is the lowest possible version.
+ */
 const UNDECIDED = '3.0.0';
 
 export class VersionMonitor {
@@ -48,7 +50,10 @@ export class VersionMonitor {
     });
   }
 
-  /** Also called right after the first entry of a term of this member. */
+  /**
+   * Proposes a new cluster version if one is due. Runs periodically, and right after this member has applied its first
+   * entry as leader.
+   */
   check(): void {
     const { isLeader, ownVersion, others, versionOf } = this.#parts;
     if (!isLeader() || this.#proposed || this.#asking) return;
@@ -64,13 +69,16 @@ export class VersionMonitor {
     });
   }
 
-  /** `lowest`: of all members; undefined when one is not known. */
+  /**
+   * Proposes the cluster version if it should change. `lowest` is the lowest version of all members, or undefined if
+   * one of them is unknown.
+   */
   #propose(lowest: string | undefined): void {
     const { membership, proposer } = this.#parts;
     const version = this.#decide(lowest);
     if (version === undefined || version === membership.clusterVersion) return;
     this.#proposed = true;
-    this.#tell(version);
+    this.#logProposal(version);
     const again = (): void => {
       this.#proposed = false;
     };
@@ -80,7 +88,7 @@ export class VersionMonitor {
     );
   }
 
-  #tell(version: string): void {
+  #logProposal(version: string): void {
     const { membership, logger } = this.#parts;
     const before = membership.clusterVersion;
     if (before === undefined) {
@@ -92,7 +100,7 @@ export class VersionMonitor {
     }
   }
 
-  /** What the version should be; undefined to leave it. */
+  /** Returns the version that the cluster should have, or undefined to leave it unchanged. */
   #decide(lowest: string | undefined): string | undefined {
     const { clusterVersion, downgrade } = this.#parts.membership;
     if (clusterVersion === undefined) return lowest ?? UNDECIDED;
@@ -110,7 +118,7 @@ export class VersionMonitor {
   }
 }
 
-/** Undefined when one of them is. */
+/** Returns the lowest of the versions, or undefined if any of them is unknown. */
 function lowestOf(versions: readonly (string | undefined)[]): string | undefined {
   let lowest: string | undefined;
   for (const version of versions) {

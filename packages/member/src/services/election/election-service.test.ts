@@ -1,5 +1,5 @@
 /**
- * Elections through the service of a whole member: who leads, what it proclaims, and who sees it.
+ * Tests elections on a complete member: which candidate leads, the values that it proclaims, and what observers see.
  * Promise: exclusive
  */
 import {
@@ -32,7 +32,7 @@ async function campaign(lease: bigint, value: string): Promise<FakeUnaryCall> {
   return call;
 }
 
-/** The proof that a campaign was won. */
+/** Returns the leader key from the response to a campaign, or undefined while the campaign has not been won. */
 function wonBy({ response }: FakeUnaryCall): LeaderKey | undefined {
   return response && electionService.campaign.response.decode(response).leader;
 }

@@ -1,6 +1,7 @@
 /**
- * `v3electionpb.Election`: candidates stand in a line, each with a value to proclaim; the first is the leader (etcd v3.7.1
- * api/v3election/election.go, client/v3/concurrency/election.go).
+ * The `v3electionpb.Election` service. Each candidate has a key in a wait queue, which holds the value that it wants to
+ * proclaim. The candidate at the head of the queue is the election's leader (etcd v3.7.1 api/v3election/election.go,
+ * client/v3/concurrency/election.go).
  */
 import {
   CampaignRequest,
@@ -22,116 +23,138 @@ import {
   RpcError,
   type InProcessCalls,
   type MemoryBudget,
-  type Method,
-  type Service,
+  type StreamHandler,
+  type UnaryHandler,
 } from '@kv/rpc';
-import type { AbandonedPlaces } from '../lock/abandoned-places.js';
-import { answerBy, CallerClient } from '../lock/caller-client.js';
-import { firstOf, ifStanding, leaving, lineOf, type Place } from '../lock/line.js';
-import { leaseOf, standing, takePlace, waitForTurn } from '../lock/queue.js';
+import type { AbandonedPositions } from '../lock/abandoned-positions.js';
+import { respondWith, CallerClient } from '../lock/caller-client.js';
+import {
+  firstOf,
+  ifStillQueued,
+  leaveRequest,
+  waitQueueOf,
+  type Position,
+} from '../lock/wait-queue.js';
+import { leaseOf, leaveOnFailure, joinQueue, waitUntilFirst } from '../lock/queueing.js';
 import { readRequest } from '../request-bytes.js';
 import { observe } from './observe.js';
 
 export interface ElectionServiceParts {
-  /** Of the services whose requests these are made of, each with the checks of what the caller may do. */
+  /**
+   * In-process access to the KV, Lease and Watch services, on which elections are built. Each request passes the
+   * caller's permission checks.
+   */
   readonly calls: InProcessCalls;
-  readonly abandoned: AbandonedPlaces;
+  readonly abandoned: AbandonedPositions;
   readonly budget: MemoryBudget;
 }
 
-export function electionService({ calls, abandoned, budget }: ElectionServiceParts): Service {
-  /** `answer`: request bytes are borrowed until its first `await`. */
-  const unary = <Request>(
-    codec: { decode(bytes: Uint8Array): Request },
-    answer: (client: CallerClient, request: Request) => Promise<Uint8Array>,
-  ): Method => ({
-    type: 'unary',
-    handler: (call) => {
+export interface ElectionHandlers {
+  readonly campaign: UnaryHandler;
+  readonly proclaim: UnaryHandler;
+  readonly leader: UnaryHandler;
+  readonly observe: StreamHandler;
+  readonly resign: UnaryHandler;
+}
+
+export function electionHandlers({
+  calls,
+  abandoned,
+  budget,
+}: ElectionServiceParts): ElectionHandlers {
+  /**
+   * Builds a unary method. The request's bytes are borrowed, so `respond` must copy what it needs before its first
+   * `await`.
+   */
+  const unary =
+    <Request>(
+      codec: { decode(bytes: Uint8Array): Request },
+      respond: (client: CallerClient, request: Request) => Promise<Uint8Array>,
+    ): UnaryHandler =>
+    (call) => {
       const request = readRequest(call, () => codec.decode(call.request));
-      if (request !== undefined) answerBy(call, answer(new CallerClient(calls, call), request));
-    },
-  });
+      if (request !== undefined) respondWith(call, respond(new CallerClient(calls, call), request));
+    };
 
   return {
-    name: 'v3electionpb.Election',
-    methods: {
-      Campaign: unary(CampaignRequest, (client, request) =>
-        client.counted(budget, request.name.length + request.value.length, () =>
-          campaign(client, request, abandoned),
-        ),
+    campaign: unary(CampaignRequest, (client, request) =>
+      client.counted(budget, request.name.length + request.value.length, () =>
+        campaign(client, request, abandoned),
       ),
-      Proclaim: unary(ProclaimRequest, proclaim),
-      Leader: unary(LeaderRequest, leader),
-      Observe: {
-        type: 'stream',
-        requestStream: false,
-        handler: (call) => {
-          call.onMessage((message) => {
-            const request = readRequest(call, () => LeaderRequest.decode(message));
-            if (request !== undefined) observe(call, calls, budget, lineOf(request.name));
-          });
-        },
-      },
-      Resign: unary(ResignRequest, resign),
+    ),
+    proclaim: unary(ProclaimRequest, proclaim),
+    leader: unary(LeaderRequest, leader),
+    observe: (call) => {
+      call.onMessage((message) => {
+        const request = readRequest(call, () => LeaderRequest.decode(message));
+        if (request !== undefined) observe(call, calls, budget, waitQueueOf(request.name));
+      });
     },
+    resign: unary(ResignRequest, resign),
   };
 }
 
-/** Answers when elected. A candidate who stands already proclaims the new value at once. */
+/**
+ * Resolves when the candidate is elected. If the lease already has a key in the queue, the new value is written to that
+ * key at once.
+ */
 async function campaign(
   client: CallerClient,
   request: CampaignRequest,
-  abandoned: AbandonedPlaces,
+  abandoned: AbandonedPositions,
 ): Promise<Uint8Array> {
-  const line = lineOf(request.name);
+  const queue = waitQueueOf(request.name);
   const name = Uint8Array.from(request.name);
   const value = Uint8Array.from(request.value);
   const lease = await leaseOf(client, request.lease);
-  const place = await takePlace(client, line, lease, value);
-  await standing(client, place, abandoned, async () => {
-    const { found } = place;
+  const position = await joinQueue(client, queue, lease, value);
+  await leaveOnFailure(client, position, abandoned, async () => {
+    const { found } = position;
     if (found !== undefined && Buffer.compare(found.value, value) !== 0) {
-      await change(client, place, lease, value);
+      await change(client, position, lease, value);
     }
-    if (place.isFirst) return;
-    const header = await waitForTurn(client, line, place);
+    if (position.isFirst) return;
+    const header = await waitUntilFirst(client, queue, position);
     if (header === undefined) throw notLeader();
   });
-  const key = { name, key: place.key, rev: place.createRevision, lease };
-  return CampaignResponse.encode({ header: place.header, leader: key }).finish();
+  const key = { name, key: position.key, rev: position.createRevision, lease };
+  return CampaignResponse.encode({ header: position.header, leader: key }).finish();
 }
 
 async function proclaim(client: CallerClient, request: ProclaimRequest): Promise<Uint8Array> {
-  const place = placeOf(request.leader);
+  const position = positionOf(request.leader);
   const value = Uint8Array.from(request.value);
   const lease = await leaseOf(client, request.leader?.lease ?? 0n);
-  const header = await change(client, place, lease, value);
+  const header = await change(client, position, lease, value);
   return ProclaimResponse.encode({ header }).finish();
 }
 
 async function leader(client: CallerClient, { name }: LeaderRequest): Promise<Uint8Array> {
-  const { header, kvs } = await client.range(firstOf(lineOf(name)));
+  const { header, kvs } = await client.range(firstOf(waitQueueOf(name)));
   const kv = kvs[0];
   if (kv === undefined) throw new RpcError(RpcCode.unknown, 'election: no leader');
   return LeaderResponse.encode({ header, kv }).finish();
 }
 
-/** Who does not lead has nothing to give up, and that is no error. */
+/** Deletes the candidate's key. If the key no longer exists, nothing changes, and that is not an error. */
 async function resign(client: CallerClient, request: ResignRequest): Promise<Uint8Array> {
-  const { header } = await client.call(kvService.txn, leaving(placeOf(request.leader)));
+  const { header } = await client.call(kvService.txn, leaveRequest(positionOf(request.leader)));
   return ResignResponse.encode({ header }).finish();
 }
 
-/** Another value for whoever stands there still. */
+/**
+ * Writes a new value to a candidate's key. Throws "not leader" if the key has been deleted or recreated since the
+ * campaign.
+ */
 async function change(
   client: CallerClient,
-  place: Place,
+  position: Position,
   lease: bigint,
   value: Uint8Array,
 ): Promise<ResponseHeader | undefined> {
-  const put = PutRequest.create({ key: place.key, value, lease });
+  const put = PutRequest.create({ key: position.key, value, lease });
   const op = RequestOp.create({ request: { $case: 'requestPut', value: put } });
-  const { header, succeeded } = await client.call(kvService.txn, ifStanding(place, op));
+  const { header, succeeded } = await client.call(kvService.txn, ifStillQueued(position, op));
   if (!succeeded) throw notLeader();
   return header;
 }
@@ -140,8 +163,11 @@ function notLeader(): RpcError {
   return new RpcError(RpcCode.unknown, 'election: not leader');
 }
 
-/** Copies the key. */
-function placeOf(key: LeaderKey | undefined): Place {
+/**
+ * Returns the position in the wait queue that a `LeaderKey` names. It copies the key, because the request's bytes are
+ * borrowed.
+ */
+function positionOf(key: LeaderKey | undefined): Position {
   if (key === undefined) throw new RpcError(RpcCode.unknown, '"leader" field must be provided');
   return { key: Uint8Array.from(key.key), createRevision: key.rev };
 }

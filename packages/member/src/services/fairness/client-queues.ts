@@ -1,24 +1,28 @@
-/** The work that waits for each client, arranged by identity, then by connection, then by kind. */
+/**
+ * The scheduler's queues of waiting work. They are grouped by the client's identity (user, certificate name or host),
+ * then by connection, then by kind of work.
+ */
 import type { BudgetAccount, MemoryBudget, Peer } from '@kv/rpc';
 import { Share } from './fair-queue.js';
 
 /**
- * Each connection has a queue for each kind, so that a small write does not wait behind the lists of the same connection.
+ * The kinds of work. Each connection has a queue for each kind, so that a small write does not wait behind the large
+ * Range requests of the same connection.
  *
  * - `urgent`: lease renewals and health checks.
  * - `write`: requests that become proposals.
- * - `costly`: writes that have been checked, and that will take long to apply.
+ * - `costly`: validated writes that will take long to apply.
  * - `short`: other requests, and the messages of streams.
  * - `step`: one step of a long request.
  */
 export type WorkKind = 'urgent' | 'write' | 'costly' | 'short' | 'step';
 
 export interface Work {
-  /** The memory that it holds while it waits. */
+  /** The memory, in bytes, that this work holds while it waits in a queue. */
   readonly bytes: number;
-  /** Must not throw. */
+  /** Does the work. It must not throw. */
   run(): void;
-  /** Ends the request without running it. Absent where the work must run, because it releases something. */
+  /** Fails the request without running it. Absent if the work must always run, because it releases resources. */
   refuse?(): void;
 }
 
@@ -127,10 +131,10 @@ export class ClientQueues {
   readonly #budget: MemoryBudget;
   readonly #waiting: Record<WorkKind, number>;
   readonly #identities = new Map<string, Identity>();
-  /** A busy client sends many requests in a row. */
+  /** Caches the most recently looked-up connection, because a busy client sends many requests in a row. */
   #latest: { peer: Peer; user: string | undefined; connection: Connection } | undefined;
 
-  /** `waiting`: the amount of queued work of each kind, which is kept up to date here. */
+  /** `waiting` holds the number of queued work items of each kind. The queues keep those counts up to date. */
   constructor(budget: MemoryBudget, waiting: Record<WorkKind, number>) {
     this.#budget = budget;
     this.#waiting = waiting;
@@ -148,13 +152,15 @@ export class ClientQueues {
     return (connection.queues[kind] ??= new WorkQueue(connection, kind, this.#waiting));
   }
 
-  /** The queue whose turn it is. The caller then charges it with `served`. */
+  /**
+   * Returns the queue to serve next. The caller must then call the queue's `served` with the time that its work took.
+   */
   next(): WorkQueue | undefined {
     const share = this.#root.next();
     return share instanceof WorkQueue ? share : undefined;
   }
 
-  /** Forgets the clients that have no work, and what they were charged. */
+  /** Forgets the clients that have no queued work, including how much main-thread time they have used. */
   forgetIdle(): void {
     this.#latest = undefined;
     for (const [name, { connections }] of this.#identities) {
@@ -168,7 +174,8 @@ export class ClientQueues {
     const name = identityName(user, peer, portAt);
     let identity = this.#identities.get(name);
     if (identity === undefined) this.#identities.set(name, (identity = new Identity(this.#root)));
-    // The gateway makes a peer for each request, so the address names the connection. Clients of a Unix socket have none.
+    // Identify a connection by its address, because the JSON gateway creates a new `Peer` object for each request.
+    // Clients of a Unix socket have no such address, so their `Peer` object is the key.
     const key = portAt < 0 ? peer : peer.address;
     let connection = identity.connections.get(key);
     if (connection === undefined) {

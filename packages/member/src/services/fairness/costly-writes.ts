@@ -1,7 +1,8 @@
 /**
- * Paces the writes that are small to send and slow to apply, such as a transaction that compares a million keys. Entries are applied in
- * the order of the log, so a thousand of these in the log would stop all other writes for minutes. Their cost is estimated before they
- * are proposed, their client is charged for it, and only so many are in the log at a time.
+ * Paces "costly" writes, which are small to send and slow to apply, such as a transaction that compares a million keys.
+ * Entries are applied in the order of the log, so a thousand of these in the log would stop all other writes for
+ * minutes. The time to apply each is estimated before it is proposed, and counts against its client's share in the
+ * scheduler. Only a limited amount of such work is in the log at a time.
  */
 import { COST_US, type KeyRange, type MvccStore } from '@kv/mvcc';
 import type { RpcError, UnaryCall } from '@kv/rpc';
@@ -13,15 +14,18 @@ import type { ProposalWindow } from './proposal-window.js';
 import { QUEUED_BYTES } from './scheduled-call.js';
 import type { Scheduler } from './scheduler.js';
 
-/** A write that is estimated below this is an ordinary one. The transactions of Kubernetes are. */
+/** A write whose estimated time to apply is below this is not paced. The transactions of Kubernetes stay below it. */
 const COSTLY_US = 200;
 
 const OPERATION_US = 10;
 
-/** The count of a range shows neither the size of its values nor its deleted keys, so every range is taken to cost at least this. */
+/**
+ * The minimum estimated cost of any key range. The number of keys in a range reflects neither the size of its values
+ * nor its deleted keys, so that number alone could underestimate the cost.
+ */
 const RANGE_US = 500;
 
-/** Comparing the version or a revision of one key, which needs only the index. */
+/** The estimated time to compare the version or a revision of one key, which needs only the in-memory key index. */
 const COUNTER_US = 0.25;
 
 /**
@@ -30,7 +34,7 @@ const COUNTER_US = 0.25;
  */
 const COMPARES_US_MAX = 500_000;
 
-/** The memory of a decoded operation. */
+/** The estimated memory of one decoded operation of a transaction. */
 const OPERATION_BYTES = 200;
 
 const EVERY_KEY: KeyRange = { type: 'all' };
@@ -54,7 +58,10 @@ export class CostlyWrites {
     this.#parts = parts;
   }
 
-  /** Proposes the draft now or in the client's turn. `command` is the draft's. */
+  /**
+   * Proposes the encoded request (`draft`) now or, if it is costly and must wait, when the scheduler serves its client.
+   * `command` is the decoded form of `draft`.
+   */
   propose(
     call: UnaryCall,
     draft: Draft,
@@ -71,7 +78,7 @@ export class CostlyWrites {
       scheduler.enqueue(call, 'costly', {
         bytes: QUEUED_BYTES + draft.data.length + Math.ceil(operations) * OPERATION_BYTES,
         run: () => {
-          // An earlier write may have emptied the ranges meanwhile, or filled them.
+          // Estimate again: while this write waited, other writes may have emptied or filled its key ranges.
           const now = this.#estimate(command);
           if (now.refusal !== undefined) call.fail(now.refusal);
           else if (!call.cancelled) this.#propose(draft, waiter, now.costUs);
@@ -85,7 +92,8 @@ export class CostlyWrites {
 
   #propose(draft: Draft, waiter: Waiter, costUs: number): void {
     const { proposer, scheduler, window } = this.#parts;
-    // Whole sixty-fourths add up without a rounding error, so the sum returns to 0.
+    // Round up to a multiple of 1/64 ms. Such values add up without floating-point error, so `window.applyMs` returns
+    // to exactly 0.
     const costMs = Math.ceil((64 * costUs) / 1000) / 64;
     scheduler.addCost(costMs);
     window.applyMs += costMs;
@@ -101,7 +109,10 @@ export class CostlyWrites {
     });
   }
 
-  /** Both branches count, because it is not yet known which one will run. The ranges of a transaction are read after it is applied. */
+  /**
+   * Estimates the time to apply a command. Both branches of a transaction count, because it is not yet known which one
+   * will run. Its Range operations add only a fixed cost, because their keys are read after the entry is applied.
+   */
   #estimate(command: DeleteRangeCommand | TxnCommand): Estimate {
     const { store } = this.#parts;
     let costUs = 0;

@@ -1,19 +1,21 @@
 /**
- * Hierarchical start-time fair queueing (Goyal, Guo and Vin, 1996). Shares form a tree whose leaves have work. Each share has a virtual time
- * that advances by the cost of the work done for it, and among siblings the one with the earliest time goes next.
+ * Hierarchical start-time fair queueing (Goyal, Guo and Vin, 1996). A share is a node in a tree: a client, one of its
+ * connections, or, as a leaf, a queue of work. Each share has a virtual time that advances by the cost of the work done
+ * for it, and among siblings the one with the earliest time goes next.
  *
- * A share that was idle starts at the present time of its siblings. So it has saved up nothing, but it goes before every sibling that has
- * been busy: a client that asks little waits for one piece of work, however much the others have queued.
+ * A share that was idle starts at the current virtual time of its siblings. So it earns no credit by being idle, but it
+ * goes before every sibling that has been busy: a client that sends few requests waits for one piece of work, however
+ * much the others have queued.
  */
 
 export class Share {
   readonly #parent: Share | undefined;
-  /** The children that have work, as a binary heap. */
+  /** The child shares that have work, as a binary heap ordered by virtual time. */
   readonly #busy: Share[] = [];
   /** The virtual time of the child that was served last. */
   #presentTime = 0;
   #time = 0;
-  /** Breaks ties, first come first served. */
+  /** A sequence number that breaks ties between equal virtual times: first come, first served. */
   #order = 0;
   #nextOrder = 0;
   #isBusy = false;
@@ -38,7 +40,10 @@ export class Share {
     parent.wake();
   }
 
-  /** The leaf whose turn it is, or this share if none below it has work. Call `served` on the leaf before asking again. */
+  /**
+   * Returns the leaf to serve next, or this share if none below it has work. Call `served` on that leaf before calling
+   * `next` again.
+   */
   next(): Share {
     const [first] = this.#busy;
     if (first === undefined) return this;
@@ -47,8 +52,9 @@ export class Share {
   }
 
   /**
-   * Charges the leaf that `next` returned, and its ancestors. They are still first in their heaps, even if the work woke other shares,
-   * because those got a time that is no earlier and a later order.
+   * Adds `cost` to the virtual time of the leaf that `next` returned, and of its ancestors. They are still first in
+   * their heaps even if the work woke other shares, because a woken share gets a virtual time that is no earlier and a
+   * later sequence number.
    */
   served(cost: number, hasMore: boolean): void {
     const parent = this.#parent;
@@ -77,7 +83,7 @@ export class Share {
     heap[at] = child;
   }
 
-  /** Puts a child in place of the first one, or removes the first one, and restores the heap's order. */
+  /** Replaces the first child in the heap, or removes it if there is no replacement, and restores the heap's order. */
   #replaceFirst(replacement: Share | undefined): void {
     const heap = this.#busy;
     const child = replacement ?? heap.pop();

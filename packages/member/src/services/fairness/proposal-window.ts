@@ -1,6 +1,7 @@
 /**
- * Bounds the proposals of this member that have no outcome yet, and counts them in the memory budget. The log is first come, first served,
- * and a proposal cannot be taken back. So writes beyond the window wait in the scheduler, which can still reorder and refuse them.
+ * The proposal window limits how many of this member's proposals have no outcome yet, and counts them in the memory
+ * budget. The Raft log is first come, first served, and a proposal cannot be taken back. So writes beyond the limit
+ * wait in the scheduler, which can still reorder and refuse them.
  */
 import type { BudgetAccount, MemoryBudget } from '@kv/rpc';
 import type { Proposer } from '../../replication/proposer.js';
@@ -10,20 +11,29 @@ import type { WindowSize } from './window-size.js';
 
 const WINDOW_BYTES_MAX: number = 64 * 1024 * 1024;
 
-/** An entry is also copied into the log's buffer, the messages to followers and the store, so the window is a small part of the budget. */
+/**
+ * The fraction of the memory budget that pending proposals may take. It is small because each entry is also copied into
+ * the log's buffer, the messages to followers and the store.
+ */
 const BUDGET_PART = 1 / 16;
 
-/** The memory of a proposal and its decoded command beside the entry. */
+/** The estimated memory of a proposal and its decoded command, excluding the bytes of its log entry. */
 const PROPOSAL_BYTES = 512;
 
-/** The budget learns of changes in steps of this size, so that a small write does not touch it. */
+/**
+ * The memory of pending proposals is reported to the memory budget in multiples of this size, so that most small writes
+ * need no update.
+ */
 const COUNTED_STEP_BYTES: number = 256 * 1024;
 
-/** The time that the costly writes in the window may take to apply. Every later write and linearizable read waits for them. */
+/**
+ * The limit on the estimated total time to apply the pending costly writes (see `costly-writes.ts`). Every later write
+ * and linearizable read waits for them.
+ */
 export const WINDOW_APPLY_MS = 100;
 
 export class ProposalWindow {
-  /** The estimated time to apply the costly writes that have no outcome yet. `CostlyWrites` keeps it. */
+  /** The estimated time to apply the costly writes that have no outcome yet. `CostlyWrites` updates it. */
   applyMs = 0;
   readonly #pending: Pick<Pending, 'size' | 'bytes'>;
   readonly #proposer: Pick<Proposer, 'isBacklogged'>;
@@ -56,7 +66,7 @@ export class ProposalWindow {
     return this.#size.isReachedBy(size) || bytes >= this.#bytesMax || this.#proposer.isBacklogged;
   }
 
-  /** Brings the budget up to date. */
+  /** Reports the current memory of the pending proposals to the memory budget. */
   count(): void {
     const { size, bytes } = this.#pending;
     const steps = Math.floor((bytes + size * PROPOSAL_BYTES) / COUNTED_STEP_BYTES);

@@ -1,4 +1,4 @@
-/** Puts the scheduler in front of a unary handler. */
+/** Wraps a unary handler, so that each call runs only when the scheduler allows it. */
 import {
   replyInParts,
   type Metadata,
@@ -13,12 +13,17 @@ import { rpcErrorOf } from '../status.js';
 import type { Work, WorkKind } from './client-queues.js';
 import type { Scheduler } from './scheduler.js';
 
-/** The memory of a queued request beside its bytes. The transport counts its own part. */
+/**
+ * The estimated memory of a queued request, excluding its encoded bytes. The transport accounts for its own objects
+ * separately.
+ */
 export const QUEUED_BYTES = 256;
 
 const NO_REQUEST: Uint8Array = new Uint8Array(0);
 
-/** Gets what a handler throws when it runs from a queue, where no transport catches it. */
+/**
+ * Receives an error that a handler throws when it runs from a scheduler queue, where no transport can catch the error.
+ */
 export type HandlerFailed = (call: Pick<UnaryCall, 'fail'>, error: unknown) => void;
 
 export function scheduled(
@@ -35,7 +40,7 @@ export function scheduled(
     }
   };
   return (call) => {
-    const startedMs = scheduler.begin(kind);
+    const startedMs = scheduler.begin(kind, call.peer);
     if (startedMs === undefined) {
       scheduler.enqueue(call, kind, new QueuedCall(call, later));
       return;
@@ -45,7 +50,10 @@ export function scheduled(
   };
 }
 
-/** A call that waits for its turn. It has a copy of the request, because the transport only lends it. */
+/**
+ * A call that waits in a scheduler queue. It copies the request, because the transport's bytes are no longer valid by
+ * the time the call runs.
+ */
 class QueuedCall implements UnaryCall, Identifiable, Work {
   request: Uint8Array;
   caller: Caller | undefined = undefined;

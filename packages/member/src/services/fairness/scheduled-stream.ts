@@ -1,6 +1,7 @@
 /**
- * Puts the scheduler in front of the messages of a stream. Once a few messages wait for their turn, the stream is paused, and the rest stay
- * within the client's flow-control window. The handler may therefore get those few messages after it has paused the stream itself.
+ * Wraps a stream, so that each of its messages is handled only when the scheduler allows it. Once a few messages are
+ * queued, the stream is paused, and HTTP/2 flow control holds back the rest. The handler may therefore get those few
+ * messages after it has paused the stream itself.
  */
 import type { Metadata, Peer, RpcError, StreamCall } from '@kv/rpc';
 import { rpcErrorOf } from '../status.js';
@@ -8,7 +9,10 @@ import type { Work, WorkKind, WorkQueue } from './client-queues.js';
 import { QUEUED_BYTES, type HandlerFailed } from './scheduled-call.js';
 import type { Scheduler } from './scheduler.js';
 
-/** About 60 small messages. With only one, a stream that renews thousands of leases would get one renewal per event-loop iteration. */
+/**
+ * The stream is paused once this many bytes of its messages are queued, which is about 60 small messages. With room for
+ * only one, a stream that renews thousands of leases would get one renewal per event-loop iteration.
+ */
 const WAITING_BYTES_MAX: number = 16 * 1024;
 
 export class ScheduledStream implements StreamCall {
@@ -20,7 +24,10 @@ export class ScheduledStream implements StreamCall {
   #waitingBytes = 0;
   #isPausedByHandler = false;
   #hasEnded = false;
-  /** The stream stays with the queue of its first waiting message, even if its user changes, so that its messages keep their order. */
+  /**
+   * The scheduler queue that holds this stream's waiting messages. Later messages join the same queue even if the
+   * stream's user changes, so that they keep their order.
+   */
   #queue: WorkQueue | undefined;
 
   constructor(inner: StreamCall, scheduler: Scheduler, kind: WorkKind, failed: HandlerFailed) {
@@ -32,7 +39,7 @@ export class ScheduledStream implements StreamCall {
 
   onMessage(callback: (message: Uint8Array) => void): void {
     this.#inner.onMessage((message) => {
-      const startedMs = this.#scheduler.begin(this.#kind);
+      const startedMs = this.#scheduler.begin(this.#kind, this.peer);
       if (startedMs !== undefined) {
         callback(message);
         this.#scheduler.finish(this.#kind, startedMs);
@@ -89,7 +96,7 @@ export class ScheduledStream implements StreamCall {
     if (this.#waitingBytes === 0 && !this.#isPausedByHandler) this.#inner.resume();
   }
 
-  /** A stream cannot lose a message, so it ends. */
+  /** Fails the whole stream when a queued message is refused, because a stream must not skip a message. */
   #abort(): void {
     if (this.cancelled) return;
     this.fail(rpcErrorOf('tooManyRequests'));

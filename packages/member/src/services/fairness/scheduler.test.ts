@@ -11,7 +11,8 @@ import { rpcErrorOf } from '../status.js';
 import type { WorkKind } from './client-queues.js';
 import { scheduled } from './scheduled-call.js';
 import { ScheduledStream } from './scheduled-stream.js';
-import { Scheduler, SLICE_MS, URGENT_SLICE_MS, type Client } from './scheduler.js';
+import { Scheduler, URGENT_SLICE_MS, type Client } from './scheduler.js';
+import { SLICE_MS } from './slice-length.js';
 
 const TIMEOUT_MS = 7000;
 
@@ -50,7 +51,7 @@ class World {
     return this.#soon.length === 0;
   }
 
-  /** One iteration of the event loop. Returns how long it took. */
+  /** Runs one iteration of the simulated event loop, and returns how long it took. */
   iterate(): number {
     const startedMs = this.nowMs;
     const due = this.#timers.filter(({ dueMs }) => dueMs <= this.nowMs);
@@ -78,7 +79,7 @@ class World {
     return call;
   }
 
-  /** Keeps so many requests in flight: each that has run is followed by another. */
+  /** Keeps `inFlight` requests outstanding, by sending a new one after each has run. */
   flood(name: string, client: Client, kind: WorkKind, costMs: number, inFlight: number): void {
     const send = (): void => {
       this.call(client, kind, () => {
@@ -89,7 +90,7 @@ class World {
     for (let n = 0; n < inFlight; n++) send();
   }
 
-  /** A request that never ends, in steps. */
+  /** Starts a long request that runs in steps and never ends. */
   list(name: string, client: Client, costMs: number): void {
     this.scheduler.step(client, () => {
       this.spend(name, costMs);
@@ -97,7 +98,7 @@ class World {
     });
   }
 
-  /** The part of the time that each name gets over many iterations. */
+  /** Runs many iterations, and returns the fraction of the time that each named workload got. */
   shares(): Record<string, number> {
     this.usedMs.clear();
     const startedMs = this.nowMs;
@@ -295,7 +296,7 @@ it.each(Array.from({ length: 20 }, (_, n) => n + 1))(
           world.spend('any', random(20) / 100);
         };
         const call = world.call(owner, kind, run, 1 + random(500));
-        // The transport only lends the request.
+        // The transport may reuse a request's bytes once the handler returns, so a queued call must have copied them.
         call.request.fill(0);
         calls.push(Object.assign(entry, { call }));
       }

@@ -1,34 +1,42 @@
 /**
- * Decides whose work the main thread does next.
+ * Decides which client's work the main thread does next.
  *
- * While the member has time to spare, a request runs as it arrives and only its duration is added up. Once the requests of one event-loop
- * iteration have used a time slice, the rest wait in the queues of their clients. Each following iteration takes one slice of work from
- * these queues in a fair order. So an iteration stays short under any load, and Raft, which runs in every iteration, never waits long.
- * Nothing waits for a timer, so the thread is never idle while there is work that it could do.
+ * While the member has time to spare, a request runs as it arrives and only its duration is added up. Once the requests
+ * of one event-loop iteration have used a time slice, the rest wait in the queues of their clients. Each following
+ * iteration takes one slice of work from these queues in a fair order. So an iteration stays short under any load, and
+ * Raft, which runs in every iteration, never waits long. Nothing waits for a timer, so the thread is never idle while
+ * there is work that it could do.
  */
-import type { MemoryBudget, UnaryCall } from '@kv/rpc';
+import { acceptBursts, type MemoryBudget, type Peer, type UnaryCall } from '@kv/rpc';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { ClientQueues, type Work, type WorkKind, type WorkQueue } from './client-queues.js';
+import { SLICE_MS, SliceLength } from './slice-length.js';
 
-/** The call for which work is done. */
+/** The fields of a gRPC call that identify the client for which work is done. */
 export type Client = Pick<UnaryCall, 'metadata' | 'peer'>;
 
-/** The time that requests may take in one iteration as they arrive, and the time for queued work. */
-export const SLICE_MS = 4;
-
-/** The same for lease renewals and health checks. They have this time to themselves, and they get no more. */
+/**
+ * The time per event-loop iteration for lease renewals and health checks. No other work can use this time, and they get
+ * no more than it.
+ */
 export const URGENT_SLICE_MS = 1;
 
-/** Most of a write's cost comes after its handler has run: the log, the store, the response. It is about this multiple of the handler's. */
+/**
+ * A write is charged this multiple of its handler's run time, because most of its cost comes later: writing the log,
+ * updating the store and sending the response.
+ */
 const WRITE_COST_FACTOR = 4;
 
-/** Each piece of work is charged this much more, for the transport's part. It also ends a slice when a simulated clock stands still. */
-const OVERHEAD_MS = 0.005;
+/**
+ * The time added to the cost of each piece of work, to cover the transport's overhead. It also makes a time slice end
+ * when a simulated clock stands still.
+ */
+const OVERHEAD_MS = 0.002;
 
-/** While writes are blocked, they are checked this often for their timeout. */
+/** The interval at which writes that wait for room in the proposal window are checked for a timeout. */
 const BLOCKED_CHECK_MS = 20;
 
-/** What a client was charged is remembered for this long after its last work. */
+/** The interval at which the scheduler forgets idle clients, and the time that they have used. */
 const FORGET_MS = 1000;
 
 export type WriteKind = 'write' | 'costly';
@@ -44,15 +52,23 @@ export interface SchedulerParts {
   readonly budget: MemoryBudget;
   /** The user who makes the call, if that is already known. */
   readonly userOf: (client: Client) => string | undefined;
-  /** Whether the log has all the writes of this kind that it should take for now. More then wait here, where their order is still fair. */
+  /**
+   * Returns whether so many proposals are in flight that writes of this kind must wait. They then stay in the
+   * scheduler's queues, where their order is still fair.
+   */
   readonly isBlocked: (kind: WriteKind) => boolean;
-  /** A write that has been blocked for this long is refused. */
+  /** A write that has waited this long for room in the proposal window is refused. */
   readonly requestTimeoutMs: number;
 }
 
 export class Scheduler {
-  /** The time spent so far on all work but writes. */
+  /** The total time spent so far on work other than writes. */
   otherWorkMs = 0;
+  /**
+   * The monotonic time at which the latest piece of work began. A handler can use it as its request's arrival time, and
+   * so save a reading of the clock.
+   */
+  startedMs = 0;
   readonly #parts: SchedulerParts;
   readonly #waiting: Record<WorkKind, number> = {
     urgent: 0,
@@ -61,15 +77,18 @@ export class Scheduler {
     short: 0,
     step: 0,
   };
+  readonly #sliceLength = new SliceLength();
   readonly #urgent: ClientQueues;
   readonly #ordinary: ClientQueues;
-  /** The queues whose writes are blocked. They are not offered by `#ordinary` until they are woken again. */
+  /**
+   * The queues whose writes wait for room in the proposal window. `#ordinary` skips them until they are woken again.
+   */
   readonly #blocked: Record<WriteKind, Set<WorkQueue>> = { write: new Set(), costly: new Set() };
   #blockedTimer: Timer | undefined;
-  /** The time used by work that ran as it arrived, since the last slice of queued work. */
+  /** The time used by requests that ran on arrival, without queueing, since queued work was last served. */
   #usedMs = 0;
   #urgentUsedMs = 0;
-  /** What `addCost` has added for the work that is running. */
+  /** The extra cost that `addCost` has reported for the work that is currently running. */
   #addedMs = 0;
   #isSliceDue = false;
   #forgotAtMs = 0;
@@ -80,39 +99,56 @@ export class Scheduler {
     this.#ordinary = new ClientQueues(parts.budget, this.#waiting);
   }
 
-  /** The number of requests, stream messages and steps that wait. */
+  /** The number of queued requests, stream messages and steps of long requests. */
   get waiting(): number {
     const { urgent, write, costly, short, step } = this.#waiting;
     return urgent + write + costly + short + step;
   }
 
-  /**
-   * Returns the present time if work of this kind may run at once; the caller then runs it and calls `finish`. Otherwise the caller
-   * calls `enqueue`. This is two calls and no callback, so that the usual request allocates nothing. A caller that has just read the
-   * clock passes `nowMs`: each reading costs 1 % of a small Range request.
-   */
-  begin(kind: WorkKind, nowMs?: number): number | undefined {
-    if (this.#waiting[kind] > 0) return undefined;
-    const hasTime =
-      kind === 'urgent' ? this.#urgentUsedMs < URGENT_SLICE_MS : this.#usedMs < SLICE_MS;
-    if (!hasTime || (isWrite(kind) && this.#parts.isBlocked(kind))) return undefined;
-    return nowMs ?? this.#parts.clock.monotonicMs();
+  /** Whether all recent requests were small, of one kind, and from connections that send about equally many. */
+  get isBulkLoad(): boolean {
+    return this.#sliceLength.isBulk;
   }
 
-  /** Returns the present time. */
-  finish(kind: WorkKind, startedMs: number): number {
-    const nowMs = this.#parts.clock.monotonicMs();
+  /**
+   * Returns the current monotonic time if work of this kind may run at once; the caller then runs it and calls
+   * `finish`. Otherwise returns undefined, and the caller calls `enqueue`. The API has two calls and no callback, so
+   * that the usual request allocates nothing. A caller that has just read the clock passes `nowMs`: each reading costs
+   * 1 % of a small Range request.
+   */
+  begin(kind: WorkKind, peer: Peer, nowMs?: number): number | undefined {
+    this.#sliceLength.count(kind, peer);
+    if (this.#waiting[kind] > 0) return undefined;
+    const hasTime =
+      kind === 'urgent'
+        ? this.#urgentUsedMs < URGENT_SLICE_MS
+        : this.#usedMs < this.#sliceLength.ms;
+    if (!hasTime || (isWrite(kind) && this.#parts.isBlocked(kind))) return undefined;
+    this.startedMs = nowMs ?? this.#parts.clock.monotonicMs();
+    return this.startedMs;
+  }
+
+  /** Records the duration of work that `begin` allowed to run, and returns the current monotonic time. */
+  finish(
+    kind: WorkKind,
+    startedMs: number,
+    nowMs: number = this.#parts.clock.monotonicMs(),
+  ): number {
     const costMs = this.#charge(kind, nowMs - startedMs);
     if (kind === 'urgent') this.#urgentUsedMs += costMs;
     else this.#usedMs += costMs;
-    // The sums are reset early, so that a member under light load does not reach the end of a slice over many iterations.
+    // Schedule a reset of the used time once half a slice is used. Otherwise a lightly loaded member would use up a
+    // whole slice over many iterations, and queue requests needlessly.
     if (2 * this.#usedMs >= SLICE_MS || 2 * this.#urgentUsedMs >= URGENT_SLICE_MS) {
       this.#sliceSoon();
     }
     return nowMs;
   }
 
-  /** Whether a write of this kind would have to wait for the log, or for others that do. */
+  /**
+   * Returns whether a write of this kind would have to wait, either for room in the proposal window or behind writes
+   * that are already queued.
+   */
   mustWait(kind: WriteKind): boolean {
     return this.#waiting[kind] > 0 || this.#parts.isBlocked(kind);
   }
@@ -122,11 +158,15 @@ export class Scheduler {
     this.#addedMs += costMs;
   }
 
-  /** Returns the queue, to which more may be added for as long as this work waits in it. */
+  /**
+   * Queues work for a client, and returns the queue. The caller may add more work to that queue directly for as long as
+   * this work waits in it.
+   */
   enqueue(client: Client, kind: WorkKind, work: Work): WorkQueue {
     const queues = kind === 'urgent' ? this.#urgent : this.#ordinary;
     const queue = queues.queueOf(client.peer, this.#parts.userOf(client), kind);
     queue.add(work, isWrite(kind) ? this.#parts.clock.monotonicMs() : 0);
+    if (kind === 'step' || kind === 'costly') this.#sliceLength.noteOtherWork();
     queue.wake();
     this.#sliceSoon();
     return queue;
@@ -140,7 +180,7 @@ export class Scheduler {
     this.enqueue(client, 'step', { bytes: 0, run: step });
   }
 
-  /** Proposals have ended, so blocked writes may be able to go on. */
+  /** Called when proposals have ended, so that writes that wait for room in the proposal window are tried again. */
   unblock(): void {
     if (this.#hasBlocked) this.#sliceSoon();
   }
@@ -157,12 +197,15 @@ export class Scheduler {
   #sliceSoon(): void {
     if (this.#isSliceDue) return;
     this.#isSliceDue = true;
-    this.#parts.clock.soon(this.#slice);
+    this.#parts.clock.soon(() => {
+      acceptBursts.after(this.#slice);
+    });
   }
 
   readonly #slice = (): void => {
     this.#usedMs = 0;
     this.#urgentUsedMs = 0;
+    this.#sliceLength.update(this.#parts.clock.monotonicMs());
     for (const kind of WRITE_KINDS) {
       const blocked = this.#blocked[kind];
       if (blocked.size === 0 || this.#parts.isBlocked(kind)) continue;
@@ -170,8 +213,9 @@ export class Scheduler {
       blocked.clear();
     }
     if (this.#urgent.isBusy) this.#serve(this.#urgent, URGENT_SLICE_MS);
-    if (this.#ordinary.isBusy) this.#serve(this.#ordinary, SLICE_MS);
-    // Cleared only now, so that the next slice is scheduled after the Raft loop, which the work above may have woken.
+    if (this.#ordinary.isBusy) this.#serve(this.#ordinary, this.#sliceLength.ms);
+    // Clear the flag only now, so that the next time slice is scheduled after the Raft loop, which the work above may
+    // have woken.
     this.#isSliceDue = false;
     if (this.#urgent.isBusy || this.#ordinary.isBusy) this.#sliceSoon();
     this.#watchBlocked();
@@ -191,13 +235,15 @@ export class Scheduler {
         continue;
       }
       this.#addedMs = 0;
+      this.startedMs = startedMs;
       queue.take()?.run();
       const nowMs = clock.monotonicMs();
       const costMs = this.#charge(queue.kind, nowMs - startedMs);
       queue.served(costMs + this.#addedMs, !queue.isEmpty);
       usedMs += costMs;
       startedMs = nowMs;
-      // With only long requests left, look at the sockets after each step. That is cheap, and a new request then waits for one step only.
+      // If only steps of long requests are left, yield to the event loop after each step. That is cheap, and a new
+      // request then waits for one step only.
       if (queue.kind === 'step' && waiting.short === 0 && waiting.write === 0) return;
     }
   }

@@ -4,15 +4,27 @@
  * Promise: fair
  */
 import { expect, it } from 'vitest';
-import { WINDOW_PROPOSALS_MAX, WINDOW_PROPOSALS_MIN, WindowSize } from './window-size.js';
+import {
+  BULK_WINDOW_PROPOSALS_MIN,
+  WINDOW_PROPOSALS_MAX,
+  WINDOW_PROPOSALS_MIN,
+  WindowSize,
+} from './window-size.js';
 
 const WRITES_PER_MS_MAX = 40;
 
-function saturatedMember() {
+function saturatedMember(isBulkLoad = false) {
   const time = { nowMs: 0, idleMs: 0, readMs: 0 };
   const clock = { monotonicMs: () => time.nowMs, idleMs: () => time.idleMs };
-  const size = new WindowSize(clock, () => time.readMs);
-  /** Runs for a second. `spare` says what the thread does while it has no write to work on. */
+  const size = new WindowSize(
+    clock,
+    () => time.readMs,
+    () => isBulkLoad,
+  );
+  /**
+   * Simulates one second of load. `spare` says whether the main thread idles or serves reads while it has no write to
+   * work on.
+   */
   return (commitMs: number, spare: 'idleMs' | 'readMs' = 'idleMs') => {
     let [window, busy] = [0, 0];
     for (let step = 0; step < 100; step++) {
@@ -38,12 +50,20 @@ it.each(['idleMs', 'readMs'] as const)('follows the time of a commit up and down
   }
 });
 
+it('allows large batches during a bulk load', () => {
+  expect(saturatedMember(true)(2).window).toBe(BULK_WINDOW_PROPOSALS_MIN);
+});
+
 it('never exceeds its maximum', () => {
   expect(saturatedMember()(1000).window).toBe(WINDOW_PROPOSALS_MAX);
 });
 
 it('stays at its maximum with a clock that cannot tell idle time', () => {
   let nowMs = 0;
-  const size = new WindowSize({ monotonicMs: () => (nowMs += 100) }, () => 0);
+  const size = new WindowSize(
+    { monotonicMs: () => (nowMs += 100) },
+    () => 0,
+    () => false,
+  );
   for (let i = 0; i < 100; i++) expect(size.isReachedBy(WINDOW_PROPOSALS_MAX - 1)).toBe(false);
 });

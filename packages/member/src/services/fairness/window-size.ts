@@ -1,17 +1,27 @@
 /**
- * Decides how many proposals a member keeps in flight. Too few leave it idle while it waits for its disk and its peers. Too many form a
- * queue in the log, behind which every other client's write must wait. The right number is the smallest that keeps the thread busy, so it
- * shrinks while the thread has no time to spare, and grows in proportion when it has.
+ * Decides the size of the proposal window: how many proposals a member keeps in flight. Too few leave the member idle
+ * while it waits for its disk and its peers. Too many form a queue in the log, behind which every other client's write
+ * must wait. The right number is the smallest that keeps the main thread busy, so the window shrinks while the thread
+ * has no time to spare, and grows in proportion when it has.
  */
 import type { Clock } from '../../ports/clock.js';
 
-/** Enough for 40,000 writes a second between members that are 100 ms apart, and less than the backlog at which proposals are refused. */
+/**
+ * The most proposals in flight. It is enough for 40,000 writes a second between members that are 100 ms apart, and less
+ * than the apply backlog at which proposals are refused.
+ */
 export const WINDOW_PROPOSALS_MAX = 4000;
 
-/** Smaller batches cost noticeably more CPU time for each write. */
+/**
+ * The lower bound for the number of proposals allowed in flight. Smaller batches cost noticeably more CPU time for each
+ * write.
+ */
 export const WINDOW_PROPOSALS_MIN = 256;
 
-/** The share of the thread's time that the window aims to fill. */
+/** The lower bound during a bulk load, when no light client waits behind the queue in the log. */
+export const BULK_WINDOW_PROPOSALS_MIN = 2000;
+
+/** The fraction of the main thread's time that the window is sized to keep busy. */
 const BUSY_TARGET = 0.9;
 
 const PERIOD_MS = 20;
@@ -19,12 +29,21 @@ const PERIOD_MS = 20;
 export class WindowSize {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'idleMs'>;
   readonly #otherWorkMs: () => number;
+  readonly #isBulkLoad: () => boolean;
   #size = WINDOW_PROPOSALS_MAX;
   #adjustedAtMs: number;
   #spareMs: number;
 
-  /** `otherWorkMs`: the time spent on requests other than writes so far. It counts as spare, or reads could push writes out of their share. */
-  constructor(clock: Pick<Clock, 'monotonicMs' | 'idleMs'>, otherWorkMs: () => number) {
+  /**
+   * `otherWorkMs` returns the time spent so far on requests other than writes. That time counts as idle time here.
+   * Otherwise a heavy read load would shrink the window and deny writes their fair share.
+   */
+  constructor(
+    clock: Pick<Clock, 'monotonicMs' | 'idleMs'>,
+    otherWorkMs: () => number,
+    isBulkLoad: () => boolean,
+  ) {
+    this.#isBulkLoad = isBulkLoad;
     this.#clock = clock;
     this.#otherWorkMs = otherWorkMs;
     this.#adjustedAtMs = clock.monotonicMs();
@@ -34,7 +53,8 @@ export class WindowSize {
   isReachedBy(proposals: number): boolean {
     if (proposals < WINDOW_PROPOSALS_MIN) return false;
     this.#adjust();
-    return proposals >= this.#size;
+    if (proposals < this.#size) return false;
+    return proposals >= BULK_WINDOW_PROPOSALS_MIN || !this.#isBulkLoad();
   }
 
   #adjust(): void {

@@ -1,4 +1,4 @@
-/** The log lines that tell operators about features that are turned off and on. */
+/** Writes the log messages that tell operators when a feature is turned on, disabled or allowed again. */
 import type { FeatureSet } from '@kv/mvcc';
 import type { Logger } from '../../ports/logger.js';
 import type { SwitchableFeature } from '../../requests/features.js';

@@ -7,15 +7,13 @@ import {
   FeatureStatus_State as State,
   FeatureSwitchRequest,
   FeatureSwitchResponse,
-  featuresService,
   type FeatureStatus,
 } from '@kv/proto/features';
-import { RpcCode, RpcError, type Method, type Service, type UnaryCall } from '@kv/rpc';
+import { RpcCode, RpcError, type UnaryCall, type UnaryHandler } from '@kv/rpc';
 import { hexOf } from '../../ports/int64.js';
 import type { MemberRecord } from '../../ports/member-record.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
-import { RequestField } from '../../requests/entry-codec.js';
 import { encodeFeatureSwitch } from '../../requests/feature-codec.js';
 import {
   featureSwitches,
@@ -27,13 +25,14 @@ import {
   usersAndRoles,
   type Feature,
 } from '../../requests/features.js';
+import { FEATURE_SWITCH_FIELD } from '../../requests/features/feature-switches.js';
 import { CallWaiter } from '../call-waiter.js';
 import type { ResponseHeaders } from '../header.js';
 import { readRequest } from '../request-bytes.js';
 import { rpcErrorOf } from '../status.js';
 import type { LogPurge } from './log-purge.js';
 
-/** The revision of users and roles before their first change. */
+/** The auth revision of a cluster in which no user or role has ever been changed. */
 const FIRST_AUTH_REVISION = 1;
 
 export interface FeaturesServiceParts {
@@ -43,9 +42,9 @@ export interface FeaturesServiceParts {
   readonly readIndex: ReadIndexRounds;
   readonly headers: ResponseHeaders;
   readonly purge: Pick<LogPurge, 'waitsFor'>;
-  /** The other members that have not said that they know this feature. */
+  /** Returns the other members that have not announced support for this feature. */
   readonly lacking: (feature: Feature) => readonly MemberRecord[];
-  /** The other members to which this one has no connection. */
+  /** Returns the other members to which this member has no connection. */
   readonly disconnected: () => readonly MemberRecord[];
 }
 
@@ -56,48 +55,40 @@ export class FeaturesService {
     this.#parts = parts;
   }
 
-  get service(): Service {
-    return {
-      name: featuresService.list.service,
-      methods: {
-        List: this.#method(FeatureListRequest, (call) => {
-          this.#list(call);
-        }),
-        Disable: this.#method(FeatureSwitchRequest, (call, { name }) => {
-          this.#switch(call, name, false);
-        }),
-        Enable: this.#method(FeatureSwitchRequest, (call, { name }) => {
-          this.#switch(call, name, true);
-        }),
-      },
-    };
-  }
+  readonly list: UnaryHandler = this.#handler(FeatureListRequest, (call) => {
+    this.#list(call);
+  });
+
+  readonly disable: UnaryHandler = this.#handler(FeatureSwitchRequest, (call, { name }) => {
+    this.#switch(call, name, false);
+  });
+
+  readonly enable: UnaryHandler = this.#handler(FeatureSwitchRequest, (call, { name }) => {
+    this.#switch(call, name, true);
+  });
 
   /** Every method starts with a linearizable read, so that it sees the newest set of features and of members. */
-  #method<Request>(
+  #handler<Request>(
     { decode }: { readonly decode: (bytes: Uint8Array) => Request },
     serve: (call: UnaryCall, request: Request) => void,
-  ): Method {
-    return {
-      type: 'unary',
-      handler: (call) => {
-        const request = readRequest(call, () => decode(call.request));
-        if (request === undefined) return;
-        this.#parts.readIndex.join({
-          ready: () => {
-            if (!call.cancelled) serve(call, request);
-          },
-          failed: (failure) => {
-            call.fail(rpcErrorOf(failure));
-          },
-        });
-      },
+  ): UnaryHandler {
+    return (call) => {
+      const request = readRequest(call, () => decode(call.request));
+      if (request === undefined) return;
+      this.#parts.readIndex.join({
+        ready: () => {
+          if (!call.cancelled) serve(call, request);
+        },
+        failed: (failure) => {
+          call.fail(rpcErrorOf(failure));
+        },
+      });
     };
   }
 
   #list(call: UnaryCall): void {
     const { store, auth, headers, purge } = this.#parts;
-    // The store is read now: it may be closed by the time the other members have responded.
+    // Read the store now, because it may be closed by the time the other members have responded.
     const header = headers.message(store.revision);
     const used = featuresUsedIn(store);
     const disabled = storedFeatures(store)?.disabled ?? [];
@@ -133,7 +124,8 @@ export class FeaturesService {
       call.fail(notSwitchable(name));
       return;
     }
-    // A request that changes nothing logs nothing. An entry would exclude older releases for good, and etcd for a while.
+    // If the feature is already in the requested state, propose nothing. A needless entry would still exclude members
+    // of older releases for good, and etcd members until every member has discarded that entry from its log.
     if (isDisabledIn(store, feature) !== isAllowed) {
       reply();
       return;
@@ -143,21 +135,26 @@ export class FeaturesService {
       call.fail(new RpcError(RpcCode.failedPrecondition, refusal));
       return;
     }
-    const draft = proposer.draft(RequestField.featureSwitch, encodeFeatureSwitch(name, isAllowed));
+    const draft = proposer.draft(FEATURE_SWITCH_FIELD, encodeFeatureSwitch(name, isAllowed));
     proposer.propose(draft, new CallWaiter(call, reply));
   }
 
-  /** Returns why the entry must not be proposed now: some member might be unable to apply it. */
+  /**
+   * Returns an error message if some member might be unable to apply the entry that switches the feature, and otherwise
+   * undefined.
+   */
   #findRefusal(feature: Feature): string | undefined {
     const { store, lacking, disconnected } = this.#parts;
     const older = [...new Set([...lacking(featureSwitches), ...lacking(feature)])];
     if (older.length > 0) {
       return (
-        `features cannot be switched until every member runs ${releaseWith([featureSwitches.name])}. ` +
+        `features cannot be switched until every member runs ${releaseWith([featureSwitches.name, feature.name])}. ` +
         `These run etcd or an older release, or have not connected yet: ${namesOf(older)}. Upgrade, start or remove them; nothing was changed`
       );
     }
-    // While the feature is in use, no member can be exported. Otherwise a member that is down may be about to come back as etcd.
+    // While the feature is in use, no member's data directory can be exported for etcd. If it is not in use, a member
+    // that is down may have been exported, and would come back as etcd and panic on the entry that switches the
+    // feature.
     const absent = featuresUsedIn(store).includes(feature.name) ? [] : disconnected();
     if (absent.length === 0) return undefined;
     return (

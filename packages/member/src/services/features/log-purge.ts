@@ -1,39 +1,50 @@
 /**
- * Completes `feature disable`: removes the feature's entries, and the disabling entry, from every log that can be replayed or sent.
- * etcd replays its whole WAL from the last snapshot record and panics on an entry that it does not know, even one that was applied
- * before. A leader likewise sends old entries to a member that lags.
+ * Completes `feature disable` by removing the feature's entries, and the disabling entry itself, from every Raft log
+ * that can be replayed or sent. This is needed for a return to etcd: etcd replays its whole WAL from the last snapshot
+ * record, and panics on an entry that it does not know, even one that was applied before. A leader likewise sends old
+ * entries to a follower that lags.
  *
- * 1. Each member takes a snapshot at or after the last such entry, and drops the log up to there from memory. From then on it can send
- *    nothing that etcd cannot apply, so it accepts etcd as a peer. This step needs no quorum.
- * 2. The leader asks all members, learners included, how far they have cut their logs. When all have, it logs that fact in an entry
- *    that etcd can apply.
- * 3. Each member checkpoints its store after that entry, so that `kvutl export` finds it there even after a crash.
+ * 1. Each member cuts its log: it takes a snapshot at or after the last such entry, and drops the entries up to there
+ * from memory. It can then send nothing that etcd cannot apply, so it accepts etcd as a peer. This step needs no
+ * quorum.
+ * 2. The leader asks all members, learners included, how far they have cut their logs. When all are done, it records
+ * that in a log entry which etcd can apply.
+ * 3. Each member checkpoints its store after that entry, so that `kvutl export` finds the result even after a crash.
  */
 import type { MvccStore } from '@kv/mvcc';
 import { toIndex, type LogIndex } from '@kv/raft';
 import type { StableLog } from '@kv/wal';
+import { bufferOver } from '../../ports/buffer.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { MemberId } from '../../ports/ids.js';
 import { hexOf } from '../../ports/int64.js';
 import type { MemberRecord } from '../../ports/member-record.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 import type { Replica } from '../../replication/replica.js';
-import { RequestField } from '../../requests/entry-codec.js';
+import { decodeCommand, RequestField } from '../../requests/entry-codec.js';
 import { encodeFeaturesPurged } from '../../requests/feature-codec.js';
 import {
   featureOfEntry,
+  featureSet,
   featureSwitches,
   featuresUsedIn,
   storedFeatures,
+  switchableFeatures,
 } from '../../requests/features.js';
 import type { SnapshotMark } from '../../snapshots/log-retention.js';
 import type { Snapshotter } from '../../snapshots/snapshotter.js';
 import { askPurgeReport, type PurgeReport } from './purge-report.js';
 
 const STEP_INTERVAL_MS = 250;
-/** After this long a follower does step 2 itself. The leader may be a member of etcd that joined after step 1. */
+/**
+ * After this long, a follower checks by itself that all members have cut (discarded the start of) their logs, and
+ * proposes the entry that records this. The leader may be an etcd member, which never would.
+ */
 const FOLLOWER_PATIENCE_MS = 5000;
-/** A follower's backup may never catch up, for example when the leader runs without `--backup-dir`. */
+/**
+ * How long a follower delays discarding log entries that its continuous backup still needs. That backup may never catch
+ * up, for example if the leader runs without `--backup-dir`.
+ */
 const FOLLOWER_BACKUP_WAIT_MS = 30_000;
 const SCAN_BYTES_MAX: number = 1024 * 1024;
 
@@ -46,21 +57,35 @@ export interface LogPurgeParts {
   readonly snapshotter: Pick<Snapshotter, 'recordedIndex' | 'snapshotAt'>;
   readonly peers: PeerTransport;
   readonly clock: Clock;
-  /** The store cannot be read, so the member must exit. */
+  /** Called when a step fails, for example because the store cannot be read. The member must then exit. */
   readonly onError: (error: unknown) => void;
 }
 
 export class LogPurge {
   readonly #parts: LogPurgeParts;
-  /** This member has to cut its log at this index or later. 0 if it never had to. */
+  /** This member must discard its log up to at least this index. 0 if no purge was ever needed. */
   #neededIndex = 0;
-  /** The `purgeIndex` of the stored set. Undefined while the store has no such set. */
+  /**
+   * The index up to which all members must discard their logs, as the stored set of features records it. It is 0 if no
+   * purge is pending, and undefined while the store has no such set.
+   */
   #purgeIndex: number | undefined;
-  /** Where the log is going to be cut. The point is fixed early, so that followers and the backup can pass it under load. */
+  /**
+   * The position up to which the log will be discarded. It is fixed early: under load, followers and the backup could
+   * never catch up with a moving target.
+   */
   #mark: SnapshotMark | undefined;
-  /** Counts the changes of the stored set, and how many of them a checkpoint has made durable. */
+  /**
+   * `#changes` counts the changes to the stored set of features, and `#durableChanges` those that a checkpoint has made
+   * durable.
+   */
   #changes = 0;
   #durableChanges = 0;
+  /**
+   * The names of the features that have appeared in the stored set of features or in log entries since this member
+   * started.
+   */
+  readonly #named = new Set<string>();
   #changedMs = 0;
   #timer: Timer | undefined;
   #isBusy = false;
@@ -70,19 +95,22 @@ export class LogPurge {
     this.#parts = parts;
   }
 
-  /** Must run before the member connects to its peers. */
+  /**
+   * Resumes an unfinished purge. It must run before the member connects to its peers, because it decides which peers
+   * are accepted.
+   */
   start(): void {
     const stored = storedFeatures(this.#parts.store);
     if (stored !== undefined) {
       this.#purgeIndex = stored.purgeIndex;
-      // The stored set alone is not enough. If the newest snapshot file is damaged, the member starts from an older one, and entries
-      // that it had cut are back in its log.
+      // Scan the log too, because the stored `purgeIndex` is not enough. If the newest snapshot file is damaged, the
+      // member starts from an older one, and entries that it had discarded are back in its log.
       this.#neededIndex = Math.max(stored.purgeIndex, this.#findLastEntry(stored.enabled));
     }
     this.#follow();
   }
 
-  /** An entry or a snapshot has changed the stored set, whose `purgeIndex` is now this. */
+  /** Called when a log entry or a snapshot has changed the stored set of features, with the set's new `purgeIndex`. */
   changed(purgeIndex: number): void {
     this.#neededIndex = Math.max(this.#neededIndex, purgeIndex);
     this.#purgeIndex = purgeIndex;
@@ -95,11 +123,28 @@ export class LogPurge {
     this.#timer?.cancel();
   }
 
-  /** Peers that do not know these features would misread the entries or snapshots that this member may send. */
+  /**
+   * Tells the peer transport which features a peer must support. A peer without them would misread this member's
+   * entries or snapshots.
+   */
   requireFeatures(): void {
     const { peers, store } = this.#parts;
     const used = featuresUsedIn(store);
-    peers.requireFeatures?.(this.#isCut() ? used : [...used, featureSwitches.name]);
+    peers.requireFeatures?.(
+      this.#isCut() ? used : [...new Set([...used, ...this.#featuresInLog()])],
+    );
+  }
+
+  /**
+   * Returns the features that a peer must support to apply the entries that this member has yet to discard, even if
+   * those features are off now. A release that can switch features knows all features of older data formats, but may
+   * lack one that was added later.
+   */
+  #featuresInLog(): readonly string[] {
+    const later = switchableFeatures.filter(
+      ({ name, storeFormat }) => storeFormat >= featureSet.storeFormat && this.#named.has(name),
+    );
+    return [featureSwitches, ...later].map(({ name }) => name);
   }
 
   report(): PurgeReport {
@@ -110,7 +155,10 @@ export class LogPurge {
     };
   }
 
-  /** Asks all members, and returns a sentence for each one that is not finished. Never rejects. */
+  /**
+   * Asks all members for their progress, and returns a message for each one that has not finished the purge. Never
+   * rejects.
+   */
   async waitsFor(): Promise<readonly string[]> {
     const purgeIndex = this.#purgeIndex;
     if (purgeIndex === undefined) return [];
@@ -123,7 +171,9 @@ export class LogPurge {
   }
 
   #follow(): void {
-    const { clock } = this.#parts;
+    const { clock, store } = this.#parts;
+    const { enabled = [], disabled = [] } = storedFeatures(store) ?? {};
+    for (const name of [...enabled, ...disabled]) this.#named.add(name);
     this.requireFeatures();
     this.#changedMs = clock.monotonicMs();
     if (this.#isSettled() || this.#isClosed) return;
@@ -147,7 +197,7 @@ export class LogPurge {
     else if (purgeIndex > 0) await this.#recordIfAllHaveCut(purgeIndex);
     else if (this.#durableChanges < this.#changes) await this.#checkpoint();
     if (this.#isClosed) return;
-    // An ordinary snapshot may have cut the log as well.
+    // Update the features required of peers in every step, because a regular snapshot may also have cut the log.
     this.requireFeatures();
     if (!this.#isSettled()) return;
     this.#timer?.cancel();
@@ -164,7 +214,8 @@ export class LogPurge {
     const mark = this.#mark;
     // After a crash the store can be ahead of the WAL's commit index. Recovery ignores a snapshot record above that index.
     if (status.applied < mark.index || this.#waitsForBackup()) return;
-    // A follower that is only a few entries behind would otherwise need a copy of the whole store.
+    // Wait until connected followers have the entries that are about to be discarded. One that is only a few entries
+    // behind would otherwise need a full snapshot.
     for (const [id, { match }] of status.progress) {
       if (match < mark.index && peers.connectedSinceMs(id) !== undefined) return;
     }
@@ -200,7 +251,10 @@ export class LogPurge {
     );
   }
 
-  /** Cutting entries that the backup lacks would leave a gap in it. A follower needs them only if it becomes the leader. */
+  /**
+   * Returns whether discarding the log must wait for the continuous backup, which would otherwise miss entries. A
+   * follower waits only for a limited time, because its backup matters only if it becomes the leader.
+   */
   #waitsForBackup(): boolean {
     const { replica, clock } = this.#parts;
     const from = replica.retention.backupFrom;
@@ -210,7 +264,10 @@ export class LogPurge {
     return replica.leadership.isLeader || waitedMs < FOLLOWER_BACKUP_WAIT_MS;
   }
 
-  /** The WAL decides what a restart replays, and the log in memory decides what a leader sends. */
+  /**
+   * The highest index that is gone both from the WAL, which a restart replays, and from the log in memory, which a
+   * leader sends.
+   */
   #cutIndex(): LogIndex {
     const { snapshotter, log } = this.#parts;
     return toIndex(Math.min(snapshotter.recordedIndex, log.firstIndex() - 1));
@@ -224,7 +281,10 @@ export class LogPurge {
     return this.#isCut() && (this.#purgeIndex ?? 0) === 0 && this.#durableChanges === this.#changes;
   }
 
-  /** The last applied entry in the log that etcd cannot apply and that belongs to no enabled feature. 0 if there is none. */
+  /**
+   * Returns the index of the last applied log entry that etcd cannot apply and that belongs to no enabled feature, or 0
+   * if there is none. It also notes the features that such entries name.
+   */
   #findLastEntry(enabled: readonly string[]): number {
     const { log, store } = this.#parts;
     const end = toIndex(store.consistentIndex.index + 1);
@@ -233,7 +293,10 @@ export class LogPurge {
       const entries = log.entries(from, end, SCAN_BYTES_MAX);
       for (const entry of entries) {
         const feature = featureOfEntry(entry);
-        if (feature !== undefined && !enabled.includes(feature.name)) found = entry.index;
+        if (feature === undefined || enabled.includes(feature.name)) continue;
+        found = entry.index;
+        const command = decodeCommand(bufferOver(entry.data));
+        this.#named.add(command.type === 'featureSwitch' ? command.name : feature.name);
       }
       from = toIndex(from + entries.length);
     }
@@ -243,7 +306,8 @@ export class LogPurge {
 
 function reasonOf(report: PurgeReport | undefined, purgeIndex: number): string | undefined {
   if (report === undefined) {
-    // Once the cluster has recorded that every log is cut, a member that is down no longer matters.
+    // Once the cluster has recorded that every member has discarded the entries, a member that is down no longer
+    // matters.
     return purgeIndex === 0
       ? undefined
       : 'does not respond: start it, or remove it from the cluster';

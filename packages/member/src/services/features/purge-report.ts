@@ -1,4 +1,7 @@
-/** How members tell each other how far they have cut their logs: `GET /kv/log-purge` on the peer port. etcd does not have this path. */
+/**
+ * The request by which a member asks another up to which index it has discarded its Raft log after a feature was
+ * disabled: `GET /kv/log-purge` on the peer port. etcd does not have this path.
+ */
 import type { MemberId } from '../../ports/ids.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 
@@ -10,16 +13,19 @@ const NO_BODY: Uint8Array = new Uint8Array(0);
 export interface PurgeReport {
   /** The member can neither replay nor send any entry up to and including this index. */
   readonly cutIndex: number;
-  /** The member does not cut its log yet, because its continuous backup still needs the entries. */
+  /** Whether the member is delaying the purge because its continuous backup still needs the log entries. */
   readonly waitsForBackup: boolean;
-  /** The member has nothing left to do, and its store on disk records that. */
+  /** Whether the member has finished its part of the log purge, and has made the result durable in its store. */
   readonly isSettled: boolean;
 }
 
-/** A member of etcd would have exited at any entry of ours, so its log has none. */
+/**
+ * The report that is assumed for an etcd member. etcd would have exited at any log entry of our own features, so its
+ * log has none to purge.
+ */
 const REPORT_OF_ETCD: PurgeReport = { cutIndex: Infinity, waitsForBackup: false, isSettled: true };
 
-/** Returns undefined if the member does not respond with a report. Never rejects. */
+/** Asks a member for its report. Returns undefined if it does not send a valid one. Never rejects. */
 export async function askPurgeReport(
   peers: Pick<PeerTransport, 'call' | 'takesDatabases'>,
   id: MemberId,
@@ -34,7 +40,7 @@ export async function askPurgeReport(
     });
     return status === 200 ? reportIn(body.toString('utf8')) : undefined;
   } catch {
-    // The caller names the member as one that it waits for, and asks again.
+    // The caller lists this member as not finished, and asks again later.
     return undefined;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A unary response whose pairs are still in the store. Its size is computed first, and then it is sent: in one piece if it is small, and
- * otherwise in parts, at the client's pace.
+ * Sends a unary response whose key-value pairs are still in the store. The size of the response is computed first. A
+ * small response is then sent in one piece, and a large one in parts, no faster than the client reads.
  */
 import { COST_US, RangeReader } from '@kv/mvcc';
 import type { Steps } from '@kv/mvcc';
@@ -15,11 +15,14 @@ import type { FullOpOutcome, Piece } from './kv-encode.js';
 import type { LongRead } from './long-read.js';
 import { ResponseLayout } from './response-layout.js';
 
-/** A response up to this size is sent in one piece, and no part is larger unless a single pair is. */
+/**
+ * A response up to this size is sent in one piece. A part of a larger response exceeds this size only if a single pair
+ * does.
+ */
 const PART_BYTES_MAX = 1024 * 1024;
-/** The same while the budget is tight. */
+/** The part size that replaces `PART_BYTES_MAX` while the memory budget is nearly used up. */
 export const TIGHT_PART_BYTES_MAX: number = 16 * 1024;
-/** The memory of a reader and its segments. */
+/** The estimated memory of one `RangeReader` and its segments. */
 const READER_BYTES = 1024;
 
 export class DeferredResponse {
@@ -29,7 +32,10 @@ export class DeferredResponse {
   readonly #outcome: FullOpOutcome;
   readonly #readers = new Map<DeferredRead, RangeReader>();
 
-  /** Pins the views of the outcome, so it must be called in the event-loop iteration that made them. */
+  /**
+   * Pins the revisions that the response has yet to read, so that compaction keeps their records. It must be called in
+   * the event-loop iteration that produced the outcome, before compaction can delete them.
+   */
   constructor(read: LongRead, call: UnaryCall, headers: ResponseHeaders, outcome: FullOpOutcome) {
     this.#read = read;
     this.#call = call;
@@ -38,14 +44,20 @@ export class DeferredResponse {
     this.#addReaders(outcome);
   }
 
-  /** `measured` is called before the client's pace has any effect, which makes it the place to record the member's time. */
+  /**
+   * Computes the size of the response, then sends it. `measured` is called between the two, so that latency metrics do
+   * not include the time that a slow client takes.
+   */
   *measureAndSend(measured?: (success: boolean) => void): Steps<void> {
     const success = yield* this.#measure();
     measured?.(success);
     if (success) yield* this.#send();
   }
 
-  /** Returns false if it has failed the call. */
+  /**
+   * Computes the size of every range in the response. If a sort needs too much memory, fails the call and returns
+   * false.
+   */
   *#measure(): Steps<boolean> {
     const read = this.#read;
     for (const reader of this.#readers.values()) {
@@ -112,7 +124,10 @@ export class DeferredResponse {
     return this.#read.isBudgetTight ? TIGHT_PART_BYTES_MAX : PART_BYTES_MAX;
   }
 
-  /** Writes everything that it has loaded before it yields, so that a waiting response holds no pairs but those kept while measuring. */
+  /**
+   * Sends the response in parts. Everything loaded is written before each `yield`, so a paused response holds only the
+   * pairs that it cached while measuring.
+   */
   *#sendParts({ segments, byteLength }: ResponseLayout): Steps<void> {
     const read = this.#read;
     const parts = new Parts(replyInParts(this.#call, byteLength), byteLength, read);
@@ -122,7 +137,8 @@ export class DeferredResponse {
         continue;
       }
       const { field, reader } = segment;
-      // Smaller parts do not help if a single pair is large.
+      // If the range's key-value pairs are large, sending smaller parts cannot save memory, so such a range waits for
+      // room in the memory budget instead.
       const needsRoom =
         reader.keptPairs === undefined &&
         reader.fieldBytes / reader.pairCount > TIGHT_PART_BYTES_MAX;
@@ -143,7 +159,7 @@ export class DeferredResponse {
   }
 }
 
-/** Joins pieces into parts, copying each byte once. */
+/** Collects the pieces of a response and writes them as parts, copying each byte only once. */
 class Parts {
   pendingBytes = 0;
   readonly #reply: PartialReply;
@@ -173,7 +189,10 @@ class Parts {
     if (bytes > 0) this.#pending.push(piece);
   }
 
-  /** Returns false if the caller must yield, which then waits for the client. */
+  /**
+   * Writes the collected pieces as one part. Returns false on backpressure; the caller must then yield, which pauses
+   * the read until the client catches up.
+   */
   flush(): boolean {
     if (this.pendingBytes === 0) return true;
     const part = encodePieces(this.#pending, this.pendingBytes);
@@ -185,14 +204,14 @@ class Parts {
   }
 }
 
-/** The texts of grpc-go, which refuses to send such a message for etcd. */
+/** Returns the error text with which grpc-go, and therefore etcd, refuses to send a message of this size. */
 function tooLarge(bytes: number): string {
   return bytes >= 2 ** 32
     ? `grpc: message too large (${bytes} bytes)`
     : `grpc: trying to send message larger than max (${bytes} vs. ${MESSAGE_BYTES_MAX})`;
 }
 
-/** Whether anything is left to read for the response. */
+/** Returns whether the response needs key-value pairs that have not been read from the store yet. */
 export function hasDeferredReads(outcome: TxnOpOutcome): boolean {
   if (outcome.type === 'txn') return outcome.responses.some(hasDeferredReads);
   return outcome.type !== 'empty' && outcome.read !== undefined;

@@ -1,6 +1,7 @@
 /**
- * Responses of the KV service, by splicing: every pair goes out as the bytes that the store keeps. Sizes are computed first,
- * then everything is written once into one buffer.
+ * Hand-written encoders for the responses of the KV service. The store keeps each key-value pair already encoded, so
+ * its bytes are copied into the response as they are. The size is computed first, and everything is then written once
+ * into a single buffer.
  */
 import type { StoredKeyValue } from '@kv/mvcc';
 import {
@@ -21,7 +22,10 @@ import type {
 import { allocate, finished } from '../../ports/buffer.js';
 import { bareHeaderSize, writeBareHeader, type ResponseHeaders } from '../header.js';
 
-/** The header of the whole answer, or the bare one of an answer inside of a transaction. */
+/**
+ * Selects the header to write: the full header of a top-level response, or the `bare` one, with only a revision, of a
+ * response inside a transaction.
+ */
 export type Header = ResponseHeaders | 'bare';
 
 function headerSize(header: Header, revision: number): number {
@@ -60,7 +64,7 @@ function writePairs(
   return at;
 }
 
-/** A varint field; 0 is left out. */
+/** Returns the encoded size of a varint field. A value of 0 is omitted, as usual in proto3. */
 function counterSize(field: number, value: number): number {
   return value === 0 ? 0 : varintSize(tagOf(field, 0)) + varintSize(value);
 }
@@ -69,7 +73,7 @@ function writeCounter(into: Buffer, at: number, field: number, value: number): n
   return value === 0 ? at : writeVarint(into, writeVarint(into, at, tagOf(field, 0)), value);
 }
 
-// etcdserverpb.PutResponse: header 1, prev_kv 2.
+// The field numbers of etcdserverpb.PutResponse are: header 1, prev_kv 2.
 
 function putSize(header: Header, outcome: PutOutcome): number {
   const { previous } = outcome;
@@ -81,7 +85,7 @@ function writePut(into: Buffer, at: number, header: Header, outcome: PutOutcome)
   return outcome.previous ? writePair(into, end, 2, outcome.previous) : end;
 }
 
-// etcdserverpb.DeleteRangeResponse: header 1, deleted 2, prev_kvs 3.
+// The field numbers of etcdserverpb.DeleteRangeResponse are: header 1, deleted 2, prev_kvs 3.
 
 function deleteRangeSize(header: Header, outcome: DeleteRangeOutcome): number {
   return (
@@ -101,7 +105,7 @@ function writeDeleteRange(
   return writePairs(into, writeCounter(into, afterHeader, 2, outcome.deleted), 3, outcome.previous);
 }
 
-// etcdserverpb.RangeResponse: header 1, kvs 2, more 3, count 4.
+// The field numbers of etcdserverpb.RangeResponse are: header 1, kvs 2, more 3, count 4.
 
 function rangeSize(header: Header, outcome: RangeOutcome): number {
   return headerSize(header, outcome.revision) + rangeBodySize(outcome);
@@ -131,7 +135,8 @@ function writeRangeBody(
   );
 }
 
-// etcdserverpb.TxnResponse: header 1, succeeded 2, responses 3; ResponseOp: range 1, put 2, delete_range 3, txn 4.
+// The field numbers of etcdserverpb.TxnResponse are: header 1, succeeded 2, responses 3. Those of ResponseOp are: range
+// 1, put 2, delete_range 3, txn 4.
 
 function txnSize(header: Header, outcome: TxnOutcome): number {
   let size = headerSize(header, outcome.revision) + counterSize(2, Number(outcome.succeeded));
@@ -150,7 +155,7 @@ function opSize(op: TxnOpOutcome): number {
   return op.type === 'empty' ? 0 : lengthFieldSize(opField(op), bodySize('bare', op));
 }
 
-/** As one of the responses of a transaction. */
+/** Writes one element of a transaction's `responses` field. */
 function writeOp(into: Buffer, at: number, op: TxnOpOutcome): number {
   if (op.type === 'empty') return writeLengthPrefix(into, at, 3, 0);
   const field = opField(op);
@@ -177,14 +182,17 @@ function writeBody(into: Buffer, at: number, header: Header, op: FullOpOutcome):
 
 export type FullOpOutcome = Exclude<TxnOpOutcome, { readonly type: 'empty' }>;
 
-/** The field of `ResponseOp` that holds the outcome. */
+/** Returns the number of the `ResponseOp` field that holds this kind of outcome. */
 export function opField({ type }: FullOpOutcome): number {
   if (type === 'range') return 1;
   if (type === 'put') return 2;
   return type === 'deleteRange' ? 3 : 4;
 }
 
-/** Nested transactions are measured once for each level above them; nesting is bounded by the budget of operations. */
+/**
+ * Returns the encoded size of a response. A nested transaction is measured again for each enclosing level. That cost is
+ * bounded, because the limit on operations also limits the nesting depth.
+ */
 function bodySize(header: Header, op: FullOpOutcome): number {
   switch (op.type) {
     case 'range':
@@ -205,7 +213,7 @@ export function encodePutResponse(headers: ResponseHeaders, outcome: PutOutcome)
   return finished(bytes, writePut(bytes, 0, headers, outcome));
 }
 
-/** The size of a response whose pairs have been read. */
+/** Returns the encoded size of a response whose key-value pairs are all in memory. */
 export function responseSize(headers: ResponseHeaders, outcome: FullOpOutcome): number {
   return bodySize(headers, outcome);
 }
@@ -220,7 +228,7 @@ export function encodeResponse(
   return finished(bytes, writeBody(bytes, 0, headers, outcome));
 }
 
-// The pieces of a response that is sent in parts.
+// The functions below encode the pieces of a response that is sent in parts.
 
 export function headerBytes(header: Header, revision: number): Buffer {
   const bytes = allocate(headerSize(header, revision));
@@ -237,7 +245,7 @@ export function prefixBytes(field: number, length: number): Buffer {
   return finished(bytes, writeLengthPrefix(bytes, 0, field, length));
 }
 
-/** Bytes, or pairs that are to become a repeated field. */
+/** A piece of a response: either encoded bytes, or key-value pairs to encode as a repeated field. */
 export type Piece =
   Uint8Array | { readonly field: number; readonly kvs: readonly StoredKeyValue[] };
 
@@ -257,7 +265,9 @@ export function encodePieces(pieces: readonly Piece[], size: number): Buffer {
   return finished(bytes, at);
 }
 
-/** One chunk of a stream of ranges: `RangeStreamResponse { range_response 1 }`, with a header only in the last. */
+/**
+ * Encodes one `RangeStreamResponse`, whose field 1 is a `RangeResponse`. Only the last chunk of a stream has a header.
+ */
 export function encodeRangeChunk(
   chunk: Pick<RangeOutcome, 'kvs' | 'more' | 'count'>,
   last: { readonly headers: ResponseHeaders; readonly revision: number } | undefined,

@@ -17,7 +17,7 @@ import { PartedCall } from '../../testing/parted-call.js';
 import { ReaderBench } from '../../testing/reader-bench.js';
 import { encodeResponse, responseSize, type FullOpOutcome } from './kv-encode.js';
 
-const firstSeed = Number(process.env['SEED'] ?? Date.now() % 1e9);
+const firstSeed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
 const runs = Number(process.env['RUNS'] ?? 3);
 const KEYS = 700;
 
@@ -136,7 +136,10 @@ function holds(view: ReadView, { range, operand, result }: Compare): boolean {
   });
 }
 
-/** Decides all branches first, and returns a function that executes them with every pair in memory. */
+/**
+ * The reference implementation of a Txn. It chooses all branches first, and returns a function that executes them with
+ * every key-value pair in memory.
+ */
 function planSimply(txn: WriteTxn, command: TxnCommand, isNested = false): () => TxnOutcome {
   const succeeded = command.compares.every((compare) => holds(txn.view(), compare));
   const ops = (succeeded ? command.success : command.failure).map((op) =>
@@ -197,7 +200,7 @@ async function run(seed: number): Promise<{ whole: number; parted: number }> {
     });
     if (compacts) txn.compact(store.revision);
     txn.end();
-    for (const { call, outcome } of answers) reader.answer(call, outcome);
+    for (const { call, outcome } of answers) reader.respondToWrite(call, outcome);
   };
   const puts = (): TxnCommand => {
     const success = Array.from({ length: 200 }, () => requests.op(2)).filter(
@@ -222,7 +225,8 @@ async function run(seed: number): Promise<{ whole: number; parted: number }> {
         0,
       );
     } else if (action < 18) {
-      // A compaction during the compares may refuse a range at an old revision, which the model cannot foresee.
+      // Use only ranges at the current revision. A compaction that runs during the compares could make a range at an
+      // old revision fail, which the model cannot foresee.
       const command = requests.txn(() => ({ ...requests.range(), revision: 0 }));
       reader.txn(
         expectOf(false, (txn) => planSimply(txn, command)()),

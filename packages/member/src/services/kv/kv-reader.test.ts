@@ -46,7 +46,7 @@ function startWrite(bench: ReaderBench, ops: readonly TxnOp[], room = Infinity):
   const outcome = bench.execute(txn, txnOf(ops));
   txn.end();
   const call = newCall(room);
-  bench.reader.answer(call, outcome);
+  bench.reader.respondToWrite(call, outcome);
   return call;
 }
 
@@ -54,7 +54,7 @@ function failure(code: number, message: RegExp): unknown {
   return { type: 'failed', error: { code, message: expect.stringMatching(message) as string } };
 }
 
-/** Returns a function that gives the sizes of the backend's reads so far. */
+/** Returns a function that gives the size in bytes of each read from the storage backend so far. */
 function watchReads(backend: MemoryBackend): () => number[] {
   const spy = vi.spyOn(backend, 'readRecords');
   return () => spy.mock.results.map(({ value }) => (value as Uint8Array).length);
@@ -90,6 +90,20 @@ describe('reading values', () => {
       backend = backend.crash(0);
       bench = await ReaderBench.open(MIB, backend);
     }
+  });
+
+  it('a range with too many keys to keep loads each of them once', async () => {
+    const backend = new MemoryBackend();
+    const before = await ReaderBench.open(256 * MIB, backend);
+    before.fill(40_000, () => Buffer.alloc(1));
+    await before.store.checkpoint();
+    const restarted = backend.crash(0);
+    const bench = await ReaderBench.open(256 * MIB, restarted);
+    const reads = vi.spyOn(restarted, 'readRecords');
+    const call = startRange(bench);
+    bench.runSteps();
+    expect(call.end).toEqual({ type: 'ok' });
+    expect(sum(reads.mock.calls.map(([seqs]) => seqs.length))).toBe(40_000);
   });
 
   it('large values after many small ones are loaded one at a time, also after a restart', async () => {
@@ -217,7 +231,7 @@ describe('slow clients', () => {
     const calls: PartedCall[] = [];
     let waitedMs = 0;
     do {
-      // Each reader leaves before it has held back anything for long, but the next one has started by then.
+      // Each reader is cancelled before it has blocked compaction for long, but the next one has started by then.
       calls.push(startRange(bench, range(), 1));
       calls.at(-4)?.cancel();
       startWrite(bench, [

@@ -1,6 +1,7 @@
 /**
- * Answers the unary requests that read pairs: Range, read-only Txn, and writes whose responses contain pairs. The lookup of one key is
- * answered directly. Everything else is a {@link LongRead}, which ends within its first step if it is small.
+ * Builds the unary responses that contain key-value pairs: for Range, for read-only Txn, and for writes that return
+ * pairs. A lookup of one key is served directly. Everything else runs as a {@link LongRead}, which finishes in its
+ * first step if the read is small.
  */
 import type { MvccStore, Revision, Steps } from '@kv/mvcc';
 import type { UnaryCall } from '@kv/rpc';
@@ -37,30 +38,33 @@ export class KvReader {
     this.#access = access;
   }
 
-  /** Answers with the newest state, or that of the revision asked for. */
+  /** Serves a Range from the newest revision, or from the revision that the request names. */
   readonly range: AnswerRead<RangeCommand> = (call, command, arrivedMs, nowMs) => {
     try {
-      this.#range(call, command, arrivedMs, nowMs ?? this.#metrics.now());
+      return this.#range(call, command, arrivedMs, nowMs ?? this.#metrics.now());
     } catch (error) {
       this.#failed(call, error);
+      return undefined;
     }
   };
 
-  /** Answers a transaction that only reads. */
+  /** Serves a read-only transaction. */
   readonly txn: AnswerRead<TxnCommand> = (call, command, arrivedMs) => {
     try {
       this.#txn(call, command, arrivedMs);
     } catch (error) {
       this.#failed(call, error);
     }
+    return undefined;
   };
 
   /**
-   * Answers a write, in the event-loop iteration in which it was applied. A later entry of the same batch may have compacted what the write
-   * saw, but compaction removes records only in later iterations, and by then they are pinned.
+   * Responds to a write. It must be called in the event-loop iteration in which the write was applied. A later entry of
+   * the same batch may have compacted the revision that the response reads. That is safe: compaction deletes records
+   * only in later iterations, and by then this method has pinned the revision.
    */
-  answer(call: UnaryCall, outcome: FullOpOutcome): void {
-    // A client that has left gets nothing, but the audit log takes the revision from the response.
+  respondToWrite(call: UnaryCall, outcome: FullOpOutcome): void {
+    // Reply even if the client has disconnected, because the audit log takes the revision from the response.
     if (call.cancelled || !hasDeferredReads(outcome)) {
       this.#reply(call, outcome);
       return;
@@ -72,22 +76,25 @@ export class KvReader {
     });
   }
 
-  #range(call: UnaryCall, command: RangeCommand, arrivedMs: number, startedMs: number): void {
+  #range(
+    call: UnaryCall,
+    command: RangeCommand,
+    arrivedMs: number,
+    startedMs: number,
+  ): number | undefined {
     const store = this.#store;
     const { query } = command;
     const problem = this.#access.range(call, query.range) ?? revisionProblem(store, command);
     if (problem !== undefined) {
       call.fail(rpcErrorOf(problem));
-      this.#metrics.read('Range', false, arrivedMs, startedMs, call, command);
-      return;
+      return this.#metrics.read('Range', false, arrivedMs, startedMs, call, command);
     }
     const { revision } = store;
     if (command.revision <= 0 && query.range.type === 'single' && isPlain(command)) {
       const kv = store.readNewest().get(query.range.key);
       const kvs = kv === undefined ? [] : [kv];
       this.#reply(call, { type: 'range', revision, kvs, count: kvs.length, more: false });
-      this.#metrics.read('Range', true, arrivedMs, startedMs, call, command);
-      return;
+      return this.#metrics.read('Range', true, arrivedMs, startedMs, call, command);
     }
     const view = store.fixView(command.revision > 0 ? (command.revision as Revision) : revision);
     const outcome: RangeOutcome = deferredRange(revision, { view, query });
@@ -98,6 +105,7 @@ export class KvReader {
         this.#metrics.read('Range', success, arrivedMs, startedMs, call, command);
       }),
     );
+    return undefined;
   }
 
   #txn(call: UnaryCall, command: TxnCommand, arrivedMs: number): void {
@@ -138,7 +146,10 @@ export class KvReader {
     call.reply(encodeResponse(this.#headers, outcome, responseSize(this.#headers, outcome)));
   }
 
-  /** A member that cannot read its store must not go on serving. */
+  /**
+   * Fails the call after the store has thrown. Unless a snapshot merely replaced the store, the error is fatal: a
+   * member that cannot read its store must stop serving.
+   */
   #failed(call: UnaryCall, error: unknown): void {
     const wasReplaced = isReplaced(error);
     call.fail(rpcErrorOf(wasReplaced ? 'leaderChanged' : 'stopped'));
@@ -146,7 +157,7 @@ export class KvReader {
   }
 }
 
-/** Why the revision that a Range or RangeStream asks for cannot be read. */
+/** Returns the reason why the revision that a Range or RangeStream asks for cannot be read, or undefined if it can. */
 export function revisionProblem(
   store: MvccStore,
   { revision }: RangeCommand,

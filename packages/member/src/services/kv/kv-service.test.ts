@@ -1,5 +1,5 @@
 /**
- * Requests about keys that are easy to get wrong, through the services of a whole member, and what answers look like.
+ * Tests edge cases of KV requests, and the exact form of their responses, through the services of a complete member.
  */
 import {
   AlarmRequest,
@@ -14,7 +14,7 @@ import {
   RangeRequest_SortTarget as Sort,
   TxnRequest,
 } from '@kv/proto';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { MemoryMember } from '../../testing/index.js';
 import {
   bytes,
@@ -29,6 +29,7 @@ import {
   text,
   txnOp,
 } from '../../testing/requests.js';
+import { Scheduler } from '../fairness/scheduler.js';
 
 const IA = 3;
 const NF = 5;
@@ -44,7 +45,7 @@ afterEach(async () => {
   await m.stop();
 });
 
-/** What a call fails with. */
+/** Returns a matcher for the error of a failed call. */
 function failure(code: number, message: string): unknown {
   return expect.objectContaining({ code, message: `etcdserver: ${message}` }) as unknown;
 }
@@ -224,6 +225,15 @@ describe('RangeStream', () => {
     const messages = await opened.received();
     return { messages, end: opened.call.finished };
   };
+
+  it('goes through the scheduler again when a ReadIndex round releases it', async () => {
+    using begin = vi.spyOn(Scheduler.prototype, 'begin');
+    await stream(range('a', 'z', { serializable: true }));
+    const onArrival = begin.mock.calls.length;
+    begin.mockClear();
+    await stream(range('a', 'z'));
+    expect(begin).toHaveBeenCalledTimes(onArrival + 1);
+  });
 
   it('refuses custom sorting and revision filters', async () => {
     const sorted = await stream(range('a', 'z', { sortOrder: Order.DESCEND }));

@@ -1,7 +1,10 @@
-/** `etcdserverpb.KV`: checks a request, sends it through the log or to a read, and answers. */
-import type { Service, StreamCall, UnaryCall } from '@kv/rpc';
+/**
+ * The handlers of `etcdserverpb.KV`. Each validates its request, then proposes it to the log or reads the store, and
+ * responds.
+ */
+import type { StreamCall, UnaryCall } from '@kv/rpc';
 import { assertNever, invariant, unreachable } from '@kv/wire';
-import type { TxnCommand } from '../../requests/command.js';
+import { withoutKey, type TxnCommand } from '../../requests/command.js';
 import { RequestField } from '../../requests/entry-codec.js';
 import { decodeRange } from '../../requests/kv-codec.js';
 import { isReadOnly, isSerializable } from '../../state/txn.js';
@@ -17,8 +20,9 @@ import type { ProposalRenewal } from '../auth/renewed-proposal.js';
 import type { CostlyWrites } from '../fairness/costly-writes.js';
 import type { Scheduler } from '../fairness/scheduler.js';
 import type { ResponseHeaders } from '../header.js';
+import type { KeyedWrites } from '../idempotency/keyed-writes.js';
 import { encodePutResponse } from './kv-encode.js';
-import { draftRequest, readRequest } from '../request-bytes.js';
+import { readRequest } from '../request-bytes.js';
 import { KvReader } from './kv-reader.js';
 import { LongReads, type LongReadPorts } from './long-reads.js';
 import { streamRange, type RangeStreamPorts } from './range-stream.js';
@@ -34,6 +38,7 @@ import {
 
 export interface KvServiceParts extends LongReadPorts {
   readonly proposer: Proposer;
+  readonly writes: KeyedWrites;
   readonly readIndex: ReadIndexRounds;
   readonly scheduler: Scheduler;
   readonly costlyWrites: CostlyWrites;
@@ -46,7 +51,7 @@ export interface KvServiceParts extends LongReadPorts {
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly isLearner: () => boolean;
-  /** A request does not fit: raises the alarm, as its caller is told. */
+  /** Raises the NOSPACE alarm. It is called when the quota refuses a request. */
   readonly raiseNoSpace: () => void;
 }
 
@@ -63,26 +68,12 @@ export class KvService {
     this.#streamPorts = { reads, headers, access, chunkBytes: parts.maxRequestBytes };
   }
 
-  get service(): Service {
-    return {
-      name: 'etcdserverpb.KV',
-      methods: {
-        Range: { type: 'unary', handler: this.#range },
-        RangeStream: { type: 'stream', requestStream: false, handler: this.#rangeStream },
-        Put: { type: 'unary', handler: this.#put },
-        DeleteRange: { type: 'unary', handler: this.#deleteRange },
-        Txn: { type: 'unary', handler: this.#txn },
-        Compact: { type: 'unary', handler: this.#compact },
-      },
-    };
-  }
-
-  readonly #range = (call: UnaryCall): void => {
+  readonly range = (call: UnaryCall): void => {
     const bytes = bufferOver(call.request);
     const command = readRequest(call, () => decodeRange(bytes, 0, bytes.length));
     if (command === undefined) return;
     const problem = checkRange(command);
-    const nowMs = this.#parts.metrics.now();
+    const nowMs = this.#parts.scheduler.startedMs;
     if (problem !== undefined) call.fail(rpcErrorOf(problem));
     else if (command.serializable) this.#reader.range(call, command, nowMs, nowMs);
     else if (this.#parts.isLearner()) call.fail(rpcErrorOf('notSupportedForLearner'));
@@ -93,7 +84,7 @@ export class KvService {
     }
   };
 
-  readonly #rangeStream = (call: StreamCall): void => {
+  readonly rangeStream = (call: StreamCall): void => {
     call.onMessage((message) => {
       const bytes = bufferOver(message);
       const command = readRequest(call, () => decodeRange(bytes, 0, bytes.length));
@@ -107,21 +98,17 @@ export class KvService {
         streamRange(call, command, this.#streamPorts);
         return;
       }
-      this.#parts.readIndex.join({
-        ready: () => {
-          if (!call.cancelled) streamRange(call, command, this.#streamPorts);
-        },
-        failed: (failure) => {
-          call.fail(rpcErrorOf(failure));
-        },
-      });
+      const start = (): undefined => {
+        streamRange(call, command, this.#streamPorts);
+      };
+      this.#parts.readIndex.join(new CallReader(this.#parts.scheduler, call, command, 0, start));
     });
   };
 
-  readonly #put = (call: UnaryCall): void => {
-    const draft = draftRequest(call, this.#parts.proposer, RequestField.put);
+  readonly put = (call: UnaryCall): void => {
+    const draft = this.#parts.writes.draft(call, RequestField.put);
     if (draft === undefined) return;
-    const { command } = draft;
+    const command = withoutKey(draft.command);
     invariant(command.type === 'put', 'a put is decoded as a put');
     if (!this.#parts.quota.fits(command)) {
       this.#refuseForSpace(call);
@@ -132,20 +119,20 @@ export class KvService {
     else this.#parts.proposer.propose(draft, this.#waiter(call));
   };
 
-  readonly #deleteRange = (call: UnaryCall): void => {
-    const draft = draftRequest(call, this.#parts.proposer, RequestField.deleteRange);
+  readonly deleteRange = (call: UnaryCall): void => {
+    const draft = this.#parts.writes.draft(call, RequestField.deleteRange);
     if (draft === undefined) return;
-    const { command } = draft;
+    const command = withoutKey(draft.command);
     invariant(command.type === 'deleteRange', 'a deletion is decoded as a deletion');
     const problem = checkDeleteRange(command);
     if (problem !== undefined) call.fail(rpcErrorOf(problem));
     else this.#parts.costlyWrites.propose(call, draft, command, this.#waiter(call));
   };
 
-  readonly #txn = (call: UnaryCall): void => {
-    const draft = draftRequest(call, this.#parts.proposer, RequestField.txn);
+  readonly txn = (call: UnaryCall): void => {
+    const draft = this.#parts.writes.draft(call, RequestField.txn);
     if (draft === undefined) return;
-    const { command } = draft;
+    const command = withoutKey(draft.command);
     invariant(command.type === 'txn', 'a transaction is decoded as a transaction');
     if (!this.#parts.quota.fits(command)) {
       this.#refuseForSpace(call);
@@ -169,17 +156,18 @@ export class KvService {
     );
   }
 
-  readonly #compact = (call: UnaryCall): void => {
-    const draft = draftRequest(call, this.#parts.proposer, RequestField.compact);
+  readonly compact = (call: UnaryCall): void => {
+    const draft = this.#parts.writes.draft(call, RequestField.compact);
     if (draft === undefined) return;
-    const { command } = draft;
+    const command = withoutKey(draft.command);
     invariant(command.type === 'compact', 'a compaction is decoded as a compaction');
     const waiter = this.#waiter(call);
     if (!command.physical) {
       this.#parts.proposer.propose(draft, waiter);
       return;
     }
-    // Also one that fails as "already compacted" waits for what was scheduled before it.
+    // A physical compaction responds only when the records have been deleted. Even a request that fails as "already
+    // compacted" waits for the compactions that were scheduled before it.
     this.#parts.proposer.propose(draft, {
       applied: (outcome, entry) => {
         this.#parts.compaction.whenIdle(() => {
@@ -193,7 +181,7 @@ export class KvService {
   };
 
   #waiter(call: UnaryCall): CallWaiter {
-    return new CallWaiter(call, this.#answer, this.#parts.renewal);
+    return new CallWaiter(call, this.#respond, this.#parts.renewal);
   }
 
   #refuseForSpace(call: UnaryCall): void {
@@ -201,16 +189,16 @@ export class KvService {
     call.fail(quotaError(this.#parts.quota));
   }
 
-  readonly #answer: AnswerOutcome = (call, outcome) => {
+  readonly #respond: AnswerOutcome = (call, outcome) => {
     const { headers } = this.#parts;
     switch (outcome.type) {
       case 'put':
         if (outcome.read === undefined) call.reply(encodePutResponse(headers, outcome));
-        else this.#reader.answer(call, outcome);
+        else this.#reader.respondToWrite(call, outcome);
         return;
       case 'deleteRange':
       case 'txn':
-        this.#reader.answer(call, outcome);
+        this.#reader.respondToWrite(call, outcome);
         return;
       case 'compact':
         call.reply(
@@ -222,6 +210,8 @@ export class KvService {
       case 'alarm':
       case 'auth':
       case 'authenticate':
+      case 'featureEntry':
+      case 'featureOff':
       case 'done':
         return unreachable('a request of the KV service has an outcome of it', {
           type: outcome.type,

@@ -1,6 +1,6 @@
 /**
- * Runs one read in steps, at its client's pace. It owns what the read holds between steps, which is pinned revisions and memory, and
- * releases them however the read ends.
+ * Runs one read in steps, no faster than its client receives the response. It owns the pinned revisions and the memory
+ * that the read holds between steps, and releases them however the read ends.
  */
 import { WorkMeter } from '@kv/mvcc';
 import type { FixedView, Pin, ReaderMemory, Steps } from '@kv/mvcc';
@@ -19,17 +19,24 @@ import type { LongReads } from './long-reads.js';
 
 type Call = Pick<UnaryCall, 'metadata' | 'peer' | 'cancelled' | 'onCancel' | 'fail'>;
 
-/** A read may always keep and reserve this much, so that small reads work as usual while the budget is tight. */
+/**
+ * A read may always cache and reserve this many bytes, so that small reads still work while the memory budget is nearly
+ * used up.
+ */
 const SMALL_BYTES = 16 * 1024;
-/** The memory of a read that holds no pairs. */
+/** The estimated memory of a read's own objects, without any key-value pairs. */
 const READ_OVERHEAD_BYTES = 2048;
-/** A read waits at most this long for room in the budget, so that clients that keep the budget tight cannot starve it. */
+/**
+ * The longest that a read waits for room in the memory budget. The limit prevents starvation by clients that keep the
+ * budget nearly full.
+ */
 const ROOM_WAIT_MS_MAX = 1000;
-/** A read that waits for its client checks this often whether it must end. */
+/** How often a read that is blocked on a slow client checks whether it must be aborted. */
 const STALL_CHECK_MS = 1000;
 
 export class LongRead implements ReaderMemory {
   readonly meter: WorkMeter = new WorkMeter();
+  readonly keptBytesMax: number = KEPT_BYTES_MAX;
   readonly #reads: LongReads;
   readonly #call: Call;
   readonly #isCommitted: boolean;
@@ -48,7 +55,7 @@ export class LongRead implements ReaderMemory {
   #hasPaused = false;
   #hasEnded = false;
 
-  /** `isCommitted`: the read makes the response to a write that has been applied. */
+  /** Set `isCommitted` if this read builds the response to a write that has already been applied. */
   constructor(reads: LongReads, call: Call, isCommitted = false) {
     this.#reads = reads;
     this.#call = call;
@@ -59,21 +66,30 @@ export class LongRead implements ReaderMemory {
     return this.#reads.ports.budget.isTight;
   }
 
-  /** Keeps a view readable until the read ends. A pin protects all later revisions too. */
+  /**
+   * Pins the revision of this view of the store, so that compaction keeps its records until the read ends. A pin also
+   * protects all later revisions.
+   */
   pin(view: FixedView): void {
     if (view.revision >= this.#pinnedRevision) return;
     this.#pins.push(view.pin());
     this.#pinnedRevision = view.revision;
   }
 
-  /** The read needs nothing more from the store. */
+  /**
+   * Releases the pinned revisions, so that compaction can proceed. Call it once the read needs nothing more from the
+   * store.
+   */
   unpin(): void {
     for (const pin of this.#pins) pin.release();
     this.#pins = [];
     this.#pinnedRevision = Infinity;
   }
 
-  /** Counts memory that exists already; a negative number returns it. */
+  /**
+   * Adds memory that this read has already allocated to its count for the memory budget. A negative number releases
+   * memory.
+   */
   hold(bytes: number): void {
     this.#heldBytes += bytes;
   }
@@ -104,7 +120,10 @@ export class LongRead implements ReaderMemory {
     return true;
   }
 
-  /** The steps end the call themselves. `onCancel` is called if the client leaves first. */
+  /**
+   * Starts the read. `steps` must respond to the call or fail it. `onCancel` is called if the client cancels before
+   * that.
+   */
   run(steps: Steps<void>, onCancel?: () => void): void {
     this.#steps = steps;
     this.#onCancel = onCancel;
@@ -115,24 +134,25 @@ export class LongRead implements ReaderMemory {
     } else this.#pause();
   }
 
-  /** After the next `yield`, the read waits for `drained`. */
+  /** Makes the read pause at its next `yield` until `drained` is called. */
   waitForClient(): void {
     this.#waitsFor = 'client';
   }
 
-  /** After the next `yield`, the read waits until the budget has room. */
+  /** Makes the read pause at its next `yield` until the memory budget has room. */
   waitForRoom(): void {
     this.#waitsFor = 'room';
   }
 
-  /** The client has taken what was written. */
+  /** Resumes a read that waits for its client. Call it when the client has received the data written so far. */
   drained(): void {
     if (this.#waitsFor === 'client') this.#continue();
   }
 
   /**
-   * Fails the call for a reason that would make `code` a refusal. A refusal tells a client that nothing has changed, so the client of a
-   * committed write gets UNAVAILABLE instead: etcd's clients treat that as an unknown outcome and do not repeat the write.
+   * Fails the call and ends the read. An error such as RESOURCE_EXHAUSTED tells a client that nothing has changed,
+   * which is false for a committed write. That client gets UNAVAILABLE instead of `code`: etcd's clients treat it as an
+   * unknown outcome and do not repeat the write.
    */
   fail(code: RpcCode, message: string): void {
     const reason = message.replace(/^etcdserver: /, '');
@@ -155,13 +175,14 @@ export class LongRead implements ReaderMemory {
     else this.#end();
   };
 
-  /** Returns whether there is more to do. */
+  /** Runs one step, and returns whether more steps remain. */
   #advance(): boolean {
     this.#isRunning = true;
     try {
       return this.#steps?.next().done === false && !this.#hasEnded;
     } catch (error) {
-      // Both errors are UNAVAILABLE. A member that cannot read its store must not go on serving.
+      // Both errors have the code UNAVAILABLE, so they are safe for a committed write. Unless a snapshot merely
+      // replaced the store, the member must stop, because it cannot read its data.
       const wasReplaced = isReplaced(error);
       this.#call.fail(rpcErrorOf(wasReplaced ? 'leaderChanged' : 'stopped'));
       if (!wasReplaced) this.#reads.ports.onError(error);
@@ -252,7 +273,8 @@ export class LongRead implements ReaderMemory {
 
   #end(): void {
     this.#hasEnded = true;
-    // A running step may still pin and keep, so `#step` calls this again when it is over.
+    // A step that is still running may pin more revisions and cache more pairs. Release nothing yet: `#step` calls this
+    // method again when the step returns.
     if (this.#isRunning) return;
     this.#stopWaiting();
     this.#steps = undefined;

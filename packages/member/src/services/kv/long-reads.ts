@@ -1,4 +1,4 @@
-/** What all reads in progress on one member share: their limits, and the state that enforces them. */
+/** The limits that apply to all of a member's in-progress reads together, and the counters that enforce them. */
 import type { MvccStore, Revision } from '@kv/mvcc';
 import type { MemoryBudget } from '@kv/rpc';
 import type { Clock } from '../../ports/clock.js';
@@ -13,32 +13,44 @@ export interface LongReadPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly collectYoungGarbage: () => void;
-  /** Whether the alarm NOSPACE is in force. */
+  /** Returns whether the NOSPACE alarm is active. */
   readonly isOutOfSpace: () => boolean;
-  /** The store failed to read: the member must stop. */
+  /** Reports that reading the store failed, which stops the member. */
   readonly onError: (error: unknown) => void;
 }
 
-/** Responses to writes take their first step at once until they have done this much estimated work in one event-loop iteration. */
+/**
+ * Responses to writes start reading the store immediately until the estimated cost of that work, in microseconds,
+ * reaches this sum. Later responses wait for the scheduler.
+ */
 const IMMEDIATE_US_MAX = 2000;
 
-/** Garbage is collected each time that reads have loaded this much without keeping it. */
+/** A minor garbage collection is triggered each time reads have loaded and discarded this many bytes. */
 const GARBAGE_BYTES_MAX = 8 * 1024 * 1024;
 
 export class LongReads {
   readonly ports: LongReadPorts;
-  /** The pairs that reads hold so that they need not read them twice. */
+  /**
+   * The bytes of key-value pairs that reads have cached while measuring their responses, so that they need not load the
+   * pairs again to send them.
+   */
   keptBytes = 0;
   #immediateUs = 0;
   #garbageBytes = 0;
-  /** Since when reads have held back the compaction that follows `finished`. */
+  /**
+   * The time since which reads have delayed the pending compaction. `finished` is the revision of the last completed
+   * compaction, and distinguishes one pending compaction from the next.
+   */
   #heldBack: { readonly finished: Revision; readonly sinceMs: number } | undefined;
 
   constructor(ports: LongReadPorts) {
     this.ports = ports;
   }
 
-  /** One applied batch can answer thousands of writes in the same iteration. Other reads are started by the scheduler. */
+  /**
+   * Whether the response to a write may run its first step immediately. This needs a limit because one applied batch
+   * can complete thousands of writes in one event-loop iteration. Other reads are started by the scheduler.
+   */
   get mayStartAtOnce(): boolean {
     return this.#immediateUs < IMMEDIATE_US_MAX;
   }
@@ -58,7 +70,10 @@ export class LongReads {
     this.ports.collectYoungGarbage();
   }
 
-  /** Kept pairs only save time, so they must never be the reason why other clients get backpressure. */
+  /**
+   * Returns whether a read may cache this many more bytes of pairs. The cache only saves time, so it must never be the
+   * reason why other clients get backpressure.
+   */
   hasRoomToKeep(bytes: number): boolean {
     const { budget } = this.ports;
     const bytesMax = Math.min(KEPT_BYTES_TOTAL_MAX, budget.limitBytes / 4);
@@ -66,9 +81,10 @@ export class LongReads {
   }
 
   /**
-   * Whether a read at this revision must end so that compaction can go on. The time counts per compaction and not per read. Otherwise a
-   * series of slow readers, each of which starts before the next compaction is scheduled, would keep any of them from ever running.
-   * A store that is out of space takes no writes until it is compacted, so then such a read must end at once.
+   * Returns whether a read at this revision must be aborted so that compaction can proceed. The time limit applies per
+   * compaction, not per read. Otherwise a series of slow readers, each starting before the next compaction is
+   * scheduled, could block compaction forever. A store that is out of space accepts no writes until it is compacted, so
+   * in that case the read is aborted immediately.
    */
   isOverdue(revision: number): boolean {
     const { store, clock } = this.ports;

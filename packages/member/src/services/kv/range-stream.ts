@@ -1,4 +1,7 @@
-/** RangeStream: a range of any size in chunks, at one revision and at the client's pace. It holds at most one chunk. */
+/**
+ * Serves RangeStream: sends a range of any size in chunks, all from one revision and no faster than the client reads.
+ * At most one chunk is in memory.
+ */
 import { COST_US, orderChunk, RangeReader, readsKeysOnly } from '@kv/mvcc';
 import type { RangeQuery, Revision, Steps, StoredKeyValue } from '@kv/mvcc';
 import type { StreamCall } from '@kv/rpc';
@@ -12,22 +15,25 @@ import { revisionProblem } from './kv-reader.js';
 import { LongRead } from './long-read.js';
 import type { LongReads } from './long-reads.js';
 
-/** Pairs in the first chunk; later ones double or halve towards the size wanted (etcd's rangeStreamInitialLimit). */
+/**
+ * The number of pairs in the first chunk (etcd's `rangeStreamInitialLimit`). Later chunks double or halve the number to
+ * approach the target size in bytes.
+ */
 const FIRST_CHUNK_KEYS = 10;
-/** A chunk is sorted and encoded in one step. */
+/** The maximum number of pairs in a chunk. It is limited because a chunk is sorted and encoded in a single step. */
 const CHUNK_KEYS_MAX = 2000;
-/** The memory of a pair in addition to its bytes. */
+/** The estimated memory of one key-value pair in addition to its encoded bytes. */
 const PAIR_OVERHEAD_BYTES = 240;
 
 export interface RangeStreamPorts {
   readonly reads: LongReads;
   readonly headers: ResponseHeaders;
   readonly access: KeyAccess;
-  /** Size of chunk to aim at. */
+  /** The target size of a chunk, in bytes. */
   readonly chunkBytes: number;
 }
 
-/** Starts to answer; the call ends by itself. */
+/** Starts to send the range. The stream is ended or failed later, without any further action by the caller. */
 export function streamRange(
   call: StreamCall,
   command: RangeCommand,
@@ -48,7 +54,8 @@ export function streamRange(
   call.onDrain(() => {
     read.drained();
   });
-  // A sort target without an order sorts each chunk, which may need the values although only keys are sent.
+  // A request with a sort target but no sort order sorts each chunk. Sorting may need the values even if the client
+  // asked only for keys.
   const reader = new RangeReader(view, { ...query, keysOnly: readsKeysOnly(query) }, read);
   read.run(sendChunks(call, { query, reader, read, revision }, ports));
 }
@@ -57,7 +64,7 @@ interface Source {
   readonly query: RangeQuery;
   readonly reader: RangeReader;
   readonly read: LongRead;
-  /** The store's revision when the stream began, for the header. */
+  /** The store's revision when the stream began. It goes into the response header. */
   readonly revision: Revision;
 }
 
@@ -68,7 +75,8 @@ function* sendChunks(
 ): Steps<void> {
   const { query, reader, read, revision } = source;
   let chunkKeys = FIRST_CHUNK_KEYS;
-  // The chunk is local to this function, because a paused generator keeps its variables alive.
+  // The encoded chunk is a local of this inner function so that it can be garbage-collected. A paused generator would
+  // keep its own variables alive.
   const write = (kvs: StoredKeyValue[]): number => {
     const chunk = encodeRangeChunk(
       { kvs: orderChunk(query, kvs), more: false, count: 0 },
@@ -100,7 +108,7 @@ function* sendChunks(
   call.end();
 }
 
-/** Adds the pairs of one chunk to `into`, and returns the memory that it has counted for them. */
+/** Appends the pairs of one chunk to `into`. Returns the number of bytes that it has charged to the read for them. */
 function* collect(
   { reader, read }: Source,
   into: StoredKeyValue[],

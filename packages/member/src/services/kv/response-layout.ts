@@ -1,6 +1,7 @@
 /**
- * Lays out a response whose pairs are still in the store: its exact size, and its bytes as a list of segments. A segment is either a few
- * bytes of headers and length prefixes, or the pairs of one range. The bytes are those of `encodeResponse`.
+ * Plans a response whose key-value pairs are still in the store: its exact size, and its content as a list of segments.
+ * A segment is either a few bytes of headers and length prefixes, or the pairs of one range. Together the segments give
+ * the same bytes as `encodeResponse`.
  */
 import type { RangeReader } from '@kv/mvcc';
 import { assertNever, invariant } from '@kv/wire';
@@ -11,7 +12,10 @@ import type { FullOpOutcome, Header } from './kv-encode.js';
 
 export type Segment = Uint8Array | { readonly field: number; readonly reader: RangeReader };
 
-/** A measured reader for each deferred read of an outcome. */
+/**
+ * Maps each range that a response has yet to read from the store to its reader, which has already measured the size of
+ * the range's key-value pairs.
+ */
 export type Readers = ReadonlyMap<DeferredRead, RangeReader>;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -60,7 +64,10 @@ export class ResponseLayout {
     });
   }
 
-  /** The length prefix comes first, but is known only after the body. */
+  /**
+   * Adds a length-delimited field. Its prefix precedes the body but depends on the body's size, so a placeholder is
+   * filled in afterwards.
+   */
   #addField(field: number, addBody: () => void): void {
     const position = this.segments.push(NO_BYTES) - 1;
     const start = this.byteLength;

@@ -1,6 +1,7 @@
 /**
- * One stream of renewals. Requests are handled strictly one after the other, and each gets one response. None is handled while the
- * client does not read its responses, and the client is read no further while {@link WAITING_MAX} requests wait.
+ * Serves one `LeaseKeepAlive` stream. Requests are handled strictly in order, and each gets one response. Backpressure
+ * works in both directions: no request is handled while the client is not reading its responses, and the stream is
+ * paused while {@link WAITING_MAX} requests are queued.
  */
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '@kv/proto';
 import type { LeaseId } from '@kv/lease';
@@ -12,7 +13,10 @@ import { readRequest } from '../request-bytes.js';
 import { rpcErrorOf, type CallProblem } from '../status.js';
 import type { LeaseQuestions } from './lease-questions.js';
 
-/** Few, because these are not counted in the memory budget. What the transport holds back is. */
+/**
+ * The number of queued renewals at which the stream is paused. It is small because this queue is not counted in the
+ * memory budget, whereas the messages that the transport holds back are.
+ */
 const WAITING_MAX = 32;
 
 export interface KeepAliveParts {
@@ -30,7 +34,7 @@ export class KeepAliveCall {
   #halfClosed = false;
   #ended = false;
   #paused = false;
-  /** The last write returned false, and the client has not caught up. */
+  /** Whether the stream's send buffer is full: the last write returned false, and the stream has not drained since. */
   #isFull = false;
   #stopWaiting: () => void = () => undefined;
 
@@ -86,25 +90,25 @@ export class KeepAliveCall {
       return;
     }
     this.#busy = true;
-    // The header shows the revision from before the renewal.
+    // The response header reports the store's revision from before the renewal.
     const revision = this.#parts.currentRevision();
-    this.#stopWaiting = this.#parts.questions.renew(id, (answer) => {
+    this.#stopWaiting = this.#parts.questions.renew(id, (result) => {
       if (this.#ended) return;
-      switch (answer.type) {
+      switch (result.type) {
         case 'known':
-          this.#answer(id, revision, answer.value.ttlSeconds);
+          this.#respond(id, revision, result.value.ttlSeconds);
           return;
         case 'notFound':
-          this.#answer(id, revision, 0);
+          this.#respond(id, revision, 0);
           return;
         case 'failed':
-          this.#fail(answer.problem);
+          this.#fail(result.problem);
           return;
       }
     });
   }
 
-  #answer(id: LeaseId, revision: number, ttlSeconds: number): void {
+  #respond(id: LeaseId, revision: number, ttlSeconds: number): void {
     if (this.#ended) return;
     this.#isFull = !this.#call.write(
       LeaseKeepAliveResponse.encode({

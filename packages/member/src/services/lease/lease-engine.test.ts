@@ -1,5 +1,6 @@
 /**
- * Who answers a renewal leads at that moment. Method: members in memory; the leader is cut off, and asked at once.
+ * Tests that only the current leader acknowledges a lease renewal. Method: the leader of an in-memory cluster is
+ * partitioned off, and immediately asked to renew.
  * Promise: lasting
  */
 import { leaseService, LeaseGrantRequest, LeaseKeepAliveRequest } from '@kv/proto';

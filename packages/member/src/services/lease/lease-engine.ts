@@ -1,6 +1,6 @@
 /**
- * The leader's clockwork of leases: says what has run out, proposes its revocation, and answers renewals.
- * Expiry lives in memory here and nowhere else; what it proposes becomes true when it is applied.
+ * Runs the lease timers on the leader: finds expired leases, proposes their revocation, and renews leases. Expiry times
+ * exist only in the leader's memory. A lease really ends only when the proposed revocation is applied.
  */
 import type { AuthState } from '@kv/auth';
 import { Primary } from '@kv/lease';
@@ -15,11 +15,16 @@ import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { Waiter } from '../../requests/proposal.js';
 
-/** How often expiry is looked at. With 500 leases per look, 1000 end per second at most. */
+/**
+ * The interval between scans for expired leases. A scan returns at most 500 leases, so at most 1000 expire per second.
+ */
 const SCAN_INTERVAL_MS = 500;
-/** Revocations under way at a time (etcd's maxPendingRevokes). */
+/** The most revocations of expired leases that may be in flight at a time (etcd's maxPendingRevokes). */
 const PENDING_REVOKES_MAX = 16;
-/** Without a tick for this many heartbeats, leadership is confirmed with a quorum before anything depends on it. */
+/**
+ * If Raft has not ticked for this many heartbeat intervals, the process was paused and may have lost leadership. It
+ * then confirms its leadership with a quorum before it revokes expired leases.
+ */
 const CONFIRM_AFTER_HEARTBEATS = 3;
 
 export interface LeaseEngineParts {
@@ -33,8 +38,14 @@ export interface LeaseEngineParts {
   readonly electionTimeoutMs: number;
   readonly checkpoint: boolean;
   readonly checkpointIntervalMs: number;
-  /** Monotonic time of the last tick of Raft. */
+  /** Returns the monotonic time of Raft's last tick. */
   readonly lastTickMs: () => number;
+}
+
+/** The time that each lease had left, as measured by the leader of `term`. */
+export interface LeaseTimes {
+  readonly term: number;
+  readonly remainingMs: ReadonlyMap<bigint, number>;
 }
 
 export class LeaseEngine {
@@ -43,11 +54,16 @@ export class LeaseEngine {
   readonly #expired: Counter;
   readonly #renewed: Counter;
   #timer: Timer | undefined;
-  /** Handed out by the primary and not proposed yet. */
+  /** The expired leases whose revocation has not been proposed yet. */
   #due: LeaseId[] = [];
   #pendingRevokes = 0;
   #checkpointPending = false;
-  /** The term in which this member is primary: what it offers is proposed in it, or not at all. */
+  /** Called once no revocation is queued or in flight. */
+  #onRevoked: (() => void) | undefined;
+  /**
+   * The term in which this member is the primary lessor. Revocations and checkpoints are proposed in this term or not
+   * at all, because a later leader may have renewed the lease in the meantime.
+   */
   #term: Term | undefined;
 
   constructor(parts: LeaseEngineParts) {
@@ -58,7 +74,7 @@ export class LeaseEngine {
     });
     this.#expired = parts.metrics.counter(
       'etcd_debugging_server_lease_expired_total',
-      'Leases that ran out and were revoked by this member as leader.',
+      'Leases that expired and were revoked by this member as leader.',
     );
     this.#renewed = parts.metrics.counter(
       'etcd_debugging_lease_renewed_total',
@@ -76,20 +92,23 @@ export class LeaseEngine {
     });
   }
 
-  /** The first entry of this member's term as leader was applied. */
+  /** Makes this member the primary lessor. Called when it has applied the first entry of its term as leader. */
   promote(term: Term): void {
     this.#term = term;
     this.#primary.promote(this.#now(), this.#parts.electionTimeoutMs);
   }
 
-  /** Leadership is lost: nothing runs out any more, and whoever waits for an end is woken. */
+  /**
+   * Called when this member loses leadership. Leases no longer expire here, and renewals that wait for an expired
+   * lease's revocation are woken.
+   */
   demote(): void {
     this.#due = [];
     this.#term = undefined;
     this.#primary.demote();
   }
 
-  /** A batch was applied: what it granted starts to run. */
+  /** Called after a batch of entries was applied. Starts the countdown of the leases that the batch granted. */
   settle(): void {
     if (this.#primary.isPrimary) this.#primary.settle(this.#now());
   }
@@ -100,7 +119,10 @@ export class LeaseEngine {
     return outcome;
   }
 
-  /** Clears a recorded remainder through the log, then calls back: the renewal must not be forgotten by the next leader. */
+  /**
+   * Clears a lease's checkpointed remaining TTL through the Raft log, then calls back. Otherwise the next leader would
+   * resume from that checkpoint, and expire the lease early although it was renewed.
+   */
   clearCheckpoint(checkpoint: LeaseCheckpoint, done: (applied: boolean) => void): void {
     this.#propose([checkpoint], done);
   }
@@ -113,13 +135,38 @@ export class LeaseEngine {
     return this.#primary.timeToLive(id, this.#now());
   }
 
+  /** Returns undefined unless this member is the primary lessor. */
+  times(): LeaseTimes | undefined {
+    if (this.#term === undefined || !this.isPrimary) return undefined;
+    return { term: this.#term, remainingMs: this.#primary.remainingMs(this.#now()) };
+  }
+
+  /**
+   * Continues the countdowns of the previous term, and resolves when it has tried to revoke the leases that have expired.
+   * Renewals are not logged, so the times must be the last ones of their term, and no client may have been served in this
+   * term. Times of any other term are ignored, because a leader in between may have renewed the leases.
+   */
+  resume({ term, remainingMs }: LeaseTimes): Promise<void> {
+    if (this.#term !== term + 1) return Promise.resolve();
+    this.#primary.shorten(remainingMs as ReadonlyMap<LeaseId, number>, this.#now());
+    this.#due = this.#due.concat(this.#primary.due(this.#now(), Infinity));
+    return new Promise((resolve) => {
+      this.#onRevoked = resolve;
+      this.#revokeNext();
+    });
+  }
+
   list(): readonly LeaseId[] {
     return this.#primary.list();
   }
 
   /**
-   * Calls back once a quorum has said, after this call, that this member leads. Ticks that go on are not enough: a leader that is
-   * cut off ticks until check quorum deposes it, while its successor ends leases. One round serves all who wait.
+   * Calls back with true once a quorum has confirmed, after this call, that this member is the leader, and with false
+   * if that fails.
+   *
+   * Regular Raft ticks are not proof enough. A leader that is partitioned keeps ticking until CheckQuorum deposes it.
+   * In that time it could acknowledge the renewal of a lease that its successor then expires. All concurrent callers
+   * share one read-index round.
    */
   confirmLeadership(then: (leads: boolean) => void): void {
     this.#parts.readIndex.join({
@@ -150,7 +197,11 @@ export class LeaseEngine {
     this.#checkpointDue();
   }
 
-  /** At once where ticks go on: what is proposed counts in this term only. After a pause, by a round with the quorum. */
+  /**
+   * Checks leadership before expired leases are revoked. While Raft ticks regularly, the local state is enough, because
+   * a revocation is proposed only in the current term. After a pause of the process, a quorum must confirm the
+   * leadership.
+   */
   #confirmAfterPause(then: (leads: boolean) => void): void {
     const { lastTickMs, heartbeatIntervalMs } = this.#parts;
     const ticks = this.#now() - lastTickMs() <= CONFIRM_AFTER_HEARTBEATS * heartbeatIntervalMs;
@@ -162,7 +213,12 @@ export class LeaseEngine {
     const { proposer, auth } = this.#parts;
     while (this.#pendingRevokes < PENDING_REVOKES_MAX) {
       const id = this.#due.shift();
-      if (id === undefined) return;
+      if (id === undefined) {
+        if (this.#pendingRevokes > 0) return;
+        this.#onRevoked?.();
+        this.#onRevoked = undefined;
+        return;
+      }
       this.#pendingRevokes += 1;
       const ended = (): void => {
         this.#pendingRevokes -= 1;
@@ -178,7 +234,7 @@ export class LeaseEngine {
           if (outcome.type === 'leaseRevoke') this.#expired.inc();
           ended();
         },
-        // What was not revoked is offered again by the primary.
+        // No retry is needed here: a later scan reports the lease as expired again.
         failed: ended,
       };
       proposer.propose(draft, waiter, this.#term);

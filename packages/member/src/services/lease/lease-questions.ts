@@ -1,6 +1,7 @@
 /**
- * Questions about leases that only the leader can answer, asked on any member: answered here by the leader, else passed on to it,
- * again and again until it answers or time is up (etcd v3.7.1 server/etcdserver/v3_server.go).
+ * Serves the lease requests that only the leader can decide: renewals and remaining TTLs. The leader serves them
+ * locally. Any other member forwards them to the leader's peer port, and retries until the leader responds or the
+ * request times out (etcd v3.7.1 server/etcdserver/v3_server.go).
  */
 import type { LeaseId } from '@kv/lease';
 import { keyFromBytes, keyToBytes } from '@kv/mvcc';
@@ -17,21 +18,21 @@ import type {
   Renewal,
 } from './primary-answers.js';
 
-/** Where members ask one another. */
+/** The paths on the peer port to which members forward renewals and TTL requests. */
 export const RENEW_PATH = '/leases';
 export const TIME_TO_LIVE_PATH = '/leases/internal';
 
 const STATUS_OK = 200;
 const STATUS_NOT_FOUND = 404;
-/** The body with it, which tells it from a path that is not there. */
+/** The body of the 404 response for an unknown lease, which distinguishes it from the 404 for an unknown path. */
 const LEASE_NOT_FOUND = 'lease not found';
 
 export interface LeaseQuestionsParts extends AskLeaderParts {
   readonly primary: Pick<PrimaryAnswers, 'isPrimary' | 'renew' | 'timeToLive'>;
 }
 
-/** One kind of question: how the leader answers it, and how it travels. */
-interface Question<T> {
+/** One lease request: how to serve it locally on the leader, and how to forward it and decode the leader's response. */
+interface LeaderRequest<T> {
   readonly here: () => Cancel;
   readonly path: string;
   readonly body: Uint8Array;
@@ -46,7 +47,7 @@ export class LeaseQuestions {
   }
 
   renew(id: LeaseId, listener: LeaseListener<Renewal>): Cancel {
-    const question: Question<Renewal> = {
+    const request: LeaderRequest<Renewal> = {
       here: () => this.#parts.primary.renew(id, listener),
       path: RENEW_PATH,
       body: LeaseKeepAliveRequest.encode({ ID: id }).finish(),
@@ -55,11 +56,11 @@ export class LeaseQuestions {
         return { ttlSeconds: counterFromInt64(TTL) };
       },
     };
-    return this.#ask(question, listener);
+    return this.#ask(request, listener);
   }
 
   timeToLive(id: LeaseId, withKeys: boolean, listener: LeaseListener<RemainingTime>): Cancel {
-    const question: Question<RemainingTime> = {
+    const request: LeaderRequest<RemainingTime> = {
       here: () => this.#parts.primary.timeToLive(id, withKeys, listener),
       path: TIME_TO_LIVE_PATH,
       body: LeaseInternalRequest.encode({
@@ -67,18 +68,18 @@ export class LeaseQuestions {
       }).finish(),
       read: readRemainingTime,
     };
-    return this.#ask(question, listener);
+    return this.#ask(request, listener);
   }
 
-  #ask<T>({ here, path, body, read }: Question<T>, listener: LeaseListener<T>): Cancel {
+  #ask<T>({ here, path, body, read }: LeaderRequest<T>, listener: LeaseListener<T>): Cancel {
     const { primary } = this.#parts;
     return askLeader(this.#parts, {
       path,
       body,
       here: () => (primary.isPrimary ? here() : undefined),
-      heard: (answer) => {
-        if (answer.status === STATUS_OK) listener({ type: 'known', value: read(answer.body) });
-        else if (isNotFound(answer)) listener({ type: 'notFound' });
+      heard: (response) => {
+        if (response.status === STATUS_OK) listener({ type: 'known', value: read(response.body) });
+        else if (isNotFound(response)) listener({ type: 'notFound' });
         else return false;
         return true;
       },
@@ -89,7 +90,7 @@ export class LeaseQuestions {
   }
 }
 
-/** What {@link readRemainingTime} reads. */
+/** Encodes the leader's response to a forwarded TTL request. {@link readRemainingTime} decodes it. */
 export function writeRemainingTime(id: LeaseId, time: RemainingTime): Uint8Array {
   return LeaseInternalResponse.encode({
     LeaseTimeToLiveResponse: {
@@ -102,13 +103,13 @@ export function writeRemainingTime(id: LeaseId, time: RemainingTime): Uint8Array
   }).finish();
 }
 
-/** Throws for bytes that are no such answer. */
+/** Decodes the leader's response to a forwarded TTL request. Throws if the bytes are malformed. */
 function readRemainingTime(body: Uint8Array): RemainingTime {
-  const { LeaseTimeToLiveResponse: answer } = LeaseInternalResponse.decode(body);
+  const { LeaseTimeToLiveResponse: response } = LeaseInternalResponse.decode(body);
   return {
-    ttlSeconds: counterFromInt64(answer?.TTL ?? 0n),
-    grantedTtlSeconds: counterFromInt64(answer?.grantedTTL ?? 0n),
-    keys: (answer?.keys ?? []).map(keyFromBytes),
+    ttlSeconds: counterFromInt64(response?.TTL ?? 0n),
+    grantedTtlSeconds: counterFromInt64(response?.grantedTTL ?? 0n),
+    keys: (response?.keys ?? []).map(keyFromBytes),
   };
 }
 

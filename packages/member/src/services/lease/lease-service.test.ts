@@ -1,4 +1,4 @@
-/** Requests about leases that are easy to get wrong, through the services of a whole member, and leases that run out on a clock of the test's. */
+/** Tests the edge cases of lease requests on a complete member, and the expiry of leases on a fake clock. */
 import {
   kvService,
   LeaseGrantRequest,
@@ -55,7 +55,7 @@ describe('grant', () => {
     const days = 25n * 86_400n;
     const { ID } = await grant(days);
     await m.call(kvService.put, put('a', '1', { lease: ID }));
-    // Time is turned on in large steps: only the last ones matter.
+    // Skip most of the TTL in one jump, because only the last seconds matter.
     await m.clock.pause(Number(days) * 1000 - 2000);
     expect(await keysNow()).toEqual(['a=1']);
     await m.clock.advance(4000);

@@ -1,4 +1,7 @@
-/** `etcdserverpb.Lease`: grant and revoke go through the log; renewal and remaining time are the leader's. */
+/**
+ * The `etcdserverpb.Lease` service. Grants and revocations go through the Raft log. Renewals and remaining TTLs are
+ * served from the leader's memory.
+ */
 import type { LeaseId } from '@kv/lease';
 import { keyToBytes } from '@kv/mvcc';
 import type { MvccStore } from '@kv/mvcc';
@@ -11,12 +14,11 @@ import {
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
 } from '@kv/proto';
-import type { Service, UnaryCall } from '@kv/rpc';
+import type { StreamCall, UnaryCall } from '@kv/rpc';
 import { unreachable } from '@kv/wire';
 import { RequestField } from '../../requests/entry-codec.js';
 import type { Quota } from '../../state/quota.js';
 import { encodeLeaseGrant } from '../../requests/state-codec.js';
-import type { Identifiable } from '../auth/caller.js';
 import type { ProposalRenewal } from '../auth/renewed-proposal.js';
 import type { LeaseEngine } from './lease-engine.js';
 import type { RemainingTime } from './primary-answers.js';
@@ -26,14 +28,16 @@ import type { Draft, Proposer } from '../../replication/proposer.js';
 import type { RequestIds } from '../../requests/request-id.js';
 import { CallWaiter, type AnswerOutcome } from '../call-waiter.js';
 import type { ResponseHeaders } from '../header.js';
+import type { KeyedWrites } from '../idempotency/keyed-writes.js';
 import { counterFromInt64, int64FromCounter } from '../../ports/int64.js';
-import { draftRequest, readRequest } from '../request-bytes.js';
+import { readRequest } from '../request-bytes.js';
 import { responseTooLarge, quotaError, rpcErrorOf } from '../status.js';
 
 export interface LeaseServiceParts extends KeepAliveParts {
   readonly store: MvccStore;
   readonly engine: LeaseEngine;
   readonly proposer: Proposer;
+  readonly writes: KeyedWrites;
   readonly ids: RequestIds;
   readonly quota: Quota;
   readonly renewal: ProposalRenewal;
@@ -48,54 +52,43 @@ export class LeaseService {
     this.#parts = parts;
   }
 
-  get service(): Service {
-    return {
-      name: 'etcdserverpb.Lease',
-      methods: {
-        LeaseGrant: { type: 'unary', handler: this.#grant },
-        LeaseRevoke: { type: 'unary', handler: this.#revoke },
-        LeaseKeepAlive: {
-          type: 'stream',
-          requestStream: true,
-          handler: (call) => {
-            new KeepAliveCall(call, this.#parts).start();
-          },
-        },
-        LeaseTimeToLive: { type: 'unary', handler: this.#timeToLive },
-        LeaseLeases: { type: 'unary', handler: this.#leases },
-      },
-    };
-  }
+  readonly keepAlive = (call: StreamCall): void => {
+    new KeepAliveCall(call, this.#parts).start();
+  };
 
-  readonly #grant = (call: UnaryCall): void => {
+  readonly grant = (call: UnaryCall): void => {
     const { quota, proposer, raiseNoSpace } = this.#parts;
-    const draft = readRequest(call, () => this.#grantDraft(call));
+    const draft = this.#grantDraft(call);
     if (draft === undefined) return;
     if (!quota.fits(draft.command)) {
       raiseNoSpace();
       call.fail(quotaError(quota));
       return;
     }
-    proposer.propose(draft, new CallWaiter(call, this.#answer));
+    proposer.propose(draft, new CallWaiter(call, this.#respond));
   };
 
-  /** An id of 0 is chosen here, before proposing, so that all members grant the same one. */
-  #grantDraft(call: UnaryCall & Identifiable): Draft {
-    const { proposer, ids } = this.#parts;
-    const { ID, TTL } = LeaseGrantRequest.decode(call.request);
-    if (ID !== 0n) return proposer.draft(RequestField.leaseGrant, call.request, call.caller);
-    const request = encodeLeaseGrant(ids.leaseId() as LeaseId, counterFromInt64(TTL));
-    return proposer.draft(RequestField.leaseGrant, request, call.caller);
+  /**
+   * Builds the log entry for a lease grant. If the client passed id 0, the lease id is chosen here, before proposing,
+   * so that all members grant the same one.
+   */
+  #grantDraft(call: UnaryCall): Draft | undefined {
+    const { writes, ids } = this.#parts;
+    const asked = readRequest(call, () => LeaseGrantRequest.decode(call.request));
+    if (asked === undefined) return undefined;
+    if (asked.ID !== 0n) return writes.draft(call, RequestField.leaseGrant);
+    const request = encodeLeaseGrant(ids.leaseId() as LeaseId, counterFromInt64(asked.TTL));
+    return writes.draft(call, RequestField.leaseGrant, request);
   }
 
-  readonly #revoke = (call: UnaryCall): void => {
-    const draft = draftRequest(call, this.#parts.proposer, RequestField.leaseRevoke);
+  readonly revoke = (call: UnaryCall): void => {
+    const draft = this.#parts.writes.draft(call, RequestField.leaseRevoke);
     if (draft === undefined) return;
     const { proposer, renewal } = this.#parts;
-    proposer.propose(draft, new CallWaiter(call, this.#answer, renewal));
+    proposer.propose(draft, new CallWaiter(call, this.#respond, renewal));
   };
 
-  readonly #answer: AnswerOutcome = (call, outcome) => {
+  readonly #respond: AnswerOutcome = (call, outcome) => {
     const { headers } = this.#parts;
     if (outcome.type === 'leaseGrant') {
       call.reply(
@@ -112,14 +105,14 @@ export class LeaseService {
     } else unreachable('a request of the Lease service has an outcome of it', { ...outcome });
   };
 
-  readonly #timeToLive = (call: UnaryCall): void => {
+  readonly timeToLive = (call: UnaryCall): void => {
     const request = readRequest(call, () => LeaseTimeToLiveRequest.decode(call.request));
     if (request === undefined) return;
     const id = request.ID as LeaseId;
-    const cancel = this.#parts.questions.timeToLive(id, request.keys, (answer) => {
-      switch (answer.type) {
+    const cancel = this.#parts.questions.timeToLive(id, request.keys, (result) => {
+      switch (result.type) {
         case 'known':
-          this.#answerTimeToLive(call, id, answer.value);
+          this.#respondTimeToLive(call, id, result.value);
           return;
         case 'notFound': {
           const none = { header: this.#header(), ID: id, TTL: -1n, grantedTTL: 0n, keys: [] };
@@ -127,7 +120,7 @@ export class LeaseService {
           return;
         }
         case 'failed':
-          call.fail(rpcErrorOf(answer.problem));
+          call.fail(rpcErrorOf(result.problem));
           return;
       }
     });
@@ -138,7 +131,7 @@ export class LeaseService {
     return this.#parts.headers.message(this.#parts.store.revision);
   }
 
-  #answerTimeToLive(call: UnaryCall, id: LeaseId, time: RemainingTime): void {
+  #respondTimeToLive(call: UnaryCall, id: LeaseId, time: RemainingTime): void {
     const { keys } = time;
     const problem = this.#parts.access.keys(call, keys);
     if (problem !== undefined) {
@@ -161,7 +154,7 @@ export class LeaseService {
     );
   }
 
-  readonly #leases = (call: UnaryCall): void => {
+  readonly leases = (call: UnaryCall): void => {
     if (readRequest(call, () => LeaseLeasesRequest.decode(call.request)) === undefined) return;
     const { access, engine, headers, store } = this.#parts;
     const leases = engine.list();

@@ -1,12 +1,13 @@
 /**
- * What the leader answers about leases, to its own clients and to other members that ask for theirs: renewals and remaining
- * times. Nothing of it goes through the log.
+ * Serves lease renewals and remaining TTLs on the leader, both for its own clients and for requests that other members
+ * forward. They are served from memory. Only the renewal of a lease that has a checkpoint writes a log entry, to clear
+ * that checkpoint.
  */
 import type { LeaseCheckpoint, LeaseId, Lessor } from '@kv/lease';
 import type { Key } from '@kv/mvcc';
 import type { LeaseEngine } from './lease-engine.js';
 
-/** Why there is no answer. */
+/** The reason why a renewal or TTL request failed. */
 export type LeaseProblem =
   'notPrimaryLessor' | 'waitAppliedIndexTimeout' | 'timedOut' | 'noLeader' | 'leaderChanged';
 
@@ -15,29 +16,32 @@ export type LeaseAnswer<T> =
   | { readonly type: 'notFound' }
   | { readonly type: 'failed'; readonly problem: LeaseProblem };
 
-/** Whole seconds, as granted: the countdown has begun anew. */
+/** The result of a renewal. The countdown has restarted, so `ttlSeconds` is the granted TTL, in whole seconds. */
 export interface Renewal {
   readonly ttlSeconds: number;
 }
 
 export interface RemainingTime {
-  /** 0 or below for a lease that awaits its revocation. */
+  /** The remaining TTL. It is 0 or negative for a lease that has expired but has not been revoked yet. */
   readonly ttlSeconds: number;
   readonly grantedTtlSeconds: number;
-  /** Empty unless they were asked for. */
+  /** The keys attached to the lease. Empty unless the request asked for them. */
   readonly keys: readonly Key[];
 }
 
-/** Stops waiting: nothing is called back any more. */
+/** Cancels a wait. Its callback is not called afterwards. */
 export type Cancel = () => void;
 
-/** Hears one answer, unless it has cancelled before. May be called before the function that was asked returns. */
-export type LeaseListener<T> = (answer: LeaseAnswer<T>) => void;
+/**
+ * Receives the result of a lease request once, unless the request was cancelled. It may be called synchronously, before
+ * the requesting function returns.
+ */
+export type LeaseListener<T> = (result: LeaseAnswer<T>) => void;
 
 export interface PrimaryAnswersParts {
   readonly engine: LeaseEngine;
   readonly lessor: Lessor;
-  /** Calls back with true once everything committed is applied, false when that takes too long. */
+  /** Calls back with true once every committed entry has been applied, or with false if that takes too long. */
   readonly whenCaughtUp: (then: (caughtUp: boolean) => void) => void;
 }
 
@@ -52,7 +56,10 @@ export class PrimaryAnswers {
     return this.#parts.engine.isPrimary;
   }
 
-  /** An expired lease is answered when it is gone, or leadership is. */
+  /**
+   * Renews a lease after confirming leadership. If the lease has already expired, the result is delayed until its
+   * revocation is applied or this member loses leadership.
+   */
   renew(id: LeaseId, listener: LeaseListener<Renewal>): Cancel {
     const renewing = new Renewing(id, this.#parts, listener);
     this.#parts.engine.confirmLeadership((leads) => {
@@ -99,7 +106,10 @@ export class PrimaryAnswers {
   }
 }
 
-/** One renewal on its way: it may wait for the log, for a revocation, for a checkpoint. */
+/**
+ * One renewal in progress. It may have to wait for committed entries to be applied, for the lease's revocation, or for
+ * its checkpoint to be cleared.
+ */
 class Renewing {
   readonly #id: LeaseId;
   readonly #parts: PrimaryAnswersParts;
@@ -130,7 +140,7 @@ class Renewing {
     switch (outcome.type) {
       case 'renewed':
         if (outcome.clear !== undefined) this.#clear(outcome.clear);
-        else this.#answer({ type: 'known', value: { ttlSeconds: outcome.ttlSeconds } });
+        else this.#finish({ type: 'known', value: { ttlSeconds: outcome.ttlSeconds } });
         return;
       case 'expired':
         this.#stopWaiting = engine.onceGone(this.#id, () => {
@@ -138,7 +148,7 @@ class Renewing {
         });
         return;
       case 'not_found':
-        if (caughtUp) this.#answer({ type: 'notFound' });
+        if (caughtUp) this.#finish({ type: 'notFound' });
         else this.#catchUp();
         return;
       case 'not_primary':
@@ -147,7 +157,10 @@ class Renewing {
     }
   }
 
-  /** The lease may be in an entry that is committed and not applied yet. */
+  /**
+   * Waits for all committed entries before reporting a lease as unknown, because its grant may be committed but not
+   * applied yet.
+   */
   #catchUp(): void {
     this.#parts.whenCaughtUp((caughtUp) => {
       if (caughtUp) this.#renew(true);
@@ -155,7 +168,10 @@ class Renewing {
     });
   }
 
-  /** A recorded remainder is cleared through the log first; only the renewal after that is an answer. */
+  /**
+   * Clears the lease's checkpointed remaining TTL through the Raft log, then renews again. The client gets its response
+   * only after that, so the next leader cannot resume from the old checkpoint.
+   */
   #clear(checkpoint: LeaseCheckpoint): void {
     this.#parts.engine.clearCheckpoint(checkpoint, (applied) => {
       if (applied) this.#renew(true);
@@ -164,12 +180,12 @@ class Renewing {
   }
 
   #fail(problem: LeaseProblem): void {
-    this.#answer({ type: 'failed', problem });
+    this.#finish({ type: 'failed', problem });
   }
 
-  #answer(answer: LeaseAnswer<Renewal>): void {
+  #finish(result: LeaseAnswer<Renewal>): void {
     if (this.#over) return;
     this.#over = true;
-    this.#listener(answer);
+    this.#listener(result);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * A client of the member's own services that speaks for one caller: what locks and elections are made of. It shows what the caller has shown,
- * so that each request is allowed or refused as if the caller had made it. etcd runs a whole client of itself there (etcd v3.7.1
- * server/etcdserver/api/v3client).
+ * An in-process client of the member's own services that acts for one caller. Locks and elections are built from its
+ * requests. It passes on the caller's metadata and peer, so each request is authorized as if the caller had made it.
+ * etcd embeds a whole client for this (etcd v3.7.1 server/etcdserver/api/v3client).
  */
 import {
   kvService,
@@ -17,36 +17,42 @@ import type { InProcessCalls, MemoryBudget, StreamCall, UnaryCall } from '@kv/rp
 import { errorOf } from '../../ports/errors.js';
 import { failedWith, rpcErrorOf } from '../status.js';
 
-/** The promises and suspended functions of a call that waits, and how many copies of its name and value they keep. */
+/**
+ * The estimated memory of a waiting lock or election request: a fixed part for its promises and suspended functions,
+ * and the number of copies that these keep of its name and value.
+ */
 const WAITING_BYTES = 4096;
 const REQUEST_COPIES = 6;
 
 export class CallerClient {
   readonly #calls: InProcessCalls;
   readonly #call: UnaryCall | StreamCall;
-  readonly #gone = new AbortController();
+  readonly #cancellation = new AbortController();
 
-  /** From now on it is this that hears of the end of the call. */
+  /** Takes over the call's cancel callback, so no other code may register one afterwards. */
   constructor(calls: InProcessCalls, call: UnaryCall | StreamCall) {
     this.#calls = calls;
     this.#call = call;
     call.onCancel(() => {
-      this.#gone.abort();
+      this.#cancellation.abort();
     });
   }
 
-  /** Aborts when nobody waits for an answer any more. */
-  get gone(): AbortSignal {
-    return this.#gone.signal;
+  /** A signal that is aborted when the caller no longer waits for a response. */
+  get cancelSignal(): AbortSignal {
+    return this.#cancellation.signal;
   }
 
-  /** Ends the call although the caller is still there. */
+  /** Fails the request although the caller is still waiting, and aborts the work in progress. */
   abandon(error: RpcError): void {
     this.#call.fail(error);
-    this.#gone.abort();
+    this.#cancellation.abort();
   }
 
-  /** Runs work that may wait for long, and counts it as standing state meanwhile. Without room, the call fails before the work begins. */
+  /**
+   * Runs work that may wait for a long time, and reserves its memory in the budget until it ends. If the budget has no
+   * room, the request fails before the work begins.
+   */
   async counted<T>(budget: MemoryBudget, requestBytes: number, work: () => Promise<T>): Promise<T> {
     const bytes = WAITING_BYTES + REQUEST_COPIES * requestBytes;
     const account = openStreamAccount(budget, this.#call.peer.address, this, bytes);
@@ -58,18 +64,24 @@ export class CallerClient {
     }
   }
 
-  /** What has begun is done and answered, also when the caller goes: it may have to be undone. */
+  /**
+   * Makes a unary request for the caller. Once sent, the request is not cancelled when the caller leaves, because its
+   * result may be needed to undo it, for example to delete a key that it created.
+   */
   async call<Request, Response>(
     method: UnaryMethod<Request, Response>,
     request: Request,
   ): Promise<Response> {
-    if (this.gone.aborted) throw new RpcError(RpcCode.cancelled, 'context canceled');
+    if (this.cancelSignal.aborted) throw new RpcError(RpcCode.cancelled, 'context canceled');
     const { metadata, peer } = this.#call;
     const bytes = method.request.encode(request);
     return method.response.decode(await this.#calls.unary(method.path, bytes, { metadata, peer }));
   }
 
-  /** Reads again when the leader changes under way: who has waited for long does not lose everything by that. */
+  /**
+   * Reads a range, and retries if the Raft leader changes during the read, so that a caller who has waited long does
+   * not lose its position in the queue over that.
+   */
   async range(request: Partial<RangeRequest>): Promise<RangeResponse> {
     for (;;) {
       try {
@@ -80,11 +92,14 @@ export class CallerClient {
     }
   }
 
-  /** Ends when the watch is canceled: whoever looks again finds out why. Throws when the caller goes or the member stops. */
+  /**
+   * Yields the responses of a watch. It ends silently if the server cancels the watch; the caller's next read reveals
+   * the cause. Throws if the client leaves or the member stops.
+   */
   async *watch(request: Partial<WatchCreateRequest>): AsyncGenerator<WatchResponse, void> {
     const { path, request: requests, response: responses } = watchService.watch;
     const { metadata, peer } = this.#call;
-    const stream = this.#calls.stream(path, { metadata, peer, signal: this.gone });
+    const stream = this.#calls.stream(path, { metadata, peer, signal: this.cancelSignal });
     const value = { ...WatchCreateRequest.create(), ...request };
     await stream.send(requests.encode({ requestUnion: { $case: 'createRequest', value } }));
     for await (const message of stream) {
@@ -95,9 +110,9 @@ export class CallerClient {
   }
 }
 
-/** Answers a call by what a handler returns or throws. */
-export function answerBy(call: UnaryCall, answer: Promise<Uint8Array>): void {
-  answer.then(
+/** Completes a unary call with the response that the promise resolves to, or with the error that it rejects with. */
+export function respondWith(call: UnaryCall, result: Promise<Uint8Array>): void {
+  result.then(
     (response) => {
       call.reply(response);
     },
@@ -107,15 +122,18 @@ export function answerBy(call: UnaryCall, answer: Promise<Uint8Array>): void {
   );
 }
 
-const keptCodes: ReadonlySet<RpcCode> = new Set([
+const KEPT_CODES: ReadonlySet<RpcCode> = new Set([
   RpcCode.cancelled,
   RpcCode.deadlineExceeded,
   RpcCode.unknown,
 ]);
 
-/** etcd's client of itself forgets the code of the errors that it knows: callers tell them apart by their text. */
+/**
+ * Replaces most status codes by UNKNOWN, as etcd's Lock and Election services do: its embedded client drops the code of
+ * the errors that it recognizes, and clients tell them apart by their text.
+ */
 function withoutCode(error: RpcError): RpcError {
-  return keptCodes.has(error.code)
+  return KEPT_CODES.has(error.code)
     ? error
     : new RpcError(RpcCode.unknown, error.message, { cause: error });
 }

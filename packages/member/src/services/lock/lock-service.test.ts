@@ -1,5 +1,6 @@
 /**
- * Locks through the service of a whole member: who has one, who is next, and what is left of callers who go.
+ * Tests locks on a complete member: which caller holds a lock, which gets it next, and what remains of callers who
+ * cancel.
  * Promise: exclusive
  */
 import {
@@ -29,7 +30,7 @@ const unlock = (key: string, shown: Shown = {}) =>
 const keysNow = async (shown: Shown = {}): Promise<readonly string[]> =>
   (await m.call(kvService.range, range('\0', '\0'), shown)).kvs.map(({ key }) => text(key));
 
-/** Begins to lock, and lets everything come to rest. */
+/** Starts a Lock request, and waits until the member has nothing more to do. */
 async function lock(name: string, lease = 0n, shown: Shown = {}): Promise<FakeUnaryCall> {
   const request = LockRequest.encode({ name: bytes(name), lease }).finish();
   const call = m.begin(lockService.lock, request, shown);
@@ -37,7 +38,7 @@ async function lock(name: string, lease = 0n, shown: Shown = {}): Promise<FakeUn
   return call;
 }
 
-/** The key of a lock that is held, the code and text of a failure, or `waits`. */
+/** Describes a Lock request: the key if the lock is held, the code and text if it failed, and otherwise `waits`. */
 function stateOf({ end, response }: FakeUnaryCall): string {
   if (end?.type === 'failed') return `${String(end.error.code)} ${end.error.message}`;
   return response === undefined ? 'waits' : text(lockService.lock.response.decode(response).key);

@@ -1,4 +1,7 @@
-/** `v3lockpb.Lock`: locks as keys, which every client of the store can see, hold and take part in (etcd v3.7.1 api/v3lock/lock.go). */
+/**
+ * The `v3lockpb.Lock` service. A lock is a wait queue of ordinary keys, so any client of the store can inspect it or
+ * compete for it (etcd v3.7.1 api/v3lock/lock.go).
+ */
 import {
   DeleteRangeRequest,
   kvService,
@@ -7,59 +10,63 @@ import {
   UnlockRequest,
   UnlockResponse,
 } from '@kv/proto';
-import { RpcCode, RpcError, type InProcessCalls, type MemoryBudget, type Service } from '@kv/rpc';
+import {
+  RpcCode,
+  RpcError,
+  type InProcessCalls,
+  type MemoryBudget,
+  type UnaryHandler,
+} from '@kv/rpc';
 import { readRequest } from '../request-bytes.js';
-import type { AbandonedPlaces } from './abandoned-places.js';
-import { answerBy, CallerClient } from './caller-client.js';
-import { lineOf } from './line.js';
-import { leaseOf, standing, takePlace, waitForTurn } from './queue.js';
+import type { AbandonedPositions } from './abandoned-positions.js';
+import { respondWith, CallerClient } from './caller-client.js';
+import { waitQueueOf } from './wait-queue.js';
+import { leaseOf, leaveOnFailure, joinQueue, waitUntilFirst } from './queueing.js';
 
 export interface LockServiceParts {
-  /** Of the services whose requests these are made of, each with the checks of what the caller may do. */
+  /**
+   * In-process access to the KV, Lease and Watch services, on which locks are built. Each request passes the caller's
+   * permission checks.
+   */
   readonly calls: InProcessCalls;
-  readonly abandoned: AbandonedPlaces;
+  readonly abandoned: AbandonedPositions;
   readonly budget: MemoryBudget;
 }
 
 const NO_VALUE: Uint8Array = new Uint8Array(0);
 
-export function lockService({ calls, abandoned, budget }: LockServiceParts): Service {
-  /** Answers when the lock is held. */
+export function lockHandlers({
+  calls,
+  abandoned,
+  budget,
+}: LockServiceParts): Record<'lock' | 'unlock', UnaryHandler> {
+  /** Joins the lock's wait queue, and resolves to the encoded response once the caller holds the lock. */
   async function lock(client: CallerClient, request: LockRequest): Promise<Uint8Array> {
-    const line = lineOf(request.name);
+    const queue = waitQueueOf(request.name);
     const lease = await leaseOf(client, request.lease);
-    const place = await takePlace(client, line, lease, NO_VALUE);
-    const header = await standing(client, place, abandoned, async () => {
-      if (place.isFirst) return place.header;
-      const header = await waitForTurn(client, line, place);
+    const position = await joinQueue(client, queue, lease, NO_VALUE);
+    const header = await leaveOnFailure(client, position, abandoned, async () => {
+      if (position.isFirst) return position.header;
+      const header = await waitUntilFirst(client, queue, position);
       if (header === undefined) throw new RpcError(RpcCode.unknown, 'mutex: session is expired');
       return header;
     });
-    return LockResponse.encode({ header, key: place.key }).finish();
+    return LockResponse.encode({ header, key: position.key }).finish();
   }
 
   return {
-    name: 'v3lockpb.Lock',
-    methods: {
-      Lock: {
-        type: 'unary',
-        handler: (call) => {
-          const request = readRequest(call, () => LockRequest.decode(call.request));
-          if (request === undefined) return;
-          const client = new CallerClient(calls, call);
-          answerBy(
-            call,
-            client.counted(budget, call.request.length, () => lock(client, request)),
-          );
-        },
-      },
-      Unlock: {
-        type: 'unary',
-        handler: (call) => {
-          const request = readRequest(call, () => UnlockRequest.decode(call.request));
-          if (request !== undefined) answerBy(call, unlock(new CallerClient(calls, call), request));
-        },
-      },
+    lock: (call) => {
+      const request = readRequest(call, () => LockRequest.decode(call.request));
+      if (request === undefined) return;
+      const client = new CallerClient(calls, call);
+      respondWith(
+        call,
+        client.counted(budget, call.request.length, () => lock(client, request)),
+      );
+    },
+    unlock: (call) => {
+      const request = readRequest(call, () => UnlockRequest.decode(call.request));
+      if (request !== undefined) respondWith(call, unlock(new CallerClient(calls, call), request));
     },
   };
 }

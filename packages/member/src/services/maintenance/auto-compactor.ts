@@ -1,4 +1,7 @@
-/** Thins history by itself, while this member leads. */
+/**
+ * Automatic compaction of the store's history, by age or by number of revisions. Only the leader proposes these
+ * compactions.
+ */
 import { assertNever } from '@kv/wire';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeCompact } from '../../requests/state-codec.js';
@@ -6,6 +9,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { Logger } from '../../ports/logger.js';
 import type { AutoCompaction } from '../../ports/member-config.js';
 import type { Proposer } from '../../replication/proposer.js';
+import { EagerCompactor } from './eager.js';
 import { PeriodicCompactor } from './periodic.js';
 import { RevisionCompactor } from './revision.js';
 
@@ -19,15 +23,19 @@ export interface AutoCompactorParts {
   readonly logger: Logger;
   readonly proposer: Proposer;
   readonly currentRevision: () => number;
+  readonly compactRevision: () => number;
   readonly isLeader: () => boolean;
 }
 
-/** What the two kinds need: a clock, the revision, and a way to compact that tells whether it worked. */
+/** The dependencies that the periodic compactor and the revision compactor share. */
 export interface CompactorPorts {
   readonly clock: Clock;
   readonly currentRevision: () => number;
   readonly isLeader: () => boolean;
-  /** Calls back with true when history is now compacted at this revision or above, by whomever. */
+  /**
+   * Proposes a compaction. Calls back with true if the store is then compacted at this revision or later, even if
+   * another request did that.
+   */
   readonly compact: (revision: number, done: (compacted: boolean) => void) => void;
 }
 
@@ -46,7 +54,9 @@ export function autoCompactor(setting: AutoCompaction, parts: AutoCompactorParts
     case 'periodic':
       return new PeriodicCompactor(setting.retentionMs, ports);
     case 'revision':
-      return new RevisionCompactor(setting.retentionRevisions, ports);
+      return setting.isEager === true
+        ? new EagerCompactor(setting.retentionRevisions, ports, parts.compactRevision)
+        : new RevisionCompactor(setting.retentionRevisions, ports);
     default:
       return assertNever(setting, 'a compaction has a known mode');
   }

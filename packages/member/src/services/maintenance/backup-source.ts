@@ -1,4 +1,4 @@
-/** This member as the source of a continuous backup. */
+/** Adapts this member's store, log and Raft state to the interface from which a continuous backup reads. */
 import { toIndex } from '@kv/raft';
 import { databaseImage } from '@kv/snapshot';
 import type { BackupSource } from '../../ports/backup-source.js';
@@ -33,7 +33,8 @@ export function backupSource(
     },
     exportImage: (signal) => store.exportImage(signal, databaseImage),
     hashAt: async (revision) => {
-      // A revision that was itself compacted may be answered with the hash from before that.
+      // Ask for the newest revision as 0. If it is given by number and a compaction was made at that revision, the
+      // store may return that compaction's KV hash, which describes the data before the compaction.
       const found = await hasher.hashAt(revision === store.revision ? 0 : revision);
       return typeof found === 'string' ? undefined : found;
     },

@@ -1,4 +1,7 @@
-/** Lets a few expensive calls run at a time. The others wait in the order of their arrival, and hold nothing but their call. */
+/**
+ * Limits how many expensive requests run at a time. The others wait in the order of their arrival, and hold no
+ * resources except their call object.
+ */
 import type { UnaryCall } from '@kv/rpc';
 
 export class CallLimit {
@@ -14,7 +17,10 @@ export class CallLimit {
     return this.#waiting.size > 0;
   }
 
-  /** Runs `start` in the call's turn, unless the call is cancelled before. `start` calls `done` once, however it ends. */
+  /**
+   * Calls `start` when a slot is free, unless the request is cancelled first. `start` must call `done` exactly once,
+   * whether it succeeds or fails.
+   */
   run(call: Pick<UnaryCall, 'onCancel'>, start: (done: () => void) => void): void {
     const begin = (): void => {
       start(() => {
@@ -27,7 +33,10 @@ export class CallLimit {
     this.#startWaiting();
   }
 
-  /** A loop and no recursion, because thousands of waiting calls may each end at once. */
+  /**
+   * Starts waiting requests while slots are free. It loops instead of recursing, because thousands of waiting requests
+   * may each finish synchronously, which would overflow the stack.
+   */
   #startWaiting(): void {
     if (this.#isStarting) return;
     this.#isStarting = true;

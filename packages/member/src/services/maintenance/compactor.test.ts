@@ -1,7 +1,8 @@
-/** When history is thinned by itself: the examples there, on a clock of the test's. */
+/** Tests when automatic compaction runs, and at which revision, on a fake clock. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeClock } from '../../testing/index.js';
 import type { CompactorPorts } from './auto-compactor.js';
+import { EagerCompactor } from './eager.js';
 import { PeriodicCompactor } from './periodic.js';
 import { RevisionCompactor } from './revision.js';
 
@@ -34,7 +35,7 @@ beforeEach(() => {
   };
 });
 
-/** One change a minute: the revision tells the minute. */
+/** Advances the clock with one write per minute, so that a revision shows the minute in which it was written. */
 async function pass(minutes: number): Promise<void> {
   for (let n = 0; n < minutes; n++) {
     await clock.advance(MINUTE);
@@ -109,5 +110,42 @@ describe('by revision', () => {
     await clock.advance(20 * MINUTE);
     expect(compacted).toEqual([]);
     compactor.close();
+  });
+});
+
+describe('eager', () => {
+  const revisions = (): readonly number[] => compacted.map((each) => each.revision);
+  const eager = (): EagerCompactor =>
+    new EagerCompactor(100, ports, () => revisions().at(-1) ?? -1);
+
+  it('compacts at the start, before there is a leader', () => {
+    [revision, leads] = [500, false];
+    eager().start();
+    expect(revisions()).toEqual([400]);
+  });
+
+  it('waits until a compaction drops a tenth of the retention', async () => {
+    revision = 109;
+    eager().start();
+    await clock.advance(5000);
+    expect(revisions()).toEqual([]);
+    revision = 110;
+    await clock.advance(5000);
+    expect(revisions()).toEqual([10]);
+  });
+
+  it('keeps the revisions of the last second, and stops when it is closed', async () => {
+    const compactor = eager();
+    compactor.start();
+    revision = 5000;
+    await clock.advance(1000);
+    expect(revisions()).toEqual([]);
+    revision = 9000;
+    await clock.advance(2000);
+    expect(revisions()).toEqual([5000, 8900]);
+    compactor.close();
+    revision = 20_000;
+    await clock.advance(5000);
+    expect(revisions()).toHaveLength(2);
   });
 });

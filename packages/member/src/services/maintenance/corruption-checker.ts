@@ -1,6 +1,7 @@
 /**
- * As leader, compares this member's store with those of the others from time to time. Who differs gets the alarm CORRUPT, with which the
- * cluster takes no changes any more until somebody has looked. The check at the start is `initial-check.ts`.
+ * On the leader, periodically compares the hash of this member's store with those of the other members. A member that
+ * differs gets the CORRUPT alarm, and the cluster then refuses writes until an operator intervenes. The check at
+ * start-up is in `initial-check.ts`.
  */
 import type { KeyValueHash } from '@kv/mvcc';
 import { RequestField } from '../../requests/entry-codec.js';
@@ -10,7 +11,7 @@ import { errorOf } from '../../ports/errors.js';
 import type { MemberId } from '../../ports/ids.js';
 import type { Logger } from '../../ports/logger.js';
 import type { Proposer } from '../../replication/proposer.js';
-import type { PeerHashAnswer } from './peer-hash.js';
+import type { PeerHashResult } from './peer-hash.js';
 import { describeHash, type StoreHash, type StoreHasher } from './store-hash.js';
 import { compactionVerdict, periodicSuspect, type Suspect } from './suspects.js';
 
@@ -19,16 +20,16 @@ export interface CorruptionCheckerParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly hasher: StoreHasher;
-  /** Of finished compactions, ascending. */
+  /** Returns the hashes that the store computed during finished compactions, in ascending order of revision. */
   readonly compactionHashes: () => readonly KeyValueHash[];
-  /** Asks every other member. Never rejects. */
-  readonly askOthers: (revision: number) => Promise<readonly PeerHashAnswer[]>;
+  /** Asks every other member for its hash at a revision. Never rejects. */
+  readonly askOthers: (revision: number) => Promise<readonly PeerHashResult[]>;
   readonly linearizableRead: () => Promise<void>;
   readonly proposer: Proposer;
   readonly isLeader: () => boolean;
-  /** Between comparisons of everything; 0: never. */
+  /** The interval between comparisons of the whole store's hash. 0 disables them. */
   readonly periodMs: number;
-  /** Between comparisons of hashes made at compactions; 0: never. */
+  /** The interval between comparisons of the hashes computed during compactions. 0 disables them. */
   readonly compactionPeriodMs: number;
 }
 
@@ -36,7 +37,9 @@ export class CorruptionChecker {
   readonly #parts: CorruptionCheckerParts;
   #timers: readonly Timer[] = [];
   #checking = false;
-  /** Compactions up to this revision were found good. */
+  /**
+   * The revision of the newest compaction on whose hash all members agreed. Older compactions are not checked again.
+   */
   #checkedRevision = 0;
   #closed = false;
 
@@ -65,7 +68,10 @@ export class CorruptionChecker {
     for (const timer of this.#timers) timer.cancel();
   }
 
-  /** One at a time; what fails is said and tried again after the next period. */
+  /**
+   * Runs a check if this member is the leader and no other check is running. A failure is logged, and the next period
+   * tries again.
+   */
   #asLeader(check: () => Promise<void>): void {
     if (this.#checking || !this.#parts.isLeader()) return;
     this.#checking = true;
@@ -96,7 +102,10 @@ export class CorruptionChecker {
     });
   }
 
-  /** Newest first, until one compaction says something. */
+  /**
+   * Compares the hashes of unchecked compactions, newest first, until one shows that all members agree or that some
+   * differ.
+   */
   async #checkCompactions(): Promise<void> {
     const { self, logger, compactionHashes, askOthers } = this.#parts;
     const unchecked = compactionHashes().filter(
@@ -122,7 +131,7 @@ export class CorruptionChecker {
     const again = (): void => undefined;
     proposer.propose(
       proposer.draft(RequestField.alarm, encodeAlarmActivation(id, 'corrupt')),
-      // Not raised: the next check finds the same.
+      // A failed proposal needs no retry: the next check finds the same mismatch and proposes the alarm again.
       { applied: again, failed: again },
     );
   }

@@ -1,6 +1,7 @@
 /**
- * Maintenance.Downgrade: lowers what the cluster agrees on by one minor version, or takes that back. The rest
- * follows from the log: the version monitor lowers the cluster's version, and the store's follows it.
+ * `Maintenance.Downgrade`: validates, enables or cancels a downgrade of the cluster by one minor version. It only
+ * records the target version in the Raft log. The version monitor then lowers the cluster version, and the storage
+ * version follows that.
  */
 import { DowngradeRequest_DowngradeAction as Action, DowngradeResponse } from '@kv/proto';
 import type { DowngradeRequest } from '@kv/proto';
@@ -26,13 +27,13 @@ export interface DowngradeParts {
   readonly currentRevision: () => number;
 }
 
-/** Answers the call, now or later. */
+/** Handles a `Downgrade` request, and responds to it at once or later. */
 export function downgrade(call: UnaryCall, request: DowngradeRequest, parts: DowngradeParts): void {
   const action: number = request.action;
   switch (action) {
     case Action.VALIDATE:
       validate(call, request.version, parts, () => {
-        answer(call, parts);
+        respond(call, parts);
       });
       return;
     case Action.ENABLE:
@@ -42,9 +43,9 @@ export function downgrade(call: UnaryCall, request: DowngradeRequest, parts: Dow
       return;
     case Action.CANCEL:
       whenLinearizable(call, parts, () => {
-        // Nothing to cancel is no error, as etcd swallows it.
+        // Cancelling succeeds even if no downgrade is in progress, because etcd ignores that error too.
         if (parts.membership.downgrade.enabled) set(call, false, '', parts);
-        else answer(call, parts);
+        else respond(call, parts);
       });
       return;
     default:
@@ -95,7 +96,7 @@ function set(call: UnaryCall, enabled: boolean, target: string, parts: Downgrade
   const request = encodeDowngradeSet(enabled, target);
   proposer.propose(proposer.draft(RequestField.downgradeSet, request), {
     applied: () => {
-      answer(call, parts);
+      respond(call, parts);
     },
     failed: (failure) => {
       call.fail(rpcErrorOf(failure));
@@ -103,7 +104,7 @@ function set(call: UnaryCall, enabled: boolean, target: string, parts: Downgrade
   });
 }
 
-function answer(call: UnaryCall, { headers, membership, currentRevision }: DowngradeParts): void {
+function respond(call: UnaryCall, { headers, membership, currentRevision }: DowngradeParts): void {
   call.reply(
     DowngradeResponse.encode({
       header: headers.message(currentRevision()),

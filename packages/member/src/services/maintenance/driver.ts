@@ -1,6 +1,7 @@
 /**
- * Removes what compactions dropped, slice by slice between the batches of the loop, with a pause after each.
- * One compaction after the other; who asked for a physical one waits until there is none left.
+ * Physically removes the records that compactions have made obsolete. It works in slices between the batches of applied
+ * entries, and pauses after each slice. Compactions run one after another, and a client that asked for a physical
+ * compaction waits until none is left.
  */
 import type { MvccStore } from '@kv/mvcc';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -14,7 +15,7 @@ export interface CompactionDriverOptions {
   readonly pauseMs: number;
   readonly metrics: Metrics;
   readonly logger: Logger;
-  /** A slice failed: the store is poisoned, and the member must stop. */
+  /** Called when a slice fails. The store is unusable after that, and the member must stop. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -33,7 +34,10 @@ export class CompactionDriver {
   #timer: Timer | undefined;
   #idleWaiters: (() => void)[] = [];
   #closed = false;
-  /** When the compaction under way began, and what all before it had removed; undefined between two. */
+  /**
+   * The start time of the running compaction, and the store's count of removed records at that time. Undefined between
+   * compactions.
+   */
   #begun: { readonly atMs: number; readonly removedRecords: number } | undefined;
 
   constructor(store: CompactedStore, clock: Clock, options: CompactionDriverOptions) {
@@ -43,27 +47,33 @@ export class CompactionDriver {
     const { metrics } = options;
     this.#sliceTime = metrics.histogram(
       'etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds',
-      'Time of one slice of a compaction.',
+      'Duration of one step of a compaction, during which the main thread is busy.',
       doublingBuckets(1, 13),
     );
     this.#wholeTime = metrics.histogram(
       'etcd_debugging_mvcc_db_compaction_total_duration_milliseconds',
-      'Time of a whole compaction, pauses included.',
+      'Duration of a whole compaction, including the pauses between its steps.',
       doublingBuckets(100, 14),
     );
     this.#last = metrics.gauge(
       'etcd_debugging_mvcc_db_compaction_last',
-      'When the last compaction ended, in seconds since 1970; 0 before.',
+      'Unix time at which the last compaction ended, or 0 if there was none.',
     );
     this.#last.set(0);
   }
 
-  /** A compaction was scheduled, or one may be left from before a restart. */
+  /**
+   * Starts removing records. Called when a compaction is scheduled, and at start-up, because one may be unfinished from
+   * before the restart.
+   */
   start(): void {
     if (this.#timer === undefined && !this.#closed) this.#next(0);
   }
 
-  /** Calls back once no removal is left; at once if that is so. Never after `close`. */
+  /**
+   * Calls back once no records are left to remove, synchronously if that is already so. Waiters that remain at `close`
+   * are never called.
+   */
   whenIdle(callback: () => void): void {
     if (this.#timer === undefined) callback();
     else this.#idleWaiters.push(callback);
@@ -84,7 +94,7 @@ export class CompactionDriver {
 
   #slice(): void {
     const { pauseMs, onError } = this.#options;
-    // The store takes no transaction now: a pause is what it needs.
+    // The store asks writers to wait (backpressure), so try again after a pause.
     if (this.#store.gate() !== undefined) {
       this.#next(pauseMs);
       return;
@@ -103,7 +113,7 @@ export class CompactionDriver {
     for (const callback of this.#idleWaiters.splice(0)) callback();
   }
 
-  /** False when nothing is left to remove. */
+  /** Runs one slice of the compaction. Returns false when nothing is left to remove. */
   #removeSome(): boolean {
     const store = this.#store;
     const before = store.finishedCompactRevision;
@@ -112,7 +122,8 @@ export class CompactionDriver {
     const progress = store.compactSlice();
     const nowMs = this.#clock.monotonicMs();
     const hasFinished = store.finishedCompactRevision !== before;
-    // `waiting`: a long read still needs what would go; it is asked again.
+    // `progress` is `waiting` while a long read still uses records that the compaction is to remove. The slice is then
+    // tried again after the pause.
     if (hasFinished || progress !== 'done') this.#sliceTime.observe(nowMs - startedMs);
     if (progress !== 'done') return true;
     if (hasFinished) this.#finished(nowMs - this.#begun.atMs, this.#begun.removedRecords);

@@ -1,6 +1,7 @@
 /**
- * The comparison before a member takes part. Goal: the verdict and the lines of etcd's (v3.7.1 etcdserver/corrupt.go `InitialCheck`),
- * whatever the others answer. Method: a network that the test answers for, by address.
+ * Tests the corruption check at start-up. Goal: the same result and log lines as etcd's for every kind of response from
+ * the other members (v3.7.1 etcdserver/corrupt.go `InitialCheck`). Method: a fake network with a scripted response for
+ * each address.
  */
 import { describe, expect, it } from 'vitest';
 import type { LookupQuestion } from '../../ports/bootstrap-network.js';
@@ -12,7 +13,11 @@ import type { StoreHash } from './store-hash.js';
 
 const own: StoreHash = { hash: 10, compactRevision: 5, hashRevision: 20, revision: 20 };
 const member = (id: bigint, ...peerUrls: readonly string[]) => ({
-  ...{ id: id as MemberId, peerUrls, name: '', clientUrls: [], isLearner: false },
+  id: id as MemberId,
+  peerUrls,
+  name: '',
+  clientUrls: [],
+  isLearner: false,
 });
 
 interface Told {
@@ -20,7 +25,7 @@ interface Told {
   readonly fields: LogFields;
 }
 
-/** What each address answers: a hash, a refusal, or nothing at all where it is not named. */
+/** The scripted response of each address: a hash or a refusal. An address that is not listed does not respond. */
 type Answers = Readonly<Record<string, Partial<StoreHash> | string>>;
 
 async function check(answers: Answers, others = [member(2n, 'http://b')]) {
@@ -39,7 +44,9 @@ async function check(answers: Answers, others = [member(2n, 'http://b')]) {
         const isHash = typeof answer === 'object';
         const body = isHash ? hashToJson({ ...own, ...answer }) : `${answer}\n`;
         return Promise.resolve({
-          ...{ status: isHash ? 200 : 400, clusterId: 'cd', body: Buffer.from(body) },
+          status: isHash ? 200 : 400,
+          clusterId: 'cd',
+          body: Buffer.from(body),
         });
       },
     },

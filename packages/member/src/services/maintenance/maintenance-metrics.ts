@@ -1,4 +1,4 @@
-/** How long the long operations of one member take. */
+/** Metrics for the duration of a member's maintenance operations: hashes, snapshots and defragmentation. */
 import type { Clock } from '../../ports/clock.js';
 import { formatDuration } from '../../ports/go-duration.js';
 import { silentLogger } from '../../ports/logger.js';
@@ -22,22 +22,22 @@ export class MaintenanceMetrics {
     this.#logger = logger;
     this.#hash = metrics.histogram(
       'etcd_mvcc_hash_duration_seconds',
-      'Time of a hash of the whole database.',
+      'Time to hash the whole database.',
       doublingBuckets(0.01, 15),
     );
     this.#hashKv = metrics.histogram(
       'etcd_mvcc_hash_rev_duration_seconds',
-      'Time of a hash by revision.',
+      'Time to hash the keys up to a revision.',
       doublingBuckets(0.01, 15),
     );
     this.#snapshot = metrics.histogram(
       'etcd_disk_backend_snapshot_duration_seconds',
-      'Time from taking an image of the database to its last byte sent.',
+      'Time from taking a snapshot of the database to sending its last byte.',
       doublingBuckets(0.01, 17),
     );
     this.#defragment = metrics.histogram(
       'etcd_disk_backend_defrag_duration_seconds',
-      'Time of a defragmentation.',
+      'Duration of a defragmentation.',
       doublingBuckets(0.1, 13),
     );
     this.#defragmenting = metrics.gauge(
@@ -47,7 +47,10 @@ export class MaintenanceMetrics {
     this.#defragmenting.set(0);
   }
 
-  /** Each starts a measurement and returns how to end it. */
+  /**
+   * Starts timing a `Hash` request, and returns the function that ends the measurement. `hashKv` and `snapshot` work
+   * the same way.
+   */
   hash(): () => void {
     return this.#measure(this.#hash);
   }
@@ -60,7 +63,10 @@ export class MaintenanceMetrics {
     return this.#measure(this.#snapshot);
   }
 
-  /** Only one that worked is measured. */
+  /**
+   * Logs and times a defragmentation. Its duration is recorded only if the returned function is called with true, for
+   * success.
+   */
   defragment(size: () => BackendSize): (worked: boolean) => void {
     const end = this.#measure(this.#defragment);
     const startedMs = this.#clock.monotonicMs();

@@ -1,5 +1,5 @@
 /**
- * Maintenance calls of one member, through its services; health with them.
+ * Tests the Maintenance service and the health check of a single member.
  * Promise: complete
  */
 import { createHash } from 'node:crypto';
@@ -117,7 +117,7 @@ describe('alarms', () => {
     const request = RangeRequest.create({ ...all, serializable: true });
     const stalled = new PartedCall(RangeRequest.encode(request).finish());
     stalled.room = 1;
-    // More than a read keeps in memory, so it needs its revision.
+    // Write more than a read keeps in memory, so that the read has to pin its revision.
     for (let n = 0; n < 100; n++) await doPut(`k${n}`, 'x'.repeat(100_000));
     const method = m.member.services.find(({ name }) => name === kvService.range.service)?.methods[
       'Range'
@@ -256,7 +256,7 @@ describe('snapshot', () => {
     const stream = m.stream(maintenanceService.snapshot);
     await stream.send(SnapshotRequest.create());
     await m.clock.settle();
-    // As etcd answers what the operating system says.
+    // As in etcd, an error of the operating system reaches the client as UNKNOWN with its original text.
     expect(stream.call.finished).toMatchObject({ error: { code: 2, message: full } });
     await doPut('a', '1');
   });

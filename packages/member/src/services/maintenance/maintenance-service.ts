@@ -1,4 +1,7 @@
-/** `etcdserverpb.Maintenance`: mostly about this one member. */
+/**
+ * The `etcdserverpb.Maintenance` service: status, alarms, defragmentation, hashes, snapshots, leadership transfer and
+ * downgrade. Most of its methods concern only the member that receives the request.
+ */
 import type { MvccStore, SlicedTask } from '@kv/mvcc';
 import {
   AlarmRequest,
@@ -17,7 +20,7 @@ import {
   StatusRequest,
   StatusResponse,
 } from '@kv/proto';
-import { RpcCode, RpcError, type Service, type StreamCall, type UnaryCall } from '@kv/rpc';
+import { RpcCode, RpcError, type StreamCall, type UnaryCall } from '@kv/rpc';
 import { unreachable } from '@kv/wire';
 import type { Alarms } from '../../state/alarms.js';
 import type { StoredAlarm } from '../../requests/command.js';
@@ -43,7 +46,7 @@ import { CallLimit } from './call-limit.js';
 import { streamSnapshot } from './snapshot-stream.js';
 import { isReplaced, rpcErrorOf } from '../status.js';
 
-/** What Status tells of Raft. */
+/** The part of the Raft state that the `Status` response reports. */
 export interface RaftView {
   readonly leaderId: MemberId;
   readonly isLeader: boolean;
@@ -65,21 +68,21 @@ export interface MaintenanceParts {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly memberId: MemberId;
-  /** Ends with the member. */
+  /** Aborted when the member stops. */
   readonly signal: AbortSignal;
-  /** The store failed: the member must stop. */
+  /** Called when the store has failed. The member must then stop. */
   readonly onError: (error: unknown) => void;
   readonly raft: () => RaftView;
-  /** `3.7.0`; undefined until the store has one. */
+  /** Returns the storage version, such as `3.7.0`, or undefined until the store has one. */
   readonly storageVersion: () => string | undefined;
-  /** Hands leadership over; calls back once `target` leads. Returns how to stop waiting. */
+  /** Transfers leadership, and calls `done` once `target` is the leader. Returns a function that cancels the wait. */
   readonly transferLeadership: (target: MemberId, done: () => void) => () => void;
 }
 
-/** Each snapshot has a copy of the store on the disk. */
+/** The most `Snapshot` requests that run at a time. Each keeps a copy of the store on disk. */
 const SNAPSHOTS_MAX = 2;
 
-/** Each hash holds back compaction and reads the whole store. */
+/** The most hash requests that run at a time. Each holds back compaction and reads the whole store. */
 const HASHES_MAX = 2;
 
 export class MaintenanceService {
@@ -93,26 +96,11 @@ export class MaintenanceService {
     this.#parts = parts;
   }
 
-  get service(): Service {
-    return {
-      name: 'etcdserverpb.Maintenance',
-      methods: {
-        Alarm: { type: 'unary', handler: this.#alarm },
-        Status: { type: 'unary', handler: this.#status },
-        Defragment: { type: 'unary', handler: this.#defragment },
-        Hash: { type: 'unary', handler: this.#hash },
-        HashKV: { type: 'unary', handler: this.#hashKv },
-        Snapshot: { type: 'stream', requestStream: false, handler: this.#snapshot },
-        MoveLeader: { type: 'unary', handler: this.#moveLeader },
-        Downgrade: { type: 'unary', handler: this.#downgrade },
-      },
-    };
-  }
-
-  readonly #alarm = (call: UnaryCall): void => {
+  readonly alarm = (call: UnaryCall): void => {
     const request = readRequest(call, () => AlarmRequest.decode(call.request));
     if (request === undefined) return;
-    // etcd proposes an unknown action and dies of it, at every replay again (observed 12). Ours never gets there.
+    // Refuse an unknown action before it reaches the log. etcd proposes it, crashes when it applies the entry, and
+    // crashes again at every replay.
     const action: number = request.action;
     if (!Object.values<number>(AlarmRequest_AlarmAction).includes(action)) {
       call.fail(
@@ -122,10 +110,10 @@ export class MaintenanceService {
     }
     const draft = draftRequest(call, this.#parts.proposer, RequestField.alarm);
     if (draft !== undefined)
-      this.#parts.proposer.propose(draft, new CallWaiter(call, this.#answer));
+      this.#parts.proposer.propose(draft, new CallWaiter(call, this.#respond));
   };
 
-  readonly #answer: AnswerOutcome = (call, outcome) => {
+  readonly #respond: AnswerOutcome = (call, outcome) => {
     if (outcome.type !== 'alarm') {
       return unreachable('an alarm request has an outcome of its own', { type: outcome.type });
     }
@@ -140,7 +128,7 @@ export class MaintenanceService {
     );
   };
 
-  readonly #status = (call: UnaryCall): void => {
+  readonly status = (call: UnaryCall): void => {
     if (readRequest(call, () => StatusRequest.decode(call.request)) === undefined) return;
     const { store, alarms, membership, headers, quota, memberId } = this.#parts;
     const raft = this.#parts.raft();
@@ -165,7 +153,7 @@ export class MaintenanceService {
     );
   };
 
-  readonly #defragment = (call: UnaryCall): void => {
+  readonly defragment = (call: UnaryCall): void => {
     if (readRequest(call, () => DefragmentRequest.decode(call.request)) === undefined) return;
     const { store, signal, metrics, onError, alarms, compaction } = this.#parts;
     const run = async (): Promise<void> => {
@@ -178,22 +166,24 @@ export class MaintenanceService {
         measured(false);
         const failure = new RpcError(RpcCode.unknown, errorOf(error).message, { cause: error });
         call.fail(signal.aborted ? rpcErrorOf('stopped') : failure);
-        // Without space it goes on as it was, but not after a checkpoint that failed.
+        // A defragmentation that only ran out of disk space leaves the store usable. If the store has failed, as after
+        // a failed checkpoint, the member must stop.
         if (!signal.aborted && store.failure !== undefined) onError(error);
       }
     };
     this.#defragmentations.run(call, (done) => {
       const start = (): void => void run().then(done);
-      // The operator needs the space of the compaction that came just before. Without the wait, this would succeed and free nothing.
+      // Under NOSPACE the operator has just compacted and needs that space back. Wait until the compaction has removed
+      // its records, or the defragmentation would succeed and free nothing.
       if (alarms.inForce('nospace')) compaction.whenIdle(start);
       else start();
     });
   };
 
-  readonly #hash = (call: UnaryCall): void => {
+  readonly hash = (call: UnaryCall): void => {
     if (readRequest(call, () => HashRequest.decode(call.request)) === undefined) return;
     const { store, headers } = this.#parts;
-    this.#hashInTurn(call, () => {
+    this.#runHash(call, () => {
       const measured = this.#parts.metrics.hash();
       return [
         store.hash(),
@@ -205,12 +195,12 @@ export class MaintenanceService {
     });
   };
 
-  readonly #hashKv = (call: UnaryCall): void => {
+  readonly hashKv = (call: UnaryCall): void => {
     const request = readRequest(call, () => HashKVRequest.decode(call.request));
     if (request === undefined) return;
     const { store, headers } = this.#parts;
     const revision = counterFromInt64(request.revision);
-    this.#hashInTurn(call, () => {
+    this.#runHash(call, () => {
       const task =
         revision === 0 && !this.#hasHashOfZero() ? store.hashKv() : store.hashKv(revision);
       if ('type' in task) {
@@ -233,19 +223,25 @@ export class MaintenanceService {
     });
   };
 
-  /** After `Compact(0)` etcd answers HashKV(0) from the hash of that compaction (observed 10). */
+  /**
+   * Whether the store has kept the KV hash of a compaction at revision 0. After `Compact(0)`, etcd responds to
+   * `HashKV(0)` with that hash instead of hashing the newest revision.
+   */
   #hasHashOfZero(): boolean {
     return this.#parts.store.compactionHashes.some(({ hashRevision }) => hashRevision === 0);
   }
 
-  /** Begins a hash in the call's turn, and computes it in steps until it is done or the caller has gone. `begin` may end the call instead. */
-  #hashInTurn<T>(
+  /**
+   * Waits until the limit on concurrent hash requests allows another, then hashes the store in steps until it is done
+   * or the client cancels. `begin` creates the task, or fails the request itself and returns undefined.
+   */
+  #runHash<T>(
     call: UnaryCall,
     begin: () => readonly [task: SlicedTask<T>, encode: (result: T) => Uint8Array] | undefined,
   ): void {
     const { scheduler, signal, onError } = this.#parts;
     let hashing: ReturnType<typeof begin>;
-    /** Returns whether the call has ended. */
+    /** Runs one step of the hash. Returns true if the request has ended. */
     const advance = (): boolean => {
       if (call.cancelled || signal.aborted) {
         hashing?.[0].close();
@@ -275,7 +271,10 @@ export class MaintenanceService {
     });
   }
 
-  /** Makes one copy at a time, because the thread that makes one can take 60 MiB. Sending a copy takes little. */
+  /**
+   * Creates the store copies for snapshots one at a time, because the worker thread that creates one can take 60 MiB.
+   * Sending a finished copy takes little memory.
+   */
   readonly #copies: Pick<MvccStore, 'exportImage'> = {
     exportImage: (...request) => {
       const copy = this.#copying.then(() => this.#parts.store.exportImage(...request));
@@ -284,7 +283,7 @@ export class MaintenanceService {
     },
   };
 
-  readonly #snapshot = (call: StreamCall): void => {
+  readonly snapshot = (call: StreamCall): void => {
     call.onMessage((message) => {
       if (readRequest(call, () => SnapshotRequest.decode(message)) === undefined) return;
       const { metrics, storageVersion, clock, signal } = this.#parts;
@@ -302,7 +301,7 @@ export class MaintenanceService {
     });
   };
 
-  readonly #moveLeader = (call: UnaryCall): void => {
+  readonly moveLeader = (call: UnaryCall): void => {
     const request = readRequest(call, () => MoveLeaderRequest.decode(call.request));
     if (request === undefined) return;
     const { membership, raft, transferLeadership } = this.#parts;
@@ -317,14 +316,14 @@ export class MaintenanceService {
       call.fail(rpcErrorOf('badLeaderTransferee'));
       return;
     }
-    const answer = (): void => {
+    const respond = (): void => {
       call.reply(MoveLeaderResponse.encode({ header: undefined }).finish());
     };
-    if (leaderId === target) answer();
-    else call.onCancel(transferLeadership(target, answer));
+    if (leaderId === target) respond();
+    else call.onCancel(transferLeadership(target, respond));
   };
 
-  readonly #downgrade = (call: UnaryCall): void => {
+  readonly downgrade = (call: UnaryCall): void => {
     const request = readRequest(call, () => DowngradeRequest.decode(call.request));
     if (request === undefined) return;
     const { store } = this.#parts;
@@ -332,7 +331,7 @@ export class MaintenanceService {
   };
 }
 
-/** In protobuf's text form, as etcd prints it. */
+/** Formats an alarm in protobuf's text format, as etcd does in the errors of a `Status` response. */
 function alarmText({ memberId, type }: StoredAlarm): string {
   const name = `alarm:${String(type).toUpperCase()}`;
   return memberId === 0n ? name : `memberID:${String(memberId)} ${name}`;

@@ -1,4 +1,7 @@
-/** The hash of another member's store, asked of it over the peer port (etcd v3.7.1 etcdserver/corrupt.go). */
+/**
+ * Requests the hash of another member's store over the peer port, and encodes and decodes the JSON of the response
+ * (etcd v3.7.1 etcdserver/corrupt.go).
+ */
 import type { BootstrapNetwork } from '../../ports/bootstrap-network.js';
 import type { MemberRecord } from '../../ports/member-record.js';
 import type { ClusterId, MemberId } from '../../ports/ids.js';
@@ -9,28 +12,31 @@ import type { HashProblem, StoreHash } from './store-hash.js';
 
 export const HASH_PATH = '/members/hashkv';
 
-/** In the words that members of both kinds compare. */
-export const hashRefusals: Readonly<Record<HashProblem, string>> = {
+/**
+ * The response bodies with which a member refuses a hash request. Both etcd and our members compare the text, so it
+ * must not change.
+ */
+export const HASH_REFUSALS: Readonly<Record<HashProblem, string>> = {
   compacted: 'mvcc: required revision has been compacted',
   future: 'mvcc: required revision is a future revision',
 };
 
-/** What a member said: its hash, why it has none, or what went wrong. */
-export type PeerHashAnswer =
+/** The result of asking a member for its hash: the hash, or the reason why the member refused or the request failed. */
+export type PeerHashResult =
   | ({ readonly type: 'hash'; readonly id: MemberId } & StoreHash)
   | { readonly type: 'none'; readonly id: MemberId; readonly reason: string };
 
-/** Of a member that is connected. Never rejects. */
+/** Asks a member for its hash through the running peer transport. Never rejects. */
 export async function askHash(
   peers: Pick<PeerTransport, 'call'>,
   id: MemberId,
   revision: number,
   timeoutMs: number,
-): Promise<PeerHashAnswer> {
+): Promise<PeerHashResult> {
   try {
     const body = bodyOf(revision);
     const request = { method: 'GET', path: HASH_PATH, body, timeoutMs } as const;
-    return answerOf(id, await peers.call(id, request));
+    return resultOf(id, await peers.call(id, request));
   } catch (error) {
     return { type: 'none', id, reason: errorOf(error).message };
   }
@@ -40,22 +46,25 @@ export interface HashLookup {
   readonly network: Pick<BootstrapNetwork, 'get'>;
   readonly clusterId: ClusterId;
   readonly revision: number;
-  /** For one address. */
+  /** The timeout of the request to one peer URL. */
   readonly timeoutMs: number;
 }
 
-/** Of a member to which there is no link yet, at its addresses, until one of them gives a hash. Never rejects. */
+/**
+ * Asks a member for its hash before the peer transport runs, trying each of its peer URLs until one returns a hash.
+ * Never rejects.
+ */
 export async function lookUpHash(
   { id, peerUrls }: Pick<MemberRecord, 'id' | 'peerUrls'>,
   { network, clusterId, revision, timeoutMs }: HashLookup,
-): Promise<PeerHashAnswer> {
+): Promise<PeerHashResult> {
   let reason = 'it has no address';
   for (const url of peerUrls) {
     try {
-      const question = { clusterId, body: bodyOf(revision) };
-      const answer = answerOf(id, await network.get(url + HASH_PATH, timeoutMs, question));
-      if (answer.type === 'hash') return answer;
-      ({ reason } = answer);
+      const request = { clusterId, body: bodyOf(revision) };
+      const result = resultOf(id, await network.get(url + HASH_PATH, timeoutMs, request));
+      if (result.type === 'hash') return result;
+      ({ reason } = result);
     } catch (error) {
       reason = errorOf(error).message;
     }
@@ -65,17 +74,17 @@ export async function lookUpHash(
 
 const bodyOf = (revision: number): Uint8Array => utf8(JSON.stringify({ revision }));
 
-/** Throws on what is no such answer. */
-function answerOf(
+/** Interprets the HTTP response to a hash request. Throws if a successful response has a malformed body. */
+function resultOf(
   id: MemberId,
   { status, body }: { readonly status: number; readonly body: Buffer },
-): PeerHashAnswer {
+): PeerHashResult {
   const text = body.toString('utf8');
   if (status !== 200) return { type: 'none', id, reason: text.trim() };
   return { type: 'hash', id, ...hashFromJson(text) };
 }
 
-/** As Go writes it: what is zero is left out. */
+/** Encodes a hash response as etcd's Go code does, which omits the fields that are zero. */
 export function hashToJson({ hash, compactRevision, hashRevision, revision }: StoreHash): string {
   const fields: readonly (readonly [string, number])[] = [
     ['hash', hash],
@@ -89,7 +98,7 @@ export function hashToJson({ hash, compactRevision, hashRevision, revision }: St
   return `{${[`"header":${header}`, ...rest].join(',')}}`;
 }
 
-/** Throws on what is no such answer. */
+/** Decodes the JSON of a hash response. Throws if it is malformed. */
 export function hashFromJson(text: string): StoreHash {
   const fields = fieldsOf(JSON.parse(text));
   return {
@@ -101,12 +110,13 @@ export function hashFromJson(text: string): StoreHash {
 }
 
 function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
-  if (typeof value !== 'object' || value === null) throw new TypeError('the answer is no object');
+  if (typeof value !== 'object' || value === null)
+    throw new TypeError('the response is not an object');
   return { ...value };
 }
 
 function numberIn(fields: Readonly<Record<string, unknown>>, name: string): number {
   const value = fields[name] ?? 0;
-  if (!Number.isSafeInteger(value)) throw new TypeError(`${name} is no whole number`);
+  if (!Number.isSafeInteger(value)) throw new TypeError(`${name} is not an integer`);
   return Number(value);
 }

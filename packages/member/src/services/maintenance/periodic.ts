@@ -1,6 +1,6 @@
 /**
- * Keeps the history of a period: remembers the revision at regular moments, and compacts at the one of a period ago
- * (etcd v3.7.1 server/etcdserver/api/v3compactor/periodic.go).
+ * Automatic compaction that retains the history of a period. It samples the store's revision at regular intervals, and
+ * compacts at the revision sampled one period ago (etcd v3.7.1 server/etcdserver/api/v3compactor/periodic.go).
  */
 import type { Timer } from '../../ports/clock.js';
 import type { AutoCompactor, CompactorPorts } from './auto-compactor.js';
@@ -10,15 +10,18 @@ const SAMPLES_PER_INTERVAL = 10;
 
 export class PeriodicCompactor implements AutoCompactor {
   readonly #ports: CompactorPorts;
-  /** Between two compactions: the period, an hour at most. */
+  /** The time between two compactions: the retention period, but at most an hour. */
   readonly #intervalMs: number;
   readonly #stepMs: number;
   readonly #samplesMax: number;
-  /** Revisions, oldest first; the first is that of about a period ago once there are enough. */
+  /** The sampled revisions, oldest first. Once the list is full, the first is about one retention period old. */
   #samples: number[] = [];
   #lastRevision = 0;
   #lastMs = 0;
-  /** Until the first attempt the wait is a whole period. */
+  /**
+   * The time to wait before the next compaction: a whole retention period before the first attempt, and one interval
+   * after that.
+   */
   #waitMs: number;
   #busy = false;
   #timer: Timer | undefined;

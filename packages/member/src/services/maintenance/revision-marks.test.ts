@@ -1,4 +1,7 @@
-/** Marks in a cluster in which users have raised the data format, and not every member knows marks: one would end a member of etcd. */
+/**
+ * Tests revision marks, the log entries that record when revisions were written. The cluster's data format was raised
+ * by adding users, although not every member supports marks. A mark would crash an etcd member.
+ */
 import type { Revision } from '@kv/mvcc';
 import { toTerm } from '@kv/raft';
 import { expect, it } from 'vitest';
@@ -10,7 +13,7 @@ import { RevisionMarks } from './revision-marks.js';
 
 const INTERVAL_MS = 100;
 
-/** `marked`: the revision of the newest mark. */
+/** Builds a fake store. `marked` is the newest revision whose time it has recorded. */
 const storeOf = (format: number, marked?: number) => ({
   format,
   revision: 9 as Revision,
@@ -23,11 +26,16 @@ it('are made once all members know them', async () => {
   let areKnown = false;
   let proposed = 0;
   const marks = new RevisionMarks({
-    ...{ store: storeOf(3), clock, intervalMs: INTERVAL_MS, areKnown: () => areKnown },
+    store: storeOf(3),
+    clock,
+    intervalMs: INTERVAL_MS,
+    areKnown: () => areKnown,
     leaderTerm: () => toTerm(1),
     proposer: {
       draft: (_, request) => ({
-        ...{ sequence: 1 as RequestSequence, data: bufferOver(request), caller: undefined },
+        sequence: 1 as RequestSequence,
+        data: bufferOver(request),
+        caller: undefined,
         command: { type: 'noEffect' },
       }),
       propose: () => {

@@ -1,27 +1,27 @@
 /**
- * Records when revisions were written: the leader puts the time of its clock into the log, as a mark behind the entries that were
- * there by then. Applying a mark looks at no clock, so all members record the same.
+ * Records when revisions were written. The leader periodically appends a mark to the Raft log: an entry with its
+ * wall-clock time, which dates the writes before it. Applying a mark reads no clock, so all members record the same
+ * times.
  */
 import type { MvccStore } from '@kv/mvcc';
 import type { Term } from '@kv/raft';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Proposer } from '../../replication/proposer.js';
-import { RequestField } from '../../requests/entry-codec.js';
-import { encodeNumber } from '../../requests/feature-codec.js';
 import { isReadyFor, revisionTimes, type FeatureSource } from '../../requests/features.js';
+import { REVISION_MARK } from '../../requests/features/revision-times.js';
 
-/** A store to which nothing was written. */
+/** The revision of a store that has never been written to. */
 const FIRST_REVISION = 1;
 
 export interface RevisionMarksParts {
   readonly store: FeatureSource & Pick<MvccStore, 'revision'>;
   readonly proposer: Pick<Proposer, 'draft' | 'propose'>;
   readonly clock: Clock;
-  /** Undefined while this member does not lead. */
+  /** Returns the current term if this member is the leader, and undefined otherwise. */
   readonly leaderTerm: () => Term | undefined;
-  /** Whether all members can apply marks. */
+  /** Returns whether all members have announced that they can apply revision marks. */
   readonly areKnown: () => boolean;
-  /** Shortest time between two marks; 0: there are none. */
+  /** The shortest time between two revision marks (timestamp entries in the log). 0 disables them. */
   readonly intervalMs: number;
 }
 
@@ -45,7 +45,10 @@ export class RevisionMarks {
     });
   }
 
-  /** A mark was applied, of whichever leader: the next one is due an interval later. */
+  /**
+   * Called when a revision mark from any leader has been applied. Restarts the timer, so that the next mark is due one
+   * interval later.
+   */
   marked(): void {
     this.start();
   }
@@ -61,16 +64,18 @@ export class RevisionMarks {
     if (term === undefined || this.#proposed || !isReadyFor(store, revisionTimes)) return;
     const marked = store.revisionTimes.revisionAt(Infinity);
     if (store.revision === (marked ?? FIRST_REVISION)) return;
-    // Users may have raised the format, in a cluster with members that know nothing of marks.
+    // The data format alone does not prove that all members can apply marks: adding users also raises it, and etcd
+    // members support users but not marks. So check the members before the first mark.
     if (marked === undefined && !areKnown()) return;
     this.#proposed = true;
     const ended = (): void => {
       this.#proposed = false;
     };
     const timeMs = Math.max(0, Math.floor(clock.wallMs()));
-    // In no later term: it would be behind entries that came after this time.
+    // Propose only in the current term. In a later term, the timestamp entry could land in the log behind writes that
+    // were made after that time.
     proposer.propose(
-      proposer.draft(RequestField.revisionMark, encodeNumber(timeMs)),
+      proposer.draft(REVISION_MARK.field, REVISION_MARK.encode(timeMs)),
       { applied: ended, failed: ended },
       term,
     );

@@ -1,6 +1,6 @@
 /**
- * Keeps a number of revisions: every five minutes, compacts that many below the newest
- * (etcd v3.7.1 server/etcdserver/api/v3compactor/revision.go).
+ * Automatic compaction that retains a number of revisions. Every five minutes, it compacts at the current revision
+ * minus that number (etcd v3.7.1 server/etcdserver/api/v3compactor/revision.go).
  */
 import type { Timer } from '../../ports/clock.js';
 import type { AutoCompactor, CompactorPorts } from './auto-compactor.js';
@@ -14,7 +14,7 @@ export class RevisionCompactor implements AutoCompactor {
   #busy = false;
   #timer: Timer | undefined;
 
-  /** `retention`: revisions to keep. */
+  /** `retention` is the number of revisions to keep. */
   constructor(retention: number, ports: CompactorPorts) {
     this.#ports = ports;
     this.#retention = retention;

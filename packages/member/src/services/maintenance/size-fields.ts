@@ -1,4 +1,4 @@
-/** The size of the store, as the log tells it: exactly, and for people. */
+/** The log fields that report the size of the store, both in exact bytes and in human-readable form. */
 import type { MvccStore } from '@kv/mvcc';
 import { humanBytes } from '../../ports/human-bytes.js';
 import type { LogFields } from '../../ports/logger.js';

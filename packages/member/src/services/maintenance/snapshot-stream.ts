@@ -1,6 +1,7 @@
 /**
- * Maintenance.Snapshot: the store as a database of etcd, in chunks, then its SHA-256. It is a copy beside our own
- * database, so neither writers nor compaction wait for a slow client; it is removed however the call ends.
+ * `Maintenance.Snapshot`: streams the store as a database file in etcd's format, in chunks, followed by its SHA-256.
+ * The file is a temporary copy beside the member's database, so a slow client delays neither writes nor compaction. The
+ * copy is removed however the request ends.
  */
 import { createHash } from 'node:crypto';
 import type { BackendImage, MvccStore } from '@kv/mvcc';
@@ -12,45 +13,49 @@ import { errorOf } from '../../ports/errors.js';
 import { int64FromCounter } from '../../ports/int64.js';
 import { READER_STALL_MS } from '../../ports/request-limits.js';
 
-/** etcd's snapshotSendBufferSize. */
+/** The size of a snapshot chunk, which equals etcd's snapshotSendBufferSize. */
 const CHUNK_BYTES = 32 * 1024;
 
-export interface Patience {
+export interface StallPolicy {
   readonly clock: Clock;
-  /** Whether another snapshot waits for this one. Only then does a client that has stopped reading lose its snapshot. */
+  /**
+   * Returns whether another snapshot request is waiting for this one to finish. Only then is a client that has stopped
+   * reading cut off.
+   */
   readonly isAwaited: () => boolean;
 }
 
-/** Sends everything; resolves when the call has ended and the copy is removed. Never rejects. */
+/** Copies the store and sends the copy. Resolves when the stream has ended and the copy is removed. Never rejects. */
 export async function streamSnapshot(
   call: StreamCall,
   store: Pick<MvccStore, 'exportImage'>,
   version: string,
-  patience: Patience,
+  stallPolicy: StallPolicy,
 ): Promise<void> {
-  const pace = new Pace(call, patience);
-  let image: BackendImage | undefined;
+  const pace = new Pace(call, stallPolicy);
+  let copy: BackendImage | undefined;
   try {
-    image = await store.exportImage(pace.signal, databaseImage);
-    await send(call, image, version, pace);
+    copy = await store.exportImage(pace.signal, databaseImage);
+    await send(call, copy, version, pace);
     call.end();
   } catch (error) {
-    // A client that has gone away is no failure; what the disk says is.
+    // If the client has left, failing the call has no effect. Any other error, such as one from the disk, is reported
+    // to the client.
     call.fail(new RpcError(RpcCode.unknown, errorOf(error).message, { cause: error }));
   } finally {
-    await image?.close();
+    await copy?.close();
   }
 }
 
 async function send(
   call: StreamCall,
-  image: BackendImage,
+  copy: BackendImage,
   version: string,
   pace: Pace,
 ): Promise<void> {
   const hash = createHash('sha256');
-  let remaining = image.bytes;
-  for await (const part of image.chunks) {
+  let remaining = copy.bytes;
+  for await (const part of copy.chunks) {
     hash.update(part);
     for (let from = 0; from < part.length; from += CHUNK_BYTES) {
       if (call.cancelled) return;
@@ -72,34 +77,37 @@ function message(remaining: number, blob: Uint8Array, version: string): Uint8Arr
   }).finish();
 }
 
-/** Waits for the client: woken by room or by the end of the call, which also ends what is still being copied. */
+/**
+ * Paces a snapshot to the client's reading. A wait ends when the stream drains or is cancelled, and a cancellation also
+ * aborts a copy that is still being made.
+ */
 class Pace {
   #wake: () => void = () => undefined;
   readonly #call: StreamCall;
-  readonly #patience: Patience;
+  readonly #stallPolicy: StallPolicy;
   readonly #leaving = new AbortController();
 
-  constructor(call: StreamCall, patience: Patience) {
-    this.#patience = patience;
+  constructor(call: StreamCall, stallPolicy: StallPolicy) {
+    this.#stallPolicy = stallPolicy;
     this.#call = call;
     const wake = (): void => {
       this.#wake();
     };
     call.onDrain(wake);
     call.onCancel(() => {
-      this.#leaving.abort(new Error('the caller has gone'));
+      this.#leaving.abort(new Error('the client has disconnected'));
       wake();
     });
   }
 
-  /** Aborted when the caller has gone. */
+  /** A signal that is aborted when the client cancels the stream or disconnects. */
   get signal(): AbortSignal {
     return this.#leaving.signal;
   }
 
   drained(): Promise<void> {
     if (this.#call.cancelled) return Promise.resolve();
-    const { clock, isAwaited } = this.#patience;
+    const { clock, isAwaited } = this.#stallPolicy;
     return new Promise((resolve, reject) => {
       const timer = clock.every(READER_STALL_MS, () => {
         if (!isAwaited()) return;

@@ -1,24 +1,32 @@
-/** The hash of this member's store at a revision, computed in steps between which requests are served. */
+/**
+ * Computes the hash of this member's store at a revision. It works in steps, so that requests are served in between.
+ */
 import type { MvccStore } from '@kv/mvcc';
 import type { Clock } from '../../ports/clock.js';
 import { errorOf } from '../../ports/errors.js';
 
-/** What members compare. Two are comparable only if `compactRevision` and `hashRevision` are equal. */
+/**
+ * The hash of a store, which members compare to detect corruption. Two hashes are comparable only if their
+ * `compactRevision` and `hashRevision` are equal.
+ */
 export interface StoreHash {
-  /** CRC-32C, unsigned. */
+  /** The CRC-32C, as an unsigned integer. */
   readonly hash: number;
-  /** -1: never compacted. */
+  /** The compact revision that the hash was computed against, or -1 if the store was never compacted. */
   readonly compactRevision: number;
   readonly hashRevision: number;
-  /** Of the store, when the hash was done. */
+  /** The store's current revision at the time when the hash was finished. */
   readonly revision: number;
 }
 
-/** Why there is none: the revision is compacted, or was not reached. */
+/** The reason why a revision cannot be hashed: it has been compacted, or the store has not reached it. */
 export type HashProblem = 'compacted' | 'future';
 
 export interface StoreHasher {
-  /** At the newest revision when `revision` is 0. Rejects when the store can not be read, or was replaced. */
+  /**
+   * Hashes the store at a revision, or at the newest one if `revision` is 0. Rejects if the store cannot be read, or is
+   * replaced by a snapshot meanwhile.
+   */
   hashAt(revision: number): Promise<StoreHash | HashProblem>;
 }
 
@@ -51,7 +59,7 @@ export function storeHasher(
   };
 }
 
-/** In the words of etcd's log lines. */
+/** Returns the log fields that describe this member's hash, under etcd's field names. */
 export function describeHash({
   hash,
   hashRevision,

@@ -1,7 +1,10 @@
-/** Who is suspected, case by case. Goal: the same verdicts as etcd's (v3.7.1 etcdserver/corrupt_test.go describes them). */
+/**
+ * Tests which members the hash comparisons suspect of corruption. Goal: the same results as etcd's, which v3.7.1
+ * etcdserver/corrupt_test.go describes.
+ */
 import { describe, expect, it } from 'vitest';
 import type { MemberId } from '../../ports/ids.js';
-import { hashFromJson, hashToJson, type PeerHashAnswer } from './peer-hash.js';
+import { hashFromJson, hashToJson, type PeerHashResult } from './peer-hash.js';
 import type { StoreHash } from './store-hash.js';
 import { compactionVerdict, initialSuspects, periodicSuspect } from './suspects.js';
 
@@ -9,13 +12,13 @@ const self = 1n as MemberId;
 const a = 2n as MemberId;
 const b = 3n as MemberId;
 const own: StoreHash = { hash: 10, compactRevision: 5, hashRevision: 20, revision: 20 };
-const says = (id: MemberId, rest: Partial<StoreHash> = {}): PeerHashAnswer => ({
+const says = (id: MemberId, rest: Partial<StoreHash> = {}): PeerHashResult => ({
   type: 'hash',
   id,
   ...own,
   ...rest,
 });
-const silent = (id: MemberId): PeerHashAnswer => ({ type: 'none', id, reason: 'unreachable' });
+const silent = (id: MemberId): PeerHashResult => ({ type: 'none', id, reason: 'unreachable' });
 const idsOf = (suspects: readonly { readonly id: MemberId }[]) => suspects.map(({ id }) => id);
 
 describe('at the start', () => {
@@ -27,7 +30,7 @@ describe('at the start', () => {
 });
 
 describe('from time to time', () => {
-  const suspect = (after: Partial<StoreHash>, ...peers: readonly PeerHashAnswer[]) =>
+  const suspect = (after: Partial<StoreHash>, ...peers: readonly PeerHashResult[]) =>
     periodicSuspect(self, own, { ...own, ...after }, peers)?.id;
 
   it('nobody, when all agree, or were not heard', () => {
@@ -47,7 +50,7 @@ describe('from time to time', () => {
 });
 
 describe('by the hashes of compactions', () => {
-  const verdict = (...peers: readonly PeerHashAnswer[]) => compactionVerdict(self, own, peers);
+  const verdict = (...peers: readonly PeerHashResult[]) => compactionVerdict(self, own, peers);
 
   it('agrees when all were heard, and else looks further', () => {
     expect(verdict(says(a), says(b))).toEqual({ type: 'agreed' });
@@ -58,7 +61,7 @@ describe('by the hashes of compactions', () => {
   });
 
   it('finds the minority, and member 0 where there is no majority', () => {
-    const suspects = (...peers: readonly PeerHashAnswer[]) => {
+    const suspects = (...peers: readonly PeerHashResult[]) => {
       const found = verdict(...peers);
       return found.type === 'differ' ? idsOf(found.suspects) : undefined;
     };

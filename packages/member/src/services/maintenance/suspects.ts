@@ -1,9 +1,10 @@
 /**
- * Whose store is not what it should be, from hashes: the three comparisons of etcd (v3.7.1 etcdserver/corrupt.go).
- * Pure functions; who asks whom, and what follows, is the checker's.
+ * Decides from hashes which members have a corrupt store, by etcd's three comparisons: at start-up, periodic, and of
+ * compaction hashes (v3.7.1 etcdserver/corrupt.go). These are pure functions. Their callers collect the hashes and act
+ * on the result.
  */
 import type { MemberId } from '../../ports/ids.js';
-import type { PeerHashAnswer } from './peer-hash.js';
+import type { PeerHashResult } from './peer-hash.js';
 import type { StoreHash } from './store-hash.js';
 
 export interface Suspect {
@@ -11,38 +12,45 @@ export interface Suspect {
   readonly reason: string;
 }
 
-/** An alarm for this member is about the whole cluster: nobody knows who is right. */
-const NOBODY = 0n as MemberId;
+/**
+ * Member id 0 in an alarm stands for the whole cluster. It is used when the members differ and it is unknown which are
+ * right.
+ */
+const WHOLE_CLUSTER = 0n as MemberId;
 
-type PeerHash = Extract<PeerHashAnswer, { readonly type: 'hash' }>;
+type PeerHash = Extract<PeerHashResult, { readonly type: 'hash' }>;
 
-const answersOf = (peers: readonly PeerHashAnswer[]): readonly PeerHash[] =>
+const hashesOf = (peers: readonly PeerHashResult[]): readonly PeerHash[] =>
   peers.filter((peer) => peer.type === 'hash');
 
-/** Members whose store differs from ours at our revision, against the same compaction. */
+/**
+ * Returns the members whose hash at this member's revision differs from its own, although they have the same compact
+ * revision.
+ */
 export function initialSuspects(
   own: StoreHash,
-  peers: readonly PeerHashAnswer[],
+  peers: readonly PeerHashResult[],
 ): readonly Suspect[] {
-  return answersOf(peers)
+  return hashesOf(peers)
     .filter((peer) => peer.hash !== own.hash && peer.compactRevision === own.compactRevision)
     .map(({ id }) => ({ id, reason: 'found different hash values from remote peer' }));
 }
 
 /**
- * The first suspect of a leader's look at all members: `before` is its own hash, at the revision at which the others were asked;
- * `after` its own hash after a linearizable read.
+ * Returns the first suspect member in the leader's periodic check. `before` is the leader's hash at the revision for
+ * which it asked the others. `after` is its hash after a later linearizable read, so no healthy follower can have
+ * reported a higher revision.
  */
 export function periodicSuspect(
   self: MemberId,
   before: StoreHash,
   after: StoreHash,
-  peers: readonly PeerHashAnswer[],
+  peers: readonly PeerHashResult[],
 ): Suspect | undefined {
   const same =
     after.hashRevision === before.hashRevision && after.compactRevision === before.compactRevision;
   if (same && after.hash !== before.hash) return { id: self, reason: 'found hash mismatch' };
-  for (const peer of answersOf(peers)) {
+  for (const peer of hashesOf(peers)) {
     const reason = whySuspect(before, after, peer);
     if (reason !== undefined) return { id: peer.id, reason };
   }
@@ -62,23 +70,28 @@ function whySuspect(before: StoreHash, after: StoreHash, peer: PeerHash): string
   return undefined;
 }
 
-/** What hashes of one compaction say. */
+/** The result of comparing the members' hashes of one compaction. */
 export type CompactionVerdict =
-  /** All members have this hash. */
+  /** All members have the same hash. */
   | { readonly type: 'agreed' }
-  /** No two members differ, but not all were heard: an older compaction may say more. */
+  /**
+   * No two hashes differ, but some members returned no comparable hash. An older compaction may give a definite result.
+   */
   | { readonly type: 'undecided' }
   | { readonly type: 'differ'; readonly suspects: readonly Suspect[] };
 
-/** Members whose hash is not that of a majority; member 0 when no hash has one. */
+/**
+ * Compares the members' hashes of one compaction. The suspects are the members whose hash differs from the majority's.
+ * If no hash has a majority, the suspect is member 0, which stands for the whole cluster.
+ */
 export function compactionVerdict(
   self: MemberId,
   own: Pick<StoreHash, 'hash' | 'compactRevision'>,
-  peers: readonly PeerHashAnswer[],
+  peers: readonly PeerHashResult[],
 ): CompactionVerdict {
   const membersOf = new Map<number, MemberId[]>([[own.hash, [self]]]);
   let counted = 0;
-  for (const peer of answersOf(peers)) {
+  for (const peer of hashesOf(peers)) {
     if (peer.compactRevision !== own.compactRevision) continue;
     counted += 1;
     const known = membersOf.get(peer.hash);
@@ -90,7 +103,7 @@ export function compactionVerdict(
   const groups = [...membersOf.values()];
   const reason = 'Detected compaction hash mismatch';
   if (!groups.some((ids) => ids.length >= quorum)) {
-    return { type: 'differ', suspects: [{ id: NOBODY, reason }] };
+    return { type: 'differ', suspects: [{ id: WHOLE_CLUSTER, reason }] };
   }
   const suspects = groups.filter((ids) => ids.length < quorum).flat();
   return { type: 'differ', suspects: suspects.map((id) => ({ id, reason })) };

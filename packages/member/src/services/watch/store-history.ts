@@ -1,4 +1,7 @@
-/** The past of the store, as watchers that are behind read it: the bridge between `@kv/mvcc` and `@kv/watch`. */
+/**
+ * Lets watchers that are catching up read the store's history. It adapts `@kv/mvcc` to the `HistoryReader` interface of
+ * `@kv/watch`.
+ */
 import type { HistoryCursor, MvccStore, Revision, StoredKeyValue, StoreEvent } from '@kv/mvcc';
 import type { HistoryBatch, HistoryReader, HistoryRequest } from '@kv/watch';
 import { invariant } from '@kv/wire';
@@ -15,7 +18,7 @@ export class StoreHistory implements HistoryReader {
   }
 
   read(request: HistoryRequest): HistoryBatch {
-    // The store's own bounds on a batch are as tight as those asked for.
+    // The request's limits on the batch size need no handling here, because the store's own limits are just as tight.
     return nextBatch(this.#store.history(request));
   }
 

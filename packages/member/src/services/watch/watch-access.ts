@@ -1,6 +1,6 @@
 /**
- * Who may watch which keys. etcd asks when a watcher is created; here a watcher also ends when its user may no longer read its keys, with the
- * reason that a refused creation has.
+ * Permission checks for watches. etcd checks only when a watcher is created. Here a watcher is also cancelled when its
+ * user loses permission to read its keys, with the same reason as a refused creation.
  */
 import type { KeyRange } from '@kv/mvcc';
 import { watchCancelReasons } from '@kv/proto/errors';
@@ -11,21 +11,24 @@ import { rangeProblem } from '../../state/permissions.js';
 import type { Access, AccessView } from '../auth/access.js';
 import type { Identity } from '../auth/identities.js';
 
-/** A stream on which it may be known who makes it. */
+/** A watch stream that may carry the identity of its caller. */
 export type WatchingCall = StreamCall & {
   readonly identity?: Identity;
-  /** Hears of creations that were refused. */
+  /** Called when the creation of a watcher is refused, so that the audit log can record it. */
   refused?(range: KeyRange, reason: string): void;
 };
 
-/** A call, and the watchers that it has made. */
+/** A Watch call, together with its stream in the watch hub, which holds the call's watchers. */
 export interface AccessedWatch {
   readonly call: WatchingCall;
   readonly stream: WatchStream;
 }
 
-/** As in etcd, whatever it has no reason for is a denied permission. */
-const reasons: Readonly<Record<PermissionProblem, string>> = {
+/**
+ * The cancel reason for each permission problem. As in etcd, a problem without a reason of its own is reported as
+ * "permission denied".
+ */
+const REASONS: Readonly<Record<PermissionProblem, string>> = {
   userEmpty: watchCancelReasons.userEmpty,
   userNotFound: watchCancelReasons.permissionDenied,
   permissionDenied: watchCancelReasons.permissionDenied,
@@ -35,7 +38,10 @@ const reasons: Readonly<Record<PermissionProblem, string>> = {
 export class WatchAccess {
   readonly #view: AccessView;
   readonly #access: Pick<Access, 'identities' | 'onChange'>;
-  /** One set and one callback for all: closures of its own would weigh more than a watcher. */
+  /**
+   * The watch streams to check again when users or roles change. They share one set and one callback, because a closure
+   * for each stream would take more memory than a watcher does.
+   */
   readonly #followed = new Set<AccessedWatch>();
 
   constructor(view: AccessView, access: Pick<Access, 'identities' | 'onChange'>) {
@@ -46,7 +52,7 @@ export class WatchAccess {
     });
   }
 
-  /** Why this call may not begin to watch these keys. */
+  /** Returns the reason why this caller may not create a watcher on the range, or undefined if that is allowed. */
   refusal(call: WatchingCall, range: KeyRange): string | undefined {
     if (!this.#view.auth.isEnabled) return undefined;
     const reason = this.#refusal(call, range);
@@ -58,10 +64,13 @@ export class WatchAccess {
     if (identity === 'invalidAuthToken') return watchCancelReasons.invalidAuthToken;
     const caller = typeof identity === 'object' ? identity : undefined;
     const problem = rangeProblem(range, 'read', caller, this.#view);
-    return problem && reasons[problem];
+    return problem && REASONS[problem];
   }
 
-  /** Ends the watchers of a call that have become forbidden, after each change of users until {@link unfollow}. */
+  /**
+   * Registers a stream until {@link unfollow}. After each change of users or roles, its watchers that have lost
+   * permission are cancelled.
+   */
   follow(watch: AccessedWatch): void {
     this.#followed.add(watch);
   }
@@ -74,7 +83,7 @@ export class WatchAccess {
     if (!this.#view.auth.isEnabled) return;
     const { identity } = call;
     if (typeof identity === 'object') this.#endForbidden(stream, identity.user);
-    // Its watchers are from before access control was turned on.
+    // The stream has no identity, because its watchers were created before authentication was enabled.
     else this.#endUnknown(call, stream);
   }
 
@@ -83,12 +92,15 @@ export class WatchAccess {
       if (call.cancelled || !this.#view.auth.isEnabled) return;
       if (typeof identity === 'string') stream.revokeWhere(() => watchCancelReasons[identity]);
       else if (identity.authRevision < this.#view.auth.revision) {
-        stream.revokeWhere(() => reasons.authOldRevision);
+        stream.revokeWhere(() => REASONS.authOldRevision);
       } else this.#endForbidden(stream, identity.user);
     });
   }
 
-  /** By name alone: a watcher outlives the token with which it was made. */
+  /**
+   * Cancels the watchers whose keys the user may not read. Only the user's name is checked, because a watcher outlives
+   * the token with which it was created.
+   */
   #endForbidden(stream: WatchStream, user: string): void {
     const { auth } = this.#view;
     stream.revokeWhere((range) =>

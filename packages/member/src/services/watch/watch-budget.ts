@@ -1,42 +1,56 @@
 /**
- * Watch streams in the memory budget: their watchers are standing state, and their waiting responses are bytes in transit.
+ * Charges watch streams to the member's memory budget. Watchers count as long-lived reservations, and queued responses
+ * as bytes in transit.
  *
- * While the budget is tight, events are not queued for a client that holds much already, and large events are queued for one stream at a
- * time. The other watchers catch up from history later, so a change with many watchers slows them down and ends none.
+ * While the budget is tight (nearly used up), no events are queued for a client that already holds much memory, and
+ * large events are queued for one stream at a time. The other watchers catch up from the store's revision history
+ * later, so a change with many watchers slows them down but cancels none.
  */
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { BudgetAccount, BudgetHolder, MemoryBudget } from '@kv/rpc';
 import type { StreamMemory } from '@kv/watch';
 import type { Clock } from '../../ports/clock.js';
 
-/** Events up to this size are queued for any client that holds little. */
+/**
+ * Even while the memory budget is nearly used up, events up to this size are queued for any client that holds little
+ * memory.
+ */
 const SMALL_EVENTS_BYTES = 16 * 1024;
-/** Less than this is not reported. Most responses leave at once, and counting them would cost time for each watcher and event. */
+/**
+ * A stream with fewer queued bytes than this is not charged for them. Most responses are sent at once, and counting
+ * them would cost time for each watcher and event.
+ */
 const UNCOUNTED_BYTES = 2048;
-/** A stream is charged at most this part of the budget. Otherwise its watchers could never get past a revision larger than the budget. */
+/**
+ * A stream is charged at most this fraction of the budget. Otherwise its watchers could never get past a revision that
+ * is larger than the budget.
+ */
 const STREAM_PART = 1 / 4;
-/** How often streams that had no memory are looked at, and how many of them each time. */
+/** The interval at which streams that were refused memory are retried, and the most streams that one retry examines. */
 const RETRY_MS = 10;
 const RETRIED_MAX = 256;
 
-/** Clients resume their watches after UNAVAILABLE. */
+/**
+ * The error for a watch stream that is ended to free memory. Its status is UNAVAILABLE, because clients resume their
+ * watches after that status.
+ */
 const SHED_ERROR = new RpcError(
   RpcCode.unavailable,
   'etcdserver: watch stream ended to free memory for other clients; read events promptly, or use fewer watchers',
 );
 
-/** The call that owns a stream. */
+/** The methods of a watch stream's gRPC call that the memory budget uses. */
 export interface BudgetedWatch {
-  /** Ends the stream and the call. */
+  /** Closes the watch stream and fails the call with this error. */
   abandon(error: RpcError): void;
-  /** Takes responses from the stream, which also lets its watchers catch up. */
+  /** Sends the stream's queued responses to the client, which also lets its watchers catch up. */
   pump(): void;
 }
 
 export class WatchBudget {
   readonly budget: MemoryBudget;
   readonly #clock: Clock;
-  /** The streams that had no memory for events, longest waiting first. */
+  /** The streams that were refused memory for events, longest waiting first. */
   readonly #starved = new Set<WatchAccount>();
   #isRetryDue = false;
 
@@ -54,7 +68,10 @@ export class WatchBudget {
     this.#starved.delete(account);
   }
 
-  /** Polls, because a flood can keep the budget tight for ever, and nothing announces that one client has come to hold little. */
+  /**
+   * Schedules the next retry of the streams that were refused memory. This has to poll: a flood of requests can keep
+   * the budget tight indefinitely, and there is no notification when one client's own usage drops.
+   */
   #retryLater(): void {
     if (this.#isRetryDue || this.#starved.size === 0) return;
     this.#isRetryDue = true;
@@ -71,7 +88,8 @@ export class WatchBudget {
     for (const account of this.#starved) {
       if (left-- === 0) return;
       const needsPass = this.budget.isTight && account.wantedBytes > SMALL_EVENTS_BYTES;
-      // It keeps its position for the next pass.
+      // Each retry lets only one stream queue large events. This stream keeps its position in the queue for the next
+      // retry.
       if (needsPass && isPassGiven) continue;
       this.#starved.delete(account);
       if (account.shouldWait) this.#starved.add(account);
@@ -83,16 +101,16 @@ export class WatchBudget {
   }
 }
 
-/** The memory of one watch stream. */
+/** Tracks how much of the memory budget one watch stream uses. */
 export class WatchAccount implements StreamMemory, BudgetHolder {
   readonly client: string;
-  /** The size of the events that were last refused. */
+  /** The size in bytes of the events for which memory was last refused. */
   wantedBytes = 0;
   readonly #watches: WatchBudget;
   readonly #watch: BudgetedWatch;
   readonly #account: BudgetAccount;
   #heldBytes = 0;
-  /** May queue large events once, although the budget is tight. */
+  /** Whether the stream may queue large events once, although the memory budget is nearly used up. */
   #hasPass = false;
 
   constructor(watches: WatchBudget, client: string, watch: BudgetedWatch) {

@@ -1,4 +1,7 @@
-/** Watch responses as bytes: header and watch id written here, events spliced as the hub encoded them once for everybody. */
+/**
+ * Encodes watch responses as protobuf. The header and the watch id are written for each response. The events are copied
+ * in as bytes, which the hub has encoded once for all watchers.
+ */
 import type { WatchId, WatchResponse } from '@kv/watch';
 import {
   assertNever,
@@ -23,8 +26,8 @@ const TAG_FRAGMENT = 0x38;
 
 const FAILED_CREATION = -1n;
 
-/** The fields beside header and watch id. */
-interface Rest {
+/** The fields of a watch response that carries no events. */
+interface ControlFields {
   readonly watchId: bigint;
   readonly revision: number;
   readonly created: boolean;
@@ -33,14 +36,14 @@ interface Rest {
   readonly reason: string;
 }
 
-const nothing = {
+const NOTHING = {
   created: false,
   canceled: false,
   compactRevision: 0,
   reason: '',
 } as const;
 
-/** Size of a response without its events: header and watch id. */
+/** Returns the encoded size of a response without its events, which is that of the header and the watch id. */
 export function watchEnvelopeBytes(
   headers: ResponseHeaders,
   watchId: WatchId,
@@ -54,7 +57,7 @@ export function encodeWatchResponse(headers: ResponseHeaders, response: WatchRes
   return encode(headers, fieldsOf(response));
 }
 
-/** The hot one: one for each watcher of a change. */
+/** Encodes a response with events. This is the hot path: it runs once for each watcher of each change. */
 function encodeEvents(
   headers: ResponseHeaders,
   { watchId, revision, fragment, batch }: WatchResponse & { readonly type: 'events' },
@@ -70,13 +73,13 @@ function encodeEvents(
   return finished(bytes, batch.writeTo(bytes, at));
 }
 
-function fieldsOf(response: Exclude<WatchResponse, { readonly type: 'events' }>): Rest {
+function fieldsOf(response: Exclude<WatchResponse, { readonly type: 'events' }>): ControlFields {
   switch (response.type) {
     case 'created':
-      return { ...nothing, watchId: response.watchId, revision: response.revision, created: true };
+      return { ...NOTHING, watchId: response.watchId, revision: response.revision, created: true };
     case 'refused':
       return {
-        ...nothing,
+        ...NOTHING,
         watchId: FAILED_CREATION,
         revision: response.revision,
         created: true,
@@ -85,7 +88,7 @@ function fieldsOf(response: Exclude<WatchResponse, { readonly type: 'events' }>)
       };
     case 'canceled':
       return {
-        ...nothing,
+        ...NOTHING,
         watchId: response.watchId,
         revision: response.revision,
         canceled: true,
@@ -93,14 +96,14 @@ function fieldsOf(response: Exclude<WatchResponse, { readonly type: 'events' }>)
       };
     case 'compacted':
       return {
-        ...nothing,
+        ...NOTHING,
         watchId: response.watchId,
         revision: 0,
         canceled: true,
         compactRevision: response.compactRevision,
       };
     case 'progress':
-      return { ...nothing, watchId: response.watchId, revision: response.revision };
+      return { ...NOTHING, watchId: response.watchId, revision: response.revision };
     default:
       return assertNever(response, 'a watch response has a known type');
   }
@@ -110,26 +113,26 @@ function watchIdSize(watchId: bigint): number {
   return watchId === 0n ? 0 : 1 + varint64Size(watchId);
 }
 
-function encode(headers: ResponseHeaders, rest: Rest): Buffer {
-  const reason = utf8(rest.reason);
+function encode(headers: ResponseHeaders, fields: ControlFields): Buffer {
+  const reason = utf8(fields.reason);
   const bytes = allocate(
-    headers.fieldSize(rest.revision) +
-      watchIdSize(rest.watchId) +
-      (rest.created ? 2 : 0) +
-      (rest.canceled ? 2 : 0) +
-      (rest.compactRevision === 0 ? 0 : 1 + varintSize(rest.compactRevision)) +
+    headers.fieldSize(fields.revision) +
+      watchIdSize(fields.watchId) +
+      (fields.created ? 2 : 0) +
+      (fields.canceled ? 2 : 0) +
+      (fields.compactRevision === 0 ? 0 : 1 + varintSize(fields.compactRevision)) +
       (reason.length === 0 ? 0 : lengthFieldSize(CANCEL_REASON_FIELD, reason.length)),
   );
-  let at = headers.writeField(bytes, 0, rest.revision);
-  if (rest.watchId !== 0n) {
+  let at = headers.writeField(bytes, 0, fields.revision);
+  if (fields.watchId !== 0n) {
     bytes[at++] = TAG_WATCH_ID;
-    at = writeVarint64(bytes, at, rest.watchId);
+    at = writeVarint64(bytes, at, fields.watchId);
   }
-  if (rest.created) at = writeTrue(bytes, at, TAG_CREATED);
-  if (rest.canceled) at = writeTrue(bytes, at, TAG_CANCELED);
-  if (rest.compactRevision !== 0) {
+  if (fields.created) at = writeTrue(bytes, at, TAG_CREATED);
+  if (fields.canceled) at = writeTrue(bytes, at, TAG_CANCELED);
+  if (fields.compactRevision !== 0) {
     bytes[at++] = TAG_COMPACT_REVISION;
-    at = writeVarint(bytes, at, rest.compactRevision);
+    at = writeVarint(bytes, at, fields.compactRevision);
   }
   if (reason.length > 0) {
     at = writeLengthPrefix(bytes, at, CANCEL_REASON_FIELD, reason.length);

@@ -1,4 +1,7 @@
-/** When watchers hear of what was written: of little at once, of much in a turn of its own, and never of what came before they asked. */
+/**
+ * Tests when watchers are notified: at once for small changes, in a later event-loop iteration for large ones, and
+ * never of changes from before their creation.
+ */
 import {
   MvccStore,
   type Key,
@@ -29,14 +32,14 @@ beforeEach(async () => {
   engine = new WatchEngine(store, headers, clock, {
     fragmentBytesMax: 1024 * 1024,
     revisionBytesMax: Infinity,
-    restMsMax: 50,
+    throttleMsMax: 50,
     onError: (error) => {
       failures.push(error);
     },
   });
 });
 
-/** More than is told with the answers of those who wrote. */
+/** A value size that is too large for watchers to be notified together with the response to the writer. */
 const muchBytes = 64 * 1024;
 
 function put(key: string, bytes = 1): RequestResult {
@@ -49,15 +52,15 @@ function put(key: string, bytes = 1): RequestResult {
 }
 
 function watch(prevKv = false, range: KeyRange = { type: 'all' }): WatchStream {
-  engine.tell();
+  engine.flush();
   const stream = engine.openStream(() => undefined);
   stream.create({ range, startRevision: 0 as Revision, watchId: AUTO_WATCH_ID, prevKv });
   stream.take();
   return stream;
 }
 
-/** The revisions of the events of each response. */
-function told(stream: WatchStream): readonly (readonly number[])[] {
+/** Takes all responses from the stream, and returns the revisions of the events in each. */
+function delivered(stream: WatchStream): readonly (readonly number[])[] {
   const found: number[][] = [];
   for (let next = stream.take(); next !== undefined; next = stream.take()) {
     if (next.type === 'events') found.push(next.batch.events.map(({ kv }) => kv.modRevision));
@@ -69,25 +72,25 @@ describe('what was written', () => {
   it('is told at once while it is little, so that it leaves with the answers', () => {
     const streams = [watch(), watch()];
     engine.notify([put('a')]);
-    expect(streams.map(told)).toEqual([[[2]], [[2]]]);
+    expect(streams.map(delivered)).toEqual([[[2]], [[2]]]);
   });
 
   it('is told in the next turn if it is much: who wrote does not wait for those who watch', async () => {
     const stream = watch();
     engine.notify([put('a', muchBytes)]);
-    expect(told(stream)).toEqual([]);
+    expect(delivered(stream)).toEqual([]);
     await clock.settle();
-    expect(told(stream)).toEqual([[2]]);
+    expect(delivered(stream)).toEqual([[2]]);
   });
 
   it('is much as soon as many watch, or many small changes come together', () => {
     const first = watch();
     engine.notify(Array.from({ length: 1000 }, () => put('a')));
-    expect(told(first)).toEqual([]);
+    expect(delivered(first)).toEqual([]);
     const others = Array.from({ length: 1000 }, () => watch());
-    expect(told(first)).toHaveLength(1);
+    expect(delivered(first)).toHaveLength(1);
     engine.notify([put('a')]);
-    expect([first, ...others].flatMap(told)).toEqual([]);
+    expect([first, ...others].flatMap(delivered)).toEqual([]);
   });
 
   it('in several batches before that turn is told together', async () => {
@@ -95,7 +98,7 @@ describe('what was written', () => {
     engine.notify([put('a', muchBytes / 2), put('b')]);
     engine.notify([put('c')]);
     await clock.settle();
-    expect(told(stream)).toEqual([[2, 3, 4]]);
+    expect(delivered(stream)).toEqual([[2, 3, 4]]);
   });
 
   it('before a watch was asked for is not told to it, though nobody was told yet', async () => {
@@ -103,7 +106,7 @@ describe('what was written', () => {
     engine.notify([put('a', muchBytes)]);
     const late = watch();
     await clock.settle();
-    expect([told(early), told(late)]).toEqual([[[2]], []]);
+    expect([delivered(early), delivered(late)]).toEqual([[[2]], []]);
   });
 
   it('when the store was replaced is read from its history, once', async () => {
@@ -111,7 +114,7 @@ describe('what was written', () => {
     engine.notify([put('a', muchBytes)]);
     engine.restore(store.revision);
     await clock.settle();
-    expect(told(stream)).toEqual([[2]]);
+    expect(delivered(stream)).toEqual([[2]]);
   });
 
   it('that can not be told, as the pairs before can not be read, stops the member', async () => {
@@ -121,9 +124,10 @@ describe('what was written', () => {
     store.previous = () => {
       throw damaged;
     };
-    // Neither who asks for a stream hears of it, nor the turn in which it would have been told.
+    // The error must be thrown neither at a client whose request flushes the changes, nor in the event-loop iteration
+    // that was scheduled to deliver them.
     expect(() => {
-      engine.tell();
+      engine.flush();
     }).not.toThrow();
     expect(failures).toEqual([damaged]);
     await clock.settle();
@@ -136,18 +140,18 @@ describe('what was written', () => {
     await clock.settle();
     engine.notify([put('a')]);
     await clock.settle();
-    expect(few.map(told)).toEqual(few.map(() => [[2], [3]]));
+    expect(few.map(delivered)).toEqual(few.map(() => [[2], [3]]));
 
     const many = [...few, ...Array.from({ length: 64 }, () => watch())];
     engine.notify([put('a')]);
     await clock.settle();
-    expect(many.map(told)).toEqual(many.map(() => [[4]]));
+    expect(many.map(delivered)).toEqual(many.map(() => [[4]]));
     engine.notify([put('a')]);
     await clock.advance(3);
     engine.notify([put('a')]);
-    expect(many.map(told)).toEqual(many.map(() => []));
+    expect(many.map(delivered)).toEqual(many.map(() => []));
     await clock.advance(1);
-    expect(many.map(told)).toEqual(many.map(() => [[5, 6]]));
+    expect(many.map(delivered)).toEqual(many.map(() => [[5, 6]]));
   });
 
   it('is told in the next turn to watchers of a key each, however many they are', async () => {
@@ -156,7 +160,7 @@ describe('what was written', () => {
     for (let round = 0; round < 2; round++) {
       engine.notify(keys.map((key) => put(key)));
       await clock.settle();
-      expect(streams.flatMap(told)).toHaveLength(keys.length);
+      expect(streams.flatMap(delivered)).toHaveLength(keys.length);
     }
   });
 
@@ -166,9 +170,9 @@ describe('what was written', () => {
     await clock.settle();
     engine.notify([put('a')]);
     await clock.advance(49);
-    expect(many.map(told)).toEqual(many.map(() => [[2]]));
+    expect(many.map(delivered)).toEqual(many.map(() => [[2]]));
     await clock.advance(1);
-    expect(many.map(told)).toEqual(many.map(() => [[3]]));
+    expect(many.map(delivered)).toEqual(many.map(() => [[3]]));
   });
 
   it('while they rest is told to a client that asks its stream for something', async () => {
@@ -177,10 +181,10 @@ describe('what was written', () => {
     await clock.settle();
     engine.notify([put('a')]);
     const late = watch();
-    expect([many.map(told), told(late)]).toEqual([many.map(() => [[2], [3]]), []]);
+    expect([many.map(delivered), delivered(late)]).toEqual([many.map(() => [[2], [3]]), []]);
     engine.notify([put('a')]);
     await clock.advance(2);
-    expect([many.map(told), told(late)]).toEqual([many.map(() => [[4]]), [[4]]]);
+    expect([many.map(delivered), delivered(late)]).toEqual([many.map(() => [[4]]), [[4]]]);
   });
 
   it('is told to nobody after the end', async () => {
@@ -189,6 +193,6 @@ describe('what was written', () => {
     engine.close();
     engine.notify([put('b')]);
     await clock.settle();
-    expect(told(stream)).toEqual([]);
+    expect(delivered(stream)).toEqual([]);
   });
 });

@@ -1,7 +1,10 @@
 /**
- * Owns the hub: tells it of revisions once their transaction has ended, and serves those who are behind in slices. Few events for few
- * watchers leave with the answers of their writers. More are told in a turn of their own, so that nobody who wrote waits for those who
- * watch, and the more of those there are the less often.
+ * Owns the watch hub, which matches changes to watchers. The engine notifies the hub of new revisions once their
+ * transaction has ended, and lets lagging watchers catch up in short time slices.
+ *
+ * A few events for a few watchers are sent together with the responses to the writers. Larger notifications run in a
+ * later event-loop iteration, so that writers do not wait for watchers. The more watchers an event has, the less often
+ * notifications are sent.
  */
 import type { MvccStore, RequestResult, Revision, StoreEvent } from '@kv/mvcc';
 import { WatchHub, type StreamMemory, type WatchStream } from '@kv/watch';
@@ -10,32 +13,42 @@ import type { ResponseHeaders } from '../header.js';
 import { watchEnvelopeBytes } from './watch-codec.js';
 import { StoreHistory } from './store-history.js';
 
-/** Changes are notified together up to this size: far below what any client refuses to receive. */
+/**
+ * Consecutive revisions are combined into one notification up to this size, which is far below any client's limit on
+ * received messages.
+ */
 const NOTIFIED_BYTES = 64 * 1024;
 
-/** Bytes of events, for each watcher that there is, that are told with the answers: less than a millisecond's work. */
-const TOLD_WITH_ANSWERS_BYTES = 64 * 1024;
-/** What an event costs beside its bytes. */
+/**
+ * Watchers are notified at once, along with the responses to the writers, if the bytes of the events times the number
+ * of live watchers stay within this limit. That is less than a millisecond of work.
+ */
+const INLINE_BYTES_MAX = 64 * 1024;
+/** The fixed cost of notifying one event, expressed in bytes and added to the event's size. */
 const EVENT_OVERHEAD_BYTES = 64;
 
-/** So many watchers of a key are told in any turn. */
-const TOLD_AT_ONCE = 256;
+/** Up to this many watchers per event, notifications are not throttled. */
+const UNTHROTTLED_WATCHERS_MAX = 256;
 
 /**
- * For each so many more that watch a key, a rest of one millisecond: a response costs both sides more than the events in it, and what is
- * written during the rest shares the next one. A thousand watchers of the same keys are told twenty times a second at most. Watchers of a
- * key each would wait in vain.
+ * For each this many further watchers per event, the next notification is delayed by one millisecond. A response costs
+ * server and client more than the events in it, and all writes during the delay share the next response. A thousand
+ * watchers of the same keys are thus notified at most twenty times a second. Watchers that each have their own key do
+ * not count, because a delay would not combine their responses.
  */
-const TOLD_PER_REST_MS = 16;
+const WATCHERS_PER_DELAY_MS = 16;
 
 export interface WatchEngineOptions {
-  /** A watch response of this size or more is split, where the client allows it. */
+  /** A watch response of this size or more is split into fragments, if the client allows that. */
   readonly fragmentBytesMax: number;
-  /** The most that the events of one very large revision may take while they are read for watchers. */
+  /** The most memory that the events of one very large revision may take while they are read for watchers. */
   readonly revisionBytesMax: number;
-  /** However many were told. In etcd, those who do not keep up wait for a round of 100 ms. */
-  readonly restMsMax: number;
-  /** Reading history failed: the member must stop. */
+  /**
+   * The longest delay between throttled notifications, however many watchers there are. In etcd, watchers that fall
+   * behind wait for a sync loop that runs every 100 ms.
+   */
+  readonly throttleMsMax: number;
+  /** Called when reading history or notifying watchers has failed. The member must then stop. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -43,11 +56,11 @@ export class WatchEngine {
   readonly #hub: WatchHub;
   readonly #clock: Clock;
   readonly #options: WatchEngineOptions;
-  /** Ended, and not told yet. */
-  #untold: RequestResult[] = [];
-  /** Nobody is told before, but a client that asks its stream for something. */
-  #restUntilMs = -Infinity;
-  #resting: Timer | undefined;
+  /** The changes whose transaction has ended, but of which the hub has not been notified yet. */
+  #pending: RequestResult[] = [];
+  /** The monotonic time until which notifications are throttled. A request on any watch stream flushes them earlier. */
+  #throttledUntilMs = -Infinity;
+  #throttleTimer: Timer | undefined;
   #closed = false;
 
   constructor(
@@ -79,30 +92,31 @@ export class WatchEngine {
   }
 
   /**
-   * After the transaction that made these changes has ended, and its callers were answered. Watchers hear of few changes at once, of
-   * others in the next turn, or after the rest of the last.
+   * Queues changes for the watchers. Call it after their transaction has ended and the writers have their responses.
+   * Small changes are delivered at once, and others in the next event-loop iteration or when the throttling delay has
+   * passed.
    */
   notify(changes: readonly RequestResult[]): void {
     if (changes.length === 0 || this.#closed) return;
-    const isFirst = this.#untold.length === 0;
-    for (const change of changes) this.#untold.push(change);
+    const isFirst = this.#pending.length === 0;
+    for (const change of changes) this.#pending.push(change);
     if (!isFirst) return;
-    const restMs = this.#restUntilMs - this.#clock.monotonicMs();
-    if (restMs <= 0 && this.#isLittle(changes)) {
-      this.tell();
+    const delayMs = this.#throttledUntilMs - this.#clock.monotonicMs();
+    if (delayMs <= 0 && this.#isSmall(changes)) {
+      this.flush();
       return;
     }
-    const tell = (): void => {
-      if (!this.#closed) this.tell();
+    const flush = (): void => {
+      if (!this.#closed) this.flush();
     };
-    if (restMs > 0) this.#resting = this.#clock.after(restMs, tell);
-    else this.#clock.soon(tell);
+    if (delayMs > 0) this.#throttleTimer = this.#clock.after(delayMs, flush);
+    else this.#clock.soon(flush);
   }
 
-  #isLittle(changes: readonly RequestResult[]): boolean {
+  #isSmall(changes: readonly RequestResult[]): boolean {
     const { liveWatchers } = this.#hub;
     if (liveWatchers === 0) return true;
-    const bytesMax = TOLD_WITH_ANSWERS_BYTES / liveWatchers;
+    const bytesMax = INLINE_BYTES_MAX / liveWatchers;
     let bytes = 0;
     for (const { events, omittedRange } of changes) {
       if (bytes > bytesMax || omittedRange !== undefined) return false;
@@ -112,24 +126,30 @@ export class WatchEngine {
   }
 
   /**
-   * Tells of what has ended, before a stream is asked for anything: what the client has seen acknowledged is past for it. A watcher
-   * hears of many small changes by one response.
+   * Delivers all queued changes to the hub. A watcher receives many small changes in one response.
+   *
+   * This must run before any request on a watch stream is handled. Otherwise a client could see its write acknowledged,
+   * create a watcher from the current revision, and still receive that write as a new event.
    */
-  tell(): void {
-    this.#resting?.cancel();
-    const changes = this.#untold;
+  flush(): void {
+    this.#throttleTimer?.cancel();
+    const changes = this.#pending;
     if (changes.length === 0) return;
-    this.#untold = [];
-    // Whoever asks is not whose fault it is, and what was taken here would be missing: the member stops.
+    this.#pending = [];
+    // An error here is not the fault of the client whose request caused the flush. The changes have left the queue, and
+    // watchers would silently miss them, so the member must stop.
     try {
-      const restMs = Math.floor((this.#notifyHub(changes) - TOLD_AT_ONCE) / TOLD_PER_REST_MS);
-      this.#restUntilMs = this.#clock.monotonicMs() + Math.min(this.#options.restMsMax, restMs);
+      const delayMs = Math.floor(
+        (this.#notifyHub(changes) - UNTHROTTLED_WATCHERS_MAX) / WATCHERS_PER_DELAY_MS,
+      );
+      this.#throttledUntilMs =
+        this.#clock.monotonicMs() + Math.min(this.#options.throttleMsMax, delayMs);
     } catch (error) {
       this.#options.onError(error);
     }
   }
 
-  /** Returns how many watchers a change concerned, on average. */
+  /** Passes changes to the hub. Returns the average number of watchers that matched an event. */
   #notifyHub(changes: readonly RequestResult[]): number {
     const last = changes.at(-1);
     if (last !== undefined && this.#hub.liveWatchers === 0) {
@@ -159,15 +179,18 @@ export class WatchEngine {
     return (this.#hub.matches - matchesBefore) / Math.max(1, count);
   }
 
-  /** The store was replaced: watchers go on from where they are, through its history. */
+  /**
+   * Called after a snapshot has replaced the store. Watchers continue from their own revisions by reading the new
+   * store's history.
+   */
   restore(revision: Revision): void {
-    this.#untold = [];
+    this.#pending = [];
     this.#hub.restore(revision);
   }
 
   close(): void {
     this.#closed = true;
-    this.#resting?.cancel();
+    this.#throttleTimer?.cancel();
   }
 
   #catchUpSoon(): void {

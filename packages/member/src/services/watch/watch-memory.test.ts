@@ -1,4 +1,7 @@
-/** Goal: watchers that wait weigh little. Method: the heap after a full collection, without and with ten thousand of them. */
+/**
+ * Goal: idle watchers take little memory. Method: measure the heap after a full garbage collection, without and with
+ * ten thousand watchers.
+ */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { WatchCreateRequest, watchService } from '@kv/proto';
@@ -25,7 +28,7 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-/** Opens streams, each with as many watchers of a key of 32 bytes each. Returns how many were created. */
+/** Opens streams with `perStream` watchers each, every one on a 32-byte key. Returns the number of watchers created. */
 async function watch(streams: number, perStream: number): Promise<number> {
   const calls = [];
   for (let stream = 0; stream < streams; stream++) {
@@ -48,7 +51,7 @@ test.each([
 ])(
   '10,000 watchers that wait $where hold at most $bytesMax bytes each',
   async ({ streams, bytesMax }) => {
-    // What the first ones compile stays.
+    // Warm up first, so that the code compiled for the first watchers is not measured.
     await watch(100, 10);
     const before = heapBytes();
     expect(await watch(streams, watchers / streams)).toBe(watchers);

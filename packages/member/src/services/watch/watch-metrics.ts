@@ -1,13 +1,16 @@
-/** How long a member works for its watch streams, under etcd's names (etcd v3.7.1 server/etcdserver/api/v3rpc/metrics.go, watch.go). */
+/**
+ * Metrics for the time that a member spends sending on watch streams, under etcd's names (etcd v3.7.1
+ * server/etcdserver/api/v3rpc/metrics.go, watch.go).
+ */
 import { doublingBuckets } from '../../ports/metric-buckets.js';
 import type { Line, Metrics } from '../../ports/metrics.js';
 
-/** To one stream, in one go. */
+/** Counts of what was written to one watch stream in one burst. */
 export interface Written {
   events: number;
-  /** Responses with events or progress. */
+  /** The number of responses that carry events or a progress notification. */
   changes: number;
-  /** Responses that a watch began or ended. */
+  /** The number of responses that report the creation or cancellation of a watcher. */
   controls: number;
 }
 
@@ -26,15 +29,28 @@ export class WatchMetrics {
           doublingBuckets(0.001, 14),
         )
         .of();
-    this.#response = line('watch_stream_duration', 'Time to write the responses of one turn.');
-    this.#perEvent = line('watch_stream_duration_per_event', 'The same, by the events in it.');
-    this.#control = line('control_stream_duration', 'Time to answer that a watch began or ended.');
-    this.#progress = line('progress_duration', 'Time to look for watches that want progress.');
+    this.#response = line(
+      'watch_stream_duration',
+      'Time to write the watch responses of one event-loop iteration.',
+    );
+    this.#perEvent = line(
+      'watch_stream_duration_per_event',
+      'Time to write the watch responses of one event-loop iteration, divided by the number of events.',
+    );
+    this.#control = line(
+      'control_stream_duration',
+      'Time to send the response that a watch was created or cancelled.',
+    );
+    this.#progress = line(
+      'progress_duration',
+      'Time to send progress notifications to the watches that asked for them.',
+    );
   }
 
   /**
-   * What one stream had to say was written, which took so long. All of it is one observation, unlike in etcd: a hundred watchers of
-   * a stream are told together, and counting each response cost as much as making it.
+   * Records the time taken to write one burst of responses to a stream. Unlike in etcd, the whole burst is one
+   * observation: a hundred watchers of a stream are notified together, and timing each response costs as much as
+   * building it.
    */
   pumped({ events, changes, controls }: Written, durationMs: number): void {
     const seconds = durationMs / 1000;
@@ -44,7 +60,7 @@ export class WatchMetrics {
     } else if (controls > 0) this.#control.observe(seconds);
   }
 
-  progressTold(durationMs: number): void {
+  progressSent(durationMs: number): void {
     this.#progress.observe(durationMs / 1000);
   }
 }

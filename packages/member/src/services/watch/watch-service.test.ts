@@ -1,5 +1,5 @@
 /**
- * Watches that are easy to get wrong, through the services of a whole member, and watches from end to end.
+ * Tests watches on a complete member, both their edge cases and from end to end.
  * Promise: atomic
  */
 import {
@@ -43,7 +43,7 @@ const doPut = (key: string, value: string) => m.call(kvService.put, put(key, val
 const compact = (revision: bigint) =>
   m.call(kvService.compact, CompactionRequest.create({ revision }));
 
-/** `+key=value@revision` and `-key@revision` of each event. */
+/** Formats each event as `+key=value@revision` for a put, or `-key@revision` for a deletion. */
 function events(responses: readonly WatchResponse[]): readonly string[] {
   return responses.flatMap((response) =>
     response.events.map(({ type, kv }) => {

@@ -1,10 +1,13 @@
-/** `etcdserverpb.Watch`: one call owns one stream of the hub, and moves its responses at the pace of the client. */
+/**
+ * The `etcdserverpb.Watch` service. Each gRPC call owns one stream of the watch hub, and sends that stream's responses
+ * as fast as the client reads them.
+ */
 import { WatchCreateRequest_FilterType, WatchRequest } from '@kv/proto';
 import type { WatchCreateRequest as WireCreateRequest } from '@kv/proto';
 import { keyFromBytes } from '@kv/mvcc';
 import type { Key, Revision } from '@kv/mvcc';
 import { singleUse } from '@kv/rpc';
-import type { MemoryBudget, RpcError, Service } from '@kv/rpc';
+import type { MemoryBudget, RpcError, StreamHandler } from '@kv/rpc';
 import { watchId, type WatchCreateRequest, type WatchStream } from '@kv/watch';
 import { keyRangeOf } from '../../requests/kv-codec.js';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -30,29 +33,26 @@ export interface WatchServiceParts {
   readonly budget: MemoryBudget;
 }
 
-/** No stream is told more often (etcd v3.7.1 server/etcdserver/api/v3rpc/watch.go, minWatchProgressInterval). */
+/**
+ * The shortest interval between progress notifications on a stream (etcd v3.7.1 server/etcdserver/api/v3rpc/watch.go,
+ * minWatchProgressInterval).
+ */
 const PROGRESS_INTERVAL_MIN_MS = 100;
-/** Each watcher gets a copy of its own. Large ones are freed as soon as they are sent, or the garbage would exceed the memory budget. */
+/**
+ * A response of at least this size is freed as soon as it is sent. Each watcher gets its own copy of the events, so
+ * waiting for the garbage collector would exceed the memory budget.
+ */
 const FREED_BYTES_MIN = 64 * 1024;
 const FIRST_KEY = '\0' as Key;
 
-export function watchService(parts: WatchServiceParts): Service {
+export function watchHandler(parts: WatchServiceParts): StreamHandler {
   const callParts: WatchCallParts = {
     ...parts,
     metrics: new WatchMetrics(parts.metrics),
     budget: new WatchBudget(parts.budget, parts.clock),
   };
-  return {
-    name: 'etcdserverpb.Watch',
-    methods: {
-      Watch: {
-        type: 'stream',
-        requestStream: true,
-        handler: (call) => {
-          new WatchCall(call, callParts).start();
-        },
-      },
-    },
+  return (call) => {
+    new WatchCall(call, callParts).start();
   };
 }
 
@@ -68,7 +68,7 @@ class WatchCall implements AccessedWatch, BudgetedWatch {
   readonly #account: WatchAccount;
   readonly #progressMs: number;
   #progress: Timer | undefined;
-  /** The client does not keep up: nothing is taken until it has drained. */
+  /** Whether the call's send buffer is full. No response is taken from the hub until the buffer has drained. */
   #full = false;
   #paused = false;
 
@@ -80,7 +80,8 @@ class WatchCall implements AccessedWatch, BudgetedWatch {
       this.pump();
     }, this.#account);
     const interval = Math.max(PROGRESS_INTERVAL_MIN_MS, parts.progressIntervalMs);
-    // Not all at once: up to a tenth later, different for each stream.
+    // Add a random jitter of up to 10 % for each stream, so that the streams do not all send progress notifications at
+    // the same time.
     this.#progressMs = interval + parts.random(Math.floor(interval / 10) + 1);
   }
 
@@ -93,7 +94,7 @@ class WatchCall implements AccessedWatch, BudgetedWatch {
       this.#full = false;
       this.pump();
     });
-    // A half-close does not end the stream: events go on until the client cancels.
+    // Only a cancellation ends the stream. After a half-close, the client continues to receive events.
     this.call.onCancel(() => {
       this.#end();
     });
@@ -110,7 +111,7 @@ class WatchCall implements AccessedWatch, BudgetedWatch {
       this.#end();
       return;
     }
-    this.#parts.engine.tell();
+    this.#parts.engine.flush();
     const union = request.requestUnion;
     switch (union?.$case) {
       case 'createRequest':
@@ -131,13 +132,16 @@ class WatchCall implements AccessedWatch, BudgetedWatch {
     }
   }
 
-  /** The timer weighs as much as a watcher, so only streams of which it is wanted have one. */
+  /**
+   * Starts the timer for progress notifications. A timer takes as much memory as a watcher, so only streams that ask
+   * for these notifications have one.
+   */
   #startProgress(): void {
     const { clock, metrics } = this.#parts;
     this.#progress = clock.every(this.#progressMs, () => {
       const startedMs = clock.monotonicMs();
       this.stream.tickProgress();
-      metrics.progressTold(clock.monotonicMs() - startedMs);
+      metrics.progressSent(clock.monotonicMs() - startedMs);
     });
   }
 
@@ -177,7 +181,10 @@ class WatchCall implements AccessedWatch, BudgetedWatch {
   }
 }
 
-/** Bytes are copied: keys become strings. */
+/**
+ * Converts a watch creation request from its wire form. Keys become strings, so the result does not refer to the
+ * request's bytes.
+ */
 function createRequestOf(request: WireCreateRequest): WatchCreateRequest {
   const key = request.key.length === 0 ? FIRST_KEY : keyFromBytes(request.key);
   return {

@@ -1,6 +1,6 @@
 /**
- * Goal: what members send each other arrives as on a wire, or is missed as on one. Method: two ends that note what they are told, on events
- * that the test lets happen.
+ * Goal: the in-memory network delivers and loses messages as a real one would. Method: two endpoints record what they
+ * receive, while the test runs the simulated events.
  */
 import type { Message } from '@kv/raft';
 import { beforeEach, expect, test } from 'vitest';
@@ -27,7 +27,7 @@ beforeEach(() => {
   cut = false;
 });
 
-/** All that happens until then; promises settle in between. */
+/** Runs all events of the next `ms` milliseconds, and lets promises settle between them. */
 async function pass(ms = 0): Promise<void> {
   const endMs = events.nowMs + ms;
   for (let quiet = 0; quiet < 3; quiet++) {

@@ -1,7 +1,7 @@
 /**
- * The network between members that share a process: the port of the transport, without sockets. Messages travel as bytes, so that
- * no member sees what another one has in memory, and arrive in an event of the member that they are for. What is on its way to a
- * process that ends is lost. Delays, losses and cuts are the policy's.
+ * An in-memory implementation of the peer transport, for members that run in one process. Messages are encoded to
+ * bytes, so that members share no objects, and each is delivered in an event of the receiving process. Messages in
+ * flight to a process that exits are lost. A `NetworkPolicy` decides about delays, losses and partitions.
  */
 import type { Message } from '@kv/raft';
 import { decodeMessage, encodeMessage } from '@kv/raft/codec';
@@ -17,10 +17,16 @@ import type { Host, Site } from './site.js';
 import { sendSnapshot } from './snapshot-transfer.js';
 import { Ways } from './ways.js';
 
-/** Messages that wait for a paused process, as the buffers of its sockets would hold them; more are lost. */
+/**
+ * The number of messages that can wait for a paused process, as they would in its socket buffers. Further messages are
+ * lost.
+ */
 const HELD_MESSAGES_MAX = 1024;
 
-/** Both members hear the other's fingerprint, unless one of the processes has ended. */
+/**
+ * Gives each member the other's starting-state fingerprint, and returns whether both accept it. The check is skipped if
+ * either process has exited.
+ */
 function admitEachOther<H extends Host>(a: Site<H>, b: Site<H>): boolean {
   if (a.host.actor.hasEnded || b.host.actor.hasEnded) return true;
   const isAdmittedByA = a.receiver.admits?.(b.local.memberId, b.local.fingerprint?.()) ?? true;
@@ -28,7 +34,7 @@ function admitEachOther<H extends Host>(a: Site<H>, b: Site<H>): boolean {
   return isAdmittedByA && isAdmittedByB;
 }
 
-/** Such members never have an open connection. */
+/** Whether two members have different starting-state fingerprints. Such members never have an open connection. */
 function startedDifferently<H extends Host>(a: Site<H>, b: Site<H>): boolean {
   const ofA = a.local.fingerprint?.();
   const ofB = b.local.fingerprint?.();
@@ -43,7 +49,7 @@ export class MemberNetwork<H extends Host> {
     this.#ways = new Ways<H>(events, { ...calmPolicy<H>(), ...policy });
   }
 
-  /** The members that listen, and those whose process has ended without a word. */
+  /** All registered members, including those whose process exited without closing its transport. */
   get sites(): Iterable<Site<H>> {
     return this.#sites.values();
   }
@@ -52,7 +58,7 @@ export class MemberNetwork<H extends Host> {
     return this.#sites.get(id);
   }
 
-  /** The way of one process to the others. */
+  /** Creates the peer transport for one process. */
   transport(host: H): PeerTransport {
     let site: Site<H> | undefined;
     const features = new PeerFeatures();
@@ -94,7 +100,10 @@ export class MemberNetwork<H extends Host> {
     };
   }
 
-  /** What a process asks that has no log yet. Every name is known. `find`: the process at a URL. */
+  /**
+   * Creates the network that a member without a log uses to query a cluster. Every host name resolves to itself. `find`
+   * returns the process that listens at a URL's origin.
+   */
   bootstrap(host: H, find: (origin: string) => H | undefined): BootstrapNetwork {
     return {
       get: (url, timeoutMs) => {
@@ -107,7 +116,10 @@ export class MemberNetwork<H extends Host> {
     };
   }
 
-  /** Two members connect if they can: each says what it knows, also to one that it may not send anything to. */
+  /**
+   * Connects two members if they can reach each other, and returns whether that succeeded. Each learns which features
+   * the other supports, even if it may not send Raft messages to it.
+   */
   connect(a: Site<H>, b: Site<H>): boolean {
     if (!this.#ways.reaches(a.host, b.host)) return false;
     if (!admitEachOther(a, b)) return false;
@@ -116,19 +128,19 @@ export class MemberNetwork<H extends Host> {
     return true;
   }
 
-  /** It is not reached any more, and nothing is told to the others. */
+  /** Removes a member from the network without notifying the others. */
   remove(site: Site<H>): void {
     if (this.#sites.get(site.local.memberId) === site) this.#sites.delete(site.local.memberId);
   }
 
-  /** A member is told, rightly or not, that no process listens where this one was. */
+  /** Notifies `from` that the peer `id` refuses connections. Tests may do this although the peer is alive. */
   refuse(from: Site<H>, id: MemberId): void {
     this.#ways.carry(from.host.actor, () => {
       from.receiver.peerRefused(id);
     });
   }
 
-  /** A member is told that it was removed from the cluster, once. */
+  /** Notifies a member that it was removed from the cluster. A repeated notification is ignored. */
   tellRemoved(site: Site<H>): void {
     this.#ways.carry(site.host.actor, () => {
       if (site.isRemoved) return;
@@ -152,7 +164,7 @@ export class MemberNetwork<H extends Host> {
   #send(from: Site<H>, message: Message): void {
     const { policy, events } = this.#ways;
     const { to: id } = message;
-    // A member that is not in the configuration (any more) has no link.
+    // The sender has no connection to a member that is not in its configuration, so the message is dropped.
     if (!policy.knows(from, id)) return;
     const to = from.features.allows(message) ? this.#find(from, id) : undefined;
     const isFull = to?.host.actor.isPaused === true && to.incoming >= HELD_MESSAGES_MAX;
@@ -199,7 +211,10 @@ export class MemberNetwork<H extends Host> {
     if (!to.features.isLeftOut(memberId)) to.receiver.receive(decodeMessage(bytes));
   }
 
-  /** The refusal carries the receiver's fingerprint, as it does over HTTP. */
+  /**
+   * Notifies the sender that it was refused for having a different starting state. The refusal carries the fingerprint
+   * of the receiver's starting state, as it does over HTTP.
+   */
   #refuseFingerprint(from: Site<H>, { local }: Site<H>): void {
     const fingerprint = local.fingerprint?.();
     this.#ways.carry(from.host.actor, () => {
@@ -208,7 +223,7 @@ export class MemberNetwork<H extends Host> {
     });
   }
 
-  /** The sender notices that a message was lost. */
+  /** Notifies the sender that a message to `id` could not be delivered. */
   unreachable(from: Site<H>, id: MemberId): void {
     this.#ways.carry(from.host.actor, () => {
       from.receiver.unreachable(id);

@@ -1,4 +1,7 @@
-/** The network of a `MemoryCluster`: calm, but for the members that the test has cut off from others. */
+/**
+ * The network of a `MemoryCluster`. It delivers every message at once, except between members that the test has
+ * partitioned.
+ */
 import type { MemberId } from '../../ports/ids.js';
 import { PeerError } from '../../ports/peer-errors.js';
 import type { PeerAnswer, PeerRequest, PeerTransport } from '../../ports/peer-transport.js';
@@ -8,21 +11,21 @@ import { MemberNetwork } from './member-network.js';
 import type { Host } from './site.js';
 
 interface MemoryHost extends Host {
-  /** Undefined until it has started to listen. */
+  /** The ID of the member in this process. It is undefined until the transport has started. */
   memberId: MemberId | undefined;
 }
 
-/** What another member answers beside Raft. */
+/** Answers a peer HTTP request (not a Raft message) on behalf of the member `id`. */
 export type MemoryAnswers = (id: MemberId, request: PeerRequest) => Promise<PeerAnswer | undefined>;
 
 export class MemoryNetwork {
-  /** Undefined: the member does not know the path. */
+  /** The handler of peer HTTP requests. If it resolves with undefined, the request fails as unreachable. */
   answers: MemoryAnswers = () => Promise.resolve(undefined);
   readonly #clock: FakeClock;
   readonly #network: MemberNetwork<MemoryHost>;
-  /** Members that nobody reaches, and that reach nobody. */
+  /** The members that are partitioned from all others. */
   readonly #isolated = new Set<MemberId>();
-  /** Pairs of members. */
+  /** The pairs of members whose link is cut, as keys made by `pairOf`. */
   readonly #cut = new Set<string>();
 
   constructor(clock: FakeClock) {
@@ -42,18 +45,18 @@ export class MemoryNetwork {
     this.#cut.clear();
   }
 
-  /** These two do not reach each other; all others reach both. */
+  /** Cuts the link between two members. All other members can still reach both. */
   cut(a: MemberId, b: MemberId): void {
     this.#cut.add(pairOf(a, b));
   }
 
-  /** The member is told, rightly or not, that nobody listens where this peer was. */
+  /** Notifies `from` that the peer `to` refuses connections. Tests may do this although the peer is alive. */
   refuse(from: MemberId, to: MemberId): void {
     const site = this.#network.siteOf(from);
     if (site !== undefined) this.#network.refuse(site, to);
   }
 
-  /** The way of one member; for one start of it. */
+  /** Creates the peer transport for one start of one member. */
   transport(clock: ProcessClock = processOn(this.#clock, 'member')): PeerTransport {
     const host: MemoryHost = { actor: clock.actor, clock, member: undefined, memberId: undefined };
     const transport = this.#network.transport(host);

@@ -1,4 +1,7 @@
-/** What becomes of things on their way between members. A network is calm where nothing else is said: all arrives, at once. */
+/**
+ * The hooks that decide how the in-memory network delays, loses or damages messages. By default it delivers everything
+ * at once.
+ */
 import type { Message, MsgSnap } from '@kv/raft';
 import type { MemberId } from '../../ports/ids.js';
 import type { MemberRecord } from '../../ports/member-record.js';
@@ -7,31 +10,40 @@ import { askMember } from '../ask-member.js';
 import type { Host, Site } from './site.js';
 
 export interface NetworkPolicy<H extends Host> {
-  /** Whether the link from one to the other works now. The other direction is a link of its own. */
+  /** Whether messages can currently pass from `from` to `to`. The opposite direction may differ. */
   passes(from: H, to: H): boolean;
-  /** Simulated time since when both links between them have worked. */
+  /** The simulated time since which the link between two hosts has worked in both directions. */
   joinedMs(a: H, b: H): number;
-  /** How long something takes. 0: it is there in the next turn. */
+  /** The delay of the next delivery other than a Raft message. With 0, it arrives in the next event-loop iteration. */
   delayMs(): number;
-  /** When the copies of a message arrive; none when it is lost. `nowMs` or earlier: in the next turn. */
+  /**
+   * The arrival times of a Raft message: none if it is lost, several if it is duplicated. A time up to `nowMs` means
+   * the next event-loop iteration.
+   */
   arrivals(from: Site<H>, to: Site<H>, message: Message, nowMs: number): readonly number[];
-  /** What the copy of a store takes beyond a message. */
+  /** How much longer a snapshot takes to arrive than a message. */
   readonly snapshotMs: number;
-  /** The body of a snapshot, as it arrives. */
+  /** Returns the body of a snapshot as the receiver gets it, which lets a policy damage it. */
   received(message: MsgSnap, body: Buffer): Buffer;
-  /** Whether this member has any address of another one. */
+  /** Whether `from` has an address for the member `id`. */
   knows(from: Site<H>, id: MemberId): boolean;
-  /** Who is where a member believes the one with this identifier to be. */
+  /**
+   * Returns the member that listens at the address which `from` has for `id`. If the address is stale, this may be a
+   * different member.
+   */
   find(from: Site<H>, id: MemberId, sites: ReadonlyMap<MemberId, Site<H>>): Site<H> | undefined;
-  /** The log tells a member who the others are. */
+  /** Called when a member's list of peers changes. */
   setPeers(site: Site<H>, peers: readonly MemberRecord[]): void;
-  /** Whether a member is told that it was removed when it sends something. It ends then. */
+  /** Whether a removed member is notified of its removal when it sends a message. The notification makes it exit. */
   readonly tellsRemoved: boolean;
-  /** A message has come to `to`. */
+  /** Called when a Raft message has arrived at `to`. */
   heard(to: Site<H>, from: Site<H>, bytes: Uint8Array): void;
-  /** What a member answers others; undefined when it has not opened. A PeerError is the asker's. */
+  /**
+   * Handles a peer HTTP request at `to`. Returns undefined if that member is not open. A rejection with a PeerError is
+   * passed to the caller.
+   */
   answer(to: Site<H>, request: PeerRequest): Promise<PeerAnswer> | undefined;
-  /** A process failed in the midst of an answer, and has not ended. */
+  /** Called when a process that is still running throws an unexpected error while it handles a request. */
   failed(error: unknown): void;
 }
 

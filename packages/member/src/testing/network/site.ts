@@ -1,29 +1,29 @@
-/** A member that takes part in a network of memory, and the process that it is. */
+/** The types that describe a member of the in-memory network and its process. */
 import type { LocalMember, PeerReceiver } from '../../ports/peer-transport.js';
 import type { PeerFeatures } from '../../ports/peer-features.js';
 import type { AskedMember } from '../ask-member.js';
 import type { Actor } from '../time/actor.js';
 import type { MachineClock } from '../time/machine-clock.js';
 
-/** One life of a member: what the network has to know of its process. */
+/** One run of a member's process, from its start to its exit. */
 export interface Host {
   readonly actor: Actor;
   readonly clock: Pick<MachineClock, 'monotonicAt'>;
-  /** What answers others; undefined until the member has opened. */
+  /** The member that answers peer requests. It is undefined until the member has opened. */
   readonly member: AskedMember | undefined;
 }
 
-/** It has started to listen. */
+/** A member whose peer transport has started. */
 export interface Site<H extends Host> {
   readonly host: H;
   readonly local: LocalMember;
   readonly receiver: PeerReceiver;
-  /** What it has heard of others. */
+  /** The features that this member knows its peers to support. */
   readonly features: PeerFeatures;
-  /** Simulated time. */
+  /** The simulated time at which the transport started. */
   readonly sinceMs: number;
-  /** Messages that are on their way to it. */
+  /** The number of messages in flight to this member. */
   incoming: number;
-  /** Whether it was told that it is no member any more. */
+  /** Whether this member has been notified of its removal from the cluster. */
   isRemoved: boolean;
 }

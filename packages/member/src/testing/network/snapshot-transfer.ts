@@ -1,4 +1,7 @@
-/** How the copy of a store goes from member to member: as one piece, in the body that it has on the wire. */
+/**
+ * Transfers a snapshot between in-memory members. The snapshot is encoded as it is over HTTP, and delivered in one
+ * piece.
+ */
 import type { MsgSnap } from '@kv/raft';
 import { PeerError } from '../../ports/peer-errors.js';
 import type { SnapshotImage } from '../../ports/peer-transport.js';
@@ -7,10 +10,10 @@ import { decodeSnapshotBody, encodeSnapshotBody } from '../../snapshots/snapshot
 import type { Host, Site } from './site.js';
 import type { Ways } from './ways.js';
 
-/** When its sender gives up. */
+/** The time after which the sender gives up on a transfer. */
 const SNAPSHOT_TIMEOUT_MS = 5000;
 
-/** As `PeerTransport.sendSnapshot`. */
+/** Implements `PeerTransport.sendSnapshot` for the in-memory network. */
 export async function sendSnapshot<H extends Host>(
   ways: Ways<H>,
   from: Site<H>,
@@ -59,7 +62,7 @@ export async function sendSnapshot<H extends Host>(
   });
 }
 
-/** What a member checks before it takes a snapshot, as on its peer port. */
+/** Makes the same checks as the real peer server, and then passes the snapshot to the receiving member. */
 async function receive<H extends Host>(to: Site<H>, body: Buffer, format = 1): Promise<void> {
   const form = snapshotFormOf(format);
   if (!snapshotFormsOf(to.local.features ?? []).includes(form)) {
@@ -71,7 +74,7 @@ async function receive<H extends Host>(to: Site<H>, body: Buffer, format = 1): P
   await to.receiver.receiveSnapshot(message, chunks);
 }
 
-/** A copy, so that no member sees what another one has in memory. */
+/** Copies the chunks into one buffer, so that sender and receiver share no memory. */
 async function collect(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const parts: Uint8Array[] = [];
   for await (const chunk of chunks) parts.push(chunk.slice());

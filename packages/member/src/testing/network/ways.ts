@@ -1,4 +1,7 @@
-/** The ways between processes: what is sent arrives later, in the process that it is for, if the links work. */
+/**
+ * The links between simulated processes. A delivery runs later, as an event of the receiving process, and only if the
+ * link works.
+ */
 import { PeerError } from '../../ports/peer-errors.js';
 import type { Actor } from '../time/actor.js';
 import type { EventQueue } from '../time/event-queue.js';
@@ -8,7 +11,7 @@ import type { Host } from './site.js';
 export interface Question<Answer> {
   readonly path: string;
   readonly timeoutMs: number;
-  /** Begins to answer, in the process that is asked; undefined when it does not listen. */
+  /** Handles the request in the receiving process. Returns undefined if that process is not listening. */
   readonly answer: () => Promise<Answer> | undefined;
 }
 
@@ -21,19 +24,25 @@ export class Ways<H extends Host> {
     this.policy = policy;
   }
 
-  /** Both ways: for what is answered. */
+  /**
+   * Whether a request can reach `to` and its response can return: the process is running, and the link works in both
+   * directions.
+   */
   reaches(from: H, to: H): boolean {
     return !to.actor.hasEnded && this.policy.passes(from, to) && this.policy.passes(to, from);
   }
 
-  /** What is sent now arrives there, `extraMs` later than a message. */
+  /** Runs `arrive` in the receiving process after the network's delay plus `extraMs`. */
   carry(to: Actor, arrive: () => void, extraMs = 0): void {
     const delayMs = this.policy.delayMs() + extraMs;
     if (delayMs > 0) this.events.after(delayMs, to, arrive);
     else this.events.soon(to, arrive);
   }
 
-  /** Rejects with PeerError when no answer comes in time. */
+  /**
+   * Sends a request and resolves with the response. Rejects with a PeerError if the receiver is unreachable or does not
+   * respond in time.
+   */
   ask<Answer>(from: H, to: H | undefined, question: Question<Answer>): Promise<Answer> {
     const { path, timeoutMs, answer } = question;
     const unreachable = (why: string): PeerError => new PeerError('unreachable', `${path} ${why}`);
@@ -64,7 +73,7 @@ export class Ways<H extends Host> {
         });
       };
       const failed = (error: unknown): void => {
-        // A process that ends in the midst of an answer gives none.
+        // A process that exits while it handles a request sends no response, so the caller times out.
         if (to.actor.hasEnded) return;
         if (error instanceof PeerError) refuse(error);
         else this.policy.failed(error);

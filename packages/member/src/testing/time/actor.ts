@@ -1,8 +1,8 @@
 /**
- * A process as simulated time sees it: a member, a client, or whatever else acts on its own. It can be paused, resumed and ended.
+ * A simulated process, such as a member or a client, which can be paused, resumed and killed.
  *
- * All that a process does begins in an event. So pausing it is putting its events aside, and killing it is dropping them: whatever the
- * dead process still holds can not do anything any more.
+ * Everything that a process does starts in one of its events. Pausing therefore only has to defer its events, and
+ * killing it only has to drop them: the objects of a dead process may still exist, but their code never runs again.
  */
 export type ActorState = 'running' | 'paused' | 'ended';
 
@@ -31,7 +31,7 @@ export class Actor {
     if (this.#state === 'running') this.#state = 'paused';
   }
 
-  /** What was put aside happens now, in order. */
+  /** Resumes the process, and reschedules its deferred events in their original order. */
   resume(): void {
     if (this.#state !== 'paused') return;
     this.#state = 'running';
@@ -43,7 +43,7 @@ export class Actor {
     this.#aside = [];
   }
 
-  /** An event that comes up during a pause: `goOn` schedules it again. */
+  /** Defers an event that became due during a pause. `goOn` is called on resume and must schedule the event again. */
   putAside(goOn: () => void): void {
     this.#aside.push(goOn);
   }

@@ -1,11 +1,11 @@
 /**
- * Simulated time and its events: timers, in the order in which they are due, and turns of the loop, which come before time passes
- * again. Nothing happens here by itself: a test, a waiting call or the loop of a simulation lets time pass.
+ * A simulated event loop. It holds timers, and immediate callbacks ("turns", like `setImmediate`) that run before time
+ * advances. Nothing runs by itself: a test or a simulation drives the queue.
  *
- * 1. `nowMs` never falls.
- * 2. Timers run in the order in which they are due; those due together in the order in which they were made.
- * 3. Turns run in order, in a later batch than the one that asked for them.
- * 4. An event of a paused actor waits until the actor goes on; one of an actor that has ended never happens.
+ * 1. `nowMs` never decreases.
+ * 2. Timers run in the order of their due times, and in the order of their creation if those are equal.
+ * 3. Turns run in order, and in a later batch than the one that scheduled them.
+ * 4. The events of a paused actor wait until it resumes. Those of an actor that has exited never run.
  */
 import type { Actor } from './actor.js';
 import { TimerQueue, type QueuedTimer } from './timer-queue.js';
@@ -13,7 +13,7 @@ import { TimerQueue, type QueuedTimer } from './timer-queue.js';
 interface TimedEvent extends QueuedTimer {
   readonly actor: Actor;
   readonly run: () => void;
-  /** Undefined for an event that happens once. */
+  /** The interval of a repeating timer. It is undefined for a timer that fires once. */
   readonly periodMs: number | undefined;
   isQueued: boolean;
 }
@@ -24,7 +24,7 @@ interface Turn {
 }
 
 export interface EventTimer {
-  /** Whether the event was still to come, or to come again. */
+  /** Cancels the timer, and returns whether it was still going to fire. */
   cancel(): boolean;
 }
 
@@ -40,19 +40,19 @@ export class EventQueue {
     return this.#nowMs;
   }
 
-  /** Timers that wait. */
+  /** The number of pending timers. */
   get timerCount(): number {
     return this.#timers.size;
   }
 
-  /** Whether there are turns to run. */
+  /** Whether any immediate callbacks ("turns") are waiting to run. */
   get hasTurns(): boolean {
     return this.#turns.length > 0;
   }
 
   /**
-   * Rises with whatever may go on by promises, and so needs turns of the real loop. A timer that repeats is none: most of what
-   * it does is to look whether there is something to do.
+   * A counter that increases with every event that may resolve promises, so that the code that drives the queue knows
+   * when it must yield to the real event loop. Repeating timers do not count, because they mostly just poll for work.
    */
   get activity(): number {
     return this.#activity;
@@ -62,7 +62,7 @@ export class EventQueue {
     this.#activity++;
   }
 
-  /** The next timer: when it is due, and for which actor. */
+  /** The next timer: when it is due, and which simulated process (actor) it belongs to. */
   get next(): { readonly dueMs: number; readonly actor: Actor } | undefined {
     return this.#timers.peek();
   }
@@ -71,24 +71,30 @@ export class EventQueue {
     return this.at(this.#nowMs + delayMs, actor, run);
   }
 
-  /** What is scheduled for the same time happens in order, which sums of delays do not promise: they are rounded. */
+  /**
+   * Schedules `run` at an absolute time. Use this to keep events in order: two delays that should end at the same time
+   * may differ by rounding.
+   */
   at(atMs: number, actor: Actor, run: () => void): EventTimer {
     return this.#add(atMs, undefined, actor, run);
   }
 
-  /** After a pause of the actor it happens once, not once for each period that has passed. */
+  /**
+   * Schedules `run` periodically. After a pause of the simulated process it fires once, not once for each missed
+   * period.
+   */
   every(periodMs: number, actor: Actor, run: () => void): EventTimer {
     return this.#add(this.#nowMs + periodMs, periodMs, actor, run);
   }
 
-  /** In a turn of the loop after this one. */
+  /** Schedules `run` for the next iteration of the simulated event loop. */
   soon(actor: Actor, run: () => void): void {
     this.#turns.push({ actor, run });
   }
 
-  // For what lets time pass.
+  // The following methods are for the code that drives the queue.
 
-  /** Runs the turns that were asked for until now. Returns their number. */
+  /** Runs the immediate callbacks ("turns") that have been scheduled so far, and returns their number. */
   runTurns(): number {
     const turns = this.#turns;
     if (turns.length === 0) return 0;
@@ -100,7 +106,7 @@ export class EventQueue {
     return turns.length;
   }
 
-  /** Lets time pass to the next timer, and runs it. Returns whether anything ran. */
+  /** Advances time to the next timer and runs it. Returns whether a callback ran. */
   runNext(): boolean {
     const next = this.#timers.take();
     if (next === undefined) return false;
@@ -114,13 +120,16 @@ export class EventQueue {
     this.#nowMs = Math.max(this.#nowMs, atMs);
   }
 
-  /** Time jumps, as after a pause of the whole machine: what became due meanwhile is due now, once. */
+  /**
+   * Jumps ahead, as if the whole machine had been suspended. Each timer that became due meanwhile is due now, and fires
+   * once.
+   */
   jumpTo(atMs: number): void {
     this.passTo(atMs);
     this.#timers.postpone(this.#nowMs);
   }
 
-  /** Nothing that was scheduled happens any more. */
+  /** Drops all scheduled timers and immediate callbacks. */
   clear(): void {
     this.#turns = [];
     this.#timers.clear();

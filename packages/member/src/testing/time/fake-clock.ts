@@ -1,4 +1,4 @@
-/** Time that passes when the test says so: timers, and turns of the loop. */
+/** A `Clock` for tests. Its timers and immediate callbacks run only when the test advances it. */
 import type { Clock, Timer } from '../../ports/clock.js';
 import { Actor } from './actor.js';
 import { EventQueue } from './event-queue.js';
@@ -6,10 +6,10 @@ import { MachineClock, WALL_START_MS } from './machine-clock.js';
 import { ProcessClock } from './process-clock.js';
 import { realTurn } from './real-turn.js';
 
-/** Turns without work after which everything has come to rest. */
+/** The number of consecutive idle event-loop iterations after which `settle` assumes that no work is left. */
 const QUIET_TURNS = 3;
 
-/** Not 0, so that no test takes the time for a duration. */
+/** The monotonic clock does not start at 0, so that code which confuses a time with a duration fails its tests. */
 const ORIGIN_MS = 1_000_000;
 
 interface FakeClockParts {
@@ -19,19 +19,23 @@ interface FakeClockParts {
 
 let partsOf: (clock: FakeClock) => FakeClockParts;
 
-/** The events of a test's clock, for networks in memory. */
+/** Returns the event queue behind a clock, on which an in-memory network schedules its deliveries. */
 export function eventsOf(clock: FakeClock): EventQueue {
   return partsOf(clock).events;
 }
 
-/** The same time, for a process that can be paused and ended. */
+/**
+ * Returns a clock for a new simulated process, which shares the time of `clock` but can be paused and killed
+ * separately.
+ */
 export function processOn(clock: FakeClock, name: string): ProcessClock {
   const { events, machine } = partsOf(clock);
   return new ProcessClock(events, new Actor(name), machine);
 }
 
 export class FakeClock implements Clock {
-  // Not public members: the class is released, and keeps its shape.
+  // `eventsOf` and `processOn` reach the private fields through this function, so that the public shape of this
+  // released class stays the same.
   static {
     partsOf = (clock) => ({ events: clock.#events, machine: clock.#machine });
   }
@@ -68,7 +72,7 @@ export class FakeClock implements Clock {
     this.#process.soon(callback);
   }
 
-  /** Lets turns pass, but no time, until nothing happens any more. */
+  /** Runs event-loop iterations, without advancing time, until no work is left. */
   async settle(): Promise<void> {
     let quiet = 0;
     while (quiet < QUIET_TURNS) {
@@ -78,7 +82,7 @@ export class FakeClock implements Clock {
     }
   }
 
-  /** Lets so many turns pass, and stops in the midst of what goes on. */
+  /** Runs exactly `count` event-loop iterations, so that a test can stop in the middle of an operation. */
   async turns(count: number): Promise<void> {
     for (let n = 0; n < count; n++) {
       this.#events.runTurns();
@@ -86,7 +90,7 @@ export class FakeClock implements Clock {
     }
   }
 
-  /** Lets time pass, timer by timer, with everything coming to rest in between. */
+  /** Advances time by `ms`. Timers fire one by one, and all resulting work settles before the next one fires. */
   async advance(ms: number): Promise<void> {
     const endMs = this.#events.nowMs + ms;
     await this.settle();
@@ -97,7 +101,7 @@ export class FakeClock implements Clock {
     this.#events.passTo(endMs);
   }
 
-  /** Time jumps, as after a pause of the whole process: each timer that became due runs once. */
+  /** Jumps ahead by `ms`, as if the process had been suspended. Each timer that became due meanwhile fires once. */
   async pause(ms: number): Promise<void> {
     this.#events.jumpTo(this.#events.nowMs + ms);
     await this.advance(0);

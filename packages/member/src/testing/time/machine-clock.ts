@@ -1,12 +1,15 @@
-/** The clocks of one machine: they may run too fast or too slow, and the wall clock may jump. */
+/**
+ * The monotonic clock and the wall clock of one simulated machine. The first may run fast or slow, and the second may
+ * jump.
+ */
 import type { EventQueue } from './event-queue.js';
 
 export interface MachineClockOptions {
-  /** Local milliseconds for one of simulated time: 1.2 is a clock that runs ahead. Default: 1. */
+  /** How far the monotonic clock advances per simulated millisecond. With 1.2 it runs 20 % fast. Default: 1. */
   readonly rate?: number;
-  /** What the monotonic clock shows at the beginning of simulated time. Default: 0. */
+  /** The reading of the monotonic clock when the simulation starts. Default: 0. */
   readonly originMs?: number;
-  /** What the wall clock shows then, in milliseconds since 1970. Default: 2023-11-14. */
+  /** The reading of the wall clock when the simulation starts, in milliseconds since 1970. Default: 2023-11-14. */
   readonly wallStartMs?: number;
 }
 
@@ -32,7 +35,7 @@ export class MachineClock {
     return this.monotonicAt(this.#time.nowMs);
   }
 
-  /** What it showed, or will show, at a moment of simulated time. */
+  /** Returns the reading of the monotonic clock at a past or future simulated time. */
   monotonicAt(atMs: number): number {
     return this.#originMs + atMs * this.rate;
   }
@@ -41,12 +44,12 @@ export class MachineClock {
     return this.#frozenWallMs ?? this.#wallStartMs + this.#wallShiftMs + this.#time.nowMs;
   }
 
-  /** Somebody sets the wall clock. */
+  /** Moves the wall clock forwards or backwards, as an operator or NTP might. */
   jump(byMs: number): void {
     this.#wallShiftMs += byMs;
   }
 
-  /** A machine without a battery: its wall clock shows the same at each start, and goes no further here. */
+  /** Stops the wall clock. This imitates a machine without a clock battery, which shows the same time at every boot. */
   freezeWall(): void {
     this.#frozenWallMs ??= this.wallMs();
   }

@@ -1,4 +1,7 @@
-/** Goal: a process sees time by its machine's clocks, and none of it while it is paused. Method: what was called, and when. */
+/**
+ * Goal: a process's timers follow its machine's clock, and do not fire while the process is paused. Method: record
+ * which callback runs at which simulated time.
+ */
 import { expect, test } from 'vitest';
 import { Actor } from './actor.js';
 import { EventQueue } from './event-queue.js';

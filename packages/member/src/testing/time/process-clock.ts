@@ -1,4 +1,7 @@
-/** Time as one process sees it, by the clocks of its machine: what it started waits while it is paused, and ends with it. */
+/**
+ * The `Clock` of one simulated process, based on its machine's clocks. Its timers wait while the process is paused, and
+ * never fire after it has exited.
+ */
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Actor } from './actor.js';
 import type { EventQueue } from './event-queue.js';
@@ -16,7 +19,7 @@ export class ProcessClock implements Clock {
     this.#machine = machine;
   }
 
-  /** Timers that were started once and did not run yet. */
+  /** The number of one-shot timers that have neither fired nor been cancelled. */
   get pendingTimers(): number {
     return this.#pendingTimers;
   }
@@ -25,7 +28,7 @@ export class ProcessClock implements Clock {
     return this.#machine.monotonicMs();
   }
 
-  /** What `monotonicMs` was, or will be, at a moment of simulated time. */
+  /** Returns the value of `monotonicMs` at a past or future simulated time. */
   monotonicAt(atMs: number): number {
     return this.#machine.monotonicAt(atMs);
   }

@@ -1,7 +1,7 @@
-/** A turn of the real loop, after which the promises have had their say that were under way. */
+/** Waits for one iteration of Node's real event loop, so that pending promise callbacks have run. */
 import { setImmediate } from 'node:timers';
 
-/** Imported, not global: libraries that fake timers replace the global one. */
+/** Uses the imported `setImmediate`, because fake-timer libraries replace the global one. */
 export function realTurn(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);

@@ -1,4 +1,7 @@
-/** Goal: timers come out in order, whatever was cancelled or postponed. Method: random histories against a sorted list. */
+/**
+ * Goal: timers come out in order, whatever was cancelled or postponed. Method: run random sequences of operations, and
+ * compare with a sorted list.
+ */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TimerQueue, type QueuedTimer } from './timer-queue.js';

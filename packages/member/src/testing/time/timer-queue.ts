@@ -1,21 +1,24 @@
-/** Timers of simulated time in the order in which they are due; those due together in the order in which they were made. */
+/** A priority queue of simulated timers, ordered by due time and then by order of creation. */
 
 export interface QueuedTimer {
-  /** Changes only while the timer is in no queue. */
+  /** The due time. Callers may change it only while the timer is not in a queue. */
   dueMs: number;
   readonly order: number;
   cancelled: boolean;
 }
 
-/** Below this many, cancelled timers are not worth sweeping. */
+/** A heap with fewer timers than this is never swept for cancelled ones. */
 const SWEEP_FROM = 64;
 
-/** A binary heap. Cancelled timers stay in it until they come up, or until they are more than half of it. */
+/**
+ * A binary heap. A cancelled timer stays in the heap until it reaches the top, or until more than half of the timers
+ * are cancelled.
+ */
 export class TimerQueue<T extends QueuedTimer> {
   #heap: T[] = [];
   #cancelled = 0;
 
-  /** Timers that were neither taken nor cancelled. */
+  /** The number of timers that have been neither taken nor cancelled. */
   get size(): number {
     return this.#heap.length - this.#cancelled;
   }
@@ -30,7 +33,7 @@ export class TimerQueue<T extends QueuedTimer> {
     this.#cancelled = 0;
   }
 
-  /** Once per timer that is in the queue. */
+  /** Cancels a timer. The timer must be in this queue, and must not be cancelled already. */
   cancel(timer: T): void {
     timer.cancelled = true;
     this.#cancelled++;
@@ -39,7 +42,7 @@ export class TimerQueue<T extends QueuedTimer> {
     this.#cancelled = 0;
   }
 
-  /** The next timer; it stays in the queue. */
+  /** Returns the next timer without removing it. */
   peek(): T | undefined {
     while (this.#heap[0]?.cancelled === true) {
       this.#removeFirst();
@@ -48,14 +51,14 @@ export class TimerQueue<T extends QueuedTimer> {
     return this.#heap[0];
   }
 
-  /** Takes the next timer out. */
+  /** Removes and returns the next timer. */
   take(): T | undefined {
     const first = this.peek();
     if (first !== undefined) this.#removeFirst();
     return first;
   }
 
-  /** What is due earlier becomes due at `dueMs`. */
+  /** Moves every timer that is due before `dueMs` to `dueMs`. */
   postpone(dueMs: number): void {
     for (const timer of this.#heap) timer.dueMs = Math.max(timer.dueMs, dueMs);
     this.#heap.sort(byDue);

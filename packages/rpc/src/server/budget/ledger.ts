@@ -28,6 +28,8 @@ export interface Client {
   readonly ledgers: Set<Ledger>;
   heldBytes: number;
   reservedBytes: number;
+  /** The part of `reservedBytes` that the client does not use. */
+  idleBytes: number;
   /** The budget's generation in which no room could be made for this client. */
   refusedIn: number;
 }
@@ -65,6 +67,7 @@ export class Clients {
       ledgers: new Set(),
       heldBytes: 0,
       reservedBytes: 0,
+      idleBytes: 0,
       refusedIn: -1,
     };
     this.all.add(client);

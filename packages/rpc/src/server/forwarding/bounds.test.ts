@@ -111,7 +111,9 @@ it('reads a stream no further while its handler does not read, and goes on with 
   };
   call({
     ...head,
-    ...{ onCancel: nothing, onHalfClose: nothing, onDrain: nothing },
+    onCancel: nothing,
+    onHalfClose: nothing,
+    onDrain: nothing,
     onMessage: (callback: typeof send) => {
       send = callback;
     },

@@ -2,8 +2,8 @@
  * The end of a link that has the sockets: services for its transport whose handlers are in another thread. The transport keeps all rules of
  * HTTP/2 and gRPC by itself; what crosses is whole messages, and how calls end.
  *
- * Bounds: a stream is read no further while more than `streamUnreadBytesMax` of its messages wait for its handler; new calls are refused
- * while the other thread is `linkUnreadBytesMax` behind.
+ * Bounds: a stream is read no further while more than `STREAM_UNREAD_BYTES_MAX` of its messages wait for its handler; new calls are refused
+ * while the other thread is `LINK_UNREAD_BYTES_MAX` behind.
  */
 import type { MessagePort } from 'node:worker_threads';
 import { RpcCode, RpcError } from '../../errors.js';
@@ -12,7 +12,7 @@ import { MESSAGE_BYTES } from '../budget/costs.js';
 import type { BudgetAccount, MemoryBudget } from '../memory-budget.js';
 import { replyInParts } from '../partial-reply.js';
 import { TELL_CONSUMED_BYTES } from './received-call.js';
-import { singleUse, singleUseBytesMin } from '../../http2/single-use.js';
+import { singleUse, SINGLE_USE_BYTES_MIN } from '../../http2/single-use.js';
 import { HeaderMetadata } from '../grpc/metadata.js';
 import type {
   Metadata,
@@ -27,22 +27,22 @@ import { NumberTable } from '../number-table.js';
 import type { Backlog, MethodObserver } from '../transport.js';
 import { Announcer } from './announcer.js';
 import { CallCounter } from './call-counts.js';
-import { Link, tellReadBytes } from './link.js';
+import { Link, TELL_READ_BYTES } from './link.js';
 import { RecordKind } from './records.js';
 import type { ServiceDescription } from './service-description.js';
 
-const streamUnreadBytesMax = 64 * 1024;
-const linkUnreadBytesMax = 64 * 1024 * 1024;
+const STREAM_UNREAD_BYTES_MAX = 64 * 1024;
+const LINK_UNREAD_BYTES_MAX = 64 * 1024 * 1024;
 /** Enough to keep the other thread busy. It reports what it has read in steps, so the backlog always falls below this. */
-const LONG_BACKLOG_BYTES = 2 * tellReadBytes;
+const LONG_BACKLOG_BYTES = 2 * TELL_READ_BYTES;
 /** The messages of a batch from this size on are copied, and it is freed at once. The garbage collector would leave hundreds of megabytes. */
 const FREED_BATCH_BYTES_MIN = 1024 * 1024;
 /** Numbers of calls have 32 bits. */
-const callsMax = 2 ** 32;
-const peersMax = 65_536;
-const metadataMax = 1024;
+const CALLS_MAX = 2 ** 32;
+const PEERS_MAX = 65_536;
+const METADATA_MAX = 1024;
 /** Number of the method, peer, metadata, and deadline. */
-export const openBytes: number = 2 + 4 + 4 + 8;
+export const OPEN_BYTES: number = 2 + 4 + 4 + 8;
 
 export interface ForwardingOptions {
   readonly port: MessagePort;
@@ -93,8 +93,8 @@ export class CallForwarder {
       whenShort: (callback) => this.#waiting.push(callback),
     };
     const { out } = link;
-    this.#peers = new Announcer(out, RecordKind.peer, peersMax, (peer) => JSON.stringify(peer));
-    this.#metadata = new Announcer(out, RecordKind.metadata, metadataMax, textOfMetadata);
+    this.#peers = new Announcer(out, RecordKind.peer, PEERS_MAX, (peer) => JSON.stringify(peer));
+    this.#metadata = new Announcer(out, RecordKind.metadata, METADATA_MAX, textOfMetadata);
     const numbers = new Map<string, number>();
     this.services = services.map(({ name, methods }) => ({
       name,
@@ -180,7 +180,7 @@ export class CallForwarder {
   }
 
   #refuses(call: UnaryCall | StreamCall): boolean {
-    if (this.#link.unreadBytes <= linkUnreadBytesMax) return false;
+    if (this.#link.unreadBytes <= LINK_UNREAD_BYTES_MAX) return false;
     const text = `${String(this.#link.unreadBytes)} bytes of earlier requests wait to be served`;
     call.fail(new RpcError(RpcCode.resourceExhausted, text));
     return true;
@@ -196,7 +196,7 @@ export class CallForwarder {
     const peer = this.#peers.numberOf(call.peer);
     const metadata = this.#metadata.numberOf(call.metadata);
     const { out } = this.#link;
-    const bytes = openBytes + message.length;
+    const bytes = OPEN_BYTES + message.length;
     const batch = out.begin(kind, id, bytes);
     let at = out.bodyAt(bytes);
     at = batch.writeUInt16LE(method, at);
@@ -211,7 +211,7 @@ export class CallForwarder {
   }
 
   #nextCall(): number {
-    do this.#lastCall = (this.#lastCall + 1) % callsMax;
+    do this.#lastCall = (this.#lastCall + 1) % CALLS_MAX;
     while (this.#calls.get(this.#lastCall) !== undefined);
     return this.#lastCall;
   }
@@ -248,7 +248,7 @@ function errorOf(bytes: Buffer, start: number, end: number): RpcError {
 function bodyOf(batch: Buffer, start: number, end: number): Uint8Array {
   const view = batch.subarray(start, end);
   if (batch.length < FREED_BATCH_BYTES_MIN) return view;
-  return view.length < singleUseBytesMin ? Buffer.from(view) : singleUse(new Uint8Array(view));
+  return view.length < SINGLE_USE_BYTES_MIN ? Buffer.from(view) : singleUse(new Uint8Array(view));
 }
 
 /** Passes what a handler has written on to the client, and notifies the handler's thread of how much the client has taken. */
@@ -369,7 +369,7 @@ class ForwardedStream {
       link.out.write(RecordKind.message, id, message);
       link.send();
       this.#countUnread(MESSAGE_BYTES + message.length);
-      this.#paused = this.#unreadBytes > streamUnreadBytesMax;
+      this.#paused = this.#unreadBytes > STREAM_UNREAD_BYTES_MAX;
       if (this.#paused) call.pause();
     });
     call.onHalfClose(() => {
@@ -387,7 +387,7 @@ class ForwardedStream {
       case RecordKind.consumed:
         this.#countUnread(-bytes.readUInt32LE(start));
         this.#account?.progress();
-        if (!this.#paused || this.#unreadBytes > streamUnreadBytesMax / 2) return;
+        if (!this.#paused || this.#unreadBytes > STREAM_UNREAD_BYTES_MAX / 2) return;
         this.#paused = false;
         call.resume();
         break;

@@ -9,11 +9,12 @@ import type { Peer } from '../handler.js';
 import { NumberTable } from '../number-table.js';
 import type { TransportOptions } from '../transport.js';
 import { replay } from './call-counts.js';
-import { openBytes } from './call-forwarder.js';
+import { OPEN_BYTES } from './call-forwarder.js';
 import { Link } from './link.js';
 import { ReceivedStream, ReceivedUnary } from './received-call.js';
 import type { CallHead, ReceivingContext } from './received-call.js';
 import { RecordKind } from './records.js';
+import { Cancellations } from './cancellations.js';
 
 export interface ReceivingOptions extends Pick<
   TransportOptions,
@@ -31,6 +32,7 @@ export class CallReceiver {
   readonly #peers: Peer[] = [];
   readonly #metadata: HeaderMetadata[] = [];
   readonly #calls = new NumberTable<ReceivedUnary | ReceivedStream>();
+  readonly #cancellations = new Cancellations();
   readonly #context: ReceivingContext;
   #end: () => void = () => undefined;
 
@@ -63,6 +65,7 @@ export class CallReceiver {
     const calls = this.#calls.values();
     this.#calls.clear();
     for (const call of calls) call.cancel();
+    this.#cancellations.flush();
     this.#context.link.close();
     this.#end();
   }
@@ -102,7 +105,7 @@ export class CallReceiver {
     if (call === undefined) return;
     if (kind === RecordKind.cancel) {
       this.#calls.delete(id);
-      call.cancel();
+      this.#cancellations.add(call);
     } else if (kind === RecordKind.taken) {
       const [taken, held] = [bytes.readUInt32LE(start), bytes.readUInt32LE(start + 4)];
       call.taken(taken, held, bytes[start + 8] === 1);
@@ -113,10 +116,11 @@ export class CallReceiver {
   }
 
   #open(id: number, bytes: Buffer, start: number, end: number): void {
+    this.#cancellations.makeRoom();
     const head = this.#headOf(id, bytes, start);
     const { method } = head.route;
     if (method.type === 'unary') {
-      const request = bytes.subarray(start + openBytes, end);
+      const request = bytes.subarray(start + OPEN_BYTES, end);
       const call = new ReceivedUnary(head, this.#context, request);
       this.#calls.set(id, call);
       call.start(method.handler);

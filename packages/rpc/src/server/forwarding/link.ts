@@ -10,7 +10,7 @@ import { BatchWriter, readBatch } from './records.js';
 import type { RecordSink } from './records.js';
 
 /** What has been read is told with the next batch, or by itself once it is this much. */
-export const tellReadBytes: number = 64 * 1024;
+export const TELL_READ_BYTES: number = 64 * 1024;
 
 /** Messages are counted in the budget only while the other thread is this far behind, so that counting normally costs nothing. */
 const UNCOUNTED_BYTES = 1 << 20;
@@ -112,7 +112,7 @@ export class Link {
 
   readonly #onRead = (bytes: number): void => {
     this.#readBytes += bytes;
-    if (this.#readBytes >= tellReadBytes) this.send();
+    if (this.#readBytes >= TELL_READ_BYTES) this.send();
   };
 
   #flush(): void {

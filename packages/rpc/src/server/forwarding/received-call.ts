@@ -34,7 +34,7 @@ export interface ReceivingContext {
   readonly onEnd: (id: number) => void;
 }
 
-const noMessage = new Uint8Array(0);
+const NO_MESSAGE = new Uint8Array(0);
 
 /** What a call has written and its client has not taken. */
 interface Outflow {
@@ -196,7 +196,7 @@ export class ReceivedUnary extends ReceivedCall implements UnaryCall {
       handler(this);
     });
     // Borrowed until here (rule 4): a call that waits would keep its whole batch.
-    this.request = noMessage;
+    this.request = NO_MESSAGE;
   }
 
   reply(response: Uint8Array): void {
@@ -271,7 +271,7 @@ export class ReceivedStream extends ReceivedCall implements StreamCall {
   }
 
   end(): void {
-    this.endWith(RecordKind.end, noMessage);
+    this.endWith(RecordKind.end, NO_MESSAGE);
   }
 
   /** A message of the client, borrowed. */

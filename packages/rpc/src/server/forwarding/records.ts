@@ -34,30 +34,30 @@ export const RecordKind = {
 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 
-export const batchHeaderBytes = 8;
-const recordHeaderBytes = 9;
-const firstBatchBytes = 4096;
-const keptBatchBytesMax = 256 * 1024;
+export const BATCH_HEADER_BYTES = 8;
+const RECORD_HEADER_BYTES = 9;
+const FIRST_BATCH_BYTES = 4096;
+const KEPT_BATCH_BYTES_MAX = 256 * 1024;
 
 export class BatchWriter {
   #batch: Buffer | undefined;
-  #at = batchHeaderBytes;
+  #at = BATCH_HEADER_BYTES;
   /** What the last batch needed: the next one is as large. */
-  #batchBytes = firstBatchBytes;
+  #batchBytes = FIRST_BATCH_BYTES;
 
   /** Bytes of records that wait to be taken. */
   get bytes(): number {
-    return this.#at - batchHeaderBytes;
+    return this.#at - BATCH_HEADER_BYTES;
   }
 
   /** Begins a record; returns the buffer, in which the caller fills `[at, at + bodyBytes)` before anything else is written. */
   begin(kind: RecordKind, place: number, bodyBytes: number): Buffer {
-    const batch = this.#reserve(recordHeaderBytes + bodyBytes);
+    const batch = this.#reserve(RECORD_HEADER_BYTES + bodyBytes);
     const at = this.#at;
     batch[at] = kind;
     batch.writeUInt32LE(place, at + 1);
     batch.writeUInt32LE(bodyBytes, at + 5);
-    this.#at = at + recordHeaderBytes + bodyBytes;
+    this.#at = at + RECORD_HEADER_BYTES + bodyBytes;
     return batch;
   }
 
@@ -81,9 +81,12 @@ export class BatchWriter {
     const batch = this.#reserve(0);
     batch.writeDoubleLE(readBytes, 0);
     const taken = batch.subarray(0, this.#at);
-    this.#batchBytes = Math.min(keptBatchBytesMax, Math.max(firstBatchBytes, ceilPower(this.#at)));
+    this.#batchBytes = Math.min(
+      KEPT_BATCH_BYTES_MAX,
+      Math.max(FIRST_BATCH_BYTES, ceilPower(this.#at)),
+    );
     this.#batch = undefined;
-    this.#at = batchHeaderBytes;
+    this.#at = BATCH_HEADER_BYTES;
     return taken;
   }
 
@@ -96,7 +99,7 @@ export class BatchWriter {
     const wider = Buffer.from(new ArrayBuffer(size));
     if (batch !== undefined) {
       wider.set(batch.subarray(0, this.#at));
-      if (batch.length > keptBatchBytesMax) freeBytes(batch);
+      if (batch.length > KEPT_BATCH_BYTES_MAX) freeBytes(batch);
     }
     this.#batch = wider;
     return wider;
@@ -116,8 +119,8 @@ export type RecordSink = (
 
 /** Calls `sink` for each record of a batch; returns how many bytes the other side says that it has read. */
 export function readBatch(batch: Buffer, sink: RecordSink): number {
-  for (let at = batchHeaderBytes; at < batch.length;) {
-    const start = at + recordHeaderBytes;
+  for (let at = BATCH_HEADER_BYTES; at < batch.length;) {
+    const start = at + RECORD_HEADER_BYTES;
     const end = start + batch.readUInt32LE(at + 5);
     sink(batch[at] ?? 0, batch.readUInt32LE(at + 1), batch, start, end);
     at = end;

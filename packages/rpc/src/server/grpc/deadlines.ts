@@ -10,9 +10,9 @@ export interface DeadlineNode {
   onDeadline(): void;
 }
 
-const bucketMs = 8;
+const BUCKET_MS = 8;
 /** With fewer buckets than this the empty ones do not matter. */
-const sweepAtMin = 1024;
+const SWEEP_AT_MIN = 1024;
 
 class Ring implements DeadlineNode {
   nextInBucket: DeadlineNode = this;
@@ -28,7 +28,7 @@ export class Deadlines {
   readonly #buckets = new Map<number, Ring>();
   readonly #onEarlier: () => void;
   #next = Infinity;
-  #sweepAt = sweepAtMin;
+  #sweepAt = SWEEP_AT_MIN;
 
   /** `onEarlier` is called when {@link Deadlines.nextMs} became earlier. */
   constructor(onEarlier: () => void) {
@@ -42,12 +42,12 @@ export class Deadlines {
 
   /** When `expire` should be called next, on the caller's clock; Infinity when there is nothing to wait for. */
   get nextMs(): number {
-    return this.#next * bucketMs;
+    return this.#next * BUCKET_MS;
   }
 
   /** Never fires early: a bucket is due when all of it has passed. */
   add(node: DeadlineNode, deadlineMs: number): void {
-    const bucket = Math.ceil(deadlineMs / bucketMs);
+    const bucket = Math.ceil(deadlineMs / BUCKET_MS);
     let ring = this.#buckets.get(bucket);
     if (ring === undefined) {
       this.#sweep();
@@ -78,7 +78,7 @@ export class Deadlines {
   /** Calls `onDeadline` of every node whose time has come. */
   expire(nowMs: number): void {
     const due = [...this.#buckets.keys()]
-      .filter((bucket) => bucket * bucketMs <= nowMs)
+      .filter((bucket) => bucket * BUCKET_MS <= nowMs)
       .sort((a, b) => a - b);
     for (const bucket of due) {
       const ring = this.#buckets.get(bucket);
@@ -99,6 +99,6 @@ export class Deadlines {
     for (const [bucket, ring] of this.#buckets) {
       if (ring.nextInBucket === ring) this.#buckets.delete(bucket);
     }
-    this.#sweepAt = Math.max(sweepAtMin, this.#buckets.size * 2);
+    this.#sweepAt = Math.max(SWEEP_AT_MIN, this.#buckets.size * 2);
   }
 }

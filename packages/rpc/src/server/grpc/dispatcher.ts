@@ -9,7 +9,7 @@ import { fieldsBytes } from './metadata.js';
 import { checkFields, parseRequestHead } from './request-head.js';
 import type { Refusal, RequestHead } from './request-head.js';
 import type { Routes } from './routes.js';
-import { RefusedStream, deadlineExceeded } from './server-call.js';
+import { RefusedStream, DEADLINE_EXCEEDED } from './server-call.js';
 import type { CallContext } from './server-call.js';
 import { StreamServerCall } from './stream-server-call.js';
 import { TimedHeads } from './timed-heads.js';
@@ -107,7 +107,7 @@ export class Dispatcher implements RequestSink {
   #call(connection: Connection, id: number, head: RequestHead & { type: 'call' }): Http2Stream {
     const { timeoutMs, route } = head;
     if (timeoutMs !== undefined && timeoutMs <= 0) {
-      return refuse(connection, id, 200, RpcCode.deadlineExceeded, deadlineExceeded);
+      return refuse(connection, id, 200, RpcCode.deadlineExceeded, DEADLINE_EXCEEDED);
     }
     const deadlineMs = timeoutMs === undefined ? undefined : connection.nowMs + timeoutMs;
     const { method } = route;

@@ -18,9 +18,9 @@ export function refusalOfSize(length: number, messageBytesMax: number): RpcError
   return new RpcError(RpcCode.resourceExhausted, text);
 }
 
-const prefixBytes = 5;
+const PREFIX_BYTES = 5;
 /** First size of the buffer of a message that comes in pieces. */
-const firstBufferBytes = 512;
+const FIRST_BUFFER_BYTES = 512;
 
 export class MessageReader {
   readonly #messageBytesMax: number;
@@ -38,7 +38,7 @@ export class MessageReader {
 
   /** The length on the wire of the message that has begun; 0 if there is none or its prefix is incomplete. */
   get announcedBytes(): number {
-    return this.#piece?.prefixed === true ? prefixBytes + this.#piece.messageBytes : 0;
+    return this.#piece?.prefixed === true ? PREFIX_BYTES + this.#piece.messageBytes : 0;
   }
 
   /** Bytes of memory held for the message that has begun. */
@@ -50,10 +50,10 @@ export class MessageReader {
   read(bytes: Buffer, start: number, end: number, sink: MessageSink): number {
     let at = start;
     while (at < end) {
-      if (this.#piece === undefined && end - at >= prefixBytes) {
+      if (this.#piece === undefined && end - at >= PREFIX_BYTES) {
         const length = bytes.readUInt32BE(at + 1);
         if (!this.#check(bytes[at] ?? 0, length, sink)) return end;
-        const messageStart = at + prefixBytes;
+        const messageStart = at + PREFIX_BYTES;
         const messageEnd = messageStart + length;
         if (messageEnd <= end) {
           const goOn = sink.messageRead(bytes[at] === 1, bytes.subarray(messageStart, messageEnd));
@@ -95,13 +95,13 @@ export class MessageReader {
 
 /** A message in pieces. */
 class Piece {
-  readonly #prefix: Buffer = Buffer.alloc(prefixBytes);
+  readonly #prefix: Buffer = Buffer.alloc(PREFIX_BYTES);
   #prefixLength = 0;
   body: Buffer | undefined;
   #bodyLength = 0;
 
   get prefixed(): boolean {
-    return this.#prefixLength === prefixBytes;
+    return this.#prefixLength === PREFIX_BYTES;
   }
 
   get flag(): number {
@@ -121,7 +121,7 @@ class Piece {
   }
 
   readPrefix(bytes: Buffer, start: number, end: number): number {
-    const stop = Math.min(end, start + prefixBytes - this.#prefixLength);
+    const stop = Math.min(end, start + PREFIX_BYTES - this.#prefixLength);
     this.#prefixLength += bytes.copy(this.#prefix, this.#prefixLength, start, stop);
     return stop;
   }
@@ -140,7 +140,7 @@ class Piece {
     const needed = this.#bodyLength + more;
     const { body } = this;
     if (body !== undefined && body.length >= needed) return body;
-    const doubled = Math.max(firstBufferBytes, needed, (body?.length ?? 0) * 2);
+    const doubled = Math.max(FIRST_BUFFER_BYTES, needed, (body?.length ?? 0) * 2);
     const wider = Buffer.allocUnsafeSlow(Math.min(this.messageBytes, doubled));
     if (body !== undefined) {
       body.copy(wider, 0, 0, this.#bodyLength);

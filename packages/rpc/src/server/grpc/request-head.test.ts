@@ -7,7 +7,9 @@ it('a path that is UTF-8 is quoted as that', () => {
   const routes = new Routes([{ name: 's', methods: {} }], undefined);
   const path = Buffer.from('/s/é').toString('latin1');
   const fields = Object.entries({
-    ...{ ':method': 'POST', ':scheme': 'http', ':path': path },
+    ':method': 'POST',
+    ':scheme': 'http',
+    ':path': path,
     'content-type': 'application/grpc',
   }).map(([name, value]) => ({ name, value }));
   expect(parseRequestHead(fields, routes)).toMatchObject({

@@ -30,9 +30,9 @@ export type RequestHead =
   /** RFC 9113 §8.1.1: a stream error PROTOCOL_ERROR. */
   | { readonly type: 'malformed'; readonly reason: string };
 
-const pseudoHeaders = new Set([':method', ':scheme', ':path', ':authority']);
+const PSEUDO_HEADERS = new Set([':method', ':scheme', ':path', ':authority']);
 /** RFC 9113 §8.2.2. */
-const connectionHeaders = new Set([
+const CONNECTION_HEADERS = new Set([
   'connection',
   'proxy-connection',
   'keep-alive',
@@ -48,14 +48,14 @@ export function checkFields(fields: readonly HeaderField[], trailers: boolean): 
     if (name.startsWith(':')) {
       if (trailers) return `pseudo-header ${name} in trailers`;
       if (regular) return `pseudo-header ${name} after a regular header`;
-      if (!pseudoHeaders.has(name)) return `unknown pseudo-header ${name}`;
+      if (!PSEUDO_HEADERS.has(name)) return `unknown pseudo-header ${name}`;
       if (seen.has(name)) return `two pseudo-headers ${name}`;
       seen.add(name);
     } else {
       regular = true;
       // RFC 9113 §8.2.1: lower case only, and no octets that no header name has.
       if (!/^[!-9;-@[-~]+$/.test(name)) return `header name ${JSON.stringify(name)}`;
-      if (connectionHeaders.has(name)) return `header ${name} of the connection`;
+      if (CONNECTION_HEADERS.has(name)) return `header ${name} of the connection`;
       if (name === 'te' && value !== 'trailers') return `te: ${value}`;
     }
     if (/[\0\r\n]/.test(value)) return `value of header ${name}`;

@@ -24,10 +24,10 @@ export interface CallContext {
   readonly waitingMethods?: ReadonlySet<string> | undefined;
 }
 
-const ok = { code: RpcCode.ok, message: '' };
+const OK = { code: RpcCode.ok, message: '' };
 
 /** The text of grpc-go for a deadline that has passed. */
-export const deadlineExceeded = 'context deadline exceeded';
+export const DEADLINE_EXCEEDED = 'context deadline exceeded';
 
 /** A stream that has been answered before it became a call. What still comes on it is ignored. */
 export class RefusedStream extends Http2Stream {
@@ -107,7 +107,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineNode, Me
   }
 
   onDeadline(): void {
-    this.#abandon(RpcCode.deadlineExceeded, deadlineExceeded);
+    this.#abandon(RpcCode.deadlineExceeded, DEADLINE_EXCEEDED);
   }
 
   /** Ends the call for both sides, even if its handler has finished, and drops what the client has not taken. */
@@ -216,7 +216,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineNode, Me
   }
 
   protected succeed(): void {
-    this.finish(ok.code, ok.message);
+    this.finish(OK.code, OK.message);
   }
 
   /** Ends the call by its handler. */
@@ -247,10 +247,10 @@ export abstract class ServerCall extends Http2Stream implements DeadlineNode, Me
     if (this.localClosed) return;
     const { sender } = this.connection;
     if (this.#headSent) {
-      sender.finish(this, code === RpcCode.ok ? ok : { code, message });
+      sender.finish(this, code === RpcCode.ok ? OK : { code, message });
     } else if (code === RpcCode.ok) {
       this.#sendHead();
-      sender.finish(this, ok);
+      sender.finish(this, OK);
     } else {
       sender.refuse(this, 200, { code, message });
     }

@@ -12,8 +12,12 @@ const routes = new Routes([{ name: 's', methods: { A: method, B: method } }], un
 
 function block(changed: Record<string, string>): HeaderField[] {
   return Object.entries({
-    ...{ ':method': 'POST', ':scheme': 'http', ':path': '/s/A' },
-    ...{ 'content-type': 'application/grpc', 'grpc-timeout': '5S', token: 'of alice' },
+    ':method': 'POST',
+    ':scheme': 'http',
+    ':path': '/s/A',
+    'content-type': 'application/grpc',
+    'grpc-timeout': '5S',
+    token: 'of alice',
     ...changed,
   }).map(([name, value]) => ({ name, value }));
 }

@@ -1,6 +1,6 @@
 /**
- * Header blocks that differ from an earlier one by their timeout alone. A client with deadlines, Kubernetes for one, sends the time that is
- * left, so no two of its blocks are equal; to check each field anew would cost more than the rest of a small read.
+ * Header blocks that differ from an earlier one only by their timeout or their idempotency key. A client with deadlines, Kubernetes for one,
+ * sends the time that is left, so no two of its blocks are equal; to check each field anew would cost more than the rest of a small read.
  */
 import type { HeaderField } from '../../hpack/tables.js';
 import { HeaderMetadata } from './metadata.js';
@@ -9,14 +9,16 @@ import { parseTimeoutMs } from './timeout.js';
 
 type CallHead = RequestHead & { type: 'call' };
 
-const timeoutName = 'grpc-timeout';
+const TIMEOUT_NAME = 'grpc-timeout';
+const KEY_NAME = 'idempotency-key';
 /** Of one connection: more than the methods that a client calls often. */
-const knownMax = 8;
+const KNOWN_MAX = 8;
 
 interface Known {
   readonly fields: readonly HeaderField[];
-  /** Where the timeout is among them. */
+  /** The positions of the timeout and of the idempotency key among them, or -1. */
   readonly at: number;
+  readonly keyAt: number;
   readonly head: CallHead;
 }
 
@@ -26,24 +28,34 @@ export class TimedHeads {
 
   /** What `parseRequestHead` would make of these fields; undefined if that is not known. */
   find(fields: readonly HeaderField[]): CallHead | undefined {
-    const known = this.#known.find((one) => differsByTimeoutAlone(fields, one));
+    const known = this.#known.find((one) => isAlike(fields, one));
     if (known === undefined) return undefined;
-    const timeoutMs = parseTimeoutMs(fields[known.at]?.value ?? '');
-    if (timeoutMs === undefined) return undefined;
+    const { at, keyAt } = known;
+    const timeoutMs = at < 0 ? undefined : parseTimeoutMs(fields[at]?.value ?? '');
+    if (at >= 0 && timeoutMs === undefined) return undefined;
+    if (keyAt >= 0 && hasControlCode(fields[keyAt]?.value ?? '')) return undefined;
     const { route, encoding, contentBytes } = known.head;
     const metadata = new HeaderMetadata(fields);
     return { type: 'call', route, metadata, timeoutMs, encoding, contentBytes };
   }
 
-  /** These fields were parsed. Only calls with a timeout are remembered. */
+  /** These fields were parsed. Only calls with a timeout or an idempotency key are remembered. */
   add(fields: readonly HeaderField[], head: RequestHead): void {
-    if (head.type !== 'call' || head.timeoutMs === undefined) return;
-    const at = fields.findIndex(({ name }) => name === timeoutName);
-    if (this.#known.unshift({ fields, at, head }) > knownMax) this.#known.pop();
+    if (head.type !== 'call') return;
+    if (head.timeoutMs === undefined && head.metadata.get(KEY_NAME) === undefined) return;
+    const at = fields.findIndex(({ name }) => name === TIMEOUT_NAME);
+    const keyAt = fields.findIndex(({ name }) => name === KEY_NAME);
+    if (this.#known.unshift({ fields, at, keyAt, head }) > KNOWN_MAX) this.#known.pop();
   }
 }
 
-function differsByTimeoutAlone(fields: readonly HeaderField[], known: Known): boolean {
+/** Returns true for every value that `checkFields` refuses, and for a few others, which are then parsed in full. */
+function hasControlCode(value: string): boolean {
+  for (let i = 0; i < value.length; i++) if (value.charCodeAt(i) <= 0x0d) return true;
+  return false;
+}
+
+function isAlike(fields: readonly HeaderField[], known: Known): boolean {
   if (fields.length !== known.fields.length) return false;
   for (let i = 0; i < fields.length; i++) {
     const field = fields[i];
@@ -51,7 +63,7 @@ function differsByTimeoutAlone(fields: readonly HeaderField[], known: Known): bo
     // Most come out of the tables of HPACK, as the same object.
     if (field === before) continue;
     if (field?.name !== before?.name) return false;
-    if (i !== known.at && field?.value !== before?.value) return false;
+    if (i !== known.at && i !== known.keyAt && field?.value !== before?.value) return false;
   }
   return true;
 }

@@ -13,12 +13,12 @@ import type { RequestHead } from './request-head.js';
 import { ServerCall } from './server-call.js';
 import type { CallContext } from './server-call.js';
 
-const noMessage = new Uint8Array(0);
+const NO_MESSAGE = new Uint8Array(0);
 /** A response in parts holds about this much at a time, however long it is. */
 const PARTS_BYTES = 256 * 1024;
 
 export class UnaryServerCall extends ServerCall implements UnaryCall {
-  request: Uint8Array = noMessage;
+  request: Uint8Array = NO_MESSAGE;
   /** Left to what stands before handlers: it keeps here who calls. Declared so that all calls have one shape. */
   caller: unknown = undefined;
   readonly #handler: UnaryHandler;
@@ -153,7 +153,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall {
     const { memory, uploads } = this.connection;
     this.#leaveQueue();
     uploads.leave(this);
-    this.request = noMessage;
+    this.request = NO_MESSAGE;
     memory.callBytes -= this.#ownBytes;
     memory.movedBytes += this.#ownBytes;
     this.#ownBytes = 0;
@@ -173,7 +173,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall {
       this.handlerThrew(error);
     }
     // Borrowed until here (rule 4): a call that waits would keep the whole chunk that its message came in.
-    this.request = noMessage;
+    this.request = NO_MESSAGE;
   }
 
   #leaveQueue(): void {

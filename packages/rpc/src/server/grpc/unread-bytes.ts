@@ -5,7 +5,7 @@
 
 import { freeBytes } from '../../http2/single-use.js';
 
-const chunkBytes = 4096;
+const CHUNK_BYTES = 4096;
 
 export class UnreadBytes {
   /** All but the last are full; the last has room behind `#lastBytes`. */
@@ -31,7 +31,7 @@ export class UnreadBytes {
     while (at < end) {
       const last = this.#chunks.at(-1);
       if (last === undefined || this.#lastBytes === last.length) {
-        const wider = Buffer.allocUnsafeSlow(Math.max(chunkBytes, end - at));
+        const wider = Buffer.allocUnsafeSlow(Math.max(CHUNK_BYTES, end - at));
         this.#chunks.push(wider);
         this.#heldBytes += wider.length;
         this.#lastBytes = 0;

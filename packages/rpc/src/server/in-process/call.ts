@@ -16,13 +16,13 @@ export interface InProcessOptions {
 export type OnHandlerError = (path: string, error: unknown) => void;
 
 /** Longer waits overflow the timer, and no call lasts for 24 days. */
-const timerMsMax = 2 ** 31 - 1;
+const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** The texts of grpc-go. */
-const deadlineExceeded = 'context deadline exceeded';
-const contextCanceled = 'context canceled';
+const DEADLINE_EXCEEDED = 'context deadline exceeded';
+const CONTEXT_CANCELED = 'context canceled';
 
-export const cancelledError = (): RpcError => new RpcError(RpcCode.cancelled, contextCanceled);
+export const cancelledError = (): RpcError => new RpcError(RpcCode.cancelled, CONTEXT_CANCELED);
 
 export abstract class InProcessCall {
   readonly metadata: Metadata;
@@ -120,9 +120,9 @@ export abstract class InProcessCall {
     }
     const { deadlineMs } = this;
     const waitMs = deadlineMs === undefined ? Infinity : deadlineMs - performance.now();
-    if (waitMs > timerMsMax) return;
+    if (waitMs > TIMER_MS_MAX) return;
     this.#timer = setTimeout(() => {
-      this.cancelWith(new RpcError(RpcCode.deadlineExceeded, deadlineExceeded));
+      this.cancelWith(new RpcError(RpcCode.deadlineExceeded, DEADLINE_EXCEEDED));
     }, waitMs);
   }
 
@@ -131,7 +131,7 @@ export abstract class InProcessCall {
     const { deadlineMs } = this;
     if (this.#signal?.aborted === true) this.cancel();
     if (deadlineMs !== undefined && deadlineMs <= performance.now()) {
-      this.cancelWith(new RpcError(RpcCode.deadlineExceeded, deadlineExceeded));
+      this.cancelWith(new RpcError(RpcCode.deadlineExceeded, DEADLINE_EXCEEDED));
     }
     return this.open;
   }

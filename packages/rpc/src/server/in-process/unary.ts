@@ -11,12 +11,12 @@ export interface UnaryOutcome {
   failed(error: RpcError): void;
 }
 
-const noMessage = new Uint8Array(0);
+const NO_MESSAGE = new Uint8Array(0);
 
 export class InProcessUnary extends InProcessCall implements UnaryCall {
   request: Uint8Array;
   readonly #outcome: UnaryOutcome;
-  #response: Uint8Array = noMessage;
+  #response: Uint8Array = NO_MESSAGE;
 
   constructor(
     route: Route,
@@ -39,7 +39,7 @@ export class InProcessUnary extends InProcessCall implements UnaryCall {
       handler(this);
     });
     // Borrowed until here (rule 4).
-    this.request = noMessage;
+    this.request = NO_MESSAGE;
     this.watch();
   }
 

@@ -24,7 +24,7 @@ export interface WebContext {
 }
 
 const SERVICE_UNAVAILABLE = 503;
-const methodsWithBody: ReadonlySet<string> = new Set(['POST', 'PUT', 'PATCH']);
+const METHODS_WITH_BODY: ReadonlySet<string> = new Set(['POST', 'PUT', 'PATCH']);
 
 interface Reader {
   readonly resolve: (piece: Uint8Array | undefined) => void;
@@ -68,7 +68,7 @@ export class WebStream extends Http2Stream implements WebRequest {
     const length = get('content-length');
     if (length !== undefined)
       this.#announcedBytes = /^\d{1,15}$/.test(length) ? Number(length) : NaN;
-    const awaited = methodsWithBody.has(get(':method') ?? '') ? this.#announcedBytes : 0;
+    const awaited = METHODS_WITH_BODY.has(get(':method') ?? '') ? this.#announcedBytes : 0;
     if (awaited === undefined || awaited > connection.limits.streamWindowBytes / 2) this.#serve();
   }
 
@@ -104,7 +104,7 @@ export class WebStream extends Http2Stream implements WebRequest {
       this.connection.consumed(this, piece.length);
       return Promise.resolve(piece);
     }
-    if (this.#state === 'gone') return Promise.reject(gone());
+    if (this.#state === 'gone') return Promise.reject(CLIENT_GONE);
     if (this.remoteClosed) return Promise.resolve(undefined);
     return new Promise((resolve, reject) => {
       this.#reader = { resolve, reject };
@@ -172,7 +172,7 @@ export class WebStream extends Http2Stream implements WebRequest {
   override onAbort(): void {
     this.#state = 'gone';
     this.#finishReading();
-    this.#reader?.reject(gone());
+    this.#reader?.reject(CLIENT_GONE);
     this.#reader = undefined;
     this.#goneCallback?.();
     this.#buffer.onDrain?.();
@@ -216,4 +216,5 @@ export class WebStream extends Http2Stream implements WebRequest {
   }
 }
 
-const gone = (): Error => new Error('the client is gone');
+/** Shared by all streams, because a stack trace for each would make a disconnection expensive. */
+const CLIENT_GONE = new Error('the client is gone');

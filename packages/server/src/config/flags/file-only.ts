@@ -1,25 +1,28 @@
-/** Settings for which etcd has a key in the configuration file, and no flag. They are named like flags, as all settings are. */
+/** Declares the settings that etcd accepts only in the configuration file. Their names are internal: no flag or variable sets them. */
 
-export const fileOnlyFlags = [
+export const FILE_ONLY_FLAGS = [
   {
     name: 'client-cert-allowed-cn',
     type: 'list',
     default: '',
     file: 'client-transport-security.allowed-cn',
-    text: 'Common names of which the certificate of a client must have one.',
+    text: 'List of common names. The certificate of a client must have one of them. If empty, any name is accepted.',
+    fields: { clientTls: 'allowedCommonNames' },
   },
   {
     name: 'discovery-server-name',
     type: 'string',
     default: '',
     file: 'discovery-config.client.secure.server-name',
-    text: 'Name that the certificate of the discovery service must be valid for.',
+    text: 'Host name for which the certificate of the discovery service must be valid. If empty, the host of the endpoint is used.',
+    fields: { tokenDiscovery: 'serverName' },
   },
   {
     name: 'discovery-auth-token',
     type: 'string',
     default: '',
     file: 'discovery-config.client.auth.token',
-    text: 'Token that tells the discovery service who calls, instead of user and password.',
+    text: 'Authentication token for the discovery service, instead of a user name and password. If empty, no token is sent.',
+    fields: { tokenDiscovery: 'authToken' },
   },
 ] as const;

@@ -1,122 +1,109 @@
-/** What a flag is, and the table of all of them: the one place that knows names, types, defaults, units and bounds. */
-import { backupFlags } from './backup.js';
-import { clusteringFlags } from './clustering.js';
-import { fileOnlyFlags } from './file-only.js';
-import { memberFlags } from './member.js';
-import {
-  featureFlags,
-  generalFlags,
-  loggingFlags,
-  monitoringFlags,
-  tracingFlags,
-  unsafeFlags,
-} from './operations.js';
-import { authFlags, securityFlags } from './security.js';
+/**
+ * The form of a flag's declaration. The command-line parser, the environment variable, the key in the configuration file, the field of the
+ * configuration, `--help` and `docs/reference/etcd.md` are all derived from it.
+ */
+import type { BackupSettings } from '@kv/backup';
+import type { EtcdUrl, MemberConfig } from '@kv/member';
+import type { TokenDiscovery } from '../../discovery/discovery-client.js';
+import type { SrvDiscovery } from '../../discovery/srv-discovery.js';
+import type { TlsSettings } from '../../tls/tls-settings.js';
+import type { TracingSettings } from '../../tracing/tracing.js';
+import type { Note } from '../report.js';
+
+/** The types of flags, each with the value that parsing yields. The integer types are Go's, and differ in range and error text. */
+export interface ParsedValues {
+  readonly string: string;
+  readonly bool: boolean;
+  readonly int: bigint;
+  readonly uint: bigint;
+  readonly u32: bigint;
+  readonly u64: bigint;
+  readonly i64: bigint;
+  /** A Go duration such as `1m30s`, parsed to nanoseconds. */
+  readonly duration: bigint;
+  /** Comma-separated URLs, sorted. */
+  readonly urls: readonly EtcdUrl[];
+  /** Comma-separated web origins, sorted, or `*`. */
+  readonly origins: readonly string[];
+  /** Comma-separated items, in the given order. */
+  readonly list: readonly string[];
+  /** Comma-separated items, sorted and without duplicates. */
+  readonly set: readonly string[];
+  /** One of the flag's `choices`. */
+  readonly choice: string;
+  /**
+   * The type of `--v2-deprecation`: one or more of the flag's `choices`, comma-separated. The parsed value is the
+   * unsplit text.
+   */
+  readonly phase: string;
+  /** Feature gates, as comma-separated `Name=true` or `Name=false`. */
+  readonly gates: ReadonlyMap<string, boolean>;
+}
+
+export type FlagType = keyof ParsedValues;
 
 /**
- * How a value is written. `urls`: comma list of URLs, sorted; `origins`: the same, or `*`; `list`: comma list, kept as it is;
- * `set`: comma list, sorted, without duplicates; `choice` and `phase`: one or several of `choices`; `gates`: feature gates.
+ * Where a flag's value goes. Each key is a configuration object, and its value names the field of that object that the
+ * flag fills.
  */
-export type FlagType =
-  | 'string'
-  | 'bool'
-  | 'int'
-  | 'uint'
-  | 'u32'
-  | 'u64'
-  | 'i64'
-  | 'duration'
-  | 'urls'
-  | 'origins'
-  | 'list'
-  | 'set'
-  | 'choice'
-  | 'phase'
-  | 'gates';
+export interface FlagFields {
+  /**
+   * A field of `DaemonConfig`. Any name is allowed, because that interface derives the field and its type from the
+   * flag's declaration.
+   */
+  readonly daemon?: string;
+  readonly member?: keyof MemberConfig;
+  readonly clientTls?: keyof TlsSettings;
+  readonly peerTls?: keyof TlsSettings;
+  readonly peerClientFiles?: 'certFile' | 'keyFile';
+  readonly tokenDiscovery?: keyof TokenDiscovery;
+  readonly srvDiscovery?: keyof SrvDiscovery;
+  readonly tracing?: keyof TracingSettings;
+  readonly backup?: keyof BackupSettings;
+}
 
-export interface FlagSpec {
+export interface FlagSpec<T extends FlagType = FlagType> {
+  /** The name without dashes. The name of the environment variable is derived from it. */
   readonly name: string;
-  readonly type: FlagType;
-  /** As it would be written on the command line. */
+  readonly type: T;
+  /** The default, written as on the command line. */
   readonly default: string;
-  /** Where the configuration file has it, with dots between nested keys; empty: nowhere. */
-  readonly file: string;
-  readonly text: string;
-  readonly unit?: string;
-  readonly bounds?: string;
+  /** The values that a flag of type `choice` or `phase` accepts. */
   readonly choices?: readonly string[];
-  /** Accepted because etcd has it, but without an effect here; a start that sets it logs this reason. */
+  /** The key in the configuration file, with dots between nested keys. If absent, the key is `name`. If empty, the file cannot set the flag. */
+  readonly file?: string;
+  /** The help text. It says what the flag does, its unit, and what 0 or an empty value means. */
+  readonly text: string;
+  /** Marks a flag of etcd that is accepted and ignored, and gives the reason. The help shows the reason, and a start that sets the flag logs it. */
   readonly noEffect?: string;
-  /** etcd has no such flag. */
+  /** True if etcd has no such flag. */
   readonly isOwn?: boolean;
-  /** Its value is written into no log. */
+  /** True if the value must not appear in the log or on a debug page. */
   readonly isSecret?: boolean;
+  /** True if the configuration file holds this `list` or `set` as one comma-separated string instead of a YAML list. */
+  readonly isTextInFile?: boolean;
+  /**
+   * The fields of the configuration that receive the value. Unless the flag has `convert`, a duration arrives as milliseconds and an
+   * integer as a `number`. A flag whose effect depends on other flags has no fields, and is read by name from `Settings`.
+   */
+  readonly fields?: FlagFields;
+  /** The smallest valid integer or duration, written as on the command line. */
+  readonly min?: string;
+  /** True if 0 is valid although it is below `min`. */
+  readonly allowsZero?: boolean;
+  /** Returns an error message if the value is invalid. Rules that involve several flags are in `validate.ts`. */
+  check?(value: ParsedValues[T]): string | undefined;
+  /**
+   * Converts the flag's valid parsed value to the value that its configuration fields receive, and may add lines for
+   * the log. If it returns undefined, those fields are omitted.
+   */
+  convert?(value: ParsedValues[T], notes: Note[]): unknown;
 }
 
-/** Any row of the table, with its name and type as literals. */
-export type KnownFlag =
-  | (typeof memberFlags)[number]
-  | (typeof clusteringFlags)[number]
-  | (typeof securityFlags)[number]
-  | (typeof authFlags)[number]
-  | (typeof monitoringFlags)[number]
-  | (typeof loggingFlags)[number]
-  | (typeof tracingFlags)[number]
-  | (typeof backupFlags)[number]
-  | (typeof featureFlags)[number]
-  | (typeof unsafeFlags)[number]
-  | (typeof generalFlags)[number]
-  | (typeof fileOnlyFlags)[number];
+/** Returns the flag's key in the configuration file, or an empty string if it has none. */
+export const fileKeyOf = (flag: FlagSpec): string => flag.file ?? flag.name;
 
-export interface FlagGroup {
-  readonly heading: string;
-  readonly flags: readonly KnownFlag[];
+/** Returns the environment variable of a flag: `listen-client-urls` has `ETCD_LISTEN_CLIENT_URLS`. */
+export function variableOf(flagName: string): string {
+  return `ETCD_${flagName.toUpperCase().replaceAll('-', '_')}`;
 }
-
-/** Groups of the help, in its order. */
-export const flagGroups: readonly FlagGroup[] = [
-  { heading: 'Member', flags: memberFlags },
-  { heading: 'Clustering', flags: clusteringFlags },
-  { heading: 'Security', flags: securityFlags },
-  { heading: 'Auth', flags: authFlags },
-  { heading: 'Profiling and Monitoring', flags: monitoringFlags },
-  { heading: 'Logging', flags: loggingFlags },
-  { heading: 'Distributed tracing', flags: tracingFlags },
-  { heading: 'Backup', flags: backupFlags },
-  { heading: 'Features', flags: featureFlags },
-  { heading: 'Unsafe feature', flags: unsafeFlags },
-];
-
-/** Names of the flags of a type. */
-export type NameOf<T extends FlagType> = Extract<KnownFlag, { readonly type: T }>['name'];
-
-/** Those that the command line and the environment have. */
-export const commandFlags: readonly KnownFlag[] = [
-  ...flagGroups.flatMap((group) => group.flags),
-  ...generalFlags,
-];
-
-export const allFlags: readonly KnownFlag[] = [...commandFlags, ...fileOnlyFlags];
-
-export const flagByName: ReadonlyMap<string, FlagSpec> = new Map(
-  commandFlags.map((flag): [string, FlagSpec] => [flag.name, flag]),
-);
-
-/** Flags of old versions: parsed as booleans, so that old scripts start, and ignored. */
-export const ignoredFlags: ReadonlySet<string> = new Set([
-  'cluster-active-size',
-  'cluster-remove-delay',
-  'cluster-sync-interval',
-  'config',
-  'force',
-  'max-result-buffer',
-  'max-retry-attempts',
-  'peer-heartbeat-interval',
-  'peer-election-timeout',
-  'retry-interval',
-  'snapshot',
-  'v',
-  'vv',
-  'test.coverprofile',
-  'test.outputdir',
-]);

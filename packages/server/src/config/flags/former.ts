@@ -1,14 +1,16 @@
 /** The flags of etcd 3.5 and 3.6 that 3.7 has renamed, turned into feature gates, or removed. The help does not list them. */
 import { invariant } from '@kv/wire';
-import { flagByName, type FlagSpec, type FlagType } from './flag-spec.js';
+import type { FlagSpec, FlagType } from './flag-spec.js';
+import { FLAG_BY_NAME } from './table.js';
 
-/** What became of a former flag. */
+/** The replacement of a former flag in etcd 3.7: another flag, a feature gate, or nothing. */
 export type Successor =
   | { readonly type: 'flag'; readonly flag: FlagSpec }
   | { readonly type: 'gate'; readonly gate: string }
   | { readonly type: 'none'; readonly reason: string };
 
 export interface FormerFlag extends FlagSpec {
+  readonly file: string;
   readonly successor: Successor;
 }
 
@@ -16,9 +18,12 @@ function former(name: string, type: FlagType, successor: Successor, file = name)
   return { name, type, default: '', file, text: '', successor };
 }
 
-/** A flag that has lost the prefix `experimental-`. `file`: its former key, where that was not its former name. */
+/**
+ * Declares the former `experimental-` name of a flag. Pass `file` if the former key in the configuration file differed
+ * from that name.
+ */
 function renamed(name: string, file?: string): FormerFlag {
-  const flag = flagByName.get(name);
+  const flag = FLAG_BY_NAME.get(name);
   invariant(flag !== undefined, 'a former flag leads to a flag that exists', { name });
   return former(`experimental-${name}`, flag.type, { type: 'flag', flag }, file);
 }
@@ -36,7 +41,7 @@ const NO_V2_PROXY = 'there is no v2 proxy';
 const NO_V2_DISCOVERY =
   'v2 discovery is not supported. A member that has data does not need it; a new member needs --initial-cluster or --discovery-endpoints';
 
-export const formerFlags: readonly FormerFlag[] = [
+export const FORMER_FLAGS: readonly FormerFlag[] = [
   renamed('bootstrap-defrag-threshold-megabytes'),
   renamed('compact-hash-check-time'),
   renamed('compaction-batch-limit'),
@@ -72,11 +77,11 @@ export const formerFlags: readonly FormerFlag[] = [
   removed('discovery-proxy', 'string', NO_V2_DISCOVERY),
 ];
 
-export const formerByName: ReadonlyMap<string, FormerFlag> = new Map(
-  formerFlags.map((flag) => [flag.name, flag]),
+export const FORMER_BY_NAME: ReadonlyMap<string, FormerFlag> = new Map(
+  FORMER_FLAGS.map((flag) => [flag.name, flag]),
 );
 
-/** By their keys in a configuration file. */
-export const formerByKey: ReadonlyMap<string, FormerFlag> = new Map(
-  formerFlags.map((flag) => [flag.file, flag]),
+/** The former flags, indexed by their keys in the configuration file. */
+export const FORMER_BY_KEY: ReadonlyMap<string, FormerFlag> = new Map(
+  FORMER_FLAGS.map((flag) => [flag.file, flag]),
 );

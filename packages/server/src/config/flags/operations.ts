@@ -1,253 +1,286 @@
-/** Flags of operating a member: what it shows, what it checks, what it dares. */
+/** Declares the flags for monitoring, logging, tracing and optional features, and the unsafe flags. */
+import { formatDuration, toMs } from '@kv/member';
+import type { Note } from '../report.js';
+import { countOrDefault, toCount } from './counts.js';
 
-/** `Profiling and Monitoring:` in the help. */
-export const monitoringFlags = [
+const PROGRESS_INTERVAL_NS_MIN = 100_000_000n;
+const PROGRESS_INTERVAL_NS_DEFAULT = 600_000_000_000n;
+
+export const MONITORING_FLAGS = [
   {
     name: 'enable-pprof',
     type: 'bool',
     default: 'false',
-    file: 'enable-pprof',
-    text: 'Serve profiles of the runtime below /debug/pprof/ to clients.',
+    text: 'Serve profiles of the V8 runtime under /debug/pprof/ on the client URLs.',
+    fields: { daemon: 'enablePprof' },
   },
   {
     name: 'metrics',
     type: 'string',
     default: 'basic',
-    file: 'metrics',
-    text: 'How much to measure: basic, or extensive with durations of calls.',
+    text: 'Level of detail of the metrics: basic, or extensive, which adds the durations of requests. Any other value means basic.',
+    fields: { daemon: 'extensiveMetrics' },
+    convert: (level: string): boolean => level === 'extensive',
   },
   {
     name: 'listen-metrics-urls',
     type: 'urls',
     default: '',
-    file: 'listen-metrics-urls',
-    text: 'Further places that serve /metrics and health only.',
-    bounds: 'hosts are IP addresses or localhost',
+    text: 'Comma-separated additional URLs that serve only /metrics and the health checks. If empty, only the client URLs serve these. Each host must be an IP address or localhost.',
+    fields: { daemon: 'listenMetricsUrls' },
   },
 ] as const;
 
-/** `Logging:` in the help. */
-export const loggingFlags = [
+export const LOGGING_FLAGS = [
   {
     name: 'logger',
     type: 'string',
     default: 'zap',
-    file: 'logger',
-    text: 'Only zap, the format of structured lines.',
+    text: 'Type of the logger. Only zap, the structured format of etcd, is accepted.',
   },
   {
     name: 'log-outputs',
     type: 'set',
     default: 'default',
-    file: 'log-outputs',
-    text: 'Where lines go: default, stderr, stdout, systemd/journal, or files.',
+    text: 'Comma-separated destinations of the log: stderr, stdout, systemd/journal or file paths. With default or an empty list, the log goes to stderr.',
   },
   {
     name: 'log-level',
     type: 'string',
     default: 'info',
-    file: 'log-level',
-    text: 'Least severe lines to write: debug, info, warn, error, dpanic, panic, or fatal.',
+    text: 'Lowest severity that is logged: debug, info, warn, error, dpanic, panic or fatal.',
   },
   {
     name: 'log-format',
     type: 'string',
     default: 'json',
-    file: 'log-format',
-    text: 'How lines look: json or console.',
+    text: 'Format of the log lines: json or console.',
   },
   {
     name: 'enable-log-rotation',
     type: 'bool',
     default: 'false',
-    file: 'enable-log-rotation',
-    text: 'Start a new log file when the old one is full.',
+    text: 'Rotate the log file as --log-rotation-config-json specifies. --log-outputs must name one file.',
   },
   {
     name: 'log-rotation-config-json',
     type: 'string',
     default:
       '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}',
-    file: 'log-rotation-config-json',
     text: 'When to start a new log file and which old files to keep, as JSON. maxsize: the size in MiB at which a new file starts. maxage: the number of days to keep old files (0: no limit). maxbackups: the number of old files to keep (0: all). localtime: whether the names of old files use local time instead of UTC. compress: whether old files are compressed with gzip.',
   },
   {
     name: 'warning-unary-request-duration',
     type: 'duration',
     default: '300ms',
-    file: 'warning-unary-request-duration',
-    text: 'A call that takes longer is logged.',
+    text: 'Log a warning for each unary request that takes longer than this. With 0, the default is used.',
+    fields: { member: 'warningUnaryRequestDurationMs' },
+    convert: (ns: bigint): number => toMs(ns) || 300,
   },
 ] as const;
 
-/** `Distributed tracing:` in the help. */
-export const tracingFlags = [
+export const TRACING_FLAGS = [
   {
     name: 'enable-distributed-tracing',
     type: 'bool',
     default: 'false',
-    file: 'enable-distributed-tracing',
-    text: 'Send a span of each call to a collector, by OpenTelemetry, whose packages are to be installed.',
+    text: 'Send a span for each sampled request to an OpenTelemetry collector. The OpenTelemetry packages must be installed.',
   },
   {
     name: 'distributed-tracing-address',
     type: 'string',
     default: 'localhost:4317',
-    file: 'distributed-tracing-address',
-    text: 'Address of the collector: OTLP over gRPC, without TLS.',
+    text: 'Host and port of the collector. The member sends OTLP over gRPC, without TLS.',
+    fields: { tracing: 'address' },
   },
   {
     name: 'distributed-tracing-service-name',
     type: 'string',
     default: 'etcd',
-    file: 'distributed-tracing-service-name',
-    text: 'Name of the service in traces.',
+    text: 'Service name that appears in traces.',
+    fields: { tracing: 'serviceName' },
   },
   {
     name: 'distributed-tracing-instance-id',
     type: 'string',
     default: '',
-    file: 'distributed-tracing-instance-id',
-    text: 'Name of this member in traces.',
+    text: 'Instance ID that identifies this member in traces. If empty, traces have no instance ID.',
+    fields: { tracing: 'instanceId' },
   },
   {
     name: 'distributed-tracing-sampling-rate',
     type: 'int',
     default: '0',
-    file: 'distributed-tracing-sampling-rate',
-    text: 'How many of a million calls to trace.',
-    bounds: '0 to 1000000; 0 traces only what clients trace',
+    text: 'Number of requests per million that are traced, from 0 to 1000000. With 0, a request is traced only if its client traces it.',
+    fields: { tracing: 'samplesPerMillion' },
   },
 ] as const;
 
-/** `Features:` in the help. */
-export const featureFlags = [
+export const FEATURE_FLAGS = [
   {
     name: 'corrupt-check-time',
     type: 'duration',
     default: '0s',
-    file: 'corrupt-check-time',
-    text: 'Time between comparisons of all data among members.',
+    text: 'Time between two checks in which the leader compares a hash of all its data with those of the other members. With 0, there are no such checks.',
+    fields: { member: 'corruptCheckIntervalMs' },
   },
   {
     name: 'compact-hash-check-time',
     type: 'duration',
     default: '1m',
-    file: 'compact-hash-check-time',
-    text: 'Time between comparisons of hashes made at compactions.',
-    bounds: '> 0',
+    text: 'Time between two checks in which the leader compares the hashes that the members computed during compactions. Used only with the feature gate CompactHashCheck. Must be greater than 0.',
   },
   {
     name: 'compaction-batch-limit',
     type: 'int',
     default: '0',
-    file: 'compaction-batch-limit',
-    text: 'Revisions that one step of a compaction looks at.',
-    bounds: '0 means 1000',
+    text: 'Number of revisions that a compaction examines in one batch. With 0, it is 1000.',
+    fields: { member: 'compactionBatchLimit' },
+    convert: (count: bigint): number => toCount(count) || 1000,
   },
   {
     name: 'compaction-sleep-interval',
     type: 'duration',
     default: '0s',
-    file: 'compaction-sleep-interval',
-    text: 'Pause between two steps of a compaction.',
-    bounds: '0 means 10ms',
+    text: 'Pause between two batches of a compaction. With 0, it is 10ms.',
+    fields: { member: 'compactionSleepIntervalMs' },
+    convert: (ns: bigint): number => toMs(ns) || 10,
   },
   {
     name: 'watch-progress-notify-interval',
     type: 'duration',
     default: '0s',
-    file: 'watch-progress-notify-interval',
-    text: 'Watchers that asked for it hear of progress this often.',
-    bounds: '0 means 10m, else at least 100ms',
+    text: 'Time between two progress notifications to an idle watcher that requested them. With 0, it is 10m. Other values below 100ms are raised to 100ms.',
+    fields: { member: 'watchProgressNotifyIntervalMs' },
+    convert: (ns: bigint, notes: Note[]): number => progressIntervalMs(ns, notes),
   },
   {
     name: 'revision-times',
     type: 'duration',
     default: '0s',
-    file: 'revision-times',
-    text: 'Record when revisions were written, at most this often: for GET /kv/revision?time=... Give it to all members. An older release refuses the data directory from then on.',
-    bounds: '0 turns it off, else at least 100ms',
+    text: 'Minimum time between two records of the current revision, which GET /kv/revision?time=... looks up. Set it on all members. Once the feature is on, a release without it refuses the data directory. With 0, nothing is recorded.',
     isOwn: true,
+    fields: { member: 'revisionTimesIntervalMs' },
+    // Each record of the current revision is a Raft entry, so a shorter interval would fill the log.
+    min: '100ms',
+    allowsZero: true,
+  },
+  {
+    name: 'idempotency-keys',
+    type: 'duration',
+    default: '0s',
+    text: 'How long the cluster keeps the result of a write with an idempotency key, so that clients can retry it safely, such as 5m. Set it on all members. Once the feature is on, a release without it refuses the data directory. With 0, this member does not turn the feature on; `kvctl feature disable idempotency-keys` turns it off.',
+    isOwn: true,
+    fields: { member: 'idempotencyRetentionMs' },
+    min: '1s',
+    allowsZero: true,
+  },
+  {
+    name: 'idempotency-keys-max-bytes',
+    type: 'uint',
+    default: '16777216',
+    text: 'Limit on the total size of the results that --idempotency-keys keeps, in bytes. Beyond it, the oldest results are evicted early. The result of a put takes about 40 bytes.',
+    isOwn: true,
+    fields: { member: 'idempotencyBytesMax' },
+    min: '65536',
+    // Every start reads all results, and disabling the feature deletes them in one transaction.
+    check: (bytes: bigint): string | undefined =>
+      bytes > 268_435_456n
+        ? '--idempotency-keys-max-bytes must be at most 268435456 (256 MiB)'
+        : undefined,
   },
   {
     name: 'warning-apply-duration',
     type: 'duration',
     default: '100ms',
-    file: 'warning-apply-duration',
-    text: 'An entry that takes longer to apply is logged.',
+    text: 'Log a warning for each log entry that takes longer than this to apply.',
+    fields: { member: 'warningApplyDurationMs' },
   },
   {
     name: 'bootstrap-defrag-threshold-megabytes',
     type: 'uint',
     default: '0',
-    file: 'bootstrap-defrag-threshold-megabytes',
-    text: 'Defragment at start if that frees as much.',
-    unit: 'MiB',
-    bounds: '0 turns it off',
-    noEffect: 'free pages are given back while running',
+    text: 'In etcd, defragments the store at the start if that frees at least this many MiB.',
+    noEffect: 'the store releases free space while the member runs',
   },
   {
     name: 'max-learners',
     type: 'int',
     default: '1',
-    file: 'max-learners',
-    text: 'Most learners in the cluster.',
-    unit: 'members',
+    text: 'Maximum number of learners (members that do not vote) in the cluster.',
+    fields: { member: 'maxLearners' },
   },
   {
     name: 'downgrade-check-time',
     type: 'duration',
     default: '5s',
-    file: 'downgrade-check-time',
-    text: 'Time between checks whether a downgrade has finished.',
+    text: 'In etcd, the time between two checks of whether a downgrade has finished.',
     noEffect: 'downgrades are not supported yet',
   },
   {
     name: 'snapshot-catchup-entries',
     type: 'u64',
     default: '5000',
-    file: 'snapshot-catchup-entries',
-    text: 'Entries kept for followers that are a little behind.',
-    unit: 'entries',
-    bounds: '0 means the default',
+    text: 'Number of log entries that stay in memory after a snapshot, so that a slow follower can catch up without receiving the snapshot. With 0, the default is used.',
+    fields: { member: 'snapshotCatchupEntries' },
+    convert: (count: bigint, notes: Note[]): number =>
+      countOrDefault('snapshot-catchup-entries', count, 5000, notes),
   },
 ] as const;
 
-/** `Unsafe feature:` in the help. */
-export const unsafeFlags = [
+export const UNSAFE_FLAGS = [
   {
     name: 'force-new-cluster',
     type: 'bool',
     default: 'false',
-    file: 'force-new-cluster',
-    text: 'Make a cluster of this member alone out of its data.',
+    text: 'Start a cluster of this member alone from its existing data, and remove all other members. Writes that only the other members had are lost.',
+    fields: { member: 'forceNewCluster' },
   },
   {
     name: 'assume-etcd-stopped',
     type: 'bool',
     default: 'false',
-    file: 'assume-etcd-stopped',
-    text: "Take over a data directory of etcd even where etcd's lock cannot be taken. Make sure that etcd is stopped.",
+    text: 'Take over an etcd data directory even on a system where the file lock of etcd cannot be taken. First make sure that etcd is stopped.',
     isOwn: true,
+    fields: { daemon: 'assumeEtcdStopped' },
   },
   {
     name: 'unsafe-no-fsync',
     type: 'bool',
     default: 'false',
-    file: 'unsafe-no-fsync',
-    text: 'Do not wait for the disk. A crash loses what was acknowledged.',
+    text: 'Do not sync writes to disk. A crash can then lose acknowledged writes.',
+    fields: { member: 'unsafeNoFsync' },
   },
 ] as const;
 
-/** In the synopsis of the help. */
-export const generalFlags = [
+/** The two flags that `--help` shows in its synopsis and not in a group of flags. */
+export const GENERAL_FLAGS = [
   {
     name: 'config-file',
     type: 'string',
     default: '',
     file: '',
-    text: 'File with the configuration; other flags and variables are then ignored.',
+    text: 'Path of a configuration file in YAML or JSON. If set, all other flags and environment variables are ignored.',
   },
-  { name: 'version', type: 'bool', default: 'false', file: '', text: 'Print versions.' },
+  {
+    name: 'version',
+    type: 'bool',
+    default: 'false',
+    file: '',
+    text: 'Print the version and exit.',
+  },
 ] as const;
+
+function progressIntervalMs(givenNs: bigint, notes: Note[]): number {
+  if (givenNs <= 0n) return toMs(PROGRESS_INTERVAL_NS_DEFAULT);
+  if (givenNs >= PROGRESS_INTERVAL_NS_MIN) return toMs(givenNs);
+  notes.push({
+    level: 'warn',
+    message: 'watch progress notify interval is too small; using the minimum',
+    fields: {
+      'given-value': formatDuration(givenNs),
+      'updated-value': formatDuration(PROGRESS_INTERVAL_NS_MIN),
+    },
+  });
+  return toMs(PROGRESS_INTERVAL_NS_MIN);
+}

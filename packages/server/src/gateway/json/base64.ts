@@ -1,17 +1,23 @@
-/** Base64 in JSON: the standard alphabet or that of URLs, padded or not, and nothing else. */
+/**
+ * Strict base64 decoding for JSON requests. The standard and the URL-safe alphabet are accepted, with or without
+ * padding.
+ */
 
-/** Undefined for what is not base64. */
+/** Returns the decoded bytes, or undefined if the text is not valid base64. */
 export function decodeBase64(text: string): Uint8Array | undefined {
   const padding = text.endsWith('=') ? (text.endsWith('==') ? 2 : 1) : 0;
   const digits = text.length - padding;
   if (digits % 4 === 1 || (padding > 0 && text.length % 4 !== 0)) return undefined;
   const bytes = Buffer.from(text, 'base64');
-  // Node leaves out what is no digit, and the result is shorter.
+  // Node silently skips invalid characters, so detect them by the shorter result.
   if (bytes.length !== Math.floor((digits * 3) / 4)) return undefined;
   return isMixed(text) ? undefined : bytes;
 }
 
-/** Line breaks do not count, as in Go, except for the choice between padded and not. */
+/**
+ * Decodes base64 that may contain line breaks. As in Go, the breaks are ignored, except that they count in the length
+ * that decides whether padding is expected.
+ */
 export function decodeBrokenBase64(text: string): Uint8Array | undefined {
   const joined = text.replace(/[\r\n]/g, '');
   const isPadded = text.length % 4 === 0;

@@ -13,7 +13,7 @@ import { JsonOfParts } from './response-parts.js';
 import { jsonOfMessage } from './response.js';
 import { JsonScanner } from './scanner.js';
 
-/** Through bytes and back: what a request says, in the form that answers have. */
+/** Converts a JSON request to protobuf and back, which gives the canonical JSON form that responses use. */
 function again(json: string, message = 'RangeRequest'): string {
   const table = messageTable(`etcdserverpb.${message}`);
   return jsonOfMessage(table, messageOfJson(table, Buffer.from(json)));
@@ -162,7 +162,7 @@ function valueOf(field: FieldDescriptor, depth: number): fc.Arbitrary<unknown> {
 function objectOf(message: string, depth = 0): fc.Arbitrary<Record<string, unknown>> {
   const fields = (messageFields[message] ?? []).filter((f) => depth < 3 || f.type !== 'message');
   const oneofs = new Set(fields.flatMap(({ oneof }) => oneof ?? []));
-  // One member of each oneof.
+  // Set only one field of each protobuf oneof.
   const chosen = fc.record(
     Object.fromEntries(
       [...oneofs].map((name) => [name, fc.constantFrom(...fields.filter((f) => f.oneof === name))]),
@@ -194,7 +194,8 @@ describe('every message of the API', () => {
       fc.property(any, ({ codec, json }) => {
         const table = messageTable(codec.name);
         const bytes = messageOfJson(table, Buffer.from(JSON.stringify(json)));
-        // The generated codec leaves zeros out and knows the order of fields.
+        // Re-encode with the generated codec to get the canonical bytes: it omits zero values and writes the fields in
+        // order.
         const canonical = codec.encode(codec.decode(bytes));
         const answer = jsonOfMessage(table, canonical);
         const back = messageOfJson(table, Buffer.from(answer));
@@ -212,7 +213,7 @@ describe('every message of the API', () => {
       .oneof(fc.constantFrom(...codecs.keys()), fc.constantFrom(...large))
       .chain((name) => objectOf(name).map((json) => ({ table: messageTable(name), json })));
     const lengths = fc.array(fc.oneof(fc.nat(3), fc.nat(60)), { maxLength: 8 });
-    // Fields of each wire type that no message has.
+    // One encoded protobuf field of each wire type, with a field number that no message uses.
     const unknown = Buffer.from(
       'f80701' + 'f9070102030405060708' + 'fa0705ffffffffff' + 'fd07ffffffff',
       'hex',
@@ -224,7 +225,7 @@ describe('every message of the API', () => {
         const parts = new JsonOfParts(table, bytes.length);
         let text = '';
         for (let at = 0, n = 0; at < bytes.length; n += 1) {
-          // Until the last byte, the text cannot be finished.
+          // `end` must throw as long as any byte of the message is missing.
           if (n % 16 === 0) expect(() => parts.end()).toThrow('the length that it announced');
           text += parts.add(bytes.subarray(at, (at += cuts[n % (cuts.length + 1)] ?? 1)));
         }
@@ -260,7 +261,7 @@ describe('the scanner', () => {
       return false;
     }
   };
-  /** Where the first value ends, in pieces of the text. */
+  /** Scans the text in two pieces, split at `cut`, and returns where its first value ends. */
   const endOf = (text: string, cut: number): number | undefined => {
     const scanner = new JsonScanner();
     return scanner.scan(text.slice(0, cut)) ?? scanner.scan(text, cut);

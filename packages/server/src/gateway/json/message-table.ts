@@ -1,38 +1,41 @@
-/** What the mapping between JSON and messages looks up: the fields of a message by name and by number. */
+/** Lookup tables for converting between JSON and protobuf: the fields of each message type by name and by number. */
 import { enumNumbers, messageFields } from '@kv/proto/descriptors';
 import type { FieldDescriptor } from '@kv/proto/descriptors';
 import { invariant } from '@kv/wire';
 
 export interface FieldTable {
   readonly number: number;
-  /** `number << 3 | wire type`. */
+  /** The field's protobuf tag: `number << 3 | wire type`. */
   readonly tag: number;
-  /** As it is written: `"range_end":`. */
+  /** The field's name as it appears in JSON output, with quotes and colon: `"range_end":`. */
   readonly label: string;
   readonly jsonName: string;
   readonly type: FieldDescriptor['type'];
   readonly repeated: boolean;
-  /** A list of numbers: one field for all of them. */
+  /** Whether this is a repeated numeric field, whose elements are packed into one length-delimited protobuf field. */
   readonly isPacked: boolean;
-  /** Full name of the oneof, empty without. */
+  /** The full name of the oneof that contains the field, or the empty string. */
   readonly oneof: string;
-  /** This field alone in a set of fields of its message. */
+  /** The bit that stands for this field in a bit set of its message's fields. */
   readonly bit: number;
-  /** The members of its oneof, itself included; 0 without. */
+  /** The bits of all fields in the same oneof, including this one. It is 0 if the field is not in a oneof. */
   readonly oneofBits: number;
-  /** Of a message field; asked for when used, since messages contain themselves. */
+  /** Returns the table for the field's message type. It is resolved lazily, because message types can be recursive. */
   readonly message: () => MessageTable;
   readonly enumNumbers: ReadonlyMap<string, number>;
   readonly enumNames: ReadonlyMap<number, string>;
-  /** The last 64-bit number that was written, and its text: identifiers repeat in every answer. */
+  /**
+   * Caches the last 64-bit value of this field and its JSON text, because cluster and member IDs repeat in every
+   * response.
+   */
   readonly last: { low: number; high: number; text: string };
 }
 
 export interface MessageTable {
   readonly name: string;
-  /** By both forms of the name. */
+  /** The fields by their protobuf name (`range_end`) and by their JSON name (`rangeEnd`). */
   readonly byName: ReadonlyMap<string, FieldTable>;
-  /** With holes. */
+  /** The fields indexed by field number. Unused numbers are undefined. */
   readonly byNumber: readonly (FieldTable | undefined)[];
 }
 
@@ -41,7 +44,7 @@ const LENGTH = 2;
 
 const tables = new Map<string, MessageTable>();
 
-/** The table of a message by its full name, made at the first call. */
+/** Returns the table for a message type, given its full name. Each table is built on first use. */
 export function messageTable(name: string): MessageTable {
   const known = tables.get(name);
   if (known !== undefined) return known;

@@ -24,7 +24,10 @@ const restore: (() => void)[] = [];
 
 type Method<Self> = (this: Self, ...given: never[]) => unknown;
 
-/** Adds the cost of each call to `work`. A spy of vitest would keep every call. */
+/**
+ * Wraps a method so that each call adds its cost to the counter `work`. A vitest spy is not used, because it would keep
+ * every call in memory.
+ */
 function count<Self extends object>(
   prototype: Self,
   name: string,
@@ -52,7 +55,8 @@ beforeEach(() => {
   }
   count(JsonScanner.prototype, 'scan', (_, given) => {
     const [text, from = 0, to] = given as [string, number?, number?];
-    // Without `to`, the text was put together from what has arrived, which is work as well.
+    // A call without `to` means that the caller has joined the received pieces into one text. Count that copy as work
+    // too.
     const built = to === undefined ? text.length : 0;
     return (end) =>
       built + (typeof end === 'number' ? end : Math.min(to ?? Infinity, text.length)) - from;
@@ -62,7 +66,10 @@ afterEach(() => {
   for (const undo of restore.splice(0)) undo();
 });
 
-/** Parses a text, and returns the work of each step. Throws for an error that is not typed. */
+/**
+ * Parses a text, and returns the number of characters that were examined in each parsing step. Rethrows any error that
+ * is not one of the parser's own error classes.
+ */
 function parse(text: string): {
   readonly steps: readonly number[];
   readonly error: string | undefined;
@@ -97,7 +104,10 @@ const TOKENS = [
 ];
 const VALID =
   '{"compare":[{"key":"YQ==","version":"1.0e1"}],"x":[1,{"y":"\\n"}],"success":[{"request_txn":{"success":[{"request_put":{"key":"Y\\u0051==","lease":7}}]}}]}';
-/** A valid request, in which some places are replaced by a token or by many repetitions of some. */
+/**
+ * Generates damaged requests: in a valid one, random places are replaced by JSON tokens, which may be repeated many
+ * times.
+ */
 const damaged = fc
   .array(
     fc.tuple(
@@ -123,7 +133,7 @@ it('any text gives a message or a typed error, in linear work', () => {
         const { steps, error } = parse(text);
         expect(sum(steps)).toBeLessThanOrEqual(10 * text.length + 20);
         if (error !== undefined || text.trim() === '') return;
-        // What was accepted begins with a JSON value.
+        // If the parser accepted the text, it must begin with a valid JSON value.
         expect(new JsonScanner().scan(text)).toBeDefined();
       },
     ),
@@ -159,7 +169,7 @@ it.each([
   expect(sum(steps)).toBeLessThan(10 * text.length);
 });
 
-// In quadratic time, these would take hours.
+// If parsing took quadratic time, these inputs would take hours.
 it.each([
   ['zeros in a fraction', `1.${'0'.repeat(4_000_000)}1`],
   ['digits before a negative exponent', `${'1'.repeat(4_000_000)}0e-1`],
@@ -170,7 +180,10 @@ it.each([
   expect(error?.length).toBeLessThan(2000);
 });
 
-/** The messages of a streamed body that arrives in pieces of these lengths, in turn. */
+/**
+ * Parses `text` as a streamed body that arrives in pieces, whose sizes cycle through `lengths`, and returns its
+ * messages.
+ */
 async function streamed(
   text: string,
   lengths: readonly number[],

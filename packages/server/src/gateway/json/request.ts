@@ -1,6 +1,6 @@
 /**
- * JSON to the bytes of a message, in one pass and without objects between. It accepts what etcd's gateway accepts: protobuf-go's
- * encoding/protojson with unknown names ignored.
+ * Converts JSON directly to an encoded protobuf message, in one pass and without intermediate objects. It accepts the
+ * same input as etcd's gateway, which uses protobuf-go's encoding/protojson and ignores unknown fields.
  */
 import { WireWriter, messagesNestedMax } from '@kv/wire';
 import { decodeBase64, decodeBrokenBase64 } from './base64.js';
@@ -18,8 +18,8 @@ const OPEN_BRACE = 0x7b;
 const CLOSE_BRACE = 0x7d;
 const LETTER_N = 0x6e;
 
-/** What a varint field has room for, inclusive. */
-const ranges: Readonly<Record<string, readonly [bigint, bigint]>> = {
+/** The smallest and largest value of each integer type. */
+const RANGES: Readonly<Record<string, readonly [bigint, bigint]>> = {
   int32: [-(2n ** 31n), 2n ** 31n - 1n],
   enum: [-(2n ** 31n), 2n ** 31n - 1n],
   uint32: [0n, 2n ** 32n - 1n],
@@ -27,17 +27,21 @@ const ranges: Readonly<Record<string, readonly [bigint, bigint]>> = {
   uint64: [0n, 2n ** 64n - 1n],
 };
 
-/** About so many characters are read in one step. A string or a number is never divided. */
+/**
+ * The approximate number of characters that are parsed in one step, after which the parser yields to other requests. A
+ * string or a number is never split across steps.
+ */
 export const STEP_CHARS: number = 16 * 1024;
-/** Moving so many bytes in memory takes about as long as reading one character. */
+/** Copying this many bytes takes about as long as parsing one character. */
 const MOVED_BYTES_PER_CHAR = 256;
 
-/** Work that yields after each step, so that its caller can let others run. */
+/** A computation that yields after each step, so that its caller can let other requests run. */
 type Steps<Result> = Generator<undefined, Result, undefined>;
 
 /**
- * The message of the first JSON value in `body`; what follows it is not looked at, and without a value the message is empty. Throws
- * `JsonSyntaxError` or `JsonValueError`, whose messages are for the client.
+ * Returns the encoded message for the first JSON value in `body`, and ignores whatever follows that value. A body
+ * without a value gives an empty message. Throws `JsonSyntaxError` or `JsonValueError`, whose messages are meant for
+ * the client.
  */
 export function* parseMessage(table: MessageTable, body: Buffer): Steps<Uint8Array> {
   const text = body.toString('latin1');
@@ -49,7 +53,8 @@ export function* parseMessage(table: MessageTable, body: Buffer): Steps<Uint8Arr
     return reader.finish();
   } catch (error) {
     if (!(error instanceof JsonValueError)) throw error;
-    // What is no JSON at all is reported as that, wherever this reader stumbled.
+    // A syntax error anywhere in the value takes precedence over the error found so far, so scan the whole value for
+    // one.
     const scanner = new JsonScanner();
     if ((yield* endOfValue(scanner, text, 0)) === undefined && !scanner.endsHere()) {
       throw new JsonSyntaxError('unexpected EOF');
@@ -58,7 +63,7 @@ export function* parseMessage(table: MessageTable, body: Buffer): Steps<Uint8Arr
   }
 }
 
-/** `parseMessage` without pauses. */
+/** Runs `parseMessage` to completion without yielding. */
 export function messageOfJson(table: MessageTable, body: Buffer): Uint8Array {
   const steps = parseMessage(table, body);
   for (;;) {
@@ -67,7 +72,10 @@ export function messageOfJson(table: MessageTable, body: Buffer): Uint8Array {
   }
 }
 
-/** Undefined if the text ends before the value does. */
+/**
+ * Returns the position after the JSON value that begins at `start`, or undefined if the text ends before the value
+ * does.
+ */
 function* endOfValue(scanner: JsonScanner, text: string, start: number): Steps<number | undefined> {
   for (let from = start; from < text.length; from += STEP_CHARS) {
     if (from > start) yield;
@@ -80,7 +88,7 @@ function* endOfValue(scanner: JsonScanner, text: string, start: number): Steps<n
 class RequestReader {
   readonly #cursor: TextCursor;
   readonly #writer = new WireWriter();
-  /** The position at which this step ends. */
+  /** The position in the text at which the parser next yields. */
   #stepEnd = STEP_CHARS;
 
   constructor(cursor: TextCursor) {
@@ -91,7 +99,10 @@ class RequestReader {
     return this.#writer.finish();
   }
 
-  /** One generator for each level of nesting, and no more: the depth that is allowed must fit on the stack. */
+  /**
+   * Parses one JSON object. It uses only one generator per nesting level, because the maximum allowed depth must fit on
+   * the stack.
+   */
   *message(table: MessageTable, depth: number): Steps<void> {
     const cursor = this.#cursor;
     if (!cursor.take(OPEN_BRACE)) throw cursor.unexpected(cursor.pos);
@@ -130,7 +141,8 @@ class RequestReader {
           this.#writer.uint32(field.tag).fork();
           yield* this.message(field.message(), depth + 1);
           this.#writer.join();
-          // The writer moves a long message to make room for its length, once at every level.
+          // The protobuf writer moves a long nested message to make room for its length prefix, once at every nesting
+          // level. Count that copying towards the work before the next yield.
           this.#stepEnd -= Math.floor((cursor.pos - start) / MOVED_BYTES_PER_CHAR);
         } else {
           this.#scalar(field, field.isPacked);
@@ -149,7 +161,7 @@ class RequestReader {
     return true;
   }
 
-  /** Reads a name and its colon; undefined for a field that there is not. */
+  /** Reads a field name and its colon. Returns undefined if the message has no such field. */
   #name(table: MessageTable): FieldTable | undefined {
     const cursor = this.#cursor;
     const at = cursor.pos;
@@ -167,7 +179,7 @@ class RequestReader {
     if (this.#cursor.word() !== 'null') throw this.#cursor.unexpected(at);
   }
 
-  /** False for an empty list, which is read to its end. */
+  /** Reads the opening bracket of an array. If the array is empty, also reads the closing bracket and returns false. */
   #openList(field: FieldTable): boolean {
     const cursor = this.#cursor;
     if (!cursor.take(OPEN_BRACKET)) throw cursor.unexpected(cursor.pos);
@@ -181,7 +193,10 @@ class RequestReader {
     if (!this.#cursor.take(CLOSE_BRACKET)) throw this.#cursor.unexpected(this.#cursor.pos);
   }
 
-  /** `isPacked`: an element of a list whose tag is written. */
+  /**
+   * Reads one scalar value and encodes it. With `isPacked`, the value is an element of a packed list and gets no tag of
+   * its own.
+   */
   #scalar(field: FieldTable, isPacked: boolean): void {
     const at = this.#cursor.skipSpace();
     switch (field.type) {
@@ -219,7 +234,7 @@ class RequestReader {
     return cursor.isPlain ? decodeBase64(raw) : decodeBrokenBase64(cursor.meaningOf(raw, at));
   }
 
-  /** A number, or a string that is one. */
+  /** Reads an integer, given as a JSON number or as a string. */
   #integer(field: FieldTable): bigint | undefined {
     const cursor = this.#cursor;
     if (cursor.peek() !== QUOTE) return numberIn(field, cursor.word());
@@ -243,14 +258,14 @@ class RequestReader {
   }
 }
 
-/** A number of JSON, which ends in a digit; strings are not as strict. */
+/** Parses an unquoted number, which must end in a digit. A quoted number is checked less strictly. */
 function numberIn(field: FieldTable, word: string): bigint | undefined {
   return /\d$/.test(word) ? inRange(field, word) : undefined;
 }
 
 function inRange({ type }: FieldTable, text: string): bigint | undefined {
   const value = /^[1-9]\d{0,14}$/.test(text) ? BigInt(Number(text)) : parseInteger(text);
-  const range = ranges[type];
+  const range = RANGES[type];
   if (value === undefined || range === undefined) return undefined;
   return value < range[0] || value > range[1] ? undefined : value;
 }

@@ -1,21 +1,23 @@
 /**
- * Converts a message to JSON as its bytes arrive, in parts that may end anywhere. The text is the same as that of `jsonOfMessage`.
+ * Converts an encoded protobuf message to JSON as its bytes arrive, in parts that may be split anywhere. The result is
+ * the same as that of `jsonOfMessage`.
  *
- * A field that lies within one part is converted as a whole. Of a field that does not, a message is entered and bytes are encoded as they
- * come, so neither is ever held. Only a string or a list of numbers is collected first; both are short.
+ * A field that lies within one part is converted as a whole. A nested message or a bytes field that spans parts is
+ * converted incrementally, so it is never buffered. Only a string or a packed list is buffered until it is complete;
+ * both are short.
  */
 import { WireReader, WireType, invariant } from '@kv/wire';
 import { ByteCollector, bufferOf } from '../../http/read-body.js';
 import type { MessageTable } from './message-table.js';
 import { ObjectText } from './response.js';
 
-/** A tag and a varint. */
+/** The maximum size of a field's tag plus the varint that follows it. */
 const FIELD_HEAD_BYTES_MAX = 20;
 
-/** A message that has begun and not ended. */
+/** A protobuf message whose beginning has been converted to JSON, but whose end has not arrived yet. */
 interface OpenMessage {
   readonly object: ObjectText;
-  /** Its end, as an offset into the outermost message. */
+  /** The offset at which this message ends, counted from the start of the outermost message. */
   readonly end: number;
 }
 
@@ -24,20 +26,23 @@ export class JsonOfParts {
   #inner: OpenMessage;
   /** Bytes that have arrived and cannot be converted yet. */
   readonly #rest = new ByteCollector();
-  /** How many bytes `#rest` needs before it is worth another look. */
+  /** The number of bytes that `#rest` must hold before conversion can continue. */
   #neededBytes = 0;
   /** The offset of the first byte that is not converted. */
   #offset = 0;
-  /** What is left of a field of bytes, or of an unknown field, which is skipped. */
+  /** The field that is being consumed incrementally, if any: a bytes field, or an unknown field that is skipped. */
   #value: { bytesLeft: number; readonly isSkipped: boolean } | undefined;
   #text = '';
 
-  /** `byteLength`: of the whole message. */
+  /** `byteLength` is the encoded size of the whole message. */
   constructor(table: MessageTable, byteLength: number) {
     this.#inner = { object: new ObjectText(table), end: byteLength };
   }
 
-  /** The text that these bytes complete, which may be empty. */
+  /**
+   * Takes the next bytes of the encoded message, and returns the JSON that can be produced so far. The result may be
+   * empty.
+   */
   add(part: Uint8Array): string {
     this.#rest.add(part);
     if (this.#rest.length < this.#neededBytes) return '';
@@ -47,14 +52,17 @@ export class JsonOfParts {
     this.#neededBytes = 0;
     while (this.#value === undefined ? this.#nextField(reader, base) : this.#moreOfValue(reader));
     this.#offset = base + reader.pos;
-    // A copy, so that a few bytes do not keep a whole part alive.
+    // Copy the leftover bytes, so that they do not keep the whole part's buffer alive.
     if (!reader.done) this.#rest.add(bufferOf(Uint8Array.prototype.slice.call(input, reader.pos)));
     const text = this.#text + this.#inner.object.take();
     this.#text = '';
     return text;
   }
 
-  /** The last text. Throws if the message is incomplete, so that a shortened one never becomes valid JSON. */
+  /**
+   * Returns the rest of the JSON. Throws if the message is incomplete, so that a truncated message never becomes valid
+   * JSON.
+   */
   end(): string {
     const isComplete = this.#outer.length === 0 && this.#offset === this.#inner.end;
     invariant(
@@ -64,7 +72,7 @@ export class JsonOfParts {
     return this.#inner.object.end();
   }
 
-  /** Returns false when it needs more bytes. */
+  /** Converts the next field, or begins to. Returns false if it needs more input or the message is complete. */
   #nextField(reader: WireReader<Buffer>, base: number): boolean {
     while (base + reader.pos === this.#inner.end) {
       const outer = this.#outer.pop();
@@ -103,13 +111,13 @@ export class JsonOfParts {
     return true;
   }
 
-  /** Returns false when it needs more bytes. */
+  /** Continues a bytes field or a skipped field that spans parts. Returns false if it needs more input. */
   #moreOfValue(reader: WireReader<Buffer>): boolean {
     const value = this.#value;
     if (value === undefined) return true;
     const available = reader.len - reader.pos;
     const isLast = value.bytesLeft <= available;
-    // Base64 can be cut after every third byte.
+    // Base64 pieces can be concatenated only if each encodes a multiple of three bytes.
     const bytes = isLast ? value.bytesLeft : available - (available % 3);
     if (!value.isSkipped) {
       const text = reader.input.toString('base64', reader.pos, reader.pos + bytes);
@@ -122,7 +130,7 @@ export class JsonOfParts {
   }
 }
 
-/** Whether the next tag is there, and the varint that follows it if its type has one. */
+/** Returns whether the input holds the next field's whole tag and, if its wire type has one, the varint after it. */
 function hasFieldHead({ input, pos, len }: WireReader<Buffer>): boolean {
   if (len - pos >= FIELD_HEAD_BYTES_MAX) return true;
   const wireType = (input[pos] ?? 0) & 7;
@@ -131,7 +139,10 @@ function hasFieldHead({ input, pos, len }: WireReader<Buffer>): boolean {
   return varints === 0;
 }
 
-/** The bytes of a field that follow its head. Reads the length if the field has one. */
+/**
+ * Returns the number of bytes in a field's value, consuming the length prefix if there is one. For a varint it returns
+ * 0.
+ */
 function valueLength(reader: WireReader<Buffer>, wireType: number): number {
   if (wireType === WireType.length) return reader.uint32();
   if (wireType === WireType.fixed32) return 4;

@@ -1,16 +1,17 @@
 /**
- * The bytes of a message to JSON, without objects between: names as in the definition, fields without a value left out, 64-bit numbers
- * as strings, bytes as base64.
+ * Converts an encoded protobuf message directly to JSON, without intermediate objects. Fields keep their .proto names,
+ * fields with default values are omitted, 64-bit numbers become strings, and bytes become base64.
  *
- * The bytes are those of our own encoders: zeros are absent, and the elements of a list stand together.
+ * The input must come from our own encoders, which omit default values and write the elements of a repeated field
+ * consecutively.
  */
 import { WireReader } from '@kv/wire';
 import type { FieldTable, MessageTable } from './message-table.js';
 
-const twoTo32 = 2 ** 32;
-const twoTo64 = 2n ** 64n;
+const TWO_TO32 = 2 ** 32;
+const TWO_TO64 = 2n ** 64n;
 
-/** All of a message at once. */
+/** Converts a complete message to JSON. */
 export function jsonOfMessage(table: MessageTable, bytes: Uint8Array): string {
   const reader = new WireReader(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
   const object = new ObjectText(table);
@@ -18,11 +19,11 @@ export function jsonOfMessage(table: MessageTable, bytes: Uint8Array): string {
   return object.end();
 }
 
-/** The JSON of one message, field by field. */
+/** Builds the JSON object for one message, field by field. */
 export class ObjectText {
   text: string = '{';
   readonly table: MessageTable;
-  /** The list that has begun and not ended. */
+  /** The repeated field whose JSON array is still open, if any. */
   #list: FieldTable | undefined;
   #isFirst = true;
 
@@ -38,7 +39,7 @@ export class ObjectText {
     this.text += field.isPacked ? packedText(field, reader) : valueText(field, reader);
   }
 
-  /** Adds what precedes a value of the field. */
+  /** Appends the text that precedes a value of this field: a comma within an open array, or else the field's name. */
   begin(field: FieldTable): void {
     if (field === this.#list) {
       this.text += ',';
@@ -88,7 +89,7 @@ function valueText(field: FieldTable, reader: WireReader<Buffer>): string {
   }
 }
 
-/** The elements of a list that the reader has just passed. */
+/** Returns the comma-separated elements of the packed field that the reader has just read. */
 function packedText(field: FieldTable, reader: WireReader<Buffer>): string {
   const { from, to } = reader;
   const texts: string[] = [];
@@ -102,7 +103,7 @@ function packedText(field: FieldTable, reader: WireReader<Buffer>): string {
   return texts.join(',');
 }
 
-/** The message that the reader has just passed. */
+/** Returns the JSON of the nested message that the reader has just read. */
 function objectText(table: MessageTable, reader: WireReader<Buffer>): string {
   const { from, to } = reader;
   const object = new ObjectText(table);
@@ -113,13 +114,13 @@ function objectText(table: MessageTable, reader: WireReader<Buffer>): string {
   return object.end();
 }
 
-/** A number of more than 32 bits, in quotes. */
+/** Returns the quoted decimal text of a number that needs more than 32 bits. */
 function longText({ type, last }: FieldTable, low: number, high: number): string {
   if (last.low === low && last.high === high) return last.text;
-  const value = BigInt(high) * BigInt(twoTo32) + BigInt(low);
-  const isNegative = type === 'int64' && high >= twoTo32 / 2;
+  const value = BigInt(high) * BigInt(TWO_TO32) + BigInt(low);
+  const isNegative = type === 'int64' && high >= TWO_TO32 / 2;
   last.low = low;
   last.high = high;
-  last.text = `"${String(isNegative ? value - twoTo64 : value)}"`;
+  last.text = `"${String(isNegative ? value - TWO_TO64 : value)}"`;
   return last.text;
 }

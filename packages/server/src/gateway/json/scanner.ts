@@ -1,10 +1,10 @@
 /**
- * Finds where a JSON value ends, piece by piece, and says what is wrong with it in the words of Go's encoding/json, which etcd's clients
- * are answered with. The text is latin1: one character for each byte.
+ * An incremental scanner that validates a JSON value and finds where it ends. Its error messages are those of Go's
+ * encoding/json, which etcd's clients receive. The input is a latin1 string, with one character per byte.
  */
 
-/** Objects and arrays inside one another, as in Go. */
-const depthMax = 10_000;
+/** The maximum nesting depth of objects and arrays, which is the same as in Go. */
+const DEPTH_MAX = 10_000;
 
 type State =
   | 'value'
@@ -27,13 +27,13 @@ type State =
   | 'exponentDigits'
   | 'done';
 
-const literals: Readonly<Record<string, string>> = { t: 'true', f: 'false', n: 'null' };
+const LITERALS: Readonly<Record<string, string>> = { t: 'true', f: 'false', n: 'null' };
 
 const isSpace = (char: string): boolean =>
   char === ' ' || char === '\n' || char === '\r' || char === '\t';
 const isDigit = (char: string): boolean => char >= '0' && char <= '9';
 
-/** `'x'`, as Go writes a character in these errors. */
+/** Quotes a character as Go does in its JSON syntax errors: `'x'`. */
 function quote(char: string): string {
   if (char === "'") return `'\\''`;
   if (char === '"') return `'"'`;
@@ -50,21 +50,27 @@ function quote(char: string): string {
   const code = char.charCodeAt(0);
   const hex = code.toString(16).padStart(2, '0');
   if (code < 0x20 || code === 0x7f) return `'${short[char] ?? `\\x${hex}`}'`;
-  // Go takes the byte for a character; these are not printable.
+  // Go treats the byte as a Unicode code point, and escapes these because they are not printable.
   if ((code >= 0x80 && code <= 0xa0) || code === 0xad) return `'\\u00${hex}'`;
   return `'${short[char] ?? char}'`;
 }
 
-/** The message is Go's. */
+/** Thrown for invalid JSON. Its message matches that of Go's encoding/json. */
 export class JsonSyntaxError extends Error {}
 
 export class JsonScanner {
   #state: State = 'value';
-  /** `{` while a key is read, `:` for the value after it, `[`. */
+  /**
+   * The stack of open containers: `{` for an object whose key is being read, `:` for an object whose value is being
+   * read, and `[` for an array.
+   */
   #open: ('{' | ':' | '[')[] = [];
   #literal = '';
   #count = 0;
-  /** The last character was not part of the value that ended there: a number has no sign of its end. */
+  /**
+   * Whether the value ended before the last character scanned. That happens for a number, whose end shows only in the
+   * character after it.
+   */
   #endedBefore = false;
 
   /** Whether anything but white space was read. */
@@ -72,11 +78,14 @@ export class JsonScanner {
     return this.#state !== 'value' || this.#open.length > 0;
   }
 
-  /** The end of the value that has begun, exclusive; undefined when it does not end before `to`. Throws `JsonSyntaxError`. */
+  /**
+   * Scans `text` from `from` to `to`. Returns the position after the value's last character, or undefined if the value
+   * has not ended yet. Throws `JsonSyntaxError`.
+   */
   scan(text: string, from = 0, to: number = text.length): number | undefined {
     for (let at = from, end = Math.min(to, text.length); at < end; at += 1) {
       const char = text.charAt(at);
-      // Text is most of what comes, and nearly all of it is plain.
+      // Fast path: most input is ordinary characters inside strings.
       if (this.#state === 'string' && char > '"' && char !== '\\') continue;
       this.#step(char);
       if (this.#state !== 'done') continue;
@@ -85,7 +94,10 @@ export class JsonScanner {
     return undefined;
   }
 
-  /** Whether the end of the input ends the value, too: that of a number shows only by what follows. */
+  /**
+   * Returns whether the value is complete if the input ends here. A top-level number has no closing character, so
+   * `scan` cannot tell.
+   */
   endsHere(): boolean {
     this.#step(' ');
     return this.#state === 'done';
@@ -120,7 +132,7 @@ export class JsonScanner {
     }
   }
 
-  /** Outside of scalars. */
+  /** Handles a character that is not inside a string, number or literal. */
   #between(char: string): void {
     const state = this.#state;
     if (state === 'value' || state === 'valueOrEnd') {
@@ -140,9 +152,9 @@ export class JsonScanner {
   }
 
   #begin(char: string): void {
-    const literal = literals[char];
+    const literal = LITERALS[char];
     if (char === '{' || char === '[') {
-      if (this.#open.push(char) > depthMax) throw new JsonSyntaxError('exceeded max depth');
+      if (this.#open.push(char) > DEPTH_MAX) throw new JsonSyntaxError('exceeded max depth');
       this.#state = char === '{' ? 'keyOrEnd' : 'valueOrEnd';
     } else if (char === '"') this.#state = 'string';
     else if (char === '-') this.#state = 'minus';
@@ -172,7 +184,7 @@ export class JsonScanner {
     this.#ended();
   }
 
-  /** A value, or a key, has ended. */
+  /** Moves to the state that follows a complete value or object key. */
   #ended(): void {
     const open = this.#open.at(-1);
     if (open === undefined) this.#state = 'done';
@@ -206,13 +218,13 @@ export class JsonScanner {
       this.#state = next;
       return;
     }
-    // The character belongs to what follows.
+    // The number has ended, so this character belongs to the next token.
     this.#ended();
     this.#endedBefore = this.#state === 'done';
     if (!this.#endedBefore) this.#step(char);
   }
 
-  /** Undefined when the number ended before this character. */
+  /** Returns the next state within a number, or undefined if the number ended before this character. */
   #afterDigit(char: string): State | undefined {
     const isExponent = char === 'e' || char === 'E';
     switch (this.#state) {

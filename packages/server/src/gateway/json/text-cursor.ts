@@ -1,15 +1,21 @@
-/** Reads the tokens of a JSON text that is latin1, one character for each byte, and remembers where to point when one is wrong. */
+/**
+ * Reads the tokens of a JSON text, and builds error messages with line and column. The text is a latin1 string, with
+ * one character per byte.
+ */
 import { utf8Decoder } from '@kv/wire';
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 
-/** A value that its field cannot have, or a text that is no JSON. The message is for the client, in protobuf-go's words. */
+/**
+ * Thrown for a value that does not fit its field, or for an unexpected token. The message goes to the client and
+ * matches that of protobuf-go.
+ */
 export class JsonValueError extends Error {}
 
-/** A number or a literal. */
+/** Matches a number, or a literal such as `true` or `null`. */
 const WORD = /[-+.\w]*/y;
-/** An error quotes at most so much of a token, which may have megabytes. */
+/** The maximum number of characters of a token that an error message quotes. A token can be megabytes long. */
 const QUOTED_CHARS_MAX = 1024;
 
 const isSpace = (code: number): boolean =>
@@ -18,9 +24,12 @@ const isSpace = (code: number): boolean =>
 export class TextCursor {
   readonly text: string;
   pos = 0;
-  /** Where the value begins: lines and columns in errors count from there. */
+  /** The position at which the JSON value begins. Lines and columns in error messages count from there. */
   readonly #start: number;
-  /** The next one at or after `pos`: most texts have none, and then no string needs to be looked through. */
+  /**
+   * The cached position of the next backslash. Most requests have none, and then no string has to be searched for
+   * escapes.
+   */
   #nextBackslash = -1;
 
   constructor(text: string) {
@@ -28,13 +37,16 @@ export class TextCursor {
     this.#start = this.skipSpace();
   }
 
-  /** The code of the next character that is no space, and `pos` on it; NaN at the end. */
+  /**
+   * Skips whitespace and returns the code of the next character without consuming it. Returns NaN at the end of the
+   * text.
+   */
   peek(): number {
     const code = this.text.charCodeAt(this.pos);
     return code > 0x20 ? code : this.text.charCodeAt(this.skipSpace());
   }
 
-  /** Whether the next character was this one; then it is read. */
+  /** Consumes the next non-whitespace character if it has this code, and returns whether it did. */
   take(code: number): boolean {
     if (this.peek() !== code) return false;
     this.pos += 1;
@@ -47,8 +59,8 @@ export class TextCursor {
   }
 
   /**
-   * Reads a string, whose quote is next, and returns what is between the quotes as it is written. `isPlain` says whether that is also
-   * what it means.
+   * Reads the string whose opening quote is at `pos`, and returns its content without decoding escapes. Sets `isPlain`
+   * to whether the string has no escapes.
    */
   rawString(): string {
     const from = this.pos + 1;
@@ -64,10 +76,10 @@ export class TextCursor {
     return this.text.slice(from, end);
   }
 
-  /** Whether the last string had no escapes. */
+  /** Whether the string that `rawString` last read had no escapes. */
   isPlain = true;
 
-  /** A number or a literal, as it is written. */
+  /** Reads a number or a literal, and returns its source text. */
   word(): string {
     const from = this.skipSpace();
     WORD.lastIndex = from;
@@ -76,9 +88,13 @@ export class TextCursor {
     return this.text.slice(from, this.pos);
   }
 
-  /** What a string means that {@link rawString} returned, in UTF-16. `at`: where it began. */
+  /**
+   * Decodes the UTF-8 and the escapes of a string that {@link rawString} returned. `at` is the string's position, for
+   * error messages.
+   */
   meaningOf(raw: string, at: number): string {
-    // No string of JSON has a control character, and none is to be found here: the check is the scanner's.
+    // JSON forbids control characters in strings. After this error, `parseMessage` runs the scanner, which reports the
+    // exact problem.
     if (/[^ -\xff]/.test(raw)) throw this.unexpected(at);
     const text = /[\x80-\xff]/.test(raw) ? this.#decoded(raw, at) : raw;
     if (!text.includes('\\')) return text;
@@ -97,7 +113,10 @@ export class TextCursor {
     }
   }
 
-  /** A string is read in one step, and the engine does that many times faster than a loop of ours. */
+  /**
+   * Decodes escapes with `JSON.parse`. A string must be decoded within one step, and V8 does that many times faster
+   * than a loop in JavaScript.
+   */
   #unescaped(text: string, at: number): string {
     try {
       return JSON.parse(`"${text}"`) as string;
@@ -106,21 +125,21 @@ export class TextCursor {
     }
   }
 
-  /** A token that cannot stand where it does. */
+  /** Returns the error for a token that is not allowed at this position. */
   unexpected(at: number): JsonValueError {
     return this.syntaxError(at, `unexpected token ${this.tokenAt(at)}`);
   }
 
   syntaxError(at: number, problem: string): JsonValueError {
-    return new JsonValueError(`proto: syntax error ${this.#place(at)}: ${problem}`);
+    return new JsonValueError(`proto: syntax error ${this.#lineAndColumn(at)}: ${problem}`);
   }
 
-  /** JSON, but not what its field holds. */
+  /** Returns the error for valid JSON that does not fit the field. */
   invalid(at: number, problem: string): JsonValueError {
-    return new JsonValueError(`proto: ${this.#place(at)}: ${problem}`);
+    return new JsonValueError(`proto: ${this.#lineAndColumn(at)}: ${problem}`);
   }
 
-  /** The token that begins there, as it is written. */
+  /** Returns the source text of the token at this position, shortened if it is long, for an error message. */
   tokenAt(at: number): string {
     const head = this.text.slice(at, at + QUOTED_CHARS_MAX);
     const token = /^(?:"(?:[^"\\]|\\.)*"?|[-+.\w]+|.)/s.exec(head)?.[0] ?? '';
@@ -137,7 +156,7 @@ export class TextCursor {
     return -1;
   }
 
-  #place(at: number): string {
+  #lineAndColumn(at: number): string {
     let line = 1;
     let column = 1;
     for (let index = this.#start; index < at; index += 1) {
@@ -146,7 +165,7 @@ export class TextCursor {
         line += 1;
         column = 1;
       } else if ((code & 0xc0) !== 0x80) {
-        // The other bytes continue a character.
+        // Count a column for each character, not for UTF-8 continuation bytes.
         column += 1;
       }
     }

@@ -1,4 +1,7 @@
-/** Calls a handler without any connection, as a client that reads when it wants and may leave. */
+/**
+ * Calls an HTTP handler without a connection. The test plays the client: it decides when to read the response and when
+ * to disconnect.
+ */
 import { silentLogger } from '@kv/member';
 import type { Logger } from '@kv/member';
 import type { HttpHandler, HttpRequest } from '../exchange.js';
@@ -8,27 +11,27 @@ import type { CarriedReply } from '../run-handler.js';
 export interface MemoryRequest {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** One piece, or pieces that come when they come. */
+  /** The request body, either complete or as pieces that arrive over time. */
   readonly body?: string | Uint8Array | AsyncIterable<Uint8Array>;
   readonly secure?: boolean;
   readonly commonName?: string;
   readonly remoteAddress?: string;
   readonly logger?: Logger;
-  /** What may wait to be read before the handler is told to wait. Default: 64 KiB. */
+  /** The number of unread response bytes above which `write` signals backpressure. The default is 64 KiB. */
   readonly unreadBytesMax?: number;
 }
 
 export interface MemoryHead {
   readonly status: number;
-  /** By lower-case name. */
+  /** The response headers, keyed by lower-case name. */
   readonly headers: Readonly<Record<string, string>>;
 }
 
 export class MemoryReply implements CarriedReply, AsyncDisposable {
-  /** Resolves with the first bytes of the body, or with its end. */
+  /** Resolves with the status and headers when the handler first writes to the body or ends the response. */
   readonly head: Promise<MemoryHead>;
   started = false;
-  /** Bytes that were written and not read. */
+  /** The number of bytes that the handler has written and the test has not read yet. */
   unreadBytes = 0;
   readonly #unreadBytesMax: number;
   readonly #chunks: Uint8Array[] = [];
@@ -61,7 +64,7 @@ export class MemoryReply implements CarriedReply, AsyncDisposable {
     if (bytes.length > 0) this.#chunks.push(bytes);
     this.unreadBytes += bytes.length;
     this.#sendHead(this.#head);
-    this.#turn();
+    this.#wakeWaiters();
     return this.unreadBytes <= this.#unreadBytesMax;
   }
 
@@ -72,10 +75,10 @@ export class MemoryReply implements CarriedReply, AsyncDisposable {
   end(chunk: Uint8Array | string = ''): void {
     this.write(chunk);
     this.#ended = true;
-    this.#turn();
+    this.#wakeWaiters();
   }
 
-  /** The client sees the end of the connection. */
+  /** Cuts the response off. To the client this looks like a closed connection. */
   cut(): void {
     this.leave();
   }
@@ -84,19 +87,19 @@ export class MemoryReply implements CarriedReply, AsyncDisposable {
     this.leave();
   }
 
-  /** The client goes away. */
+  /** Simulates a client that disconnects. */
   leave(): void {
     if (!this.#ended) this.#gone.abort(new Error('the client is gone'));
-    this.#turn();
+    this.#wakeWaiters();
   }
 
-  /** The next piece of the body; undefined at its end. Rejects when the reply was cut. */
+  /** Returns the next piece of the response body, or undefined at its end. Rejects if the response was cut off. */
   async read(): Promise<string | undefined> {
     for (;;) {
       const chunk = this.#chunks.shift();
       if (chunk !== undefined) {
         this.unreadBytes -= chunk.length;
-        this.#turn();
+        this.#wakeWaiters();
         return Buffer.from(chunk).toString();
       }
       if (this.#ended) return undefined;
@@ -105,7 +108,7 @@ export class MemoryReply implements CarriedReply, AsyncDisposable {
     }
   }
 
-  /** The rest of the body. */
+  /** Reads the remaining response body as text. */
   async text(): Promise<string> {
     let text = '';
     for (let piece = await this.read(); piece !== undefined; piece = await this.read()) {
@@ -125,7 +128,7 @@ export class MemoryReply implements CarriedReply, AsyncDisposable {
     });
   }
 
-  #turn(): void {
+  #wakeWaiters(): void {
     for (const wake of this.#wake.splice(0)) wake();
   }
 }
@@ -135,7 +138,7 @@ async function* pieces(body: string | Uint8Array): AsyncGenerator<Uint8Array> {
   if (bytes.length > 0) yield bytes;
 }
 
-/** `target`: path and query, as in a request line. */
+/** Starts a request to the handler. `target` is the path and query string, as in a request line. */
 export function callInMemory(
   handler: HttpHandler,
   target: string,
@@ -145,7 +148,11 @@ export function callInMemory(
   const reply = new MemoryReply(options.unreadBytesMax ?? 64 * 1024);
   const [path = '', ...query] = target.split('?');
   const request: HttpRequest = {
-    ...{ method, path, query: query.join('?'), headers, secure },
+    method,
+    path,
+    query: query.join('?'),
+    headers,
+    secure,
     remoteAddress: options.remoteAddress ?? '127.0.0.1:1',
     body: typeof body === 'string' || body instanceof Uint8Array ? pieces(body) : body,
     signal: reply.signal,
@@ -155,7 +162,7 @@ export function callInMemory(
   return reply;
 }
 
-/** Status, fields and whole body of a reply that ends. */
+/** Sends a request to the handler, and returns the status, headers and complete body of the response. */
 export async function answerInMemory(
   handler: HttpHandler,
   target: string,

@@ -1,12 +1,17 @@
-/** A client that sends exactly the bytes that a test gives it, and reads only when it is told to. */
+/**
+ * A TCP client for tests. It sends exactly the bytes that it is given, and reads nothing until the test calls `read`.
+ */
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 
 export class RawClient {
   readonly socket: Socket;
-  /** What was read so far, in latin1. */
+  /** Everything that has been read so far, decoded as latin1. */
   text: string = '';
-  /** Resolves when the connection has ended, with the code of its error if there was one. A client that does not read does not notice. */
+  /**
+   * Resolves when the connection has closed, with the error code if there was an error. The client notices the close
+   * only while it reads.
+   */
   readonly closed: Promise<string | undefined>;
 
   constructor(port: number, bytes: string | Uint8Array) {

@@ -1,0 +1,100 @@
+/**
+ * Goal: every guide in `docs/guides` works as printed. Method: run the shell blocks of each page against the packed archive, in an empty
+ * folder and without Node.
+ */
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { afterAll, beforeAll, describe, it } from 'vitest';
+import { parseGuide, type Guide } from './page.js';
+import { canProvideArchive, linkSystemTools, provide, provideArchive, ROOT } from './programs.js';
+import { findNamespaceCommand, runBlocks } from './shell.js';
+
+/** A guide takes less than 25 s on a quiet machine. This limit only stops one that hangs. */
+const GUIDE_MS_MAX = 240_000;
+/** This includes packing, and the wait for other guides. */
+const TEST_MS_MAX = 30 * 60_000;
+const GUIDES = join(ROOT, 'docs/guides');
+
+const namespace = findNamespaceCommand();
+
+/** Without namespaces, all guides would use the same ports. With them, more than two clusters at once would starve each other. */
+let freeSlots = namespace === undefined ? 1 : 2;
+const waiting: (() => void)[] = [];
+
+async function inSlot<T>(work: () => Promise<T>): Promise<T> {
+  if (freeSlots > 0) freeSlots--;
+  else await new Promise<void>((resolve) => waiting.push(resolve));
+  try {
+    return await work();
+  } finally {
+    const next = waiting.shift();
+    if (next === undefined) freeSlots++;
+    else next();
+  }
+}
+
+/** Outside a namespace, a guide's commands would reach an etcd that already runs on this machine, and could destroy its data. */
+async function requireFreePorts(): Promise<void> {
+  for (const port of [2379, 2380]) {
+    const server = createServer().listen(port, '0.0.0.0');
+    await once(server, 'listening').catch((cause: unknown) => {
+      throw new Error(`Without a network namespace, the guides need port ${port}.`, { cause });
+    });
+    await once(server.close(), 'close');
+  }
+}
+
+describe.skipIf(!canProvideArchive())('the guide', () => {
+  let folder: string;
+  let archive: string;
+
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'kv-guides-'));
+    linkSystemTools(join(folder, 'tools'));
+    archive = await provideArchive(folder);
+  }, TEST_MS_MAX);
+
+  afterAll(() => {
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  for (const page of readdirSync(GUIDES).filter((name) => name.endsWith('.md'))) {
+    let guide: Guide;
+    try {
+      guide = parseGuide(readFileSync(join(GUIDES, page), 'utf8'));
+    } catch (error) {
+      it(page, () => {
+        throw error;
+      });
+      continue;
+    }
+    // scripts/test/skips.mjs recognizes by this suffix which guides a missing program may skip.
+    const suffix = guide.needs.length === 0 ? '' : ` (needs ${guide.needs.join(', ')})`;
+
+    it.concurrent(page + suffix, { timeout: TEST_MS_MAX }, async ({ skip }) => {
+      const extras = mkdtempSync(join(folder, 'extras-'));
+      const env: Record<string, string> = {
+        PATH: [join(archive, 'bin'), extras, join(folder, 'tools')].join(':'),
+        ARCHIVE: archive,
+        LANG: 'C.UTF-8',
+        KV_WARM_UP: 'off',
+        // A guide that forgets its S3 credentials must not ask the machine's cloud provider for some.
+        AWS_EC2_METADATA_DISABLED: 'true',
+      };
+      for (const need of guide.needs) {
+        const provision = (await provide(need, folder)) ?? skip(`${need} is not available`);
+        Object.assign(env, provision.env);
+        for (const path of provision.programs ?? [])
+          symlinkSync(path, join(extras, basename(path)));
+      }
+      const failure = await inSlot(async () => {
+        if (namespace === undefined) await requireFreePorts();
+        return runBlocks(guide.blocks, { namespace, env, timeoutMs: GUIDE_MS_MAX });
+      });
+      if (failure !== undefined) throw new Error(`docs/guides/${page}: ${failure}`);
+    });
+  }
+});

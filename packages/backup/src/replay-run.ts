@@ -1,0 +1,136 @@
+/**
+ * Rebuilds a store from one run of the backup (a full backup and the log files after it): loads the full backup, then
+ * applies the log files with the same code that a member uses.
+ */
+import { rmSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { BoltError, FileSource } from '@kv/bolt';
+import { Replay, systemClock } from '@kv/member';
+import { MvccError, SqliteBackend, type Backend } from '@kv/mvcc';
+import { readDatabase } from '@kv/snapshot';
+import { describeQuery, type RestoreQuery } from './choose-history.js';
+import { verified } from './digest.js';
+import { BackupError, DamagedFile } from './errors.js';
+import { isSameEntry, type BackupFile } from './file-name.js';
+import type { Goal } from './history.js';
+import { readLogFile, type LogFile } from './log-file.js';
+import { checksumOf } from './own-log.js';
+import { entryAtTime } from './restore-time.js';
+import type { Run } from './runs.js';
+import type { BackupTarget } from './target/target.js';
+
+/** Creates the empty store, at this path, that a restore fills. */
+export type OpenStore = (path: string) => Promise<Backend>;
+
+/** The names of the downloaded full backup and of the new store in the scratch folder. */
+const FULL_BACKUP = 'image';
+const STORE = 'store';
+
+/**
+ * Rebuilds the store from a run (a full backup and the log files after it), as it was at the requested point, or after
+ * the last log file if there is no query. A revision means the first state that had that revision. The store is built
+ * in `folder`, which must be empty and which the caller removes.
+ *
+ * This blocks the event loop for a long time, so it is meant for commands and worker threads. Throws BackupError
+ * `damaged`, BackupError `missing` for a time that cannot be resolved to within a second, BoltError or MvccError.
+ */
+export async function restoreMoment(
+  target: BackupTarget,
+  run: Run,
+  folder: string,
+  query?: RestoreQuery,
+  openStore: OpenStore = (path) => SqliteBackend.open(path, { locked: false, isDraft: true }),
+): Promise<Replay> {
+  const goal = await goalOf(target, run, query);
+  const replay = await Replay.open(await readFullBackup(target, run.image, folder, openStore));
+  try {
+    assertMatchesName(replay, run.image);
+    let previous = run.image;
+    for (const file of run.logs) {
+      if (isReached(replay, goal)) break;
+      const log = await readLogFile(target, file);
+      assertContinues(previous, file, log);
+      if ('revision' in goal) replay.apply(log.entries, goal.revision);
+      else replay.apply(log.entries.filter(({ index }) => index <= goal.index));
+      if (!isReached(replay, goal) || replay.store.consistentIndex.index === file.index) {
+        assertMatchesName(replay, file);
+      }
+      previous = file;
+    }
+    return replay;
+  } catch (error) {
+    await replay[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+/** Returns the path of the restored store in the scratch folder. It can be used once the store is closed. */
+export const storeIn = (folder: string): string => join(folder, STORE);
+
+async function goalOf(target: BackupTarget, run: Run, query?: RestoreQuery): Promise<Goal> {
+  if (query === undefined) return { index: run.end.index };
+  if (!('timeMs' in query)) return query;
+  const files = run.files ?? [run.image, ...run.logs];
+  const index = await entryAtTime(target, files, query.timeMs, systemClock.wallMs());
+  if (index !== undefined) return { index };
+  throw new BackupError('missing', `${describeQuery(query)} is not in the backup`);
+}
+
+const isReached = ({ store }: Replay, goal: Goal): boolean =>
+  'revision' in goal ? store.revision >= goal.revision : store.consistentIndex.index >= goal.index;
+
+function assertMatchesName({ store }: Replay, { name, index, revision }: BackupFile): void {
+  if (store.consistentIndex.index === index && store.revision === revision) return;
+  throw new DamagedFile(
+    name,
+    `it leads to revision ${store.revision} (entry ${store.consistentIndex.index}), which is not what its name says`,
+  );
+}
+
+/**
+ * Checks by term and checksum that a log file continues the previous file. Matching indexes alone would also join the
+ * files of two clusters that were started from copies of one disk.
+ */
+function assertContinues(previous: BackupFile, file: BackupFile, log: LogFile): void {
+  const entry = log.entries[previous.index - file.first];
+  const joint =
+    entry === undefined
+      ? log.base
+      : { index: entry.index, term: entry.term, checksum: checksumOf(entry) };
+  if (joint === undefined || isSameEntry(joint, previous)) return;
+  throw new DamagedFile(file.name, `it does not continue ${previous.name}`);
+}
+
+async function readFullBackup(
+  target: BackupTarget,
+  { name }: BackupFile,
+  folder: string,
+  openStore: OpenStore,
+): Promise<Backend> {
+  const path = join(folder, FULL_BACKUP);
+  const file = await open(path, 'wx', 0o600);
+  try {
+    for await (const chunk of verified(name, target.read(name))) await file.writeFile(chunk);
+  } finally {
+    await file.close();
+  }
+  const backend = await openStore(join(folder, STORE));
+  const source = new FileSource(path);
+  try {
+    await readDatabase(source, backend, { keepsTables: true });
+  } catch (error) {
+    await backend.close();
+    // A full or failing local disk must not be reported as damage to the backup.
+    if (!isDamage(error)) throw error;
+    throw new DamagedFile(name, error.message, { cause: error });
+  } finally {
+    source.close();
+    rmSync(path);
+  }
+  return backend;
+}
+
+const isDamage = (error: unknown): error is Error =>
+  (error instanceof BoltError || error instanceof MvccError) &&
+  !['io', 'disk-full'].includes(error.code);

@@ -1,0 +1,44 @@
+/** Runs restore verifications in a worker thread, with a scratch store on the member's disk, so that the member goes on serving. */
+import { createRequire } from 'node:module';
+import { mkdir, rm } from 'node:fs/promises';
+import type { BackupSource } from '@kv/member';
+import { runJob } from '@kv/threads';
+import type { BackupParts } from '../continuous-backup.js';
+import { BackupError } from '../errors.js';
+import type { TrialResult } from './restore-and-hash.js';
+import type { ThreadTask } from './thread.js';
+
+/** The disk space needed, as a multiple of the full backup's size: the downloaded backup, the scratch store and SQLite's auxiliary files. */
+const SCRATCH_PER_BACKUP_BYTE = 3;
+
+/** Where a restore verification reads the backup, and where it builds its scratch store. */
+export interface TrialPlace {
+  /** The address of the backup target, as `openTarget` takes it. */
+  readonly address: string;
+  /** The subfolder of the target that holds this cluster's backup. */
+  readonly below: string;
+  /** A scratch folder that is used for nothing else. It is deleted before and after each verification. */
+  readonly folder: string;
+}
+
+/** Returns the function for `BackupParts.tryOut`, which runs each verification in a new worker thread. */
+export function tryOutInThread(
+  { address, below, folder }: TrialPlace,
+  source: Pick<BackupSource, 'assertRoom'>,
+): BackupParts['tryOut'] {
+  return async (verification, fullBackupBytes, signal) => {
+    // A verification that was interrupted by a crash may have left files behind.
+    await rm(folder, { recursive: true, force: true });
+    await source.assertRoom(SCRATCH_PER_BACKUP_BYTE * fullBackupBytes);
+    await mkdir(folder, { recursive: true });
+    try {
+      const task: ThreadTask = { ...verification, address, below, folder };
+      // The module is resolved by its package name, because a worker thread runs compiled code only.
+      const module = createRequire(import.meta.url).resolve('@kv/backup/trial-thread');
+      const name = 'the verification thread';
+      return await runJob<TrialResult>({ module, name, errorClasses: [BackupError], signal }, task);
+    } finally {
+      await rm(folder, { recursive: true, force: true });
+    }
+  };
+}

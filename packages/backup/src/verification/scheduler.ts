@@ -1,0 +1,129 @@
+/**
+ * Schedules restore verification: from time to time, the leader restores its own backup history (the backed-up log
+ * entries that its log continues) into a scratch store, and compares that store's HashKV with its own.
+ */
+import { errorOf, type BackupSource, type Clock, type Logger } from '@kv/member';
+import { BackupError } from '../errors.js';
+import { verifiedName, type BackupFile } from '../file-name.js';
+import type { BackupHistory } from '../history.js';
+import { PeriodicTask } from '../periodic-task.js';
+import type { Run } from '../runs.js';
+import type { BackupReports } from '../status.js';
+import type { BackupTarget } from '../target/target.js';
+import type { TrialResult, TrialTask } from './restore-and-hash.js';
+import { writeEmpty } from '../write-files.js';
+
+/** A verification that failed or was inconclusive is repeated after this fraction of the verification interval. */
+const RETRY_FRACTION: number = 1 / 24;
+
+/**
+ * Runs a restore verification (`runTrial`) off the main thread. `fullBackupBytes` is the size of the full backup, from
+ * which the need for disk space is estimated.
+ */
+export type RunVerification = (
+  task: Omit<TrialTask, 'folder'>,
+  fullBackupBytes: number,
+  signal: AbortSignal,
+) => Promise<TrialResult>;
+
+export interface VerificationParts {
+  readonly source: BackupSource;
+  readonly target: BackupTarget;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly reports: BackupReports;
+  readonly tryOut: RunVerification;
+  /** The time between two verifications, in milliseconds. 0 turns verification off. */
+  readonly intervalMs: number;
+  readonly signal: AbortSignal;
+  /**
+   * Called when the newest state cannot be restored (`damaged`), or restores to other data than the member has
+   * (`different`).
+   */
+  readonly onBadBackup: (history: BackupHistory, code: 'damaged' | 'different') => void;
+}
+
+export const lastVerificationOf = ({ files }: BackupHistory): BackupFile | undefined =>
+  files.findLast(({ kind }) => kind === 'ok');
+
+export class VerificationScheduler {
+  readonly #parts: VerificationParts;
+  readonly #task: PeriodicTask;
+  /** The name of the full backup that the last verification started from. */
+  #attempted = '';
+  #hasFailed = false;
+  /**
+   * Whether the last verification ran ahead of schedule. Two early verifications never follow each other, because a
+   * lasting failure would otherwise cause an endless cycle of full backups and verifications.
+   */
+  #wasEarly = false;
+
+  constructor(parts: VerificationParts) {
+    this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
+  }
+
+  idle(): Promise<void> {
+    return this.#task.idle();
+  }
+
+  startIfDue(history: BackupHistory): void {
+    const { clock, intervalMs, signal, reports, onBadBackup } = this.#parts;
+    const [run] = history.runs;
+    // A verification that is dated in the future was made with a wrong clock. The absolute value keeps it from
+    // postponing the next one.
+    const ageMs = Math.abs(clock.wallMs() - (lastVerificationOf(history)?.timeMs ?? -Infinity));
+    if (run === undefined || intervalMs === 0 || this.#task.isBusy) return;
+    // After a failed verification, a new full backup is verified at once, so that the error is cleared as soon as its
+    // cause is gone.
+    const isEarly = this.#hasFailed && run.image.name !== this.#attempted && !this.#wasEarly;
+    if (!isEarly && (ageMs < intervalMs || !this.#task.isDue)) return;
+    this.#wasEarly = isEarly;
+    this.#attempted = run.image.name;
+    this.#hasFailed = false;
+    void this.#task.run(async () => {
+      try {
+        this.#task.postponeBy(await this.#verify(history, run));
+      } catch (error) {
+        this.#task.postponeBy(intervalMs * RETRY_FRACTION);
+        if (signal.aborted) return;
+        this.#hasFailed = true;
+        const code = error instanceof BackupError ? error.code : undefined;
+        if (code === 'damaged' || code === 'different') onBadBackup(history, code);
+        reports.failed('trial', errorOf(error));
+      }
+    });
+  }
+
+  /**
+   * Restores this full backup and its log files, and compares the result with the member's store. Returns the minimum
+   * delay before the next attempt, in milliseconds.
+   */
+  async #verify({ id, folder }: BackupHistory, { image, end }: Run): Promise<number> {
+    const { source, target, tryOut, intervalMs, clock, logger, reports, signal } = this.#parts;
+    const { revision } = end;
+    const soon = intervalMs * RETRY_FRACTION;
+    const own = await source.hashAt(revision);
+    // The member has compacted this revision meanwhile, so there is no hash to compare with.
+    if (own === undefined) return soon;
+    const task = { history: id, revision, compactRevision: own.compactRevision };
+    const found = await tryOut(task, image.bytes, signal);
+    // The restored store and the member's store are compacted to different revisions, so their hashes cannot be
+    // compared.
+    if (found.compactRevision !== own.compactRevision) return soon;
+    if (found.hash !== own.hash) {
+      const what = `the backup restores revision ${revision} with hash ${found.hash}, and the member has ${own.hash}`;
+      throw new BackupError('different', what);
+    }
+    if (found.problems.length > 0) {
+      // The newest state can be restored, so a new full backup would not help. The damage to older files is reported
+      // once per verification interval.
+      reports.failed('trial', new BackupError('damaged', found.problems.join('; ')));
+      return intervalMs;
+    }
+    await writeEmpty(target, verifiedName(folder, { ...end, timeMs: clock.wallMs() }), signal);
+    reports.succeeded('trial', clock.wallMs());
+    logger.log('info', 'verified a restore of the backup', { target: target.address, revision });
+    return soon;
+  }
+}

@@ -1,0 +1,33 @@
+/** The worker thread that runs one restore verification. `tryOutInThread` starts it, through the entry point `@kv/backup/trial-thread`. */
+import { setPriority } from 'node:os';
+import { serveJob } from '@kv/threads/worker';
+import { openTarget } from '../target/open-target.js';
+import { runTrial, type TrialResult, type TrialTask } from './restore-and-hash.js';
+
+/**
+ * The parameters of a restore verification, and the arguments of `openTarget` with which the worker thread opens the
+ * backup target for itself.
+ */
+export interface ThreadTask extends TrialTask {
+  readonly address: string;
+  readonly below: string;
+}
+
+/** @deprecated The thread reports its result and its errors through `@kv/threads`. */
+export type ThreadAnswer =
+  | { readonly result: TrialResult }
+  | { readonly message: string; readonly code: string | undefined };
+
+/** The thread runs at a low priority, because no client waits for a verification. */
+const NICENESS = 10;
+
+serveJob(async (task: ThreadTask): Promise<TrialResult> => {
+  // Only Linux applies a priority to the calling thread alone. Elsewhere it would slow down the whole member.
+  if (process.platform === 'linux') setPriority(NICENESS);
+  const target = await openTarget(task.address, task.below);
+  try {
+    return await runTrial(target, task);
+  } finally {
+    target.close();
+  }
+});

@@ -1,0 +1,14 @@
+/** Users, members, maintenance and raw calls for the browser client. They are apart from `@kv/client/browser` because most pages do not need them. */
+export { adminOf, services } from './browser-admin.js';
+
+export type { Admin } from './browser-admin.js';
+export type {
+  Access,
+  AuthClient,
+  AuthState,
+  Permission,
+  RoleClient,
+  UserClient,
+} from './cluster/auth.js';
+export type { ClusterClient, Member } from './cluster/cluster.js';
+export type { Alarm, KeysHash, MaintenanceClient, MemberStatus } from './cluster/maintenance.js';

@@ -1,0 +1,88 @@
+/** The client for web pages and web workers: the common client over the JSON gateway. */
+import { BaseClient } from './base-client.js';
+import { checkRecord, wrongArgument } from './calls/arguments.js';
+import { KvError } from './calls/errors.js';
+import type { ClientOptions as NodeOptions } from './calls/options.js';
+import { RawClient } from './calls/raw.js';
+import { bytes, type Codec } from './data/codec.js';
+import type { Bytes } from './data/data.js';
+import { Scope } from './data/scope.js';
+import { KvClient } from './kv/kv.js';
+import { gatewayTransport } from './transport/gateway/transport.js';
+
+const NODE_ONLY = ['tls', 'transport', 'syncIntervalMs'] as const;
+
+/** The options of the client for Node, except for `tls`, `transport` and `syncIntervalMs`. */
+export interface ClientOptions extends Omit<NodeOptions, 'endpoints' | (typeof NODE_ONLY)[number]> {
+  /** Origins such as `https://kv.example:2379` or `location.origin`, as a list or separated by commas. */
+  readonly endpoints: readonly string[] | string;
+  /**
+   * Allows writes to etcd, which takes them only by POST. A browser silently repeats a POST when its connection breaks, so such a write may be applied
+   * twice, and its result may describe the second time. Default false: writes to etcd are refused.
+   */
+  readonly allowRepeatedWrites?: boolean;
+}
+
+export class Client extends BaseClient {
+  readonly kv: KvClient;
+
+  /** Checks the options; the first call connects. Throws `KvError` of code `config`, or `TypeError` for a value of the wrong type. */
+  static async open(options: ClientOptions): Promise<Client> {
+    checkRecord('options', options);
+    checkBrowser();
+    const { allowRepeatedWrites = false, ...common } = options;
+    if (typeof allowRepeatedWrites !== 'boolean') {
+      throw wrongArgument('allowRepeatedWrites', 'true or false', allowRepeatedWrites);
+    }
+    for (const name of NODE_ONLY) {
+      if ((options as NodeOptions)[name] === undefined) continue;
+      throw configError(`the browser client has no option \`${name}\``);
+    }
+    const endpoints = withPorts(options.endpoints) as ClientOptions['endpoints'];
+    const transport = gatewayTransport(allowRepeatedWrites);
+    return new Client(await RawClient.open({ ...common, endpoints, transport }));
+  }
+
+  private constructor(raw: RawClient) {
+    super(raw);
+    this.kv = new KvClient(raw, new Scope(new Uint8Array(0), bytes));
+  }
+
+  /** See `KvClient.namespace`. */
+  namespace(prefix: Bytes): KvClient {
+    return this.kv.namespace(prefix);
+  }
+
+  /** See `KvClient.withCodec`. */
+  withCodec<Value, Input = Value>(codec: Codec<Value, Input>): KvClient<Value, Input> {
+    return this.kv.withCodec(codec);
+  }
+}
+
+function checkBrowser(): void {
+  // The client's objects are disposed through these symbols, and a library must not define them for the page.
+  if (typeof Symbol.dispose === 'symbol' && typeof Symbol.asyncDispose === 'symbol') return;
+  throw configError(
+    'this browser lacks Symbol.dispose or Symbol.asyncDispose: define both before the client is imported',
+  );
+}
+
+/** Adds the default port, which `location.origin` leaves out. Values of the wrong type are left to the common checks. */
+function withPorts(endpoints: unknown): unknown {
+  if (Array.isArray(endpoints)) return endpoints.map(withPort);
+  return typeof endpoints === 'string' ? endpoints.split(',').map(withPort).join() : endpoints;
+}
+
+function withPort(endpoint: unknown): unknown {
+  if (typeof endpoint !== 'string') return endpoint;
+  if (/^\s*unixs?:/.test(endpoint)) {
+    throw configError(`endpoint "${endpoint}": a browser cannot use Unix sockets`);
+  }
+  const [, origin, secure] =
+    /^\s*(http(s?):\/\/(?:\[[^\]]+\]|[^:/]+?))\/?\s*$/i.exec(endpoint) ?? [];
+  return origin === undefined ? endpoint : `${origin}:${secure === '' ? 80 : 443}`;
+}
+
+function configError(message: string): KvError {
+  return new KvError('config', message, { outcome: 'definite' });
+}

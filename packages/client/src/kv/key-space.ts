@@ -1,0 +1,49 @@
+/** Keys and values, with the helpers that are built on their basic operations. The browser client omits them, to stay small. */
+import { warnOfOptions } from '../calls/call-options.js';
+import type { RawClient } from '../calls/raw.js';
+import { checkCodec, type Codec } from '../data/codec.js';
+import { bytesOf, type Bytes } from '../data/data.js';
+import type { Scope } from '../data/scope.js';
+import { Counter } from './counter.js';
+import { getMany, type GetManyOptions, type GetManyResult } from './get-many.js';
+import { KvClient } from './kv.js';
+
+/** A `KvClient` that also reads several keys at one revision and has atomic counters. */
+export class KeySpace<Value = Uint8Array, Input = Bytes> extends KvClient<Value, Input> {
+  readonly #raw: RawClient;
+  readonly #scope: Scope<Value, Input>;
+
+  /** @internal */
+  constructor(raw: RawClient, scope: Scope<Value, Input>) {
+    super(raw, scope);
+    this.#raw = raw;
+    this.#scope = scope;
+  }
+
+  /** The keys that begin with `prefix`. The prefix is added to every key that goes in, and removed from every key that comes out. */
+  override namespace(prefix: Bytes): KeySpace<Value, Input> {
+    return new KeySpace(this.#raw, this.#scope.below(bytesOf('prefix', prefix)));
+  }
+
+  /** The same keys with values of another type: `withCodec(text)`, `withCodec(json<Config>())`. */
+  override withCodec<NewValue, NewInput = NewValue>(
+    codec: Codec<NewValue, NewInput>,
+  ): KeySpace<NewValue, NewInput> {
+    return new KeySpace(this.#raw, this.#scope.with(checkCodec(codec)));
+  }
+
+  /**
+   * Reads any number of keys at one revision: `const { kvs: [from, to] } = await kv.getMany(['a', 'b'])`. Up to 128 keys take one request. Like every
+   * read, it is retried until its deadline.
+   */
+  getMany(keys: readonly Bytes[], options: GetManyOptions = {}): Promise<GetManyResult<Value>> {
+    return getMany(this, this.#raw, keys, options);
+  }
+
+  /** An atomic counter that is stored under `key` as decimal text, whatever the codec. */
+  counter(key: Bytes): Counter;
+  counter(key: Bytes, surplus?: unknown): Counter {
+    warnOfOptions('counter', surplus);
+    return new Counter(this.#raw, this.#scope, key);
+  }
+}

@@ -1,0 +1,11 @@
+/** Goal: a hint suggests only commands that work in the situation that it explains. */
+import { KvError } from '@kv/client/raw';
+import { expect, it } from 'vitest';
+import { remedyOf } from './remedy.js';
+
+// `--cluster` first reads the member list linearizably, which fails without a leader.
+it.each(['noLeader', 'deadline'] as const)('the hint for %s works without a leader', (code) => {
+  const hint = remedyOf(new KvError(code, 'failed', { outcome: 'definite' }));
+  expect(hint).toContain('kvctl endpoint status');
+  expect(hint).not.toContain('--cluster');
+});

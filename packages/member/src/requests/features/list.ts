@@ -1,0 +1,15 @@
+/** Lists every feature that this release has. */
+import { featureSet, featureSwitches } from './feature-switches.js';
+import type { Feature } from './feature.js';
+import { idempotencyKeys } from './idempotency-keys.js';
+import { revisionTimes } from './revision-times.js';
+import { usersAndRoles } from './users-and-roles.js';
+
+/** The features in the order of their releases and data formats. Add a new one at the end. */
+export const FEATURES: readonly Feature[] = [
+  revisionTimes,
+  usersAndRoles,
+  featureSet,
+  featureSwitches,
+  idempotencyKeys,
+];

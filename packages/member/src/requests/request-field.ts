@@ -1,0 +1,22 @@
+/** The field numbers that requests have in the log. */
+import type { AuthField } from './auth-codec.js';
+import type { FeatureField } from './features/feature.js';
+
+/** The field numbers of etcd's requests in `InternalRaftRequest`. */
+export const RequestField = {
+  put: 4,
+  deleteRange: 5,
+  txn: 6,
+  compact: 7,
+  leaseGrant: 8,
+  leaseRevoke: 9,
+  alarm: 10,
+  leaseCheckpoint: 11,
+  authStatus: 1013,
+  clusterVersionSet: 1300,
+  memberAttributesSet: 1301,
+  downgradeSet: 1302,
+} as const;
+/** The field number of any request. The auth requests have theirs in `auth-codec.ts`, and our own features in `features/`. */
+export type RequestField =
+  (typeof RequestField)[keyof typeof RequestField] | AuthField | FeatureField;

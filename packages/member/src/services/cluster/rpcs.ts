@@ -1,0 +1,86 @@
+/**
+ * Declares the methods of `etcdserverpb.Cluster`. Membership changes are not scheduled as writes, although they go through the log:
+ * an operator needs them most when writes are stuck.
+ */
+import { clusterService } from '@kv/proto';
+import type { MemberContext } from '../context.js';
+import { declareService, type DeclaredService } from '../declare-service.js';
+import type { FairnessParts } from '../fairness/assemble.js';
+import type { ClusterParts } from './assemble.js';
+import { ClusterService } from './cluster-service.js';
+
+interface Dependencies extends MemberContext {
+  readonly cluster: ClusterParts;
+  readonly fairness: FairnessParts;
+}
+
+function create(parts: Dependencies): ClusterService {
+  const { config, ports, headers, cluster } = parts;
+  const { membership } = parts.state;
+  return new ClusterService({
+    membership,
+    reconfiguration: cluster.reconfiguration,
+    promotion: cluster.promotion,
+    strictView: () =>
+      config.strictReconfigCheck
+        ? {
+            membership,
+            self: headers.memberId,
+            nowMs: ports.clock.monotonicMs(),
+            connectedSinceMs: (id) => ports.peers.connectedSinceMs(id),
+          }
+        : undefined,
+    readIndex: parts.replica.readIndex,
+    scheduler: parts.fairness.scheduler,
+    headers,
+    clock: ports.clock,
+    logger: ports.logger,
+  });
+}
+
+export const CLUSTER_SERVICE: DeclaredService<Dependencies> = declareService({
+  methods: clusterService,
+  create,
+  rpcs: {
+    memberList: {
+      handler: (cluster) => cluster.list,
+      access: 'user',
+      admission: 'voters',
+      work: 'short',
+      audit: { record: 'refusals', subjects: 'none' },
+      routes: ['/v3/cluster/member/list'],
+    },
+    memberAdd: {
+      handler: (cluster) => cluster.add,
+      access: 'root',
+      admission: 'voters',
+      work: 'short',
+      audit: { record: 'all', subjects: 'none' },
+      routes: ['/v3/cluster/member/add'],
+    },
+    memberRemove: {
+      handler: (cluster) => cluster.remove,
+      access: 'root',
+      admission: 'voters',
+      work: 'short',
+      audit: { record: 'all', subjects: 'none' },
+      routes: ['/v3/cluster/member/remove'],
+    },
+    memberUpdate: {
+      handler: (cluster) => cluster.update,
+      access: 'root',
+      admission: 'voters',
+      work: 'short',
+      audit: { record: 'all', subjects: 'none' },
+      routes: ['/v3/cluster/member/update'],
+    },
+    memberPromote: {
+      handler: (cluster) => cluster.promote,
+      access: 'root',
+      admission: 'voters',
+      work: 'short',
+      audit: { record: 'all', subjects: 'none' },
+      routes: ['/v3/cluster/member/promote'],
+    },
+  },
+});

@@ -1,0 +1,117 @@
+/** Declares the methods of `etcdserverpb.KV`. */
+import { kvService } from '@kv/proto';
+import type { AuthParts } from '../auth/assemble.js';
+import type { MemberContext } from '../context.js';
+import { declareService, type DeclaredService } from '../declare-service.js';
+import type { IdempotencyParts } from '../idempotency/assemble.js';
+import type { FairnessParts } from '../fairness/assemble.js';
+import { CostlyWrites } from '../fairness/costly-writes.js';
+import type { MaintenanceTasks } from '../maintenance/assemble.js';
+import {
+  keysOfDeleteRange,
+  keysOfPut,
+  keysOfRange,
+  keysOfTxn,
+  txnMayWrite,
+} from './audit-subjects.js';
+import { KvService } from './kv-service.js';
+
+interface Dependencies extends MemberContext {
+  readonly auth: AuthParts;
+  readonly idempotency: IdempotencyParts;
+  readonly fairness: FairnessParts;
+  readonly maintenance: MaintenanceTasks;
+}
+
+function create(parts: Dependencies): KvService {
+  const { config, ports, headers, state, auth } = parts;
+  const { store } = parts.storage;
+  const { proposer, readIndex } = parts.replica;
+  const { scheduler, proposals } = parts.fairness;
+  return new KvService({
+    store,
+    proposer,
+    readIndex,
+    scheduler,
+    costlyWrites: new CostlyWrites({ store, proposer, scheduler, window: proposals }),
+    headers,
+    access: auth.keyAccess,
+    renewal: auth.renewal,
+    writes: parts.idempotency.writes,
+    budget: ports.budget,
+    collectYoungGarbage: ports.collectYoungGarbage,
+    logger: ports.logger,
+    clock: ports.clock,
+    quota: parts.quota,
+    metrics: parts.requestMetrics,
+    compaction: parts.maintenance.compaction,
+    maxTxnOps: config.maxTxnOps,
+    maxRequestBytes: config.maxRequestBytes,
+    isLearner: () => state.membership.hasLearners && state.membership.isLearner(headers.memberId),
+    isOutOfSpace: () => state.alarms.inForce('nospace'),
+    onError: parts.fail,
+    raiseNoSpace: () => {
+      parts.spaceAlarm.raise();
+    },
+  });
+}
+
+export const KV_SERVICE: DeclaredService<Dependencies> = declareService({
+  methods: kvService,
+  create,
+  rpcs: {
+    range: {
+      handler: (kv) => kv.range,
+      access: 'valid',
+      // A learner serves only serializable reads. The handler rejects the others.
+      admission: 'votersAndLearners',
+      work: 'short',
+      audit: { record: 'refusals', subjects: keysOfRange },
+      routes: ['/v3/kv/range'],
+    },
+    rangeStream: {
+      handler: (kv) => kv.rangeStream,
+      access: 'valid',
+      admission: 'voters',
+      work: 'short',
+      audit: { record: 'refusals', subjects: keysOfRange },
+      routes: [],
+    },
+    put: {
+      handler: (kv) => kv.put,
+      access: 'valid',
+      admission: 'voters',
+      work: 'write',
+      takesIdempotencyKey: true,
+      audit: { record: 'all', subjects: keysOfPut },
+      routes: ['/v3/kv/put'],
+    },
+    deleteRange: {
+      handler: (kv) => kv.deleteRange,
+      access: 'valid',
+      admission: 'voters',
+      work: 'write',
+      takesIdempotencyKey: true,
+      audit: { record: 'all', subjects: keysOfDeleteRange },
+      routes: ['/v3/kv/deleterange'],
+    },
+    txn: {
+      handler: (kv) => kv.txn,
+      access: 'valid',
+      admission: 'voters',
+      work: 'write',
+      takesIdempotencyKey: true,
+      audit: { record: txnMayWrite, subjects: keysOfTxn },
+      routes: ['/v3/kv/txn'],
+    },
+    compact: {
+      handler: (kv) => kv.compact,
+      access: 'root',
+      admission: 'voters',
+      work: 'write',
+      takesIdempotencyKey: true,
+      audit: { record: 'all', subjects: 'none' },
+      routes: ['/v3/kv/compaction'],
+    },
+  },
+});

@@ -1,0 +1,143 @@
+/**
+ * The steps that locks and elections share: joining a wait queue, waiting to reach its head, and leaving it after a
+ * failure.
+ */
+import {
+  Event_EventType,
+  kvService,
+  LeaseGrantRequest,
+  leaseService,
+  PutRequest,
+  RangeRequest,
+  RangeRequest_SortOrder,
+  RangeRequest_SortTarget,
+  RequestOp,
+  TxnRequest,
+  type KeyValue,
+  type ResponseHeader,
+  type TxnResponse,
+} from '@kv/proto';
+import { utf8 } from '../../ports/buffer.js';
+import type { AbandonedPositions } from './abandoned-positions.js';
+import type { CallerClient } from './caller-client.js';
+import { createdAt, firstOf, type WaitQueue, type Position } from './wait-queue.js';
+
+/**
+ * The TTL in seconds of the lease that is granted for a caller who passes none. The member does not renew this lease,
+ * but the caller may.
+ */
+const LEASE_TTL = 60n;
+
+export interface TakenPosition extends Position {
+  readonly header: ResponseHeader | undefined;
+  /** The existing key, if an earlier request with the same lease had already joined the queue. */
+  readonly found: KeyValue | undefined;
+  /** Whether the key is at the head of the queue. */
+  readonly isFirst: boolean;
+}
+
+/** Returns the caller's lease, or grants a new one if the caller passed 0. */
+export async function leaseOf(client: CallerClient, lease: bigint): Promise<bigint> {
+  if (lease !== 0n) return lease;
+  const request = LeaseGrantRequest.create({ TTL: LEASE_TTL });
+  return (await client.call(leaseService.leaseGrant, request)).ID;
+}
+
+/**
+ * Adds a key for the lease at the end of a lock's or election's wait queue. If the lease already has a key there,
+ * returns that key's position.
+ */
+export async function joinQueue(
+  client: CallerClient,
+  queue: WaitQueue,
+  lease: bigint,
+  value: Uint8Array,
+): Promise<TakenPosition> {
+  const key = Buffer.concat([queue.key, utf8(lease.toString(16))]);
+  const first = rangeOp({ ...firstOf(queue), keysOnly: true });
+  const put = PutRequest.create({ key, value, lease });
+  const result = await client.call(
+    kvService.txn,
+    TxnRequest.create({
+      compare: [createdAt({ key, createRevision: 0n })],
+      success: [RequestOp.create({ request: { $case: 'requestPut', value: put } }), first],
+      failure: [rangeOp({ key }), first],
+    }),
+  );
+  const found = result.succeeded ? undefined : kvOf(result, 0);
+  const createRevision = found?.createRevision ?? result.header?.revision ?? 0n;
+  const isFirst = (kvOf(result, 1)?.createRevision ?? createRevision) === createRevision;
+  return { key, createRevision, header: result.header, found, isFirst };
+}
+
+/**
+ * Waits until the position is at the head of the queue. Each waiter watches only its predecessor, so one deletion wakes
+ * one waiter.
+ *
+ * Returns the header of the final read, or undefined if the position was lost during the wait, for example because its
+ * lease expired. etcd does not check that the key still has the same create revision, and for an election it does not
+ * check that the key exists.
+ */
+export async function waitUntilFirst(
+  client: CallerClient,
+  queue: WaitQueue,
+  position: Position,
+): Promise<ResponseHeader | undefined> {
+  await waitForPredecessors(client, queue, position);
+  const { header, kvs } = await client.range({ key: position.key, keysOnly: true });
+  return kvs[0]?.createRevision === position.createRevision ? header : undefined;
+}
+
+async function waitForPredecessors(
+  client: CallerClient,
+  queue: WaitQueue,
+  position: Position,
+): Promise<void> {
+  for (;;) {
+    const { header, kvs } = await client.range({
+      ...queue,
+      sortTarget: RangeRequest_SortTarget.CREATE,
+      sortOrder: RangeRequest_SortOrder.DESCEND,
+      maxCreateRevision: position.createRevision - 1n,
+      limit: 1n,
+      keysOnly: true,
+    });
+    const before = kvs[0];
+    if (before === undefined) return;
+    const startRevision = header?.revision ?? 0n;
+    for await (const { events } of client.watch({ key: before.key, startRevision })) {
+      if (events.some(({ type }) => type === Event_EventType.DELETE)) break;
+    }
+  }
+}
+
+/**
+ * Runs the work that waits for a position to reach the head of the queue. The position's key is deleted if the work
+ * fails, or if the caller has left by the time it succeeds.
+ */
+export async function leaveOnFailure<T>(
+  client: CallerClient,
+  position: TakenPosition,
+  abandoned: AbandonedPositions,
+  work: () => Promise<T>,
+): Promise<T> {
+  try {
+    const result = await work();
+    // Keep a key that existed before this request, because it belongs to an earlier request with the same lease.
+    if (client.cancelSignal.aborted && position.found === undefined) abandoned.add(position);
+    return result;
+  } catch (error) {
+    abandoned.add(position);
+    throw error;
+  }
+}
+
+function rangeOp(request: Partial<RangeRequest>): RequestOp {
+  const value = { ...RangeRequest.create(), ...request };
+  return RequestOp.create({ request: { $case: 'requestRange', value } });
+}
+
+function kvOf({ responses }: TxnResponse, at: number): KeyValue | undefined {
+  const response = responses[at]?.response;
+  return response?.$case === 'responseRange' ? response.value.kvs[0] : undefined;
+}

@@ -1,0 +1,43 @@
+/** Declares the only method of `etcdserverpb.Watch`. */
+import { watchService } from '@kv/proto';
+import type { StreamHandler } from '@kv/rpc';
+import type { AuthParts } from '../auth/assemble.js';
+import type { MemberContext } from '../context.js';
+import { declareService, type DeclaredService } from '../declare-service.js';
+import { WatchAccess } from './watch-access.js';
+import type { WatchEngine } from './watch-engine.js';
+import { watchHandler } from './watch-service.js';
+
+interface Dependencies extends MemberContext {
+  readonly auth: AuthParts;
+  readonly watch: WatchEngine;
+}
+
+function create({ config, ports, state, headers, auth, watch }: Dependencies): StreamHandler {
+  return watchHandler({
+    engine: watch,
+    headers,
+    access: new WatchAccess(state, auth.access),
+    clock: ports.clock,
+    random: ports.random,
+    metrics: ports.metrics,
+    budget: ports.budget,
+    progressIntervalMs: config.watchProgressNotifyIntervalMs,
+  });
+}
+
+export const WATCH_SERVICE: DeclaredService<Dependencies> = declareService({
+  methods: watchService,
+  create,
+  rpcs: {
+    watch: {
+      handler: (handler) => handler,
+      // The handler checks each watcher itself. It reports a refusal on the stream, which stays open.
+      access: 'noted',
+      admission: 'voters',
+      work: 'short',
+      audit: { record: 'refusals', subjects: 'none' },
+      routes: ['/v3/watch'],
+    },
+  },
+});

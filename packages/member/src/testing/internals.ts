@@ -1,0 +1,19 @@
+/**
+ * `@kv/member/internals`: the parts of a member that `@kv/simulator` inspects, or modifies to plant a defect. This entry point is not a
+ * public API and may change in any release, which is why the simulator depends on exactly one version of this package.
+ */
+export { LOST_LEADER } from '../replication/fast-failover.js';
+export { Proposer } from '../replication/proposer.js';
+export { ReadIndexRounds } from '../replication/read-index-rounds.js';
+export { decodeCommand } from '../requests/entry-codec.js';
+export { revisionTimes, usersAndRoles } from '../requests/features.js';
+export { idempotencyKeys } from '../requests/features/idempotency-keys.js';
+export { KeyAccess } from '../services/auth/key-access.js';
+export { FeatureMonitor } from '../services/cluster/feature-monitor.js';
+export { LeaseEngine } from '../services/lease/lease-engine.js';
+export { CallerClient } from '../services/lock/caller-client.js';
+export { restoreOn } from '../startup/restore.js';
+export { KeptResults } from '../state/kept-results.js';
+export { Membership } from '../state/membership.js';
+export { ResultIndex } from '../state/result-index.js';
+export { ownEntriesInMemory, ownEntriesOnDisk } from './own-entries.js';

@@ -1,0 +1,239 @@
+/**
+ * Makes commits durable and keeps SQLite's WAL short, without syncing on the main thread.
+ *
+ * A commit is durable once the WAL file is synced, and that is all that `run` guarantees. Afterwards a worker thread
+ * moves the WAL's frames into the database file (an SQLite checkpoint, called a move here). SQLite can restart the WAL
+ * from its beginning only if all frames were moved and nothing was written meanwhile. If writes never stop and the WAL
+ * has grown past its limit, `gate` therefore asks the store to pause its writes once.
+ *
+ * Operators copy the database file without its WAL, so a move should leave a complete state in that file. SQLite does
+ * not ensure this: while a reader uses an older commit, it moves only the pages that have not changed since, and the
+ * file mixes pages of different commits until the next move. So the backend ends its read transaction during a move,
+ * and a move that left frames behind is repeated.
+ */
+import { closeSync, fdatasync, openSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
+import { promisify } from 'node:util';
+import { invariant } from '@kv/wire';
+import { MvccError } from '../../errors.js';
+import { engineError } from './sqlite-errors.js';
+import { WorkerHost } from './worker-host.js';
+
+/**
+ * If a long read transaction has kept this many bytes in SQLite's WAL, they count as a backlog. Checkpointing and
+ * truncating a backlog in the usual way would stall puts for a long time.
+ */
+const BACKLOG_BYTES_MIN = 8 * 1024 * 1024;
+
+/**
+ * How many times moving the WAL's frames into the database file is tried. A short read can block one attempt; a reader
+ * that blocks all of them is a long one, such as a snapshot.
+ */
+const MOVE_ATTEMPTS_MAX = 4;
+
+interface Moved {
+  /** The number of frames that the WAL held, or 0 if another connection was running a checkpoint. */
+  readonly logFrames: number;
+  /** The number of frames that are still only in the WAL. */
+  readonly left: number;
+  /** Whether SQLite could not get a lock, and so moved no frames from the WAL into the database file. */
+  readonly wasBusy: boolean;
+}
+
+export class Checkpointer {
+  readonly #path: string;
+  readonly #pageBytes: number;
+  readonly #logBytesMax: number;
+  readonly #onMoving: (isMoving: boolean) => void;
+  readonly #writerIdle: () => Promise<void> | undefined;
+  #worker: WorkerHost | undefined;
+  #log: FileHandle | undefined;
+  /**
+   * A file descriptor of the database. Closing it drops every lock that this process holds on the file, including
+   * SQLite's (see fcntl(2)).
+   */
+  #database: number | undefined;
+  #running: Promise<number> | undefined;
+  /** The checkpoint that will start after the running one, if a caller has asked for it. */
+  #next: Promise<number> | undefined;
+  #pause: Promise<void> | undefined;
+  #hasBacklog = false;
+  #closed = false;
+
+  /**
+   * `onMoving` is called before and after WAL frames are moved into the database file, and the backend must not keep a
+   * read transaction open in between. `writerIdle` resolves when the writer thread has written all transactions that it
+   * has received so far.
+   */
+  constructor(
+    path: string,
+    pageBytes: number,
+    logBytesMax: number,
+    onMoving: (isMoving: boolean) => void = () => undefined,
+    writerIdle: () => Promise<void> | undefined = () => undefined,
+  ) {
+    this.#writerIdle = writerIdle;
+    this.#onMoving = onMoving;
+    this.#path = path;
+    this.#pageBytes = pageBytes;
+    this.#logBytesMax = logBytesMax;
+  }
+
+  gate(): Promise<void> | undefined {
+    return this.#pause;
+  }
+
+  /**
+   * Resolves when everything committed before the call is durable, with the number of WAL frames that are not yet in
+   * the database file. Calls made during a checkpoint share the next one. `commitOpen` is called when writes are
+   * paused, because the changes of an open transaction could not be moved into the database file.
+   */
+  run(commitOpen: () => Promise<void>): Promise<number> {
+    if (this.#closed) {
+      return Promise.reject(new MvccError('closed', `${this.#path}: checkpoints have stopped`));
+    }
+    if (this.#running === undefined) return this.#start(commitOpen);
+    this.#next ??= this.#running
+      .catch(() => undefined)
+      .then(() => {
+        this.#next = undefined;
+        return this.#start(commitOpen);
+      });
+    return this.#next;
+  }
+
+  /** Waits for a running checkpoint and ends the worker. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    await (this.#next ?? this.#running)?.catch(() => undefined);
+    await this.#worker?.close();
+    await this.#log?.close();
+    this.#worker = undefined;
+    this.#log = undefined;
+  }
+
+  /** Closes the database's file descriptor. Call this after `close`, and only once SQLite has closed the database. */
+  release(): void {
+    if (this.#database !== undefined) closeSync(this.#database);
+    this.#database = undefined;
+  }
+
+  #start(commitOpen: () => Promise<void>): Promise<number> {
+    this.#running = this.#runOnce(commitOpen).finally(() => {
+      this.#running = undefined;
+    });
+    return this.#running;
+  }
+
+  async #runOnce(commitOpen: () => Promise<void>): Promise<number> {
+    await this.#syncLog();
+    const hadBacklog = this.#hasBacklog;
+    const { logFrames, left } = await (hadBacklog ? this.#moveBacklog() : this.#move());
+    this.#hasBacklog = left * this.#pageBytes >= BACKLOG_BYTES_MIN;
+    await this.#syncDatabase();
+    if (logFrames * this.#pageBytes < this.#logBytesMax) return left;
+    // A long reader, such as a snapshot, still uses an older commit. Pausing writes cannot shorten the WAL until that
+    // reader ends.
+    if (left * this.#pageBytes >= this.#logBytesMax / 2) return left;
+    if (hadBacklog) await this.#catchUp(commitOpen);
+    let open: () => void = () => undefined;
+    this.#pause = new Promise((resolve) => {
+      open = resolve;
+    });
+    try {
+      await commitOpen();
+      return (await this.#move()).left;
+    } finally {
+      this.#pause = undefined;
+      open();
+    }
+  }
+
+  /**
+   * Moves a large backlog of WAL frames into the database file, and syncs that file repeatedly meanwhile. SQLite moves
+   * all frames in one call, and a single sync at the end would delay the syncs of the Raft log: by 300 ms for 160 MB.
+   */
+  async #moveBacklog(): Promise<Moved> {
+    const moving = this.#move();
+    const move = { hasEnded: false };
+    const ending = Promise.allSettled([moving]).then(() => (move.hasEnded = true));
+    try {
+      while (!move.hasEnded) await this.#syncDatabase();
+    } finally {
+      await ending;
+    }
+    return moving;
+  }
+
+  /**
+   * After a large backlog, moves WAL frames into the database file once more before writes are paused, so that the
+   * pause is short. Much was written while the backlog was moved, and the next commit may restart the WAL and truncate
+   * its file, which takes a millisecond per megabyte.
+   */
+  async #catchUp(commitOpen: () => Promise<void>): Promise<void> {
+    await this.#move();
+    await this.#syncDatabase();
+    await commitOpen();
+  }
+
+  /**
+   * Syncs the WAL through a file descriptor of our own. This is safe because SQLite locks the database and the `-shm`
+   * file but never the WAL, so closing this descriptor releases none of SQLite's locks.
+   */
+  async #syncLog(): Promise<void> {
+    try {
+      this.#log ??= await open(`${this.#path}-wal`, 'r+');
+      await this.#log.datasync();
+    } catch (error) {
+      throw engineError(error, `${this.#path}-wal`, 'sync');
+    }
+  }
+
+  /**
+   * Syncs the database file. SQLite itself does so only if nothing was written during its checkpoint. Under steady load
+   * that happens only while writes are paused, and every put would then wait for the disk to write all pages
+   * checkpointed since the previous pause.
+   */
+  async #syncDatabase(): Promise<void> {
+    try {
+      this.#database ??= openSync(this.#path, 'r+');
+      await promisify(fdatasync)(this.#database);
+    } catch (error) {
+      throw engineError(error, this.#path, 'sync');
+    }
+  }
+
+  /**
+   * Moves as many WAL frames as possible into the database file. Durability does not depend on this, because the WAL
+   * was synced before.
+   */
+  async #move(): Promise<Moved> {
+    try {
+      this.#onMoving(true);
+      for (let attempt = 1; ; attempt++) {
+        const moved = await this.#moveOnce();
+        if ((moved.left === 0 && !moved.wasBusy) || attempt === MOVE_ATTEMPTS_MAX) return moved;
+        // Wait for the writer thread before trying the checkpoint again, because it also holds a read lock while it
+        // works. If it was descheduled then, immediate retries would all be blocked by the same read.
+        await this.#writerIdle();
+      }
+    } finally {
+      this.#onMoving(false);
+    }
+  }
+
+  async #moveOnce(): Promise<Moved> {
+    this.#worker ??= new WorkerHost(this.#path);
+    const reply = await this.#worker.ask({ type: 'checkpoint' });
+    invariant(reply.type === 'checkpointed', 'a checkpoint is answered by one', {
+      reply: reply.type,
+    });
+    const { logFrames, movedFrames } = reply;
+    return {
+      logFrames: Math.max(0, logFrames),
+      left: Math.max(0, logFrames - movedFrames),
+      wasBusy: logFrames < 0,
+    };
+  }
+}

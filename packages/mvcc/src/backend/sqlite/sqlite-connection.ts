@@ -1,0 +1,183 @@
+/**
+ * One connection to the database, with its reads and its transactions on records, rows and revision times. This file
+ * imports only types, because the writer thread loads it under Node's type stripping.
+ */
+import type { Database, Statement } from 'better-sqlite3';
+import type { RecordStep, SharedChanges } from './changes.js';
+import type { StatementName, Statements } from './statements.js';
+
+export class SqliteConnection {
+  readonly name: string;
+  readonly pageBytes: number;
+  /** Whether a write transaction is open. */
+  isWriting = false;
+  /** If false, each read is a transaction of its own, so that this connection holds back no checkpoint. */
+  holdsReads = true;
+  readonly database: Database;
+  readonly #statements: Statements;
+  /** Converts an error of SQLite to the error that this connection throws. */
+  readonly #errorOf: (error: unknown, doing: string) => unknown;
+  #writeTime: Statement | undefined;
+  /**
+   * The parameters of records that were appended but are not inserted yet, as a flat list: seq, head, tail, seq, head,
+   * tail, and so on.
+   */
+  #pending: unknown[] = [];
+  /**
+   * Whether a read transaction is open. It stays open between writes, because taking SQLite's locks for each read would
+   * cost more.
+   */
+  #isReading = false;
+
+  constructor(
+    database: Database,
+    statements: Statements,
+    errorOf: (error: unknown, doing: string) => unknown,
+  ) {
+    this.name = database.name;
+    this.database = database;
+    this.#statements = statements;
+    this.#errorOf = errorOf;
+    this.pageBytes = Number(database.pragma('page_size', { simple: true }));
+  }
+
+  begin(): void {
+    this.attempt('begin', () => {
+      this.endRead();
+      this.#statements.begin.run();
+      this.isWriting = true;
+    });
+  }
+
+  commit(): void {
+    this.attempt('commit', () => {
+      this.#flush();
+      this.#statements.commit.run();
+      this.isWriting = false;
+    });
+  }
+
+  rollback(): void {
+    this.#pending = [];
+    if (!this.isWriting) return;
+    this.isWriting = false;
+    // After some errors SQLite has already rolled the transaction back.
+    if (this.database.inTransaction)
+      this.attempt('rollback', () => this.#statements.rollback.run());
+  }
+
+  /** Queues a record for insertion. The caller must not change the bytes until the transaction ends. */
+  appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void {
+    this.#pending.push(seq, head, tail);
+    if (this.#pending.length === 3 * this.#statements.insertRecords.length) {
+      this.attempt('insert', () => {
+        this.#flush();
+      });
+    }
+  }
+
+  /** Applies changes that were collected in memory to the open transaction. */
+  write({ steps, rows, times }: SharedChanges): void {
+    for (const step of steps) {
+      if (step.type === 'append') this.#appendRecords(step);
+      else this.change('deleteRecords', step.first, step.last);
+    }
+    for (const { bucket, key, value } of rows) {
+      if (value === undefined) this.change('deleteRow', bucket, key);
+      else this.change('writeRow', bucket, key, value);
+    }
+    if (times.length === 0) return;
+    this.attempt('writing revision times', () => {
+      this.#writeTime ??= this.#statements.prepareWriteTime();
+      for (const row of times) this.#writeTime.run(row.timeMs, row.revision, row.checksum);
+    });
+  }
+
+  /** Returns the first row of a query: a single value, or an array if the statement has several columns. */
+  query(name: StatementName, ...parameters: readonly unknown[]): unknown {
+    this.prepareRead();
+    try {
+      return this.#statements[name].get(...parameters) ?? undefined;
+    } catch (error) {
+      throw this.#errorOf(error, name);
+    }
+  }
+
+  queryAll(name: StatementName, ...parameters: readonly unknown[]): unknown[] {
+    this.prepareRead();
+    return this.attempt(name, () => this.#statements[name].all(...parameters));
+  }
+
+  change(name: StatementName, ...parameters: readonly unknown[]): void {
+    this.prepareRead();
+    try {
+      this.#statements[name].run(...parameters);
+    } catch (error) {
+      throw this.#errorOf(error, name);
+    }
+  }
+
+  /**
+   * Prepares for a read. In a write transaction it inserts the queued records, so that the read sees them. Otherwise it
+   * opens the long-lived read transaction.
+   */
+  prepareRead(): void {
+    if (this.isWriting) {
+      if (this.#pending.length > 0) {
+        this.attempt('insert', () => {
+          this.#flush();
+        });
+      }
+    } else if (!this.#isReading && this.holdsReads) {
+      this.attempt('read', () => this.#statements.beginRead.run());
+      this.#isReading = true;
+    }
+  }
+
+  /** Ends the read transaction, so that the next read sees the newest commit. Call it outside write transactions. */
+  endRead(): void {
+    if (!this.#isReading) return;
+    this.#isReading = false;
+    this.attempt('read', () => this.#statements.commit.run());
+  }
+
+  /** Returns the number of WAL frames that are not yet in the database file. Call it outside write transactions. */
+  unmovedFrames(): number {
+    this.endRead();
+    const [, frames = 0, moved = 0] = this.attempt(
+      'looking at its log',
+      () => this.#statements.logState.get() as number[],
+    );
+    return Math.max(0, frames - moved);
+  }
+
+  /** Runs `work` and converts its errors. `doing` describes the operation in the error message. */
+  attempt<T>(doing: string, work: () => T): T {
+    try {
+      return work();
+    } catch (error) {
+      throw this.#errorOf(error, doing);
+    }
+  }
+
+  close(): void {
+    this.attempt('close', () => this.database.close());
+  }
+
+  #appendRecords({ records, from, to }: Extract<RecordStep, { type: 'append' }>): void {
+    const { seqs, ends, bytes } = records;
+    for (let i = from; i < to; i++) {
+      const headEnd = ends[2 * i] ?? 0;
+      const head = bytes.subarray(i === 0 ? 0 : ends[2 * i - 1], headEnd);
+      this.appendRecord(seqs[i] ?? 0, head, bytes.subarray(headEnd, ends[2 * i + 1]));
+    }
+  }
+
+  /** Inserts all queued records with one statement. */
+  #flush(): void {
+    const pending = this.#pending;
+    if (pending.length === 0) return;
+    this.#statements.insertRecords[pending.length / 3 - 1]?.run(pending);
+    this.#pending = [];
+  }
+}

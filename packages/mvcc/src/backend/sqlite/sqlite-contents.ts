@@ -1,0 +1,271 @@
+/**
+ * Reads and writes the records, rows and revision times of an SQLite database.
+ *
+ * At first the main thread writes each transaction itself. Once enough data have been written, a writer thread takes
+ * over: `commit` hands the transaction to it, and reads are served from memory until it has written them. If a
+ * transaction needs an operation that the writer thread does not support, the main thread takes that transaction back.
+ */
+import { Buffer } from 'node:buffer';
+import type { BackendRow, BackendSize } from '../backend.js';
+import { listBuckets } from './bucket-names.js';
+import type { Changes } from './changes.js';
+import type { SqliteConnection } from './sqlite-connection.js';
+import { SqliteFormats } from './sqlite-formats.js';
+import { WriterHost } from './writer-host.js';
+
+const NOTHING = new Uint8Array(0);
+
+export interface WriterPlan {
+  /** The writer thread is started after the main thread has written this many bytes of records. */
+  readonly bytesMin: number;
+  /** The pragmas of the writer thread's connection. */
+  readonly settings: readonly string[];
+}
+
+export class SqliteContents {
+  readonly name: string;
+  readonly formats: SqliteFormats;
+  protected readonly connection: SqliteConnection;
+  protected writer: WriterHost | undefined;
+  readonly #plan: WriterPlan;
+  /**
+   * The changes of the open transaction, collected for the writer thread. Undefined if the main thread writes them
+   * itself.
+   */
+  #changes: Changes | undefined;
+  /**
+   * How many transactions the writer thread had been seen to finish (`WriterHost.forgotten`) when this connection last
+   * ended its read transaction to see the newest commit.
+   */
+  #seenForgotten = 0;
+  /** The bytes of records that the main thread has written itself. */
+  #writtenBytes = 0;
+  #knownSize: BackendSize | undefined;
+  /**
+   * The WAL frames that were not yet checkpointed at the last check. SQLite reports the number only outside a
+   * transaction.
+   */
+  #unmovedFrames = 0;
+  /**
+   * Whether the count of WAL frames in `#unmovedFrames` must be refreshed after the next commit, because the database's
+   * size was requested during a transaction.
+   */
+  #isLookDue = true;
+
+  constructor(connection: SqliteConnection, plan: WriterPlan) {
+    this.name = connection.name;
+    this.connection = connection;
+    this.#plan = plan;
+    this.formats = new SqliteFormats(connection.database, {
+      prepareRead: () => {
+        this.here().prepareRead();
+      },
+      takeTime: (row) => {
+        this.#changes?.times.push(row);
+        return this.#changes !== undefined;
+      },
+      attempt: (doing, work) => connection.attempt(doing, work),
+    });
+    if (plan.bytesMin === 0) this.#startWriter();
+  }
+
+  begin(): void {
+    this.#knownSize = undefined;
+    this.#changes = this.writer?.begin();
+    if (this.#changes === undefined) this.connection.begin();
+  }
+
+  commit(): void {
+    if (this.#changes !== undefined) {
+      this.#changes = undefined;
+      // End the read transaction: SQLite can restart its WAL only while no connection reads an older state.
+      this.connection.endRead();
+      this.writer?.commit();
+      return;
+    }
+    this.connection.commit();
+    if (this.#isLookDue) this.#lookAtLog();
+    if (this.#writtenBytes >= this.#plan.bytesMin) this.#startWriter();
+  }
+
+  rollback(): void {
+    this.#changes = undefined;
+    this.writer?.rollback();
+    this.connection.rollback();
+    this.formats.forget();
+  }
+
+  appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void {
+    if (this.#changes !== undefined) this.#changes.appendRecord(seq, head, tail);
+    else {
+      this.#writtenBytes += head.length + tail.length;
+      this.connection.appendRecord(seq, head, tail);
+    }
+  }
+
+  deleteRecords(first: number, last: number): void {
+    if (this.#changes === undefined) this.connection.change('deleteRecords', first, last);
+    else this.#changes.deleteRecords(first, last);
+  }
+
+  readRecord(seq: number): Uint8Array | undefined {
+    const isHere = this.writer?.unwritten.deletes(seq) === true;
+    const connection = isHere ? this.here() : this.stored();
+    const found = this.writer?.unwritten.readRecord(seq) ?? connection.query('readRecord', seq);
+    return found as Uint8Array | undefined;
+  }
+
+  readRecords(seqs: readonly number[]): Uint8Array {
+    const connection = this.stored();
+    const unwritten = this.writer?.unwritten;
+    if (unwritten === undefined || !seqs.some((seq) => unwritten.changes(seq))) {
+      return (connection.query('readRecords', JSON.stringify(seqs)) ?? NOTHING) as Uint8Array;
+    }
+    return Buffer.concat(seqs.map((seq) => this.readRecord(seq) ?? NOTHING));
+  }
+
+  scanHeads(from: number, countMax: number, bytesMax: number): Uint8Array {
+    return this.#scan('heads', from, countMax, bytesMax);
+  }
+
+  scanRecords(from: number, countMax: number, bytesMax: number): Uint8Array {
+    return this.#scan('records', from, countMax, bytesMax);
+  }
+
+  readRow(bucket: string, key: Uint8Array): Uint8Array | undefined {
+    const change = this.writer?.unwritten.findRow(bucket, key);
+    if (change !== undefined) return change.value?.slice();
+    return this.stored().query('readRow', bucket, key) as Uint8Array | undefined;
+  }
+
+  writeRow(bucket: string, key: Uint8Array, value: Uint8Array): void {
+    if (this.#changes === undefined) this.connection.change('writeRow', bucket, key, value);
+    else this.#changes.changeRow(bucket, key, value);
+  }
+
+  deleteRow(bucket: string, key: Uint8Array): void {
+    if (this.#changes === undefined) this.connection.change('deleteRow', bucket, key);
+    else this.#changes.changeRow(bucket, key, undefined);
+  }
+
+  scanRows(bucket: string, after: Uint8Array | undefined, countMax: number): BackendRow[] {
+    const isHere = this.writer?.unwritten.hasRowsOf(bucket) === true;
+    const connection = isHere ? this.here() : this.stored();
+    const rows = (
+      after === undefined
+        ? connection.queryAll('scanRowsFromStart', bucket, countMax)
+        : connection.queryAll('scanRows', bucket, after, countMax)
+    ) as [Uint8Array, Uint8Array][];
+    return rows.map(([key, value]) => ({ key, value }));
+  }
+
+  bucketNames(): string[] {
+    const connection = this.here();
+    return listBuckets(this.name, (after) => connection.query('nextBucket', after));
+  }
+
+  size(): BackendSize {
+    const size = this.#databaseSize();
+    const unwritten = this.writer?.unwritten.bytes ?? 0;
+    if (unwritten === 0) return size;
+    return {
+      bytes: size.bytes + unwritten,
+      inUseBytes: size.inUseBytes + unwritten,
+      logBytes: size.logBytes + unwritten,
+    };
+  }
+
+  /**
+   * Drops the cached database size and ends the read transaction. Call this after the database has changed or a
+   * checkpoint has run.
+   */
+  protected lookAgain(): void {
+    this.#knownSize = undefined;
+    if (!this.connection.isWriting) this.connection.endRead();
+  }
+
+  /** Records how many WAL frames a checkpoint has left behind. */
+  protected moved(unmovedFrames: number): void {
+    this.#unmovedFrames = unmovedFrames;
+    this.#isLookDue = true;
+    this.lookAgain();
+  }
+
+  /**
+   * Returns the connection, after making sure that it sees every transaction that the writer thread has written and
+   * that is therefore no longer in `WriterHost.unwritten`.
+   */
+  protected stored(): SqliteConnection {
+    const { writer } = this;
+    writer?.forget();
+    if (writer !== undefined && writer.forgotten !== this.#seenForgotten) {
+      this.#seenForgotten = writer.forgotten;
+      this.lookAgain();
+    }
+    return this.connection;
+  }
+
+  /**
+   * Returns the connection, after making sure that it sees every change. It blocks until the writer thread has caught
+   * up, and moves the open transaction to the main thread. Operations that the writer thread does not support need
+   * this. They are rare, and the wait is short unless the disk is saturated.
+   */
+  protected here(): SqliteConnection {
+    const connection = this.connection;
+    const writer = this.writer;
+    const changes = this.#changes;
+    if (writer === undefined || writer.unwritten.isEmpty) return this.stored();
+    writer.finish();
+    this.lookAgain();
+    if (changes !== undefined) {
+      this.#changes = undefined;
+      connection.begin();
+      connection.write(changes.share());
+      writer.rollback();
+    }
+    return connection;
+  }
+
+  #scan(part: 'heads' | 'records', from: number, countMax: number, bytesMax: number): Uint8Array {
+    const isHere = this.writer?.unwritten.deletesFrom(from) === true;
+    const connection = isHere ? this.here() : this.stored();
+    // Halve the number of records, starting at `countMax`, until they fit into `bytesMax`.
+    const size = part === 'heads' ? 'headBytes' : 'recordBytes';
+    let count = countMax;
+    while (count > 1 && Number(connection.query(size, from, count)) > bytesMax) count >>= 1;
+    const found = connection.query(part === 'heads' ? 'scanHeads' : 'scanRecords', from, count);
+    if (found !== undefined) return found as Uint8Array;
+    return this.writer?.unwritten.scan(from, countMax, bytesMax, part) ?? NOTHING;
+  }
+
+  #databaseSize(): BackendSize {
+    const connection = this.stored();
+    if (this.#knownSize !== undefined) return this.#knownSize;
+    if (connection.isWriting) this.#isLookDue = true;
+    else this.#lookAtLog();
+    const pages = Number(connection.query('pageCount'));
+    const free = Number(connection.query('freePages'));
+    const size: BackendSize = {
+      bytes: pages * connection.pageBytes,
+      inUseBytes: (pages - free) * connection.pageBytes,
+      logBytes: this.#unmovedFrames * connection.pageBytes,
+    };
+    if (!connection.isWriting) this.#knownSize = size;
+    return size;
+  }
+
+  /** Refreshes the number of WAL frames that await a checkpoint. Call it outside a transaction. */
+  #lookAtLog(): void {
+    this.#unmovedFrames = this.connection.unmovedFrames();
+    this.#isLookDue = false;
+  }
+
+  #startWriter(): void {
+    try {
+      this.writer ??= new WriterHost(this.name, this.#plan.settings);
+    } catch {
+      // The operating system refused a new thread, so the main thread goes on writing and does not try again.
+      this.#writtenBytes = -Infinity;
+    }
+  }
+}

@@ -1,0 +1,176 @@
+/**
+ * Manages the snapshot files (copies) of one database, both while they are written and while callers read them.
+ *
+ * A copy can outlive its database when that is replaced. So the numbering of the files continues across a replacement,
+ * and each copy deletes only its own file. A copy that is being written holds a connection, and SQLite deletes the WAL
+ * by its file name when the last connection closes. That could hit the WAL of a successor, so the database is replaced,
+ * or released to another process, only while no copy is being written.
+ */
+import { open, readdir, rm } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { MvccError } from '../../errors.js';
+import type { BackendImage, RowAddress } from '../backend.js';
+import { DiskSpace } from '../disk-space.js';
+import type { FreeBytes } from '../disk-space.js';
+import type { ImageCheck, ImageForm } from '../image-form.js';
+import { Flusher, LARGE_COPY_BYTES_MIN, shrink } from './large-copies.js';
+import { CopyFile, verifyCopy, writeCopy } from './sqlite-image.js';
+
+/**
+ * Copies the store at `path` into the empty file `target`, and returns the values that the requested rows have in the
+ * copy.
+ */
+export type WriteCopy = typeof writeCopy;
+
+/** The file name of a copy is this prefix followed by a number. */
+function copyPrefix(path: string): string {
+  return `${basename(path)}.image-`;
+}
+
+export class SqliteCopies {
+  readonly #path: string;
+  readonly #space: DiskSpace;
+  #count = 0;
+  readonly #files = new Set<CopyFile>();
+  readonly #making = new Set<Promise<unknown>>();
+  /** While this is set, no snapshot copy of the database is made, and every attempt fails with this error. */
+  #stopped: MvccError | undefined;
+
+  constructor(path: string, freeBytes: FreeBytes) {
+    this.#path = path;
+    this.#space = new DiskSpace(dirname(path), freeBytes);
+  }
+
+  /**
+   * Makes a snapshot copy of the database that takes at most `bytes`; see `Backend.exportImage`. Rejects with MvccError
+   * `disk-full` if the member needs the space itself. A backend that is not an SQLite database passes its own `write`
+   * function.
+   */
+  make(
+    bytes: number,
+    rows: readonly RowAddress[],
+    signal: AbortSignal | undefined,
+    form?: ImageForm,
+    write: WriteCopy = writeCopy,
+    imageCheck?: ImageCheck,
+  ): Promise<BackendImage> {
+    if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
+    const making = this.#makeOnce(bytes, rows, signal, form, write, imageCheck);
+    this.#making.add(making);
+    const ended = (): void => {
+      this.#making.delete(making);
+    };
+    making.then(ended, ended);
+    return making;
+  }
+
+  /**
+   * Cancels the copies that are being written, which fail with `reason`, and refuses new ones. Finished copies stay
+   * readable.
+   */
+  async stop(reason: MvccError): Promise<void> {
+    this.#stopped = reason;
+    await Promise.allSettled(this.#making);
+  }
+
+  /** Allows snapshot copies to be made again, after the database has been replaced. */
+  resume(): void {
+    this.#stopped = undefined;
+  }
+
+  /** Rejects with MvccError `disk-full` if a file of this size would take disk space that the member needs. */
+  async assertRoom(bytes: number): Promise<void> {
+    (await this.#space.take(bytes)).release();
+  }
+
+  /**
+   * Deletes finished copies, largest first, for as long as the member is short of disk space. It is called before each
+   * checkpoint.
+   */
+  async keepRoom(): Promise<void> {
+    const largestFirst = [...this.#files].sort((a, b) => b.bytes - a.bytes);
+    for (const file of largestFirst) {
+      const shortage = await this.#space.shortage(file.bytes);
+      if (shortage === undefined) return;
+      this.#files.delete(file);
+      await file.remove(shortage);
+    }
+  }
+
+  async #makeOnce(
+    bytes: number,
+    rows: readonly RowAddress[],
+    signal: AbortSignal | undefined,
+    form: ImageForm | undefined,
+    write: WriteCopy,
+    imageCheck: ImageCheck | undefined,
+  ): Promise<BackendImage> {
+    signal?.throwIfAborted();
+    const room = await this.#space.take(bytes);
+    let target: string | undefined;
+    let flusher: Flusher | undefined;
+    try {
+      target = await this.#createFile();
+      if (bytes >= LARGE_COPY_BYTES_MIN) flusher = new Flusher(target);
+      const check = async (): Promise<void> => {
+        const problem = this.#stopped ?? (await this.#space.shortage(bytes));
+        if (problem !== undefined) throw problem;
+        signal?.throwIfAborted();
+        await flusher?.next();
+      };
+      const found = await write(this.#path, target, rows, { form, room, check });
+      // Verify the finished copy instead of the live database. The copy is what will be sent, and the read transaction
+      // on the live database ends sooner.
+      if (form === undefined && imageCheck !== undefined)
+        await verifyCopy(target, imageCheck, check);
+      await flusher?.finish();
+      const file = await CopyFile.of(target);
+      this.#files.add(file);
+      return {
+        bytes: file.bytes,
+        rows: found,
+        chunks: file.chunks(),
+        close: () => {
+          this.#files.delete(file);
+          return file.remove();
+        },
+      };
+    } catch (error) {
+      await flusher?.finish().catch(() => undefined);
+      if (target === undefined) throw error;
+      // Truncate the unfinished copy in steps only if the caller cancelled it. In every other case the store is waiting
+      // for the copy to end, or needs its disk space now.
+      if (flusher !== undefined && error === signal?.reason) await shrink(target);
+      await rm(target, { force: true });
+      throw this.#blameStore(error, target);
+    } finally {
+      room.release();
+    }
+  }
+
+  /** Damage that is found in a copy came from the store, so the message names the store and not a file that no longer exists. */
+  #blameStore(error: unknown, target: string): unknown {
+    if (!(error instanceof MvccError) || error.code !== 'corrupt') return error;
+    if (!error.message.startsWith(target)) return error;
+    const what = error.message.slice(error.message.indexOf(': ', target.length));
+    return new MvccError('corrupt', this.#path + what, { cause: error });
+  }
+
+  /** Creates the file exclusively, so that the later cleanup cannot delete a file that belongs to something else. */
+  async #createFile(): Promise<string> {
+    const target = join(dirname(this.#path), `${copyPrefix(this.#path)}${++this.#count}`);
+    await (await open(target, 'wx')).close();
+    return target;
+  }
+}
+
+/**
+ * Deletes the copies that a crash left behind. Only the holder of the store's lock may call this, before it makes any
+ * copy.
+ */
+export async function removeLeftoverCopies(path: string): Promise<void> {
+  const prefix = copyPrefix(path);
+  for (const name of await readdir(dirname(path))) {
+    if (name.startsWith(prefix)) await rm(join(dirname(path), name), { force: true });
+  }
+}

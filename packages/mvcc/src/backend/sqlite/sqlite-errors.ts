@@ -1,0 +1,58 @@
+/** Converts the errors of SQLite and of the file system to `MvccError`. */
+import { dirname } from 'node:path';
+import { corruptError, MvccError } from '../../errors.js';
+import { isDiskFull, isDiskFullError } from '../disk-full.js';
+
+/**
+ * Matches SQLite's codes for a file that could not be created, extended or synced. SQLite reports `SQLITE_FULL` only
+ * for ENOSPC from a plain write. An exhausted quota, or a full disk in any other system call, gets one of these codes
+ * and looks like a hardware fault.
+ */
+const FAILED_WRITE = /^SQLITE_(CANTOPEN|IOERR_(WRITE|FSYNC|DIR_FSYNC|TRUNCATE|SHM))/;
+
+/**
+ * Matches SQLite's codes for a damaged database. They include constraint errors: intact data never violates a
+ * constraint, but copying a database does if damage has changed the type of a column or made two keys equal.
+ */
+const DAMAGED = /^SQLITE_(CORRUPT|CONSTRAINT|MISMATCH)/;
+
+/** The extended result code of an error that better-sqlite3 threw, or an empty string. */
+export function resultCode(error: unknown): string {
+  if (typeof error !== 'object' || error === null || !('code' in error)) return '';
+  return typeof error.code === 'string' ? error.code : '';
+}
+
+/**
+ * Converts an error of SQLite or Node to an `MvccError`; an `MvccError` is returned unchanged. `doing` describes the
+ * failed operation. If the error code does not show whether the disk is full, `isFull` is called to test the folder.
+ */
+export function engineError(
+  error: unknown,
+  path: string,
+  doing: string,
+  isFull: (folder: string) => boolean = isDiskFull,
+): MvccError {
+  if (error instanceof MvccError) return error;
+  const code = resultCode(error);
+  const text = error instanceof Error ? error.message : String(error);
+  const message = `${path}: ${doing} failed: ${text} (${code === '' ? 'no code' : code})`;
+  if (DAMAGED.test(code)) return corruptError(path, `${doing}: ${text}`, error);
+  if (code === 'SQLITE_NOTADB') {
+    return new MvccError('not-a-store', `${path} is not a database: ${text}`, { cause: error });
+  }
+  if (code === 'SQLITE_BUSY' || code.startsWith('SQLITE_BUSY_')) {
+    return new MvccError('in-use', message, { cause: error });
+  }
+  if (
+    code === 'SQLITE_FULL' ||
+    isDiskFullError(error) ||
+    (FAILED_WRITE.test(code) && isFull(dirname(path)))
+  ) {
+    return new MvccError(
+      'disk-full',
+      `${message}: the disk or a quota on it is full. Free disk space, then restart`,
+      { cause: error },
+    );
+  }
+  return new MvccError('io', message, { cause: error });
+}

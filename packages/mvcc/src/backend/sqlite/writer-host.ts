@@ -1,0 +1,238 @@
+/**
+ * The main thread's handle on the writer thread, which writes committed transactions to the database. Until a
+ * transaction is written it stays in `unwritten`, which reads check first.
+ */
+import { createRequire } from 'node:module';
+import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
+import type { MessagePort } from 'node:worker_threads';
+import { decodeError, RequestThread, type EncodedError } from '@kv/threads';
+import { MvccError } from '../../errors.js';
+import { Changes } from './changes.js';
+import { BLOCK_BYTES } from './record-block.js';
+import type { RecordBlock } from './record-block.js';
+import { engineError } from './sqlite-errors.js';
+import { Unwritten } from './unwritten.js';
+import { FAILED_LEFT } from './writer-protocol.js';
+import type { WriterInput, WriterRequest } from './writer-protocol.js';
+
+/** When this many bytes are waiting for the writer thread, `gate` asks the store to pause its writes. */
+const UNWRITTEN_BYTES_MAX = 8 * 1024 * 1024;
+/**
+ * The maximum number of shared-memory blocks for records that are kept for reuse, which is as many as can be waiting to
+ * be written. Reuse matters because only a full garbage collection frees shared memory.
+ */
+const SPARE_BLOCKS_MAX = UNWRITTEN_BYTES_MAX / BLOCK_BYTES;
+/** The limit of the writer thread's JavaScript heap. The shared records and SQLite's page cache are not included. */
+const HEAP_MEBIBYTES_MAX = 32;
+/**
+ * The timeout for writing one transaction is counted in short waits, not by the clock. If the process is suspended
+ * meanwhile, that uses up only one wait.
+ */
+const WAIT_MS = 100;
+const WAITS_MAX = 600;
+
+export class WriterHost {
+  /** The transactions that are not written yet, oldest first. The last one may still be open. */
+  readonly unwritten: Unwritten = new Unwritten();
+  /**
+   * The number of written transactions that were removed from `unwritten`. When it changes, a reader must start a new
+   * read transaction to see them.
+   */
+  forgotten = 0;
+  /** Resolves when the writer thread is ready, or has failed to start. */
+  readonly started: Promise<void>;
+  readonly #path: string;
+  readonly #thread: RequestThread<WriterRequest, undefined>;
+  readonly #left = new Int32Array(new SharedArrayBuffer(4));
+  readonly #failures: MessagePort;
+  readonly #spare: RecordBlock[] = [];
+  #open: Changes | undefined;
+  /** The total number of transactions that were sent to the writer thread. */
+  #handedOver = 0;
+  #isReady = false;
+  #failure: MvccError | undefined;
+  #pause: Promise<void> | undefined;
+  #closing: Promise<void> | undefined;
+
+  /** Starts the writer thread on the existing database at `path`. `settings` are the pragmas of its connection. */
+  constructor(path: string, settings: readonly string[]) {
+    this.#path = path;
+    // Load the thread from TypeScript when this file runs from source, as in tests, and otherwise from compiled code.
+    const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
+    const addressOf = (name: string): string =>
+      new URL(`./${name}.${extension}`, import.meta.url).href;
+    const { port1, port2 } = new MessageChannel();
+    this.#failures = port1;
+    const workerData: WriterInput = {
+      path,
+      engine: createRequire(import.meta.url).resolve('better-sqlite3'),
+      modules: { connection: addressOf('sqlite-connection'), statements: addressOf('statements') },
+      settings,
+      left: this.#left,
+      failedLeft: FAILED_LEFT,
+      failures: port2,
+    };
+    this.#thread = new RequestThread({
+      module: new URL(addressOf('writer')),
+      name: 'the writer thread',
+      workerData,
+      transferList: [port2],
+      resourceLimits: { maxOldGenerationSizeMb: HEAP_MEBIBYTES_MAX, maxYoungGenerationSizeMb: 4 },
+      onFailure: (error) => {
+        if (!this.#isReady) return;
+        this.#fail(engineError(error.cause ?? error, path, 'the writer thread'));
+      },
+    });
+    this.started = this.#thread.request('ping').then(
+      () => {
+        this.#isReady = this.#thread.isOpen;
+      },
+      // If the thread fails to start, that is no error: the main thread goes on writing transactions itself.
+      () => undefined,
+    );
+  }
+
+  /**
+   * Begins a transaction, or returns undefined if the writer thread is not ready. Throws if writing an earlier
+   * transaction has failed.
+   */
+  begin(): Changes | undefined {
+    this.forget();
+    if (this.#failure !== undefined) throw this.#failure;
+    if (!this.#isReady) return undefined;
+    this.#open = new Changes(this.#spare);
+    this.unwritten.add(this.#open);
+    return this.#open;
+  }
+
+  /** Sends the open transaction to the writer thread. */
+  commit(): void {
+    const open = this.#open;
+    if (open === undefined) return;
+    this.#open = undefined;
+    this.#handedOver++;
+    Atomics.add(this.#left, 0, 1);
+    this.#thread.send(open.share());
+  }
+
+  /** Discards the open transaction. */
+  rollback(): void {
+    if (this.#open === undefined) return;
+    this.#open = undefined;
+    this.unwritten.dropNewest();
+  }
+
+  /**
+   * Removes the transactions that have been written from `unwritten`. From then on they must be read from the database.
+   */
+  forget(): void {
+    if (this.unwritten.isEmpty || this.#failure !== undefined) return;
+    const left = Atomics.load(this.#left, 0);
+    if (left < 0) {
+      this.#fail(this.#readFailure());
+      return;
+    }
+    const written = this.unwritten.keepNewest(left + (this.#open === undefined ? 0 : 1));
+    this.forgotten += written.length;
+    for (const { blocks } of written) this.#reuse(blocks);
+  }
+
+  /** Blocks the calling thread until all committed transactions are written. Throws if a write has failed. */
+  finish(): void {
+    for (let waits = 0, before = 0; ; waits++) {
+      const left = Atomics.load(this.#left, 0);
+      if (left <= 0) break;
+      if (left !== before) waits = 0;
+      before = left;
+      if (waits === WAITS_MAX) this.#fail(this.#silence());
+      if (this.#failure !== undefined) throw this.#failure;
+      Atomics.wait(this.#left, 0, left, WAIT_MS);
+    }
+    this.forget();
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Resolves when all transactions committed before the call are written, and rejects if a write has failed. */
+  async idle(): Promise<void> {
+    await this.#whenWritten(this.#handedOver);
+    this.forget();
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Backpressure: returns a promise while too many bytes are waiting to be written. See `Backend.gate`. */
+  gate(): Promise<void> | undefined {
+    if (this.unwritten.bytes < UNWRITTEN_BYTES_MAX) return undefined;
+    this.forget();
+    if (this.#failure !== undefined || this.unwritten.bytes < UNWRITTEN_BYTES_MAX) return undefined;
+    this.#pause ??= this.#whenWritten(this.#written + 1).finally(() => {
+      this.#pause = undefined;
+    });
+    return this.#pause;
+  }
+
+  /** Stops the writer thread once all committed transactions are written or a write has failed. Idempotent. */
+  close(): Promise<void> {
+    this.#closing ??= this.#closeOnce();
+    return this.#closing;
+  }
+
+  async #closeOnce(): Promise<void> {
+    await this.#whenWritten(this.#handedOver);
+    if (this.#isReady && this.#failure === undefined) {
+      this.#thread.send('close');
+      await this.#thread.close();
+    }
+    await this.#thread.terminate();
+    this.#failures.close();
+  }
+
+  get #written(): number {
+    return this.#handedOver - Math.max(0, Atomics.load(this.#left, 0));
+  }
+
+  async #whenWritten(count: number): Promise<void> {
+    // Keep the process alive while a caller is waiting.
+    const release = this.#thread.hold();
+    try {
+      for (;;) {
+        const left = Atomics.load(this.#left, 0);
+        if (this.#handedOver - left >= count || left < 0) return;
+        const change = Atomics.waitAsync(this.#left, 0, left);
+        if (change.async) await change.value;
+      }
+    } finally {
+      release();
+    }
+  }
+
+  #reuse(blocks: readonly RecordBlock[]): void {
+    for (const block of blocks) {
+      if (this.#spare.length === SPARE_BLOCKS_MAX) return;
+      if (block.bytes.length !== BLOCK_BYTES) continue;
+      block.count = 0;
+      this.#spare.push(block);
+    }
+  }
+
+  #readFailure(): MvccError {
+    const received = receiveMessageOnPort(this.#failures) as { message: EncodedError } | undefined;
+    const error = received ? decodeError(received.message) : new Error('the thread has ended');
+    return engineError(error, this.#path, 'writing');
+  }
+
+  #silence(): MvccError {
+    const seconds = (WAIT_MS * WAITS_MAX) / 1000;
+    return new MvccError('io', `${this.#path}: a transaction was not written in ${seconds} s`);
+  }
+
+  /**
+   * Records the failure and wakes all waiters. No further transactions are accepted, but the unwritten ones stay
+   * readable.
+   */
+  #fail(failure: MvccError): void {
+    this.#failure ??= failure;
+    this.#isReady = false;
+    Atomics.store(this.#left, 0, FAILED_LEFT);
+    Atomics.notify(this.#left, 0);
+  }
+}

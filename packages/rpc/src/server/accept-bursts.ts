@@ -1,0 +1,63 @@
+/**
+ * Lets a burst of new connections go ahead of queued work.
+ *
+ * libuv accepts one connection per event-loop iteration. On a saturated member that is a few dozen connections a second, so a client that
+ * opens thousands keeps all others in the kernel's queue for many seconds. Therefore queued work waits for as long as each iteration
+ * accepts a connection, up to a limit. Those iterations are short, and accept many connections. Raft and timers do not wait.
+ */
+
+/** The longest time that work waits for one burst. After that, all waiting work runs once before the next burst begins. */
+export const ACCEPT_BURST_MS = 10;
+
+export class AcceptBursts {
+  readonly #now: () => number;
+  readonly #soon: (callback: () => void) => void;
+  #waiting: (() => void)[] | undefined;
+  #hasAccepted = false;
+  #untilMs: number | undefined;
+
+  /** `soon` runs a callback after the next round of socket events. */
+  constructor(now: () => number, soon: (callback: () => void) => void) {
+    this.#now = now;
+    this.#soon = soon;
+  }
+
+  get isActive(): boolean {
+    return this.#waiting !== undefined;
+  }
+
+  /** A listener calls this for each connection that it accepts. */
+  accepted(): void {
+    this.#hasAccepted = true;
+    if (this.#waiting !== undefined) return;
+    this.#waiting = [];
+    this.#soon(this.#check);
+  }
+
+  /** Runs `work` at once, or at the end of the present burst. */
+  after(work: () => void): void {
+    if (this.#waiting === undefined) work();
+    else this.#waiting.push(work);
+  }
+
+  readonly #check = (): void => {
+    const nowMs = this.#now();
+    // The time counts from here, because the rest of the iteration that accepted the first connection may have been long.
+    this.#untilMs ??= nowMs + ACCEPT_BURST_MS;
+    if (this.#hasAccepted && nowMs < this.#untilMs) {
+      this.#hasAccepted = false;
+      this.#soon(this.#check);
+      return;
+    }
+    const waiting = this.#waiting ?? [];
+    this.#waiting = undefined;
+    this.#untilMs = undefined;
+    for (const work of waiting) work();
+  };
+}
+
+/** The bursts of this thread. All of its listeners and queues share them, because they share the event loop. */
+export const acceptBursts: AcceptBursts = new AcceptBursts(
+  () => performance.now(),
+  (callback) => setImmediate(callback),
+);

@@ -1,0 +1,74 @@
+/**
+ * Takes over a data directory that etcd has written: converts it to our format, and keeps etcd's original files next to
+ * the result.
+ */
+import { join } from 'node:path';
+import { convertStore, loadEngine, openStore } from '@kv/engine';
+import { isDatabase, takeOver } from '@kv/member';
+import type { Logger, MemberConfig } from '@kv/member';
+import type { DaemonConfig } from '../config/daemon-config.js';
+import { inspectDataDir, type DataDirState } from './data-dir.js';
+import { StartError } from './start-error.js';
+
+interface Start {
+  readonly member: MemberConfig;
+  readonly daemon: DaemonConfig;
+  readonly logger: Logger;
+}
+
+/**
+ * If etcd wrote the data directory, converts it to our format and to the configured storage engine. Returns the new
+ * state of the directory, or `before` if there was nothing to convert.
+ */
+export async function adoptEtcd(
+  { member, daemon, logger }: Start,
+  before: DataDirState,
+): Promise<DataDirState> {
+  const { dataDir, walDir } = member;
+  const { storageEngine = 'sqlite', assumeEtcdStopped = false, dropsV2Keys = false } = daemon;
+  // Load the engine first. It may not be installed, and the operator should learn that before a long import.
+  if (storageEngine !== 'sqlite') await loadEngine(storageEngine);
+  const onStep = (step: string): void => {
+    const fields = { 'data-dir': dataDir, 'storage-engine': storageEngine };
+    logger.log('info', `${step} the imported store`, fields);
+  };
+  const adopted = await takeOver(member, {
+    logger,
+    assumeStopped: assumeEtcdStopped,
+    dropsV2Keys,
+    keepLock: true,
+    openBackend: (path) => openStore(path),
+    finish: async (store) => {
+      if (storageEngine !== 'sqlite') await convertStore(store, storageEngine, { onStep });
+    },
+  }).catch((error: unknown) => {
+    throw explain(error, dataDir);
+  });
+  if (adopted === undefined) return before;
+  logger.log('info', 'imported the data directory of a member of etcd', {
+    'data-dir': dataDir,
+    original: adopted.original,
+  });
+  logger.log(
+    'warn',
+    'never start etcd on the original again once this member has run in its cluster: it lacks the later votes and writes. The way back is "kvutl export"',
+    { original: adopted.original },
+  );
+  return inspectDataDir(dataDir, walDir, logger);
+}
+
+/** The usual hints advise restoring a backup, which is wrong while etcd's own files are still there. */
+function explain(error: unknown, dataDir: string): unknown {
+  if (!(error instanceof Error) || !holdsEtcd(dataDir)) return error;
+  const hint = `the takeover was refused before it changed anything, so etcd can still use ${dataDir}. Paths below member.staging name copies of its files`;
+  return new StartError('discovery failed', error.message, { hint, cause: error });
+}
+
+/** Whether the store in the data directory is in etcd's format. */
+export function holdsEtcd(dataDir: string): boolean {
+  try {
+    return isDatabase(join(dataDir, 'member', 'snap', 'db'));
+  } catch {
+    return false;
+  }
+}

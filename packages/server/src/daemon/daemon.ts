@@ -1,0 +1,421 @@
+/**
+ * Starts a member together with its listeners, serves clients, and stops both. This file fixes the order of those
+ * steps. It changes nothing that belongs to the whole process: the caller passes in what does.
+ */
+import type { Duplex } from 'node:stream';
+import type { ContinuousBackup } from '@kv/backup';
+import { openStore } from '@kv/engine';
+import { Member, hexOf, noPeers, systemClock } from '@kv/member';
+import type { Logger, MemberConfig, MemberPorts, MemoryGauge } from '@kv/member';
+import { invariant } from '@kv/wire';
+import { openTokens } from '../auth/auth-ports.js';
+import { AuthTokenError } from '../auth/auth-token-error.js';
+import { bcryptHasher } from '../auth/password-hasher.js';
+import type { DaemonConfig } from '../config/daemon-config.js';
+import { discover, expectedServerName } from '../discovery/discover.js';
+import { memberHandlers } from '../handlers.js';
+import type { MemberHandlers } from '../handlers.js';
+import { grpcMetrics } from '../http/grpc-metrics.js';
+import { peerRoutes } from '../http/node-routes.js';
+import { processMetrics } from '../http/process-metrics.js';
+import { PrometheusMetrics } from '../http/prometheus.js';
+import { openAuditFile } from '../logging/audit-file.js';
+import { clusterRoutes } from '../peers/cluster-routes.js';
+import { HttpTransport } from '../peers/http-transport.js';
+import { ThreadedListener } from '../threads/threaded-listener.js';
+import type { Tracing } from '../tracing/tracing.js';
+import { openClientBudget } from '../transport/client-budget.js';
+import type { ClientBudget } from '../transport/client-budget.js';
+import { clientCalls, clientTransport } from '../transport/client-transport.js';
+import type { Listener } from '../transport/listener.js';
+import {
+  type DataDirState,
+  inUseError,
+  inspectDataDir,
+  prepareDataDir,
+  refuseHeldDataDir,
+  removeHolder,
+  writeHolder,
+} from './data-dir.js';
+import { LateRoutes } from './late-routes.js';
+import { resumeLeaseTimes, saveLeaseTimes } from './lease-times.js';
+import { adoptEtcd } from './adopt-etcd.js';
+import { backupPort } from './backup.js';
+import { allOf, openListeners } from './listeners.js';
+import type { Listeners } from './listeners.js';
+import { systemResolver } from './names.js';
+import { readyAlone, refuseCluster, refuseEtcdData, withoutNewMembers } from './standalone.js';
+import { StartError, codesOf } from './start-error.js';
+import { describeStart } from './start-log.js';
+import { tracingPort } from './tracing.js';
+import { warmUp } from './warm-up.js';
+
+/**
+ * How long a stop waits for requests in progress. Watches never finish by themselves, so they are cancelled after this
+ * time.
+ */
+const STOP_GRACE_MS = 500;
+
+export interface DaemonOptions {
+  readonly member: MemberConfig;
+  readonly daemon: DaemonConfig;
+  readonly logger: Logger;
+  /** The implementation of gRPC: our own (`http2`), or grpc-js, which exists for comparison. */
+  readonly transport: 'http2' | 'grpc-js';
+  /** Whether the daemon runs synthetic requests before it serves clients, so that V8 has compiled the code. */
+  readonly warmsUp: boolean;
+  /** How many bytes the member may hold on behalf of its clients. */
+  readonly budgetBytes: number;
+  readonly memory: MemoryGauge;
+  /** See `MemberPorts.collectYoungGarbage`. */
+  readonly collectYoungGarbage?: () => void;
+  /** Whether the member must be, and stay, the only one of its cluster. See `standalone.ts`. */
+  readonly isStandalone?: boolean;
+  /** Called after the sockets have been opened, and before the first file of the data directory is written. */
+  readonly beforeWriting?: () => void;
+  /**
+   * Called just before the log line `ready to serve client requests`. Signal handlers are installed here, because a
+   * process that reads that line may send a signal at once.
+   */
+  readonly beforeReady?: (daemon: Daemon) => void;
+}
+
+/** A loaded member, and the other objects that the daemon needs to serve it. */
+interface Running {
+  readonly member: Member;
+  readonly metrics: PrometheusMetrics;
+  readonly tracing: Tracing | undefined;
+  readonly backup: ContinuousBackup | undefined;
+  readonly clients: ClientBudget;
+}
+
+type ClientTransport = ReturnType<typeof clientTransport>;
+
+export class Daemon {
+  /**
+   * Resolves with the error when the member fails and cannot continue. From then on the member serves no incorrect
+   * response.
+   */
+  readonly failed: Promise<Error>;
+  readonly #options: DaemonOptions;
+  readonly #listeners: Listeners;
+  readonly #member: Member;
+  readonly #metrics: PrometheusMetrics;
+  readonly #tracing: Tracing | undefined;
+  readonly #backup: ContinuousBackup | undefined;
+  readonly #clients: ClientBudget;
+  readonly #transports: ClientTransport[] = [];
+  #stopped: Promise<void> | undefined;
+
+  private constructor(options: DaemonOptions, listeners: Listeners, running: Running) {
+    const { member, metrics, tracing, backup } = running;
+    this.#options = options;
+    this.#listeners = listeners;
+    this.#member = member;
+    this.#metrics = metrics;
+    this.#tracing = tracing;
+    this.#backup = backup;
+    this.#clients = running.clients;
+    this.failed = member.failed;
+  }
+
+  /** Resolves once clients are served. If the start fails, closes everything that it opened and rejects. */
+  static async start(options: DaemonOptions): Promise<Daemon> {
+    const { member: config, daemon, logger, isStandalone = false, collectYoungGarbage } = options;
+    const before = inspectDataDir(config.dataDir, config.walDir, logger);
+    logger.log(
+      'info',
+      before.initialized
+        ? 'server has already been initialized'
+        : 'Initialize and start etcd server',
+      { 'data-dir': config.dataDir, 'dir-type': before.initialized ? 'member' : 'empty' },
+    );
+    const metrics = new PrometheusMetrics({ withProcess: true });
+    const limitBytes = options.budgetBytes;
+    const clients = openClientBudget({ limitBytes, clock: systemClock, logger, metrics });
+    const { budget } = clients;
+    const listeners = await openListeners(daemon, logger, budget).catch((error: unknown) => {
+      clients.close();
+      throw error;
+    });
+    try {
+      logger.log('info', 'starting an etcd server', describeStart(config, daemon, before));
+      options.beforeWriting?.();
+      // Read the key files of `--auth-token` before an etcd data directory is converted to our format, so that a
+      // mistake in the flags stops the start while that directory is still unchanged.
+      const users = userPorts(daemon, logger);
+      refuseHeldDataDir(config.dataDir);
+      if (isStandalone) refuseEtcdData(config.dataDir);
+      const state = await adoptEtcd(options, before);
+      prepareDataDir(config.dataDir, config.walDir, logger);
+      processMetrics(metrics, daemon.effectiveGates);
+      const { toPeers: tls } = listeners;
+      const ports = { clock: systemClock, logger, metrics, ...(tls === undefined ? {} : { tls }) };
+      const peers = new HttpTransport(ports);
+      const peerHttp = new LateRoutes();
+      for (const listener of listeners.peer) listener.serve({ http: peerHttp.listener });
+      const bootstrap = {
+        get: peers.get.bind(peers),
+        resolve: (host: string) => systemResolver.resolve(host),
+      };
+      const found = await discoverCluster(config, daemon, state, logger);
+      const serverName = expectedServerName(daemon.discovery, found, daemon.peerTls);
+      if (serverName !== undefined && !state.hasLog) tls?.expectServerName(serverName);
+      const audit = auditPort(daemon, logger);
+      const tracing = await tracingPort(daemon, logger);
+      const member = await openMember(found, {
+        logger,
+        metrics,
+        peers: isStandalone ? noPeers : peers,
+        bootstrap,
+        ...users,
+        ...audit,
+        memory: options.memory,
+        budget,
+        ...(collectYoungGarbage && { collectYoungGarbage }),
+        openBackend: (path) => openStore(path, { engine: daemon.storageEngine }),
+      });
+      if (isStandalone) await refuseCluster(member, config.dataDir);
+      peerHttp.set(
+        peerRoutes({ member, raft: peers.routes, cluster: clusterRoutes(member.peerApi) }),
+      );
+      const backup = await backupPort(options, member, metrics);
+      const started = new Daemon(options, listeners, { member, metrics, tracing, backup, clients });
+      try {
+        writeHolder(config.dataDir, config.advertiseClientUrls);
+        await member.start();
+        await started.#serve();
+        return started;
+      } catch (error) {
+        await started.#abort();
+        throw error;
+      }
+    } catch (error) {
+      clients.close();
+      await Promise.all(allOf(listeners).map((listener) => listener.close()));
+      throw error;
+    }
+  }
+
+  /** The URLs on which the member listens for clients, with the ports that the system has assigned. */
+  get clientUrls(): readonly string[] {
+    return this.#listeners.client.map(({ address, port, secure }) => {
+      const scheme = port === 0 ? 'unix' : 'http';
+      return `${scheme}${secure ? 's' : ''}://${address}`;
+    });
+  }
+
+  /** Serves a client connection that did not come from a listener. The client must speak HTTP/2 without TLS. */
+  accept(connection: Duplex): void {
+    const [transport] = this.#transports;
+    invariant(transport !== undefined, 'a started daemon has a transport');
+    transport.accept(connection);
+  }
+
+  /**
+   * Stops gracefully: gives requests in progress a bounded time to finish, hands over leadership, and closes the
+   * member. Idempotent.
+   */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop();
+    return this.#stopped;
+  }
+
+  /** Closes all connections at once, and then the member. Use this when the member has failed. */
+  async abort(): Promise<void> {
+    this.#stopped ??= this.#abort();
+    await this.#stopped;
+  }
+
+  async #serve(): Promise<void> {
+    const { member: config, daemon, logger, isStandalone = false } = this.#options;
+    const member = this.#member;
+    const { maxRequestBytes } = config;
+    const extensive = daemon.extensiveMetrics === true;
+    const observe = grpcMetrics(this.#metrics, { extensive });
+    const offered = isStandalone ? withoutNewMembers(member.services) : member.services;
+    const traced = this.#tracing?.trace(offered) ?? offered;
+    const { budget } = this.#clients;
+    const services = { services: traced, maxRequestBytes, observe, logger, budget };
+    const calls = clientCalls(services);
+    const handlers = memberHandlers({
+      member,
+      calls,
+      metrics: this.#metrics,
+      daemon,
+      logger,
+      advertisedUrls: config.advertiseClientUrls,
+      budget,
+      ...(this.#backup && { backup: this.#backup }),
+    });
+    // The metrics listeners start before there is a leader, so an operator can probe a member that has none.
+    for (const listener of this.#listeners.metrics) {
+      listener.serve({ handler: handlers.metrics });
+    }
+    const view = member.view();
+    logger.log('info', 'now serving peer/client/metrics', {
+      'local-member-id': hexOf(view.memberId),
+      'initial-advertise-peer-urls': config.initialAdvertisePeerUrls,
+      'listen-peer-urls': textsOf(daemon.listenPeerUrls),
+      'advertise-client-urls': config.advertiseClientUrls,
+      'listen-client-urls': textsOf(daemon.listenClientUrls),
+      'listen-metrics-urls': textsOf(daemon.listenMetricsUrls),
+    });
+    for (const { address } of this.#listeners.peer) {
+      logger.log('info', 'serving peer traffic', { address });
+    }
+    const warm = this.#options.warmsUp ? warmUp(logger) : undefined;
+    const ready = isStandalone
+      ? readyAlone(member, config.dataDir).then(() => resumeLeaseTimes(member, config.dataDir))
+      : member.ready;
+    const failure = await Promise.race([ready, member.failed]);
+    if (failure !== undefined) throw failure;
+    await warm;
+    this.#options.beforeReady?.(this);
+    logger.log('info', 'ready to serve client requests');
+    this.#serveClients(services, handlers);
+  }
+
+  #serveClients(
+    services: Parameters<typeof clientCalls>[0],
+    { client: handler, upgrade, webSocket }: MemberHandlers,
+  ): void {
+    const { daemon, logger, transport: kind } = this.#options;
+    const split = this.#listeners.clientHttp.length > 0;
+    const open = (parts: Partial<Parameters<typeof clientTransport>[0]>): ClientTransport => {
+      const opened = clientTransport({ ...services, kind, daemon, ...parts });
+      this.#transports.push(opened);
+      return opened;
+    };
+    const transport = open(split ? {} : { handler });
+    const http = { handler, ...(upgrade && { upgrade }) };
+    const threaded = {
+      ...services,
+      daemon,
+      isTimed: daemon.extensiveMetrics === true,
+      ...(split ? {} : { client: handler, ...(webSocket && { webSocket }) }),
+    };
+    for (const listener of this.#listeners.client) {
+      if (listener instanceof ThreadedListener) listener.serve(threaded);
+      else listener.serve(split ? { transport } : { transport, ...http });
+      const traffic = split ? 'grpc' : 'grpc+http';
+      logger.log('info', servingText(listener), { traffic, address: listener.address });
+    }
+    for (const listener of this.#listeners.clientHttp) {
+      // These listeners serve only HTTP, but must accept HTTP/2 as well. So they get a transport that has no gRPC
+      // services.
+      listener.serve({ ...http, transport: open({ services: [], handler, kind: 'http2' }) });
+      logger.log('info', servingText(listener), { traffic: 'http', address: listener.address });
+    }
+  }
+
+  async #stop(): Promise<void> {
+    const { member: config, logger } = this.#options;
+    const fields = {
+      name: config.name,
+      'data-dir': config.dataDir,
+      'advertise-peer-urls': config.initialAdvertisePeerUrls,
+      'advertise-client-urls': config.advertiseClientUrls,
+    };
+    logger.log('info', 'closing etcd server', fields);
+    const { client, clientHttp, metrics, peer } = this.#listeners;
+    const member = this.#member;
+    await Promise.all([
+      ...[...client, ...clientHttp, ...metrics].map((listener) => listener.close(STOP_GRACE_MS)),
+      ...this.#transports.map((transport) => transport.stop(STOP_GRACE_MS)),
+      // Only the leader writes the backup, so flush the backup before handing over leadership.
+      Promise.resolve(this.#backup?.close(STOP_GRACE_MS)).then(() =>
+        member.handOver(STOP_GRACE_MS),
+      ),
+    ]);
+    if (this.#options.isStandalone === true) saveLeaseTimes(member, config.dataDir, logger);
+    await Promise.all([member.close(), this.#tracing?.close(STOP_GRACE_MS)]);
+    // The peer listeners close last, because the leadership transfer needs them.
+    const addresses = peer.map(({ address }) => address);
+    for (const address of addresses)
+      logger.log('info', 'stopping serving peer traffic', { address });
+    await Promise.all(peer.map((listener) => listener.close(0)));
+    for (const address of addresses)
+      logger.log('info', 'stopped serving peer traffic', { address });
+    this.#clients.close();
+    removeHolder(config.dataDir);
+    logger.log('info', 'closed etcd server', fields);
+  }
+
+  async #abort(): Promise<void> {
+    this.#clients.close();
+    const listeners = allOf(this.#listeners).map((listener) => listener.close(0));
+    await Promise.all([...listeners, ...this.#transports.map((transport) => transport.stop(0))]);
+    await this.#backup?.close();
+    await this.#member.close();
+  }
+}
+
+const textsOf = (urls: DaemonConfig['listenPeerUrls']): readonly string[] =>
+  urls.map(({ text }) => text);
+
+const servingText = ({ secure }: Pick<Listener, 'secure'>): string =>
+  secure
+    ? 'serving client traffic securely'
+    : 'serving client traffic insecurely; this is strongly discouraged!';
+
+/**
+ * Returns the configuration with the initial cluster that discovery found. A member that has a WAL already knows its
+ * cluster, and skips discovery.
+ */
+function discoverCluster(
+  config: MemberConfig,
+  { discovery }: DaemonConfig,
+  { hasLog }: DataDirState,
+  logger: Logger,
+): Promise<MemberConfig> {
+  if (!hasLog) {
+    const ports = { resolver: systemResolver, clock: systemClock, logger };
+    return discover(config, discovery, ports);
+  }
+  if (discovery.type === 'token') {
+    logger.log(
+      'warn',
+      'discovery token is ignored since cluster already initialized; valid logs are found',
+      { 'data-dir': config.dataDir },
+    );
+  }
+  return Promise.resolve(config);
+}
+
+/** Creates the password hasher and, for JWT, the token signer. This reads the key files that `--auth-token` names. */
+function userPorts(
+  { authTokens = { type: 'simple' }, bcryptCost }: DaemonConfig,
+  logger: Logger,
+): Pick<MemberPorts, 'passwords' | 'signedTokens'> {
+  try {
+    const signedTokens = openTokens(authTokens, logger);
+    const passwords = bcryptHasher(bcryptCost);
+    return signedTokens === undefined ? { passwords } : { passwords, signedTokens };
+  } catch (error) {
+    if (!(error instanceof AuthTokenError)) throw error;
+    throw new StartError('discovery failed', error.message, { hint: error.hint, cause: error });
+  }
+}
+
+function auditPort(
+  { auditLog = '', auditLogKeep }: DaemonConfig,
+  logger: Logger,
+): Pick<MemberPorts, 'audit'> {
+  if (auditLog === '') return {};
+  try {
+    return { audit: openAuditFile(auditLog, { clock: systemClock, logger, keep: auditLogKeep }) };
+  } catch (error) {
+    const { message } = error instanceof Error ? error : new Error(String(error));
+    throw new StartError('discovery failed', message, { cause: error });
+  }
+}
+
+async function openMember(config: MemberConfig, ports: MemberPorts): Promise<Member> {
+  try {
+    return await Member.load(config, ports);
+  } catch (error) {
+    if (!codesOf(error).includes('MvccError.in-use')) throw error;
+    throw inUseError(config.dataDir);
+  }
+}

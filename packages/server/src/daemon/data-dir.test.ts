@@ -1,0 +1,64 @@
+// Goal: directories that the daemon makes are still there after power loss. Method: record which directories node:fs is asked to
+// flush, for it is the only place where that shows.
+import type * as fs from 'node:fs';
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { inspectDataDir, prepareDataDir } from './data-dir.js';
+import { PERMISSION_HINT } from './start-error.js';
+
+const { opened, flushed } = vi.hoisted(() => ({
+  opened: new Map<number, string>(),
+  flushed: [] as string[],
+}));
+
+vi.mock('node:fs', async (importOriginal) => {
+  const real = await importOriginal<typeof fs>();
+  return {
+    ...real,
+    // The tests may run as root, whom no mode keeps out.
+    readdirSync: (path: string) => {
+      if (path.endsWith('forbidden')) throw Object.assign(new Error('EACCES'), { code: 'EACCES' });
+      return real.readdirSync(path);
+    },
+    openSync: (path: string, flags: string) => {
+      const descriptor = real.openSync(path, flags);
+      opened.set(descriptor, path);
+      return descriptor;
+    },
+    fsyncSync: (descriptor: number) => {
+      flushed.push(opened.get(descriptor) ?? '');
+      real.fsyncSync(descriptor);
+    },
+  };
+});
+
+const silent = { enabled: () => false, log: () => undefined };
+let root = '';
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'kv-etcd-'));
+  flushed.length = 0;
+});
+afterEach(() => {
+  rmSync(root, { recursive: true, force: true });
+});
+
+it('data directory and log folder are private, and the names of both are flushed', () => {
+  prepareDataDir(join(root, 'a', 'data'), join(root, 'log'), silent);
+  expect(flushed.map((path) => relative(root, path))).toEqual(['', 'a', '']);
+  expect(statSync(join(root, 'a', 'data')).mode & 0o777).toBe(0o700);
+  expect(statSync(join(root, 'log')).mode & 0o777).toBe(0o700);
+});
+
+it.skipIf(process.platform !== 'linux')('a log folder that takes no file is named', () => {
+  expect(() => {
+    prepareDataDir(join(root, 'data'), '/proc', silent);
+  }).toThrow('cannot write to WAL directory: open /proc/.touch: ');
+});
+
+it('a directory that this user may not read gets a hint about permissions', () => {
+  expect(() => inspectDataDir(join(root, 'forbidden'), '', silent)).toThrow(
+    expect.objectContaining({ hint: PERMISSION_HINT }),
+  );
+});

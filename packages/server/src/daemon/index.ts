@@ -1,0 +1,11 @@
+/** `@kv/server/daemon`: the start and stop of a member with its listeners, which the program `etcd` and `@kv/embedded` share. */
+export { Daemon } from './daemon.js';
+export type { DaemonOptions } from './daemon.js';
+export {
+  budgetBytes,
+  heapLimit,
+  MEMORY_BYTES_MIN,
+  nearestLimit,
+  provokeCollection,
+} from './memory-limits.js';
+export { codesOf, hintFor, StartError } from './start-error.js';

@@ -1,0 +1,262 @@
+/**
+ * Opens the daemon's listening sockets. This happens before the member's data are opened, so that a port in use is
+ * reported at once.
+ */
+import { isIP } from 'node:net';
+import type { EtcdUrl, Logger } from '@kv/member';
+import type { DaemonConfig } from '../config/daemon-config.js';
+import { descriptorsMax } from '../http/process-metrics.js';
+import { ThreadedListener } from '../threads/threaded-listener.js';
+import { autoCertificate } from '../tls/auto-tls.js';
+import { ConnectingTls } from '../tls/connecting-tls.js';
+import { TlsError } from '../tls/tls-error.js';
+import type { AutoTls, TlsSettings } from '../tls/tls-settings.js';
+import { Listener } from '../transport/listener.js';
+import type { ListenerOptions } from '../transport/listener.js';
+import { StartError } from './start-error.js';
+
+/**
+ * File descriptors that are reserved for the WAL, the store and peer connections, and are not available to clients.
+ * etcd reserves the same number.
+ */
+const DESCRIPTORS_RESERVED = 150;
+/** The connection limit if the system does not report a limit on file descriptors. */
+const CONNECTIONS_MAX_UNKNOWN = 100_000;
+
+export interface Listeners {
+  readonly peer: readonly Listener[];
+  /** With `--io-threads`, TCP listeners run in worker threads. Unix sockets always stay on the main thread. */
+  readonly client: readonly (Listener | ThreadedListener)[];
+  readonly clientHttp: readonly Listener[];
+  readonly metrics: readonly Listener[];
+  /**
+   * The TLS settings for connections to peers with https URLs. Present if this member listens for peers with TLS, or
+   * has a peer certificate.
+   */
+  readonly toPeers: ConnectingTls | undefined;
+}
+
+export const allOf = (listeners: Listeners): readonly (Listener | ThreadedListener)[] => [
+  ...listeners.client,
+  ...listeners.clientHttp,
+  ...listeners.metrics,
+  ...listeners.peer,
+];
+
+function connectionsMax(): number {
+  const descriptors = descriptorsMax();
+  if (descriptors === undefined) return CONNECTIONS_MAX_UNKNOWN;
+  if (descriptors > DESCRIPTORS_RESERVED) return descriptors - DESCRIPTORS_RESERVED;
+  throw new StartError(
+    'file descriptor limit of etcd process is too low; please set higher',
+    `limit ${descriptors.toString()}, recommended more than ${DESCRIPTORS_RESERVED.toString()}`,
+    { hint: 'raise it with ulimit -n' },
+  );
+}
+
+/** Formats an address as Go does in error messages: `127.0.0.1:2379`. */
+function addressText(url: EtcdUrl): string {
+  if (url.port === undefined) return url.socketPath;
+  const host = url.host.includes(':') ? `[${url.host}]` : url.host;
+  return `${host}:${url.port.toString()}`;
+}
+
+function systemReason(error: unknown): string {
+  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+  switch (code) {
+    case 'EADDRINUSE':
+      return 'bind: address already in use';
+    case 'EACCES':
+      return 'bind: permission denied';
+    case 'EADDRNOTAVAIL':
+      return 'bind: cannot assign requested address';
+    case 'ERR_SOCKET_BAD_PORT':
+      return 'invalid port';
+    default:
+      return error instanceof Error ? error.message : String(error);
+  }
+}
+
+const BUSY_HINTS: Readonly<Record<string, string>> = {
+  EADDRINUSE:
+    'another program, perhaps another etcd, listens on this port or uses it for a connection: find it with "ss -tanp", stop it, or choose another port',
+  EACCES: 'ports below 1024 need root privileges: choose another port',
+  EADDRNOTAVAIL: 'that is not an address of this machine',
+};
+
+type Common = Omit<ListenerOptions, 'address' | 'tls'>;
+
+const isSecure = ({ scheme }: EtcdUrl): boolean => scheme === 'https' || scheme === 'unixs';
+
+/** Listens on one URL. `tls` is used only if the scheme is https or unixs. */
+async function open<T>(
+  url: EtcdUrl,
+  common: Common,
+  tls: TlsSettings,
+  openListener: (options: ListenerOptions) => Promise<T>,
+): Promise<T> {
+  const address =
+    url.port === undefined ? { path: url.socketPath } : { host: url.host, port: url.port };
+  try {
+    return await openListener({ ...common, address, ...(isSecure(url) ? { tls } : {}) });
+  } catch (error) {
+    if (error instanceof TlsError) throw tlsStartError(error);
+    const network = url.port === undefined ? 'unix' : 'tcp';
+    const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+    const hint = BUSY_HINTS[code];
+    throw new StartError(
+      'discovery failed',
+      `listen ${network} ${addressText(url)}: ${systemReason(error)}`,
+      { code: 'listen', cause: error, ...(hint === undefined ? {} : { hint }) },
+    );
+  }
+}
+
+/**
+ * etcd detects bad certificate files later, when it starts to serve. We use the same log message, `listener failed`.
+ */
+const tlsStartError = (error: TlsError): StartError =>
+  new StartError('listener failed', error.message, { cause: error, hint: error.hint });
+
+/** Generates the self-signed certificate if `auto` asks for one, and returns the settings with its files. */
+function withAutoCertificate(
+  tls: TlsSettings,
+  auto: AutoTls | undefined,
+  logger: Logger,
+): TlsSettings {
+  return auto === undefined ? tls : { ...tls, ...autoCertificate(auto, logger) };
+}
+
+/** Logs the TLS settings of a listener in etcd's format. */
+function logTls(message: string, tls: TlsSettings, logger: Logger): void {
+  const files = `cert = ${tls.certFile}, key = ${tls.keyFile}, client-cert=, client-key=`;
+  const clients = `trusted-ca = ${tls.trustedCaFile}, client-cert-auth = ${String(tls.clientCertAuth)}`;
+  logger.log('info', message, {
+    'tls-info': `${files}, ${clients}, crl-file = ${tls.crlFile}`,
+    'cipher-suites': tls.cipherSuites,
+  });
+}
+
+/** The TLS settings for the client listeners, the peer listeners, and outgoing connections to peers. */
+interface DaemonTls {
+  readonly client: TlsSettings;
+  readonly peer: TlsSettings;
+  readonly toPeers: ConnectingTls | undefined;
+}
+
+function daemonTls(daemon: DaemonConfig, logger: Logger): DaemonTls {
+  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, listenPeerUrls } = daemon;
+  try {
+    const peer = withAutoCertificate(daemon.peerTls, daemon.peerAutoTls, logger);
+    let toPeers: ConnectingTls | undefined;
+    const listensSecurely = listenPeerUrls.some(isSecure);
+    if (listensSecurely) logTls('starting with peer TLS', peer, logger);
+    // Peers may have https URLs even if this member listens without TLS, because a proxy in front of it may terminate
+    // TLS.
+    if (listensSecurely || (peer.certFile !== '' && peer.keyFile !== '')) {
+      const { certFile, keyFile } = daemon.peerClientFiles;
+      const settings = certFile === '' ? peer : { ...peer, certFile, keyFile };
+      const verify = daemon.peerAutoTls === undefined;
+      toPeers = new ConnectingTls({ settings, verify, logger });
+    }
+    const client = withAutoCertificate(daemon.clientTls, daemon.clientAutoTls, logger);
+    if ([...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls].some(isSecure)) {
+      logTls('starting with client TLS', client, logger);
+    }
+    return { client, peer, toPeers };
+  } catch (error) {
+    if (error instanceof TlsError) throw tlsStartError(error);
+    throw error;
+  }
+}
+
+/**
+ * Returns whether another URL uses the same port with the other IP version. A listener on `::` must then be IPv6-only,
+ * or the two would conflict.
+ */
+const sharesPort = (url: EtcdUrl, urls: readonly EtcdUrl[]): boolean =>
+  urls.some(
+    ({ host, port }) => port === url.port && isIP(host) !== 0 && isIP(host) !== isIP(url.host),
+  );
+
+/** Whether two URLs name the same socket. Port 0 asks for a free port, which is a different one each time. */
+const isSameAddress = (a: EtcdUrl, b: EtcdUrl): boolean =>
+  a.port !== 0 && addressText(a) === addressText(b);
+
+/**
+ * Keeps one URL for each address, preferring the one with TLS. As in etcd, clients may use one address both with and
+ * without TLS.
+ */
+const onePerAddress = (urls: readonly EtcdUrl[]): readonly EtcdUrl[] =>
+  urls.filter((url) => {
+    const same = urls.filter((other) => other === url || isSameAddress(url, other));
+    return url === (same.find(isSecure) ?? same[0]);
+  });
+
+/** Members connect to the socket `name:1` for the URL `unix://name:1/path`, as in etcd. */
+const asPeersDialIt = (url: EtcdUrl): EtcdUrl =>
+  url.port === undefined && url.host.includes(':') ? { ...url, socketPath: url.host } : url;
+
+const texts = (urls: readonly EtcdUrl[]): readonly string[] => urls.map((url) => url.text);
+
+/** Listens on all URLs of the configuration. If one fails, closes the others and throws a `StartError`. */
+export async function openListeners(
+  daemon: DaemonConfig,
+  logger: Logger,
+  budget?: ListenerOptions['budget'],
+): Promise<Listeners> {
+  const common = { logger, connectionsMax: connectionsMax(), reusePort: daemon.socketReusePort };
+  const tls = daemonTls(daemon, logger);
+  const { ioThreads = 0 } = daemon;
+  const plainly = (options: ListenerOptions): Promise<Listener> => Listener.open(options);
+  const threaded = (options: ListenerOptions): Promise<Listener | ThreadedListener> =>
+    ioThreads === 0 || 'path' in options.address
+      ? Listener.open(options)
+      : ThreadedListener.open(options, ioThreads);
+  const opened: (Listener | ThreadedListener)[] = [];
+  const openAll = async <T extends Listener | ThreadedListener>(
+    urls: readonly EtcdUrl[],
+    endpoint: 'client' | 'peer',
+    openListener: (options: ListenerOptions) => Promise<T>,
+  ): Promise<readonly T[]> => {
+    const listeners: T[] = [];
+    // A peer address with both schemes stays an error, as in etcd: it would admit peers that have no certificate.
+    for (const url of endpoint === 'client' ? onePerAddress(urls) : urls) {
+      const ownFamilyOnly = sharesPort(url, urls);
+      // Peer connections do not count against the memory budget of clients, so that an overload by clients cannot lock
+      // out other members.
+      const counted = endpoint === 'client' && budget !== undefined ? { budget } : {};
+      const allowsPlaintext =
+        endpoint === 'client' &&
+        isSecure(url) &&
+        urls.some((other) => !isSecure(other) && isSameAddress(url, other));
+      if (allowsPlaintext) {
+        logger.log('warn', 'serving client traffic with and without TLS on one address', {
+          address: addressText(url),
+          hint: 'clients without TLS need no certificate; remove the plain URL once all clients use TLS',
+        });
+      }
+      const options = { ...common, ...counted, endpoint, ownFamilyOnly, allowsPlaintext };
+      const listener = await open(url, options, tls[endpoint], openListener);
+      opened.push(listener);
+      listeners.push(listener);
+    }
+    return listeners;
+  };
+  try {
+    logger.log('info', 'configuring peer listeners', {
+      'listen-peer-urls': texts(daemon.listenPeerUrls),
+    });
+    const peer = await openAll(daemon.listenPeerUrls.map(asPeersDialIt), 'peer', plainly);
+    logger.log('info', 'configuring client listeners', {
+      'listen-client-urls': texts(daemon.listenClientUrls),
+    });
+    const client = await openAll(daemon.listenClientUrls, 'client', threaded);
+    const clientHttp = await openAll(daemon.listenClientHttpUrls, 'client', plainly);
+    const metrics = await openAll(daemon.listenMetricsUrls, 'client', plainly);
+    return { peer, client, clientHttp, metrics, toPeers: tls.toPeers };
+  } catch (error) {
+    await Promise.all(opened.map((listener) => listener.close()));
+    throw error;
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * The error class for a failed start, and the hints that tell an operator what to do about an error of a start or of a
+ * running member.
+ */
+import { brandError } from '@kv/wire';
+
+/** The reasons for a failed start that a program needs to tell apart. The others have no code. */
+export type StartErrorCode = 'in-use' | 'clustered' | 'etcd-data' | 'listen';
+
+export class StartError extends Error {
+  static {
+    brandError(this, '@kv/server.StartError');
+  }
+
+  /**
+   * The `msg` of the fatal log line. As in etcd, it is `discovery failed` for most errors, even those unrelated to
+   * discovery.
+   */
+  readonly title: string;
+  readonly hint: string | undefined;
+  readonly code: StartErrorCode | undefined;
+
+  constructor(
+    title: string,
+    message: string,
+    options: {
+      readonly hint?: string;
+      readonly cause?: unknown;
+      readonly code?: StartErrorCode;
+    } = {},
+  ) {
+    super(message, options.cause === undefined ? undefined : { cause: options.cause });
+    this.title = title;
+    this.hint = options.hint;
+    this.code = options.code;
+  }
+}
+
+export const PERMISSION_HINT: string =
+  'the user that runs this member must be able to read and write that path, and everything in the data directory: check the owner and ' +
+  'the mode, especially after a restore or a copy as root';
+
+/** Advice for the operator, indexed by error class and code. The error's own message says what happened and where. */
+const HINTS: Readonly<Record<string, string>> = {
+  'Error.EACCES': PERMISSION_HINT,
+  'MvccError.disk-full':
+    'free some space on the disk of the data directory, then start again; nothing that was acknowledged is lost',
+  'WalError.no-space':
+    'free some space on the disk of the log, then start again; nothing that was acknowledged is lost. The cause may also be a disk quota or a file ' +
+    'size limit',
+  'MvccError.io': 'check the disk and the permissions of the data directory, then start again',
+  'WalError.io': 'check the disk and the permissions of the log, then start again',
+  'WalError.sync-failed':
+    'the disk did not confirm a write: check it before you start again; earlier acknowledged writes are on the disk',
+  'MvccError.corrupt':
+    'the store is damaged: keep a copy of the data directory, then restore a backup or rebuild this member from the others',
+  'WalError.crc-mismatch':
+    'the log is damaged: keep a copy of the data directory, then restore a backup or rebuild this member from the others',
+  'WalError.corrupt':
+    'the log is damaged: keep a copy of the data directory, then restore a backup or rebuild this member from the others',
+  'WalError.sequence-gap':
+    'a file of the log is missing: put it back, or restore a backup; starting without it would lose acknowledged data',
+  'WalError.entry-gap':
+    'a part of the log is missing: put it back, or restore a backup; starting without it would lose acknowledged data',
+  'WalError.unknown-record': 'a newer version wrote this log: start that version',
+  'MvccError.newer-schema': 'a newer version wrote this store: start that version',
+  'MvccError.not-a-store':
+    'this file is not a kv store: use another data directory; to take over the data of an etcd, let this ' +
+    'member join its cluster, or copy them with "etcdctl make-mirror"',
+  'MvccError.old-engine': 'install a newer better-sqlite3, or a newer Node',
+  'MemberError.damaged_data': 'keep a copy of the data directory before you change anything in it',
+  'MemberError.unsupported_data': 'start the version that wrote this data directory',
+  'MemberError.removed':
+    'to let it join again, add it as a new member and start it with a new --data-dir',
+  'MemberError.bootstrap_failed':
+    '--initial-cluster must name this member with its peer URLs, and all others; with --initial-cluster-state=existing ' +
+    'the members that "member list" shows, this one among them',
+  'MemberError.discovery_failed':
+    'a discovery token works for one cluster only: write the size of the new cluster under /_etcd/registry/<token>/_config/size of a new token',
+  'MemberError.discovery_denied':
+    '--discovery-user and --discovery-password must be those of a user of the discovery service; --discovery-cert, --discovery-key ' +
+    'and --discovery-cacert must name files that this user can read',
+  'MemberError.config_mismatch': 'compare the flags with those of the last start',
+};
+
+/** Returns the codes of an error and of its chain of causes, each in the form `WalError.no-space`. */
+export function codesOf(error: unknown): readonly string[] {
+  const codes: string[] = [];
+  for (let at: unknown = error; at instanceof Error && codes.length < 10; at = at.cause) {
+    if ('code' in at && typeof at.code === 'string') codes.push(`${at.name}.${at.code}`);
+  }
+  return codes;
+}
+
+/** Hints for errors whose code is not specific enough. They are selected by matching the error message. */
+const HINTS_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
+  [
+    /^member ([\da-f]+) has already been bootstrapped$/,
+    'the others know this member, and its data directory is empty: check --data-dir, and that its disk is mounted. ' +
+      'If the data is lost, run "kvctl member remove $1" and "kvctl member add" with its peer URLs, ' +
+      'then start it with --initial-cluster-state=existing',
+  ],
+  [
+    /^(?:an interrupted restore or export has left|".*" was interrupted, and) .*$/s,
+    'repeat the command that was interrupted, and then start this member again',
+  ],
+];
+
+function hintByMessage(error: unknown): string | undefined {
+  const message = error instanceof Error ? error.message : '';
+  const [pattern, hint] = HINTS_BY_MESSAGE.find(([said]) => said.test(message)) ?? [];
+  return pattern && hint && message.replace(pattern, hint);
+}
+
+/** Returns advice for the operator about an error, or undefined if there is none. */
+export function hintFor(error: unknown): string | undefined {
+  if (error instanceof StartError && error.hint !== undefined) return error.hint;
+  const special = hintByMessage(error);
+  if (special !== undefined) return special;
+  return codesOf(error)
+    .map((code) => HINTS[code])
+    .find((hint) => hint !== undefined);
+}

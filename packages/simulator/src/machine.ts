@@ -1,0 +1,420 @@
+/**
+ * One machine of the simulated cluster: the parts that survive a crash (disk, store and clock), and the current
+ * process, which runs a real member. A process ends when power fails, when it is killed, or when it exits. A new one
+ * can then be started.
+ */
+import type { Backend } from '@kv/mvcc';
+import { MemoryBackend } from '@kv/mvcc/testing';
+import type { FileSystem } from '@kv/wal';
+import { FaultyDisk, PowerLoss, type CrashPolicy } from '@kv/wal/testing';
+import {
+  defaultMemberConfig,
+  errorOf,
+  Member,
+  noMetrics,
+  type BootstrapNetwork,
+  type InitialMember,
+  type LogFields,
+  type LogLevel,
+  type MemberConfig,
+  type MemberId,
+  type PasswordHasher,
+  type PeerTransport,
+  type Witness,
+} from '@kv/member';
+import { restoreOn } from '@kv/member/internals';
+import { Actor, MachineClock, ProcessClock } from '@kv/member/testing';
+import type { Chance } from './chance.js';
+import { Links } from './links.js';
+import type { Sabotage } from './sabotage.js';
+import { ProcessBackend, ProcessDisk, type PowerListener } from './process-disk.js';
+import { fieldsText, processLogger } from './process-log.js';
+import type { OpenSimulatedStore, SimulatedStore } from './stores.js';
+import type { Timeline } from './timeline.js';
+
+/** The size of a WAL segment. It is small, so that segments are often created and deleted. */
+const WAL_SEGMENT_BYTES: number = 16 * 1024;
+
+/** Receives the events of a machine. */
+export interface MachineListener {
+  /** Adds a line to the simulation's trace. */
+  note(text: string): void;
+  /** Called for each line that the member logs. */
+  logged(machine: Machine, level: LogLevel, message: string, fields: LogFields): void;
+  /** Called when the process has ended but the machine is still up, so that connections to it are refused. */
+  gone(machine: Machine): void;
+  /** Called when the process has failed to start or has exited with an error. */
+  ended(machine: Machine, error: Error): void;
+}
+
+export interface MachineParts {
+  readonly index: number;
+  readonly timeline: Timeline;
+  readonly chance: Chance;
+  readonly clockRate: number;
+  readonly isOlder: boolean;
+  readonly config: Partial<MemberConfig>;
+  readonly commitBatchesMax: number;
+  readonly listener: MachineListener;
+  readonly sabotage: Sabotage | undefined;
+  /** Opens the member's store. If undefined, the in-memory backend is used. */
+  readonly openStore: OpenSimulatedStore | undefined;
+  /** Creates the peer transport for one process. */
+  readonly transport: (process: Process) => PeerTransport;
+  /** Creates the network through which a process without a WAL queries the other members. */
+  readonly bootstrap: (process: Process) => BootstrapNetwork;
+  /** Returns the current members, as the `--initial-cluster` for joining. */
+  readonly toJoin: () => readonly InitialMember[];
+  readonly witness: (process: Process) => Witness;
+}
+
+/**
+ * A machine's relation to the cluster.
+ *
+ * - `member`: it belongs to the cluster, and is running or will be restarted.
+ * - `lost`: its disk is gone, but its member has not been removed yet.
+ * - `removed`: the log has removed its member, although the process may not know yet.
+ * - `spare`: it is not a member, and its disk is empty.
+ */
+export type Standing = 'member' | 'lost' | 'removed' | 'spare';
+
+/** One run of a member's process, from its start until it exits or crashes. */
+export interface Process {
+  readonly machine: Machine;
+  readonly clock: MachineClock;
+  readonly actor: Actor;
+  /** The peers that this process communicates with. */
+  readonly links: Links;
+  /** The number of this process among those that have run on its machine, starting at 1. */
+  readonly life: number;
+  /** The running member, or undefined until `Member.open` has finished. */
+  member: Member | undefined;
+}
+
+interface StoreOpening {
+  readonly path: string;
+  readonly fileSystem: FileSystem;
+  readonly actor: Actor;
+  readonly power: PowerListener;
+  readonly latency: () => Promise<void>;
+}
+
+export class Machine {
+  readonly index: number;
+  readonly name: string;
+  readonly clock: MachineClock;
+  disk: FaultyDisk;
+  /** The machine's relation to the cluster, which `Fleet` keeps up to date. */
+  standing: Standing = 'member';
+  /** The id of the member whose data is on this disk, or undefined if there is none. */
+  memberId: MemberId | undefined;
+  /** Whether the member joins an existing cluster instead of founding one. */
+  joins = false;
+  /**
+   * The index of the entry that was applied most recently on this disk. `appliedMax` is the highest index ever applied,
+   * which can be greater after a crash.
+   */
+  applied = 0;
+  appliedMax = 0;
+  process: Process | undefined;
+  /** Whether the machine runs the older release, which supports only the first data format. */
+  isOlder: boolean;
+  /** Whether a disk fault has been injected. The process is then allowed to exit with an error. */
+  diskIsFaulty = false;
+  /** The range of a sync's duration in milliseconds, with both ends inclusive. */
+  syncMs: readonly [number, number] = [1, 3];
+  readonly #parts: MachineParts;
+  #lives = 0;
+  /** The in-memory store, used unless the simulation keeps stores on the simulated disk. */
+  #memory: MemoryBackend;
+  #opened: ProcessBackend | undefined;
+  /** The number of store operations until power fails, or undefined if no such failure is scheduled. */
+  #backendOperationsLeft: number | undefined;
+
+  constructor(parts: MachineParts) {
+    const { index, timeline, chance, clockRate, isOlder } = parts;
+    this.#parts = parts;
+    this.index = index;
+    this.isOlder = isOlder;
+    this.name = machineName(index);
+    this.clock = new MachineClock(timeline, {
+      rate: clockRate,
+      originMs: 1_000_000 * (index + 1),
+    });
+    this.disk = new FaultyDisk(chance.below);
+    this.#memory = new MemoryBackend(this.#backendOptions());
+  }
+
+  /** The store of the most recent process, for checkers to inspect directly. */
+  get backend(): SimulatedStore {
+    return this.#opened?.inner ?? this.#memory;
+  }
+
+  get isUp(): boolean {
+    return this.process !== undefined;
+  }
+
+  /** The member on this machine, or undefined if no process is running or it is still starting. */
+  get member(): Member | undefined {
+    return this.process?.member;
+  }
+
+  get config(): MemberConfig {
+    return {
+      ...defaultMemberConfig,
+      dataDir: '/data',
+      name: this.name,
+      initialAdvertisePeerUrls: [peerUrlOf(this.index)],
+      ...this.#parts.config,
+      ...(this.joins
+        ? { initialClusterState: 'existing', initialCluster: this.#parts.toJoin() }
+        : {}),
+    };
+  }
+
+  /**
+   * Starts a process, unless one is running or the machine has no member. The member opens asynchronously, in simulated
+   * time.
+   */
+  start(): void {
+    if (this.process !== undefined || this.standing === 'lost' || this.standing === 'spare') return;
+    this.#lives += 1;
+    const process: Process = {
+      machine: this,
+      clock: this.clock,
+      links: new Links(),
+      actor: new Actor(`${this.name}.${this.#lives}`),
+      life: this.#lives,
+      member: undefined,
+    };
+    this.process = process;
+    this.#parts.listener.note(`${process.actor.name} starts`);
+    this.#open(process).then(
+      (member) => {
+        if (process.actor.hasEnded) return;
+        process.member = member;
+        void member.failed.then((error) => {
+          this.#ended(process, error);
+        });
+      },
+      (error: unknown) => {
+        this.#ended(process, errorOf(error));
+      },
+    );
+  }
+
+  /** Cuts the power now. The process ends, and data that was not synced may be lost. */
+  cutPower(policy: CrashPolicy, keptShare: number): void {
+    this.#end();
+    this.disk.reboot(policy);
+    const kept = Math.floor(this.#memory.unsyncedCommits * keptShare);
+    this.#memory = this.#memory.crash(kept);
+    this.#parts.listener.note(`${this.name} loses power, keeps ${policy} and ${kept} commits`);
+  }
+
+  /** Ends the process without a power failure, so everything that it has written is kept. */
+  kill(why: string): void {
+    this.#end();
+    this.disk.reboot('all');
+    this.#memory = this.#memory.crash(this.#memory.unsyncedCommits);
+    this.#parts.listener.note(`${this.name} is gone: ${why}`);
+    this.#parts.listener.gone(this);
+  }
+
+  /** Switches the machine to the current release, and kills the process if one is running. */
+  upgrade(): void {
+    this.isOlder = false;
+    if (this.isUp) this.kill('upgraded');
+  }
+
+  /** Erases the disk and the store. The next process on this machine joins as a new member. */
+  wipe(): void {
+    this.#end();
+    this.isOlder = false;
+    this.disk = new FaultyDisk(this.#parts.chance.below);
+    this.#memory = new MemoryBackend(this.#backendOptions());
+    this.diskIsFaulty = false;
+    this.joins = true;
+    this.applied = 0;
+    this.appliedMax = 0;
+    this.#parts.listener.note(`${this.name} has an empty disk`);
+  }
+
+  /** Ends the process, and replaces the disk and the store with a founding member of a new cluster that starts from this backup. */
+  async restore(backup: Buffer, initialClusterToken: string): Promise<void> {
+    this.wipe();
+    this.joins = false;
+    const ports = {
+      fileSystem: this.disk,
+      segmentBytes: WAL_SEGMENT_BYTES,
+      openBackend: () => Promise.resolve(this.#memory),
+    };
+    const read = (at: number, length: number): Buffer => backup.subarray(at, at + length);
+    const config = { ...this.config, initialClusterToken };
+    await restoreOn(ports, { name: 'backup', bytes: backup.length, read }, { config });
+    // Closing a real store makes it durable.
+    await this.#memory.checkpoint();
+  }
+
+  /**
+   * Schedules a power failure after this many more disk operations, in the middle of whatever the member is doing then.
+   */
+  cutPowerDuring(diskOperations: number): void {
+    this.disk.crashAt(this.disk.operations + diskOperations);
+  }
+
+  /** Schedules a power failure after this many more store operations. */
+  cutPowerInStore(operations: number): void {
+    this.#backendOperationsLeft = operations;
+  }
+
+  pause(): void {
+    this.process?.actor.pause();
+    this.#parts.listener.note(`${this.name} pauses`);
+  }
+
+  resume(): void {
+    if (this.process === undefined) return;
+    this.#parts.listener.note(`${this.name} goes on`);
+    this.process.actor.resume();
+  }
+
+  /** Cancels all disk faults and scheduled power failures. */
+  forgive(): void {
+    this.disk.forgiveAll();
+    this.diskIsFaulty = false;
+    this.disk.crashAt(Number.POSITIVE_INFINITY);
+    this.#backendOperationsLeft = undefined;
+  }
+
+  #backendOptions(): ConstructorParameters<typeof MemoryBackend>[0] {
+    const readFile = (path: string): Uint8Array => this.disk.content(path);
+    return this.isOlder ? { readFile, newestFormat: 1 } : { readFile };
+  }
+
+  #end(): void {
+    this.process?.actor.end();
+    this.process = undefined;
+    this.#opened = undefined;
+    this.#backendOperationsLeft = undefined;
+  }
+
+  #ended(process: Process, error: Error): void {
+    // Ignore errors from a process that has already lost power or been killed.
+    if (process.actor.hasEnded || this.process !== process) return;
+    this.#parts.listener.ended(this, error);
+  }
+
+  #open(process: Process): Promise<Member> {
+    const { actor } = process;
+    const { timeline, chance, listener, sabotage } = this.#parts;
+    const latency = (): Promise<void> => {
+      return timeline.wait(chance.between(...this.syncMs), actor);
+    };
+    this.disk.delaySyncs(latency);
+    const power: PowerListener = {
+      powerFailed: () => {
+        this.#powerFailed(process);
+      },
+    };
+    const disk = new ProcessDisk(this.disk, actor, power);
+    const fileSystem = sabotage?.fileSystem?.(disk, this.index) ?? disk;
+    return Member.open(this.config, {
+      clock: new ProcessClock(timeline, actor, this.clock),
+      logger: processLogger({
+        line: (level, message, fields) => {
+          if (actor.hasEnded) return;
+          listener.logged(this, level, message, fields);
+          if (level !== 'debug' && level !== 'info') {
+            listener.note(`${this.name} ${level}: ${message} ${fieldsText(fields)}`);
+          }
+        },
+      }),
+      metrics: noMetrics,
+      random: chance.below,
+      fileSystem,
+      walSegmentBytes: WAL_SEGMENT_BYTES,
+      commitBatchesMax: this.#parts.commitBatchesMax,
+      openBackend: async (path) => {
+        const backend = await this.#openStore({ path, fileSystem, actor, power, latency });
+        return sabotage?.backend?.(backend, this.index) ?? backend;
+      },
+      openImage: (path) => {
+        const bytes = this.disk.content(path);
+        return MemoryBackend.fromImage(sabotage?.verified?.(bytes) ?? bytes);
+      },
+      passwords: plainPasswords,
+      peers: this.#parts.transport(process),
+      bootstrap: this.#parts.bootstrap(process),
+      witness: this.#parts.witness(process),
+    });
+  }
+
+  /**
+   * Handles a power failure in the middle of a disk or store operation. The process ends at once, so that the rest of
+   * its current event has no effect. The disk is rebooted in the next event.
+   */
+  #powerFailed(process: Process): void {
+    if (this.process !== process || process.actor.hasEnded) return;
+    process.actor.end();
+    const { timeline, chance } = this.#parts;
+    timeline.after(0, new Actor('power'), () => {
+      if (this.process !== process) return;
+      this.cutPower(
+        chance.pick<CrashPolicy>(['none', 'all', 'sectors', 'prefix']),
+        chance.below(3) / 2,
+      );
+    });
+  }
+
+  async #openStore({ path, fileSystem, actor, power, latency }: StoreOpening): Promise<Backend> {
+    const { openStore, timeline } = this.#parts;
+    const spend = (): void => {
+      this.#spendPower();
+    };
+    const newestFormat = this.isOlder ? 1 : undefined;
+    const common = { actor, power, spend, newestFormat };
+    if (openStore === undefined) {
+      this.#memory = this.#memory.crash(this.#memory.unsyncedCommits, this.#backendOptions());
+      this.#opened = new ProcessBackend(this.#memory, { ...common, latency });
+    } else {
+      const turn = (): Promise<void> => timeline.wait(0, actor);
+      const readFile = (file: string): Uint8Array => this.disk.content(file);
+      const parts = { index: this.index, fileSystem, path, turn, readFile };
+      this.#opened = new ProcessBackend(await openStore(parts), common);
+    }
+    return this.#opened;
+  }
+
+  #spendPower(): void {
+    if (this.#backendOperationsLeft === undefined) return;
+    this.#backendOperationsLeft -= 1;
+    if (this.#backendOperationsLeft < 0) throw new PowerLoss('power fails in the store');
+  }
+}
+
+/**
+ * A password hasher that stores passwords as they are. The simulation tests who is admitted, and real hashing would
+ * only slow it down.
+ */
+const plainPasswords: PasswordHasher = {
+  hash: (password) => Promise.resolve(Buffer.from(password)),
+  matches: (password, hash) =>
+    Promise.resolve(hash !== undefined && Buffer.from(password).equals(hash)),
+};
+
+export function machineName(index: number): string {
+  return `m${index}`;
+}
+
+/** Returns a machine's peer URL. Each `alias` gives a different URL for the same machine. */
+export function peerUrlOf(index: number, alias = 0): string {
+  const host = alias === 0 ? machineName(index) : `${machineName(index)}-${alias}`;
+  return `http://${host}:2380`;
+}
+
+/** Returns the index of the machine that a peer URL refers to, or undefined if it names no machine. */
+export function machineIndexOf(url: string): number | undefined {
+  const match = /^http:\/\/m(\d{1,4})(?:-\d{1,4})?:2380$/.exec(url);
+  return match === null ? undefined : Number(match[1]);
+}

@@ -1,0 +1,210 @@
+/**
+ * Draws the options of a simulation from its seed (swarm testing): the numbers of members and clients, which faults
+ * occur and how often, the behaviour of the network and the disks, and the members' configuration. Most seeds have only
+ * a few kinds of faults, so that each kind is explored deeply. Some have all of them.
+ */
+import type { MemberConfig } from '@kv/member';
+import type { Chance } from './chance.js';
+import type { NetworkConditions } from './network.js';
+
+export const faultKinds = [
+  /** Power fails between two events, and later returns. */
+  'powerCut',
+  /** Power fails in the middle of an event, at a randomly chosen disk operation. */
+  'powerCutInWrite',
+  /** Power fails in the middle of a store transaction. */
+  'powerCutInStore',
+  /** Power fails on all machines at once. */
+  'blackout',
+  /** The process is killed, and later restarted. */
+  'kill',
+  /** The process is suspended, and later resumed. */
+  'pause',
+  /** One machine is cut off from all other members. */
+  'isolation',
+  /** One link, or all links of a machine, are cut in one direction only. */
+  'oneWay',
+  /** The cluster is partitioned into two halves. */
+  'split',
+  /** The links of a machine are cut one by one, and restored in a different order. */
+  'swizzle',
+  /** Clients cannot reach a machine, or do not get its responses. */
+  'clientCut',
+  'slowDisk',
+  'fullDisk',
+  /** A write, a sync or a rename fails with an I/O error. */
+  'diskError',
+  'wallClock',
+  /** An operator transfers leadership to another member. */
+  'transfer',
+  /** A learner that never starts is added, given another peer URL, or removed. */
+  'membership',
+  /** An operator calls HashKV, Defragment or Status. */
+  'maintenance',
+  /** An operator adds, promotes, updates, removes and replaces real members. */
+  'churn',
+  /** Power fails right after a member has sent a vote, and returns almost immediately. */
+  'voteCut',
+  /** The links of a machine are cut, and senders get "connection refused", as from a firewall that rejects packets. */
+  'reject',
+] as const;
+export type FaultKind = (typeof faultKinds)[number];
+
+/**
+ * The options for a rolling upgrade: some members start on the older release, and are upgraded one by one, keeping
+ * their disks.
+ */
+export interface Upgrades {
+  /** The number of machines that start on the older release. */
+  readonly olderMachines: number;
+  /** The mean time between two upgrades. */
+  readonly everyMs: number;
+}
+
+/** The options for access control: each client is a separate user, and roles and permissions change constantly. */
+export interface Users {
+  /** The mean time between two changes of users or roles. Access control is enabled after the first few. */
+  readonly everyMs: number;
+}
+
+export interface SimulationOptions {
+  readonly seed: number;
+  readonly machines: number;
+  /** The rolling upgrade to simulate. If absent, all members run the current release. */
+  readonly upgrades?: Upgrades;
+  /** The changes of users and roles to simulate. If absent, access control stays disabled. */
+  readonly users?: Users;
+  readonly clients: number;
+  /** The number of clients that use locks and elections. The default is 0. */
+  readonly lockers?: number;
+  /**
+   * The mean time between two requests to disable or enable revision times. If absent or 0, there are no such requests.
+   */
+  readonly featureSwitchEveryMs?: number;
+  readonly watchers: number;
+  /** The mean pause between a client's requests. */
+  readonly thinkMs: number;
+  /** The duration of the phase in which faults are injected. */
+  readonly safetyMs: number;
+  readonly network: NetworkConditions;
+  /** The range of a disk sync's duration, with both ends inclusive. */
+  readonly syncMs: readonly [number, number];
+  /** The speed of each machine's clock, in local milliseconds per simulated millisecond. */
+  readonly clockRates: readonly number[];
+  /** The mean time between two faults of each kind. Kinds that are not in the map never occur. */
+  readonly faultEveryMs: ReadonlyMap<FaultKind, number>;
+  readonly config: Partial<MemberConfig>;
+  /**
+   * The maximum number of batches that share one commit of the store. It determines how much of the store a killed
+   * process loses.
+   */
+  readonly commitBatchesMax: number;
+}
+
+/**
+ * The range from which the mean time between faults is drawn, before it is scaled by how many kinds of faults the seed
+ * has.
+ */
+const FAULT_EVERY_MS: readonly [number, number] = [1500, 8000];
+const CHURN_EVERY_MS: readonly [number, number] = [300, 3000];
+const UPGRADE_EVERY_MS: readonly [number, number] = [500, 4000];
+const USERS_EVERY_MS: readonly [number, number] = [50, 500];
+const FEATURE_SWITCH_EVERY_MS: readonly [number, number] = [300, 4000];
+const CLOCK_RATES: readonly number[] = [0.8, 0.9, 1, 1, 1.1, 1.2];
+
+export function drawOptions(seed: number, chance: Chance): SimulationOptions {
+  const cluster = drawCluster(seed, chance);
+  const drawn = chance.happens(0.3) ? { ...cluster, lockers: chance.between(2, 4) } : cluster;
+  // This is drawn last, so that it does not change the seed's other options.
+  if (!chance.happens(drawn.upgrades === undefined ? 0.25 : 0.6)) return drawn;
+  return { ...drawn, featureSwitchEveryMs: chance.between(...FEATURE_SWITCH_EVERY_MS) };
+}
+
+function drawCluster(seed: number, chance: Chance): SimulationOptions {
+  const machines = chance.pick([1, 3, 3, 3, 3, 5]);
+  const drifts = chance.happens(0.3);
+  const options = {
+    seed,
+    machines,
+    clients: chance.between(2, 5),
+    watchers: chance.between(1, 3),
+    thinkMs: chance.between(30, 150),
+    safetyMs: chance.between(8000, 20_000),
+    network: drawNetwork(chance),
+    syncMs: chance.pick<readonly [number, number]>([
+      [1, 2],
+      [1, 10],
+      [5, 40],
+    ]),
+    clockRates: Array.from({ length: machines }, () => (drifts ? chance.pick(CLOCK_RATES) : 1)),
+    faultEveryMs: drawFaults(chance),
+    config: drawConfig(chance),
+  };
+  // The following options are drawn after the others, so that they do not change the seed's earlier choices.
+  const faultEveryMs = new Map(options.faultEveryMs);
+  if (chance.happens(0.35)) faultEveryMs.set('churn', chance.between(...CHURN_EVERY_MS));
+  if (chance.happens(0.15)) faultEveryMs.set('voteCut', chance.between(...FAULT_EVERY_MS));
+  const damage = chance.happens(0.2) ? chance.pick([0.1, 0.5]) : 0;
+  const commitBatchesMax = chance.pick([1, 3, 64]);
+  if (chance.happens(0.25)) faultEveryMs.set('reject', chance.between(...FAULT_EVERY_MS));
+  const network = { ...options.network, damage };
+  const drawn = { ...options, faultEveryMs, network, commitBatchesMax };
+  if (!chance.happens(0.25)) {
+    if (!chance.happens(0.25)) return drawn;
+    return { ...drawn, users: { everyMs: chance.between(...USERS_EVERY_MS) } };
+  }
+  const everyMs = chance.between(...UPGRADE_EVERY_MS);
+  const revisionTimesIntervalMs = chance.pick([200, 1000]);
+  const config = { ...options.config, revisionTimesIntervalMs };
+  return { ...drawn, config, upgrades: { olderMachines: chance.between(0, machines), everyMs } };
+}
+
+function drawNetwork(chance: Chance): NetworkConditions {
+  const lossy = chance.happens(0.4);
+  return {
+    loss: lossy ? chance.pick([0.01, 0.05, 0.2]) : 0,
+    duplication: chance.happens(0.3) ? chance.pick([0.01, 0.1]) : 0,
+    delayMs: chance.pick<readonly [number, number]>([
+      [0.2, 1],
+      [0.5, 10],
+      [5, 60],
+    ]),
+    straggling: chance.happens(0.3) ? chance.pick([0.002, 0.02]) : 0,
+    reordering: chance.happens(0.4),
+    damage: 0,
+  };
+}
+
+/** The kinds of faults that `drawCluster` draws separately, so that they do not change the seed's other choices. */
+const DRAWN_LATER: ReadonlySet<FaultKind> = new Set(['churn', 'voteCut', 'reject']);
+
+function drawFaults(chance: Chance): ReadonlyMap<FaultKind, number> {
+  // One seed in ten has none of these faults, and one in five has all of them.
+  const share = chance.pick([0, 0.15, 0.15, 0.3, 0.3, 0.3, 0.5, 0.5, 1, 1]);
+  const drawn = new Map<FaultKind, number>();
+  for (const kind of faultKinds) {
+    if (DRAWN_LATER.has(kind)) continue;
+    const everyMs = chance.between(...FAULT_EVERY_MS);
+    if (chance.happens(share)) drawn.set(kind, everyMs * (0.5 + share * 3));
+  }
+  return drawn;
+}
+
+function drawConfig(chance: Chance): Partial<MemberConfig> {
+  return {
+    snapshotCount: chance.pick([10, 20, 100, 10_000]),
+    // A member that is further behind than this needs a snapshot.
+    snapshotCatchupEntries: chance.pick([5, 20, 5000]),
+    maxWals: chance.pick([1, 5]),
+    maxSnapshots: chance.pick([1, 5]),
+    compactionBatchLimit: chance.pick([3, 1000]),
+    preVote: chance.happens(0.8),
+    initialElectionTickAdvance: chance.happens(0.8),
+    leaseCheckpoint: chance.happens(0.5),
+    leaseCheckpointIntervalMs: 1000,
+    watchProgressNotifyIntervalMs: chance.pick([200, 2000]),
+    // The strict check refuses membership changes after recent disconnections, which under many faults means always. So
+    // it is off in most seeds.
+    strictReconfigCheck: chance.happens(0.3),
+  };
+}

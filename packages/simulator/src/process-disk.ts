@@ -1,0 +1,304 @@
+/**
+ * A machine's disk and store as one process sees them. Syncs take simulated time, and power can fail in the middle of
+ * any operation. Once the process has ended, code of it that is still running can no longer reach them.
+ */
+import type { Backend, BackendFormats, BackendImage, BackendRow, BackendSize } from '@kv/mvcc';
+import type { FileHandle, FileSystem, OpenMode } from '@kv/wal';
+import { PowerLoss, type FaultyDisk } from '@kv/wal/testing';
+import type { Actor } from '@kv/member/testing';
+import type { SimulatedStore } from './stores.js';
+
+/** Is notified when a process loses power during a disk or store operation. */
+export interface PowerListener {
+  /** Called from inside the operation at which power fails. */
+  powerFailed(): void;
+}
+
+/** Called before each operation. Throws PowerLoss if power is scheduled to fail at that operation. */
+export type SpendPower = () => void;
+
+/**
+ * Wraps disk and store operations. It makes them fail once the process has ended, and reports power failures to the
+ * listener.
+ */
+class Guard {
+  readonly #actor: Actor;
+  readonly #listener: PowerListener;
+  readonly #spend: SpendPower;
+
+  constructor(actor: Actor, listener: PowerListener, spend: SpendPower = () => undefined) {
+    this.#actor = actor;
+    this.#listener = listener;
+    this.#spend = spend;
+  }
+
+  run<T>(call: () => T): T {
+    this.check();
+    try {
+      this.#spend();
+      return call();
+    } catch (error) {
+      if (error instanceof PowerLoss) this.#listener.powerFailed();
+      throw error;
+    }
+  }
+
+  async wait(call: () => Promise<void>): Promise<void> {
+    this.check();
+    try {
+      this.#spend();
+      await call();
+    } catch (error) {
+      if (error instanceof PowerLoss) this.#listener.powerFailed();
+      throw error;
+    }
+  }
+
+  get hasEnded(): boolean {
+    return this.#actor.hasEnded;
+  }
+
+  check(): void {
+    if (this.hasEnded) throw new PowerLoss('the process has ended');
+  }
+}
+
+export class ProcessDisk implements FileSystem {
+  readonly #disk: FaultyDisk;
+  readonly #guard: Guard;
+
+  constructor(disk: FaultyDisk, actor: Actor, listener: PowerListener) {
+    this.#disk = disk;
+    this.#guard = new Guard(actor, listener);
+  }
+
+  makeDirectory(path: string): void {
+    this.#guard.run(() => {
+      this.#disk.makeDirectory(path);
+    });
+  }
+
+  list(path: string): readonly string[] {
+    return this.#guard.run(() => this.#disk.list(path));
+  }
+
+  open(path: string, mode: OpenMode): FileHandle {
+    const guard = this.#guard;
+    const handle = guard.run(() => this.#disk.open(path, mode));
+    return {
+      path,
+      size: () => guard.run(() => handle.size()),
+      read: (target, position) => guard.run(() => handle.read(target, position)),
+      write: (source, position) => guard.run(() => handle.write(source, position)),
+      truncate: (size) => {
+        guard.run(() => {
+          handle.truncate(size);
+        });
+      },
+      sync: () => guard.wait(() => handle.sync()),
+      syncNow: () => {
+        guard.run(() => {
+          handle.syncNow();
+        });
+      },
+      close: () => {
+        guard.run(() => {
+          handle.close();
+        });
+      },
+    };
+  }
+
+  rename(from: string, to: string): void {
+    this.#guard.run(() => {
+      this.#disk.rename(from, to);
+    });
+  }
+
+  remove(path: string): void {
+    this.#guard.run(() => {
+      this.#disk.remove(path);
+    });
+  }
+
+  syncDirectory(path: string): Promise<void> {
+    return this.#guard.wait(() => this.#disk.syncDirectory(path));
+  }
+}
+
+export interface ProcessStoreParts {
+  readonly actor: Actor;
+  readonly power: PowerListener;
+  /** Called before each store operation, to inject a power failure. */
+  readonly spend: SpendPower;
+  /** A delay before each checkpoint, for stores whose operations take no simulated time themselves. */
+  readonly latency?: () => Promise<void>;
+  /** The newest data format that the store supports. It is lowered to simulate an older release. */
+  readonly newestFormat?: number | undefined;
+}
+
+/** The store backend of one process. It stops working when that process ends. */
+export class ProcessBackend implements Backend {
+  readonly name: string = 'simulated';
+  readonly formats: BackendFormats;
+  /** Absent if the underlying store has no `compact` method. */
+  readonly compact?: () => Promise<void>;
+  /** The underlying store, which checkers can inspect without triggering faults. */
+  inner: SimulatedStore;
+  readonly #guard: Guard;
+  readonly #latency: () => Promise<void>;
+
+  constructor(inner: SimulatedStore, parts: ProcessStoreParts) {
+    const { actor, power, spend, latency = () => Promise.resolve(), newestFormat } = parts;
+    this.inner = inner;
+    this.#guard = new Guard(actor, power, spend);
+    this.#latency = latency;
+    this.formats = this.#guardedFormats(newestFormat ?? inner.formats.newest);
+    if (inner.compact !== undefined) {
+      this.compact = () => this.#guard.wait(async () => this.inner.compact?.());
+    }
+  }
+
+  begin(): void {
+    this.#guard.run(() => {
+      this.inner.begin();
+    });
+  }
+
+  commit(): void {
+    this.#guard.run(() => {
+      this.inner.commit();
+    });
+  }
+
+  rollback(): void {
+    this.#guard.run(() => {
+      this.inner.rollback();
+    });
+  }
+
+  appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void {
+    this.#guard.run(() => {
+      this.inner.appendRecord(seq, head, tail);
+    });
+  }
+
+  readRecord(seq: number): Uint8Array | undefined {
+    return this.#guard.run(() => this.inner.readRecord(seq));
+  }
+
+  readRecords(seqs: readonly number[]): Uint8Array {
+    return this.#guard.run(() => this.inner.readRecords(seqs));
+  }
+
+  deleteRecords(first: number, last: number): void {
+    this.#guard.run(() => {
+      this.inner.deleteRecords(first, last);
+    });
+  }
+
+  scanHeads(from: number, countMax: number, bytesMax: number): Uint8Array {
+    return this.#guard.run(() => this.inner.scanHeads(from, countMax, bytesMax));
+  }
+
+  scanRecords(from: number, countMax: number, bytesMax: number): Uint8Array {
+    return this.#guard.run(() => this.inner.scanRecords(from, countMax, bytesMax));
+  }
+
+  readRow(bucket: string, key: Uint8Array): Uint8Array | undefined {
+    return this.#guard.run(() => this.inner.readRow(bucket, key));
+  }
+
+  writeRow(bucket: string, key: Uint8Array, value: Uint8Array): void {
+    this.#guard.run(() => {
+      this.inner.writeRow(bucket, key, value);
+    });
+  }
+
+  deleteRow(bucket: string, key: Uint8Array): void {
+    this.#guard.run(() => {
+      this.inner.deleteRow(bucket, key);
+    });
+  }
+
+  scanRows(bucket: string, after: Uint8Array | undefined, countMax: number): BackendRow[] {
+    return this.#guard.run(() => this.inner.scanRows(bucket, after, countMax));
+  }
+
+  bucketNames(): string[] {
+    return this.#guard.run(() => this.inner.bucketNames());
+  }
+
+  async checkpoint(commitOpen?: () => void): Promise<void> {
+    await this.#guard.wait(this.#latency);
+    await this.#guard.wait(() => this.inner.checkpoint(commitOpen));
+  }
+
+  gate(): Promise<void> | undefined {
+    return this.inner.gate();
+  }
+
+  size(): BackendSize {
+    return this.inner.size();
+  }
+
+  reclaim(pagesMax: number): 'more' | 'done' {
+    return this.#guard.run(() => this.inner.reclaim(pagesMax));
+  }
+
+  exportImage(...how: Parameters<Backend['exportImage']>): Promise<BackendImage> {
+    return this.#guard.run(() => this.inner.exportImage(...how));
+  }
+
+  prepareReplacement(path: string): Promise<void> {
+    return this.#guard.wait(() => this.inner.prepareReplacement(path));
+  }
+
+  replace(): this {
+    this.#guard.run(() => {
+      this.inner = this.inner.replace();
+    });
+    return this;
+  }
+
+  verify(): string[] {
+    return this.#guard.run(() => this.inner.verify());
+  }
+
+  async close(): Promise<void> {
+    if (!this.#guard.hasEnded) await this.inner.close();
+  }
+
+  /**
+   * Returns the data format operations, guarded like all others. They always use the current `inner` store, which a
+   * snapshot can replace.
+   */
+  #guardedFormats(newest: number): BackendFormats {
+    const run = <T>(call: (formats: BackendFormats) => T): T =>
+      this.#guard.run(() => call(this.inner.formats));
+    const current = (): number => this.inner.formats.current;
+    return {
+      newest,
+      get current() {
+        return current();
+      },
+      raise: (to) => {
+        run((formats) => {
+          formats.raise(to);
+        });
+      },
+      writeTime: (row) => {
+        run((formats) => {
+          formats.writeTime(row);
+        });
+      },
+      findTime: (timeMs) => run((formats) => formats.findTime(timeMs)),
+      scanTimes: (after, countMax) => run((formats) => formats.scanTimes(after, countMax)),
+      deleteTimes: (first, last) => {
+        run((formats) => {
+          formats.deleteTimes(first, last);
+        });
+      },
+    };
+  }
+}

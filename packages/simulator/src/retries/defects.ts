@@ -1,0 +1,53 @@
+/** Defects for the retry simulation. Each removes one premise of the safety argument in the member's DESIGN.md. */
+import { idempotencyKeys, KeptResults, ResultIndex } from '@kv/member/internals';
+import { replaced } from '../sabotage.js';
+
+export interface RetryDefect {
+  readonly name: string;
+  /** Plants the defect, and returns a function that removes it. */
+  readonly install: () => () => void;
+}
+
+export const retryDefects: readonly RetryDefect[] = [
+  {
+    // A running member that installs a snapshot can no longer find the results in it.
+    name: 'results-forgotten-at-snapshot',
+    install: () =>
+      replaced(
+        KeptResults.prototype,
+        'load',
+        (load) =>
+          function (this: KeptResults) {
+            const misplace = (add: ResultIndex['add']): ResultIndex['add'] =>
+              function (this: ResultIndex, _, page) {
+                add.call(this, 0, page);
+              };
+            const restore = this.isOn
+              ? replaced(ResultIndex.prototype, 'add', misplace)
+              : undefined;
+            load.call(this);
+            restore?.();
+          },
+      ),
+  },
+  {
+    // Only a retry has to prove that the cluster would remember the write.
+    name: 'first-attempts-trusted',
+    install: () =>
+      replaced(
+        KeptResults.prototype,
+        'check',
+        (check) =>
+          function (this: KeptResults, command, user) {
+            return check.call(this, command.isRetry ? command : { ...command, epoch: 0 }, user);
+          },
+      ),
+  },
+  {
+    name: 'epoch-restored',
+    install: () => {
+      const feature: { tablesNotRestored?: readonly string[] | undefined } = idempotencyKeys;
+      return replaced(feature as Required<typeof feature>, 'tablesNotRestored', () => []);
+    },
+  },
+];

@@ -1,0 +1,328 @@
+/**
+ * The retry simulation: clients retry every write with an idempotency key, while members crash, the network is partitioned, results are
+ * evicted, the feature is turned off and on, and the cluster is restored from a backup. No write may be applied twice. It uses the machines
+ * and the network of the cluster simulator, but a checker of its own, because that simulator's model assumes one unbroken log.
+ */
+import type { MemberConfig } from '@kv/member';
+import { idempotencyKeys } from '@kv/member/internals';
+import { Actor } from '@kv/member/testing';
+import { featuresService } from '@kv/proto/features';
+import { Chance } from '../chance.js';
+import { Connections } from '../connection.js';
+import { Machine, machineName, peerUrlOf } from '../machine.js';
+import { CALM_NETWORK, Network } from '../network.js';
+import { Timeline } from '../timeline.js';
+import { Trace } from '../trace.js';
+import { promised, Violation } from '../violation.js';
+import { sumOfCounts, type RetryCounts } from './counts.js';
+import type { RetryDefect } from './defects.js';
+import { Ledger } from './ledger.js';
+import { RetryingClient } from './retrying-client.js';
+
+const FAULTS_MS = 7_000;
+const FAULT_EVERY_MS = 700;
+/** After the faults, every client must get a write with a key acknowledged within this time. */
+const RECOVERY_MS = 30_000;
+const CLIENTS = 4;
+const FEATURE = { name: idempotencyKeys.name };
+
+export interface RetrySettings {
+  readonly defect?: RetryDefect;
+  /** Receives each line of the trace as it is produced. */
+  readonly print?: (line: string) => void;
+}
+
+export interface RetryResult {
+  readonly traceHash: string;
+  readonly counts: RetryCounts;
+  /** The violation that the simulation found, or undefined if it passed. */
+  readonly violation: Violation | undefined;
+  /** The last lines of the trace. */
+  readonly lines: readonly string[];
+}
+
+/** Runs one retry simulation. A violation is returned in the result, and does not reject the promise. */
+export async function simulateRetries(
+  seed: number,
+  settings: RetrySettings = {},
+): Promise<RetryResult> {
+  const remove = settings.defect?.install();
+  try {
+    return await new RetrySimulation(seed, new Trace(settings.print)).run();
+  } finally {
+    remove?.();
+  }
+}
+
+class RetrySimulation {
+  readonly #timeline = new Timeline();
+  readonly #operator = new Actor('operator');
+  readonly #ledger = new Ledger();
+  readonly #counts: RetryCounts = sumOfCounts();
+  readonly #trace: Trace;
+  readonly #chance: Chance;
+  readonly #network: Network;
+  readonly #connections: Connections;
+  readonly #machines: readonly Machine[];
+  #backup: { readonly bytes: Buffer; readonly revision: number } | undefined;
+  #isRestoring = false;
+  #isCalm = false;
+
+  constructor(seed: number, trace: Trace) {
+    const chance = new Chance(seed);
+    this.#chance = chance;
+    this.#trace = trace;
+    const conditions = {
+      ...CALM_NETWORK,
+      loss: chance.pick([0, 0.02]),
+      straggling: chance.pick([0, 0.02]),
+      reordering: chance.happens(0.5),
+    };
+    this.#network = new Network(this.#timeline, chance.fork(), trace, conditions, undefined);
+    this.#connections = new Connections(this.#timeline, this.#network, trace, undefined);
+    const indexes = chance.happens(0.1) ? [0] : [0, 1, 2];
+    const config = {
+      initialCluster: indexes.map((n) => ({ name: machineName(n), peerUrls: [peerUrlOf(n)] })),
+      snapshotCount: chance.pick([5, 20, 1000]),
+      snapshotCatchupEntries: 2,
+      // Idle heartbeats would take most of the CPU time of a seed.
+      heartbeatIntervalMs: 150,
+      electionTimeoutMs: 750,
+      idempotencyRetentionMs: chance.pick([1_000, 3_000, 60_000]),
+      idempotencyBytesMax: chance.pick([600, 3_000, 1_000_000]),
+    };
+    this.#machines = indexes.map((index) => this.#machine(index, config));
+  }
+
+  async run(): Promise<RetryResult> {
+    let violation: Violation | undefined;
+    try {
+      await this.#phases();
+    } catch (error) {
+      if (!(error instanceof Violation)) throw error;
+      violation = error;
+    }
+    const snapshots = this.#network.snapshotCounts.arrived;
+    const counts = { ...this.#counts, applied: this.#ledger.size, snapshots };
+    return { traceHash: this.#trace.hash, counts, violation, lines: this.#trace.lines };
+  }
+
+  async #phases(): Promise<void> {
+    const timeline = this.#timeline;
+    const clients = Array.from({ length: CLIENTS }, (_, n) => this.#client(`c${n}`));
+    for (const machine of this.#machines) machine.start();
+    for (const client of clients) client.start();
+    await timeline.run(1_200);
+    while (timeline.nowMs < FAULTS_MS) {
+      await this.#fault();
+      await timeline.run(timeline.nowMs + this.#chance.waitMs(FAULT_EVERY_MS));
+    }
+    this.#note('calm');
+    this.#isCalm = true;
+    this.#network.conditions = CALM_NETWORK;
+    this.#network.heal();
+    for (const machine of this.#machines) machine.start();
+    this.#keepEnabling();
+    const calmMs = timeline.nowMs;
+    await this.#await('a client gets no write with a key acknowledged', () =>
+      clients.every(({ acknowledgedAtMs }) => acknowledgedAtMs > calmMs),
+    );
+    for (const client of clients) client.stop();
+    await this.#await('the members do not converge', () =>
+      this.#machines.every(({ applied }) => applied === this.#machines[0]?.applied),
+    );
+    this.#compareResults();
+  }
+
+  async #await(failure: string, holds: () => boolean): Promise<void> {
+    await this.#timeline.run(this.#timeline.nowMs + RECOVERY_MS, holds);
+    if (!holds()) throw new Violation('liveness', 'progress', failure);
+  }
+
+  /** Checks that members which have applied the same entries store the same results, although they applied them in different batches. */
+  #compareResults(): void {
+    const stored = this.#machines.map(({ backend }) =>
+      idempotencyKeys.tables
+        .flatMap((table) => backend.scanRows(table, undefined, 100_000))
+        .map(({ key, value }) => Buffer.concat([key, value]).toString('hex'))
+        .join(),
+    );
+    promised(new Set(stored).size === 1, 'state-hash', () => 'the members keep different results');
+  }
+
+  async #fault(): Promise<void> {
+    const chance = this.#chance;
+    const leaders = this.#machines.filter(({ member }) => member?.backupSource().isLeader());
+    const machine = chance.pick(
+      leaders.length > 0 && chance.happens(0.5) ? leaders : this.#machines,
+    );
+    const kind = chance.below(20);
+    if (kind < 4) {
+      this.#counts.kills++;
+      machine.kill('killed');
+      this.#startLater(machine);
+    } else if (kind < 7) {
+      this.#counts.powerCuts++;
+      machine.cutPower(chance.pick(['none', 'prefix'] as const), chance.below(3) / 2);
+      this.#startLater(machine);
+    } else if (kind < 12) this.#isolate(machine);
+    else if (kind < 14) this.#disable(machine);
+    else if (this.#backup === undefined || kind < 17) this.#takeBackup(machine);
+    else await this.#restore(this.#backup);
+  }
+
+  #later(meanMs: number, run: () => void): void {
+    this.#timeline.after(this.#chance.waitMs(meanMs), this.#operator, run);
+  }
+
+  #startLater(machine: Machine): void {
+    this.#later(600, () => {
+      if (!this.#isRestoring) machine.start();
+    });
+  }
+
+  #isolate({ index, name }: Machine): void {
+    this.#counts.partitions++;
+    this.#note(`${name} is isolated`);
+    for (const other of this.#machines) {
+      if (other.index === index) continue;
+      this.#network.cut(index, other.index);
+      this.#network.cut(other.index, index);
+    }
+    this.#later(1_200, () => {
+      this.#network.heal();
+    });
+  }
+
+  #disable(machine: Machine): void {
+    const call = this.#connections.call(
+      this.#operator,
+      machine,
+      featuresService.disable,
+      FEATURE,
+      1_000,
+    );
+    void call.then((outcome) => {
+      this.#note(`disabling the feature: ${outcome.type}`);
+      if (outcome.type === 'ok') this.#counts.switches++;
+      this.#later(300, () => {
+        this.#keepEnabling();
+      });
+    });
+  }
+
+  /** Allows the feature again. Once the faults have stopped it repeats that, because a request to disable it may still be on its way. */
+  #keepEnabling(): void {
+    const machine = this.#chance.pick(this.#machines);
+    const call = this.#connections.call(
+      this.#operator,
+      machine,
+      featuresService.enable,
+      FEATURE,
+      1_000,
+    );
+    void call.then((outcome) => {
+      if (outcome.type === 'ok' && !this.#isCalm) return;
+      this.#later(500, () => {
+        this.#keepEnabling();
+      });
+    });
+  }
+
+  #takeBackup({ member, name }: Machine): void {
+    const restores = this.#counts.restores;
+    const take = async (): Promise<void> => {
+      const image = await member?.backupSource().exportImage(new AbortController().signal);
+      if (image === undefined) return;
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of image.chunks) chunks.push(chunk);
+      await image.close();
+      if (restores !== this.#counts.restores) return;
+      this.#backup = { bytes: Buffer.concat(chunks), revision: image.revision };
+      this.#note(`${name} is backed up at revision ${image.revision}`);
+    };
+    // A backup fails if its member crashes or installs a snapshot meanwhile. The previous backup then stays.
+    take().catch(() => undefined);
+  }
+
+  async #restore({
+    bytes,
+    revision,
+  }: {
+    readonly bytes: Buffer;
+    readonly revision: number;
+  }): Promise<void> {
+    const token = `restored-${++this.#counts.restores}`;
+    this.#note(`the cluster is restored to revision ${revision}`);
+    this.#isRestoring = true;
+    for (const machine of this.#machines) await machine.restore(bytes, token);
+    this.#isRestoring = false;
+    this.#ledger.restored(revision);
+    for (const machine of this.#machines) machine.start();
+    // The backup may be from a time when the feature was disabled.
+    this.#keepEnabling();
+  }
+
+  #client(name: string): RetryingClient {
+    return new RetryingClient({
+      name,
+      timeline: this.#timeline,
+      chance: this.#chance.fork(),
+      connections: this.#connections,
+      machines: this.#machines,
+      ledger: this.#ledger,
+      counts: this.#counts,
+      note: (text) => {
+        this.#note(text);
+      },
+    });
+  }
+
+  #machine(index: number, config: Partial<MemberConfig>): Machine {
+    return new Machine({
+      index,
+      config,
+      timeline: this.#timeline,
+      chance: this.#chance.fork(),
+      clockRate: 1,
+      isOlder: false,
+      commitBatchesMax: this.#chance.pick([1, 8]),
+      sabotage: undefined,
+      openStore: undefined,
+      listener: {
+        note: (text) => {
+          this.#note(text);
+        },
+        logged: () => undefined,
+        gone: () => {
+          this.#network.processGone(index);
+        },
+        ended: ({ name }, cause) => {
+          this.#timeline.fail(
+            new Violation('crash', 'member-ended', `${name}: ${cause.message}`, { cause }),
+          );
+        },
+      },
+      transport: (process) => this.#network.transport(process),
+      bootstrap: (process) => this.#network.bootstrap(process),
+      toJoin: () => [],
+      witness: ({ machine, actor }) => ({
+        applied: (entries, changes) => {
+          if (actor.hasEnded) return;
+          machine.applied = entries.at(-1)?.index ?? machine.applied;
+          try {
+            this.#ledger.applied(actor.name, changes);
+          } catch (error) {
+            // A witness must not throw.
+            if (!(error instanceof Violation)) throw error;
+            this.#timeline.fail(error);
+          }
+        },
+      }),
+    });
+  }
+
+  #note(text: string): void {
+    this.#trace.line(this.#timeline.nowMs, text);
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * Goal: whole clusters keep every promise under faults. Method: many seeds, each a cluster of its own;
+ * a seed that fails is shown with its number, and `npm run sim -- --seed N` repeats it; `--count 1000` tries more.
+ * Promises: linearizable, committed, atomic, consistent, ordered, unique, reliable, bookmarkable, exclusive, identical, available, authorized
+ */
+import { describe, expect, it } from 'vitest';
+import { simulate, Statistics, type FaultKind } from './index.js';
+
+const SEEDS = process.env['KV_LONG'] === '1' ? 100 : 40;
+const CHUNK = 20;
+const CHURN_SEEDS = 20;
+const REFUSAL_SEEDS = 20;
+const UPGRADE_SEEDS = 20;
+const USERS_SEEDS = 10;
+
+const chunks = Array.from({ length: SEEDS / CHUNK }, (_, n) => 1 + n * CHUNK);
+
+describe('clusters under all faults together', () => {
+  it.each(chunks)(
+    'seeds %i and the next 19 keep every promise',
+    async (first) => {
+      for (let seed = first; seed < first + CHUNK; seed++) {
+        const { violation, lines } = await simulate(seed);
+        expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+      }
+    },
+    600_000,
+  );
+});
+
+/**
+ * Goal: the guarantees hold under frequent membership changes. Method: separate seeds that all have churn. The test
+ * counts each kind of change, so that it fails if the simulated operator stops making one.
+ */
+describe('members come, move, leave and are replaced', () => {
+  it(`keeps every promise in ${CHURN_SEEDS} seeds`, async () => {
+    const total = new Statistics();
+    for (let seed = 1; seed <= CHURN_SEEDS; seed++) {
+      const { violation, lines, statistics } = await simulate(seed + 10_000, {
+        always: new Map<FaultKind, number>([['churn', 500]]),
+      });
+      expect(violation, `seed ${seed + 10_000}\n${lines.join('\n')}`).toBeUndefined();
+      total.add(statistics);
+    }
+    const { membersAdded, membersPromoted, membersMoved, membersRemoved } = total;
+    const { endedAsRemoved, disksLost, changesRejected } = total;
+    for (const [name, count] of Object.entries({
+      membersAdded,
+      membersPromoted,
+      membersMoved,
+      membersRemoved,
+      endedAsRemoved,
+      disksLost,
+      changesRejected,
+    })) {
+      expect(count, name).toBeGreaterThan(0);
+    }
+  }, 600_000);
+});
+
+/**
+ * Goal: when leaders die or only appear to, no guarantee is violated and no client loses a lock. Method: processes are
+ * killed and connections are refused constantly. The test counts how often followers concluded that their leader was
+ * gone.
+ */
+describe('leaders are gone, or refuse some', () => {
+  it(`keeps every promise in ${REFUSAL_SEEDS} seeds`, async () => {
+    const total = new Statistics();
+    for (let seed = 1; seed <= REFUSAL_SEEDS; seed++) {
+      const { violation, lines, statistics } = await simulate(seed + 20_000, {
+        overrides: { lockers: 2 },
+        always: new Map<FaultKind, number>([
+          ['kill', 700],
+          ['reject', 700],
+        ]),
+      });
+      expect(violation, `seed ${seed + 20_000}\n${lines.join('\n')}`).toBeUndefined();
+      total.add(statistics);
+    }
+    expect(total.leadersLost).toBeGreaterThan(REFUSAL_SEEDS);
+    expect(total.locks).toBeGreaterThan(REFUSAL_SEEDS);
+  }, 600_000);
+});
+
+/**
+ * Goal: a feature that the older release lacks is enabled once all members have been upgraded, whatever faults occur.
+ * Method: mixed clusters are upgraded member by member under faults, and each member's store is compared with a model
+ * of the log.
+ */
+describe('members of the release before are replaced', () => {
+  it(`keeps every promise in ${UPGRADE_SEEDS} seeds`, async () => {
+    const total = new Statistics();
+    for (let seed = 1; seed <= UPGRADE_SEEDS; seed++) {
+      const { violation, lines, statistics } = await simulate(seed + 30_000, {
+        overrides: {
+          machines: 3,
+          upgrades: { olderMachines: 2, everyMs: 3000 },
+          config: { revisionTimesIntervalMs: 200 },
+        },
+      });
+      expect(violation, `seed ${seed + 30_000}\n${lines.join('\n')}`).toBeUndefined();
+      total.add(statistics);
+    }
+    expect(total.formatsRaised).toBeGreaterThan(UPGRADE_SEEDS / 2);
+  }, 600_000);
+});
+
+/**
+ * Goal: a feature can be disabled and enabled at any time, and once disabling is complete, no log holds its entries.
+ * Method: an operator switches revision times under faults. Each member's store, WAL and in-memory log are compared
+ * with a model of the log.
+ */
+describe('a feature is turned off and on', () => {
+  const seeds = Number(process.env['KV_FEATURE_SEEDS'] ?? 6);
+
+  it(`keeps every promise in ${seeds} seeds`, async () => {
+    const total = new Statistics();
+    for (let seed = 70_001; seed <= 70_000 + seeds; seed++) {
+      const overrides = { featureSwitchEveryMs: seed % 2 === 0 ? 400 : 1500 };
+      const { violation, lines, statistics } = await simulate(seed, { overrides });
+      expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+      total.add(statistics);
+    }
+    expect(total.featureSwitches).toBeGreaterThan(seeds);
+    expect(total.logPurges).toBeGreaterThan(seeds / 2);
+  }, 3_600_000);
+});
+
+/**
+ * Goal: the log alone decides who may do what, including on members that restart, catch up or join late. Method: users,
+ * roles and permissions change constantly while clients read and write as those users. Each entry, response and store
+ * is compared with a naive model.
+ */
+describe('permissions come and go', () => {
+  it(`keeps every promise in ${USERS_SEEDS} seeds`, async () => {
+    const total = new Statistics();
+    for (let seed = 1; seed <= USERS_SEEDS; seed++) {
+      const { violation, lines, statistics } = await simulate(seed + 40_000, {
+        overrides: { users: { everyMs: 100 } },
+        always: new Map<FaultKind, number>([['churn', 2000]]),
+      });
+      expect(violation, `seed ${seed + 40_000}\n${lines.join('\n')}`).toBeUndefined();
+      total.add(statistics);
+    }
+    expect(total.usersChanged).toBeGreaterThan(10 * USERS_SEEDS);
+    expect(total.entriesForbidden).toBeGreaterThan(USERS_SEEDS);
+    expect(total.transfers).toBeGreaterThan(0);
+    expect(total.membersAdded).toBeGreaterThan(0);
+  }, 120_000);
+});
+
+describe('violations that were found, and must not come back', () => {
+  /**
+   * A machine without a clock battery has the same wall-clock time at each start, and so can reuse request ids. A
+   * member must not then apply the command of a new proposal in place of an old entry with the same id. About two seeds
+   * in a thousand hit this by chance.
+   */
+  it('request ids that come again do not let one command take the place of another', async () => {
+    const faultEveryMs = new Map<FaultKind, number>([
+      ['wallClock', 300],
+      ['powerCut', 500],
+      ['isolation', 2000],
+    ]);
+    for (let seed = 1; seed <= 20; seed++) {
+      const { violation } = await simulate(seed, { overrides: { machines: 3, faultEveryMs } });
+      expect(violation, `seed ${seed}`).toBeUndefined();
+    }
+  }, 600_000);
+});
+
+describe('a seed decides everything', () => {
+  /** Add membership changes, so that the test also covers their determinism. */
+  const always = new Map<FaultKind, number>([['churn', 500]]);
+
+  it('gives the same trace twice in one process', async () => {
+    const first = await simulate(8, { always });
+    const second = await simulate(8, { always });
+    const { membersAdded, membersPromoted, membersRemoved } = first.statistics;
+    expect(membersAdded + membersPromoted + membersRemoved).toBeGreaterThan(0);
+    expect(second.traceHash).toBe(first.traceHash);
+    expect(second.lines).toEqual(first.lines);
+    expect((await simulate(9, { always })).traceHash).not.toBe(first.traceHash);
+  });
+});

@@ -1,0 +1,145 @@
+/** Counts what happened in a simulation, to show whether it exercised anything. */
+import { LOST_LEADER } from '@kv/member/internals';
+import type { MembershipChangeKind, MembershipModel } from './checkers/membership-model.js';
+import type { History } from './history.js';
+import type { FaultKind } from './options.js';
+
+/** The parts of the log checker from which the statistics are taken. */
+export interface CountedLog {
+  readonly entries: readonly unknown[];
+  readonly leaderTerms: number;
+  readonly model: { readonly revision: number };
+  readonly membership: Pick<MembershipModel, 'counts'>;
+}
+
+export class Statistics {
+  readonly faults: Map<FaultKind, number> = new Map<FaultKind, number>();
+  operations = 0;
+  acknowledged = 0;
+  unknown = 0;
+  entries = 0;
+  revisions = 0;
+  leaders = 0;
+  /** The number of times that a follower concluded that its leader's process was gone. */
+  leadersLost = 0;
+  watchEvents = 0;
+  /** The number of responses that named the holder of a lock. */
+  locks = 0;
+  /**
+   * The numbers of membership changes by kind, excluding the founding members. `changesRefused` counts those that were
+   * rejected when applied.
+   */
+  membersAdded = 0;
+  membersPromoted = 0;
+  membersRemoved = 0;
+  membersMoved = 0;
+  changesRefused = 0;
+  /** The number of membership changes that the strict check refused before they were proposed. */
+  changesRejected = 0;
+  disksLost = 0;
+  /**
+   * The number of clusters that could not elect a leader, because no remaining member had applied the last membership
+   * change.
+   */
+  quorumsLost = 0;
+  /** The number of members that exited because they had been removed. */
+  endedAsRemoved = 0;
+  /** The number of snapshots that members recorded on their own disks. */
+  snapshots = 0;
+  /** The number of snapshots that members received from others. */
+  transfers = 0;
+  transfersDamaged = 0;
+  /** The number of times that a member found a torn WAL tail and truncated it. */
+  tornWrites = 0;
+  formatsRaised = 0;
+  /** The number of entries that disabled or enabled a feature. `logPurges` counts how often all logs were then cut. */
+  featureSwitches = 0;
+  logPurges = 0;
+  /**
+   * The number of changes to users, roles and permissions. `entriesForbidden` counts the entries that were denied for
+   * lack of permission.
+   */
+  usersChanged = 0;
+  entriesForbidden = 0;
+  /** The number of processes that exited because of an injected disk fault. */
+  diskFailures = 0;
+
+  logged(message: string): void {
+    if (message === 'saved snapshot to disk') this.snapshots += 1;
+    if (message === LOST_LEADER) this.leadersLost += 1;
+    if (message.startsWith('cut off a torn end')) this.tornWrites += 1;
+  }
+
+  finish(
+    log: CountedLog,
+    history: History,
+    faults: ReadonlyMap<FaultKind, number>,
+    founders: number,
+  ): void {
+    for (const [kind, count] of faults) this.faults.set(kind, count);
+    this.operations = history.operations.length;
+    for (const { outcome } of history.operations) {
+      if (outcome?.type === 'ok') this.acknowledged += 1;
+      if (outcome === undefined || outcome.type === 'unknown') this.unknown += 1;
+    }
+    this.locks = history.locks.length;
+    this.entries = log.entries.length;
+    this.revisions = log.model.revision;
+    this.leaders = log.leaderTerms;
+    const changes = (kind: MembershipChangeKind): number => log.membership.counts.get(kind) ?? 0;
+    this.membersAdded = changes('added') - founders;
+    this.membersPromoted = changes('promoted');
+    this.membersRemoved = changes('removed');
+    this.membersMoved = changes('updated');
+    this.changesRefused = changes('refused');
+    for (const { watches } of history.watchers) {
+      for (const { arrivals } of watches) {
+        for (const { response } of arrivals) this.watchEvents += response.events.length;
+      }
+    }
+  }
+
+  /** Adds the counts of another simulation to these. */
+  add(other: Statistics): void {
+    for (const [kind, count] of other.faults) {
+      this.faults.set(kind, (this.faults.get(kind) ?? 0) + count);
+    }
+    this.operations += other.operations;
+    this.acknowledged += other.acknowledged;
+    this.unknown += other.unknown;
+    this.entries += other.entries;
+    this.revisions += other.revisions;
+    this.leaders += other.leaders;
+    this.leadersLost += other.leadersLost;
+    this.watchEvents += other.watchEvents;
+    this.locks += other.locks;
+    this.membersAdded += other.membersAdded;
+    this.membersPromoted += other.membersPromoted;
+    this.membersRemoved += other.membersRemoved;
+    this.membersMoved += other.membersMoved;
+    this.changesRefused += other.changesRefused;
+    this.changesRejected += other.changesRejected;
+    this.disksLost += other.disksLost;
+    this.quorumsLost += other.quorumsLost;
+    this.endedAsRemoved += other.endedAsRemoved;
+    this.snapshots += other.snapshots;
+    this.transfers += other.transfers;
+    this.transfersDamaged += other.transfersDamaged;
+    this.tornWrites += other.tornWrites;
+    this.formatsRaised += other.formatsRaised;
+    this.featureSwitches += other.featureSwitches;
+    this.logPurges += other.logPurges;
+    this.usersChanged += other.usersChanged;
+    this.entriesForbidden += other.entriesForbidden;
+    this.diskFailures += other.diskFailures;
+  }
+
+  toString(): string {
+    const { faults, ...counts } = this;
+    const parts = [...Object.entries(counts), ...[...faults].sort()] as (readonly [
+      string,
+      number,
+    ])[];
+    return parts.map(([name, count]) => `${name} ${count}`).join(', ');
+  }
+}

@@ -1,0 +1,46 @@
+/** Supplies the conversion from etcd's file format to the takeover of a data directory, which is an offline operation of `@kv/mvcc`. */
+import { statSync } from 'node:fs';
+import { FileSource } from '@kv/bolt';
+import { runTakeover } from '@kv/mvcc/offline';
+import type { AdoptedMember, AdoptOptions } from '@kv/mvcc/offline';
+import { importDatabase } from './import-database.js';
+import { importedBytes } from './measure-database.js';
+
+/** bbolt's magic number, which follows the 16-byte header of the first page. */
+const MAGIC = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
+const MAGIC_AT = 16;
+
+/**
+ * Takes over the etcd member in `dataDir`, and resolves to undefined if there is none. `walDir` is a separate WAL directory, or ''.
+ *
+ * Throws MvccError `in-use` while etcd runs there, `not-a-store`, `disk-full`, `io`, or what the callbacks in `options` throw. Nothing has
+ * changed then, unless the message says that the result is committed.
+ */
+export function adoptMember(
+  dataDir: string,
+  walDir: string,
+  options: AdoptOptions = {},
+): Promise<AdoptedMember | undefined> {
+  return runTakeover(dataDir, walDir, { isDatabase, storeBytes, convert: importDatabase }, options);
+}
+
+/** Whether the file is a database in etcd's format. */
+export function isDatabase(path: string): boolean {
+  if (statSync(path).isDirectory()) return false;
+  const source = new FileSource(path);
+  try {
+    if (source.bytes < MAGIC_AT + MAGIC.length) return false;
+    return Buffer.compare(source.read(MAGIC_AT, MAGIC.length), MAGIC) === 0;
+  } finally {
+    source.close();
+  }
+}
+
+function storeBytes(path: string): number {
+  const source = new FileSource(path);
+  try {
+    return importedBytes(source);
+  } finally {
+    source.close();
+  }
+}

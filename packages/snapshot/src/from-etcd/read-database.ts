@@ -1,0 +1,207 @@
+/** Converts from etcd's file format: builds a store from an etcd database, or from a snapshot, which is a database followed by a digest. */
+import { BoltError, BoltReader, type BoltBucket, type BoltCursor, type ByteSource } from '@kv/bolt';
+import { buildStore, featureSetFormat, featureSetKey, firstFormat, usersFormat } from '@kv/mvcc';
+import type { Backend, BucketName, KvHashBuilder, RecordCursor, StorePosition } from '@kv/mvcc';
+import { WireError } from '@kv/wire';
+import { importedFeatures } from './imported-features.js';
+import {
+  CONF_STATE_KEY,
+  META_KEYS,
+  nameOf,
+  readNumber,
+  readRevisionKey,
+  RECORD_BUCKET,
+  RevisionReader,
+  ROW_BUCKETS,
+} from '../etcd-schema.js';
+import { decodeTables } from '../table-buckets.js';
+
+export type Row = readonly [key: Uint8Array, value: Uint8Array];
+
+/** What is different in the store: to restore a backup as the first state of another cluster. */
+export interface StoreChanges {
+  /** Rows in the place of all those of a bucket. */
+  readonly buckets?: Partial<Record<BucketName, readonly Row[]>>;
+  /** The entry of the log that the store stands for. */
+  readonly consistentIndex?: number;
+  readonly term?: number;
+  /** The configuration of Raft at that entry: JSON as etcd writes it. */
+  readonly confState?: Uint8Array;
+  /** The revision rises by this, and everything below it counts as compacted: no client sees a revision with another meaning. */
+  readonly bumpRevision?: number;
+  /** The result is the starting state of a new cluster: the store records its fingerprint, which members compare. */
+  readonly isStartingState?: boolean;
+  /**
+   * Set this to restore a backup: the store gets the replicated tables, and their features stay enabled. Leave it unset for a database
+   * that comes from a member of etcd. That cluster cannot use the features, and etcd has not kept the tables up to date.
+   */
+  readonly keepsTables?: boolean;
+  /** The replicated tables that stay empty in spite of `keepsTables`. */
+  readonly omittedTables?: readonly string[];
+}
+
+/**
+ * Writes into `backend`, which is new: all revisions, leases, users, roles, alarms and members. In long turns: for commands and worker threads.
+ * BoltError, or MvccError for what the disk says. Does not look at the digest.
+ */
+export function readDatabase(
+  source: ByteSource,
+  backend: Backend,
+  changes: StoreChanges = {},
+  hash?: KvHashBuilder,
+): Promise<void> {
+  const database = new BoltReader(source);
+  const bucketOf = (name: string): BoltBucket => requireBucket(database, source.name, name);
+  const { records, position } = openRecords(database, source.name, changes);
+  const isNewCluster = changes.consistentIndex !== undefined;
+  const { keepsTables = false } = changes;
+  const featureRow = bucketOf('meta').get(featureSetKey);
+  const features = importedFeatures(featureRow, isNewCluster, source.name, keepsTables);
+  const impliedFormat = hasUsers(bucketOf) ? usersFormat : firstFormat;
+  return buildStore(backend, {
+    format: features === undefined ? impliedFormat : featureSetFormat,
+    rows: rowsOf(bucketOf, changes, features),
+    tableRows:
+      keepsTables && features !== undefined ? keptRows(database, source.name, changes) : [],
+    records,
+    position,
+    hash,
+    isStartingState: changes.isStartingState === true,
+  }).catch((cause: unknown) => {
+    if (!(cause instanceof WireError)) throw cause;
+    const problem = `${source.name}: a record or row cannot be decoded: ${cause.message}`;
+    throw new BoltError('damaged', problem, { cause });
+  });
+}
+
+function* keptRows(
+  database: BoltReader,
+  where: string,
+  { omittedTables = [] }: StoreChanges,
+): ReturnType<typeof decodeTables> {
+  for (const row of decodeTables(database, where)) if (!omittedTables.includes(row[0])) yield row;
+}
+
+function requireBucket(database: BoltReader, where: string, name: string): BoltBucket {
+  const bucket = database.root.bucket(nameOf(name));
+  if (bucket !== undefined) return bucket;
+  throw new BoltError('damaged', `${where}: not an etcd database: it has no bucket ${name}`);
+}
+
+export interface OpenedRecords {
+  readonly records: RecordCursor;
+  /** The revision in it is right only once all records were read. */
+  readonly position: () => StorePosition;
+}
+
+/** `where` names the database in errors. */
+export function openRecords(
+  database: BoltReader,
+  where: string,
+  changes: StoreChanges,
+): OpenedRecords {
+  const meta = new MetaRows(requireBucket(database, where, 'meta'));
+  const records = new Records(requireBucket(database, where, RECORD_BUCKET), where);
+  return { records, position: () => positionOf(meta, records.newest, changes) };
+}
+
+/** As an entry that changes users raises a store: an older release would serve to anybody what only some may read. */
+function hasUsers(bucketOf: (name: string) => BoltBucket): boolean {
+  const revision = bucketOf('auth').get(nameOf('authRevision'));
+  if (revision !== undefined && readNumber(revision, 0) > 1) return true;
+  return ['authUsers', 'authRoles'].some((name) => bucketOf(name).last() !== undefined);
+}
+
+function* rowsOf(
+  bucketOf: (name: string) => BoltBucket,
+  { buckets = {}, confState }: StoreChanges,
+  features: Uint8Array | undefined,
+): Generator<readonly [BucketName, Row]> {
+  const elsewhere = new Set<string>(Object.values(META_KEYS));
+  elsewhere.add(Buffer.from(featureSetKey).toString('latin1'));
+  if (features !== undefined) yield ['meta', [featureSetKey, features]];
+  if (confState !== undefined) {
+    elsewhere.add(CONF_STATE_KEY);
+    yield ['meta', [nameOf(CONF_STATE_KEY), confState]];
+  }
+  for (const name of ROW_BUCKETS) {
+    const changed = buckets[name];
+    if (changed !== undefined) {
+      for (const row of changed) yield [name, row];
+      continue;
+    }
+    for (const { key, value } of bucketOf(name).entries()) {
+      if (name === 'meta' && elsewhere.has(Buffer.from(key).toString('latin1'))) continue;
+      yield [name, [key, value]];
+    }
+  }
+}
+
+class Records extends RevisionReader implements RecordCursor {
+  /** Main revision of the last record that was read. */
+  newest = 1;
+  /** Where its KeyValue is. */
+  bytes: Uint8Array = new Uint8Array(0);
+  start = 0;
+  end = 0;
+  readonly #pairs: BoltCursor;
+  readonly #where: string;
+
+  constructor(bucket: BoltBucket, where: string) {
+    super();
+    this.#pairs = bucket.cursor();
+    this.#where = where;
+  }
+
+  next(): boolean {
+    const pairs = this.#pairs;
+    while (pairs.next()) {
+      const { bytes, keyStart, valueStart } = pairs;
+      if (!this.read(bytes, keyStart, valueStart)) {
+        const hex = Buffer.from(bytes.subarray(keyStart, valueStart)).toString('hex');
+        throw new BoltError('damaged', `${this.#where}: bucket key: ${hex} is not a revision`);
+      }
+      this.newest = this.main;
+      this.bytes = bytes;
+      this.start = valueStart;
+      this.end = pairs.valueEnd;
+      // What `etcdutl snapshot restore --bump-revision` adds has no key: it only raises the revision.
+      if (this.end > this.start) return true;
+    }
+    return false;
+  }
+}
+
+class MetaRows {
+  readonly #bucket: BoltBucket;
+
+  constructor(bucket: BoltBucket) {
+    this.#bucket = bucket;
+  }
+
+  number(name: string): number {
+    const value = this.#bucket.get(nameOf(name));
+    return value === undefined ? 0 : readNumber(value, 0);
+  }
+
+  /** -1 if there is none. */
+  revision(name: string): number {
+    const value = this.#bucket.get(nameOf(name));
+    return value === undefined ? -1 : (readRevisionKey(value)?.main ?? -1);
+  }
+}
+
+function positionOf(meta: MetaRows, newest: number, changes: StoreChanges): StorePosition {
+  const { bumpRevision = 0 } = changes;
+  const finished = meta.revision(META_KEYS.finishedCompact);
+  const scheduled = Math.max(finished, meta.revision(META_KEYS.scheduledCompact));
+  // Compaction may have removed the newest record.
+  const revision = Math.max(newest, scheduled) + bumpRevision;
+  return {
+    consistentIndex: changes.consistentIndex ?? meta.number(META_KEYS.consistentIndex),
+    term: changes.term ?? meta.number(META_KEYS.term),
+    revision,
+    scheduledCompactRevision: bumpRevision > 0 ? revision : scheduled,
+    finishedCompactRevision: finished,
+  };
+}

@@ -1,0 +1,14 @@
+/** The module that the store's worker thread loads to write a copy of the store in etcd's file format. */
+import { FileSink } from '@kv/bolt/writing';
+import type { CopyDatabase } from '@kv/mvcc';
+import { SqliteSource, StoreContents } from '@kv/mvcc/copying';
+import { writeDatabase } from './write-database.js';
+
+export const copyDatabase: CopyDatabase = function* (database, target) {
+  const sink = new FileSink(target);
+  try {
+    yield* writeDatabase(new StoreContents(SqliteSource.of(database)), sink);
+  } finally {
+    sink.close();
+  }
+};

@@ -1,0 +1,15 @@
+/**
+ * The services that this project adds to etcd's API. Their protobuf package is `kv.admin.v1`, so they cannot collide with a service that
+ * etcd adds later. They are not exported from the index, which holds only etcd's API.
+ */
+import { featuresService } from './features.js';
+import { idempotencyService } from './idempotency.js';
+
+/** Our own services by subject, as `services` lists etcd's. A member serves every service that is listed here. */
+export const adminServices: {
+  readonly features: typeof featuresService;
+  readonly idempotency: typeof idempotencyService;
+} = {
+  features: featuresService,
+  idempotency: idempotencyService,
+};

@@ -1,0 +1,75 @@
+// The API reference of the client as Markdown: the declaration and doc comments of every export of every entry point.
+// It reads the built declarations without checking their types, which takes a small part of typedoc's time, because every pack runs it.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import ts from 'typescript';
+
+/** Returns one section for each entry point of the built package in the folder `client`. */
+export function apiReference(client) {
+  const manifest = JSON.parse(readFileSync(join(client, 'package.json'), 'utf8'));
+  const entries = Object.entries(manifest.exports)
+    .filter(([, entry]) => entry.types !== undefined)
+    .map(([path, entry]) => ({
+      name: manifest.name + path.slice(1),
+      file: join(client, entry.types),
+    }));
+  const program = ts.createProgram(
+    entries.map(({ file }) => file),
+    { module: ts.ModuleKind.NodeNext, noLib: true, types: [] },
+  );
+  const checker = program.getTypeChecker();
+  const described = new Set();
+  const sections = entries.flatMap(({ name, file }) => {
+    const exports = checker
+      .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)))
+      .map((symbol) => ({
+        name: symbol.name,
+        symbol: symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol,
+      }))
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
+    const repeated = exports.filter(({ symbol }) => described.has(symbol));
+    const fresh = exports.filter(({ symbol }) => !described.has(symbol));
+    for (const { symbol } of fresh) described.add(symbol);
+    const names = repeated.map((each) => `\`${each.name}\``).join(', ');
+    return [
+      `## ${name}`,
+      ...(repeated.length === 0 ? [] : [`These exports are described above: ${names}.`]),
+      ...fresh.map(
+        (each) => `### ${each.name}\n\n\`\`\`ts\n${declarationsOf(each.symbol, checker)}\n\`\`\``,
+      ),
+    ];
+  });
+  return `${sections.join('\n\n')}\n`;
+}
+
+/** The text of a symbol's declarations. A class is followed by its base class if that is abstract, because the base is then not exported. */
+function declarationsOf(symbol, checker) {
+  if (symbol.declarations === undefined) throw new Error(`${symbol.name} has no declaration`);
+  return symbol.declarations
+    .flatMap((declaration) => [declaration, ...abstractBaseOf(declaration, checker)])
+    .map((node) => textOf(ts.isVariableDeclaration(node) ? node.parent.parent : node))
+    .join('\n');
+}
+
+function abstractBaseOf(node, checker) {
+  if (!ts.isClassDeclaration(node)) return [];
+  const base = node.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword);
+  const symbol = base && checker.getSymbolAtLocation(base.types[0].expression);
+  if (symbol === undefined || !(symbol.flags & ts.SymbolFlags.Alias)) return [];
+  return (checker.getAliasedSymbol(symbol).declarations ?? []).filter(
+    (each) => ts.getCombinedModifierFlags(each) & ts.ModifierFlags.Abstract,
+  );
+}
+
+function textOf(node) {
+  const hidden = (node.members ?? []).filter(
+    (member) =>
+      (member.name !== undefined && ts.isPrivateIdentifier(member.name)) ||
+      ts.getCombinedModifierFlags(member) & ts.ModifierFlags.NonPublicAccessibilityModifier ||
+      ts.getJSDocTags(member).some((tag) => tag.tagName.text === 'internal'),
+  );
+  return hidden
+    .reduce((text, member) => text.replace(member.getFullText(), ''), node.getFullText())
+    .replace(/^export (declare )?/gm, '')
+    .trim();
+}

@@ -1,0 +1,81 @@
+// The command lines of the packaging commands. This module runs on any Node >= 20, so arguments are checked before anything is built.
+import { parseArgs } from 'node:util';
+import { architectures } from './run.mjs';
+
+const PACKAGE_USAGE = `Usage: npm run package [-- OPTION...]
+
+Builds the workspace and packs it. The archive and the image need apt-get and dpkg-deb of Debian 12 or 13.
+
+  --only=KIND     Pack only the archive, the image, the tarball (for npm) or embedded (the npm tarballs of the embedded store and the
+                  client). Repeatable. Default: all four.
+  --arch=ARCH     Pack only for x64 or arm64. Repeatable. Default: both.
+  --out=FOLDER    Write the files to this folder. Default: release.
+  --no-compress   Write the archive as .tar instead of .tar.gz, which is faster.
+  -h, --help      Show this text.
+`;
+
+const CHECK_USAGE = `Usage: npm run check:artifacts [-- OPTION...]
+
+Installs each artifact for this processor in an empty folder, and uses it as a user would.
+
+  --only=KIND     Check only the archive, the image, the tarball or git (an install of the last commit). Repeatable.
+  --from=FOLDER   Take the artifacts from this folder instead of packing them.
+  --quick         Leave out the other storage engines, S3 and tracing, and let the git install use this clone's build cache.
+  -h, --help      Show this text.
+`;
+
+const RELEASE_USAGE = `Usage: npm run release [-- --dry-run]
+
+Raises the version, runs all tests, writes the artifacts to release/ and checks them, then commits and tags. Publishes nothing.
+
+  --dry-run       Make and check the files, but leave the repository unchanged.
+  -h, --help      Show this text.
+`;
+
+/** Returns the options, or prints the usage and exits. An option with `choices` is repeatable, and has all of them by default. */
+function parse(args, usage, options) {
+  try {
+    const help = { type: 'boolean', short: 'h' };
+    const { values } = parseArgs({ args, options: { ...options, help } });
+    if (values.help) {
+      process.stdout.write(usage);
+      process.exit(0);
+    }
+    for (const [name, { choices }] of Object.entries(options)) {
+      if (values[name] === '') throw new Error(`--${name} needs a value`);
+      if (choices === undefined) continue;
+      values[name] = [...new Set(values[name] ?? choices)];
+      const unknown = values[name].find((value) => !choices.includes(value));
+      if (unknown !== undefined) {
+        throw new Error(`--${name}=${unknown}: not one of ${choices.join(', ')}`);
+      }
+    }
+    return values;
+  } catch (error) {
+    process.stderr.write(`${error.message}\n\n${usage}`);
+    process.exit(2);
+  }
+}
+
+const anyOf = (...choices) => ({ type: 'string', multiple: true, choices });
+
+export function packageOptions(args) {
+  return parse(args, PACKAGE_USAGE, {
+    only: anyOf('archive', 'image', 'tarball', 'embedded'),
+    arch: anyOf(...Object.keys(architectures)),
+    out: { type: 'string' },
+    'no-compress': { type: 'boolean' },
+  });
+}
+
+export function checkOptions(args) {
+  return parse(args, CHECK_USAGE, {
+    only: anyOf('archive', 'image', 'tarball', 'git'),
+    from: { type: 'string' },
+    quick: { type: 'boolean' },
+  });
+}
+
+export function releaseOptions(args) {
+  return parse(args, RELEASE_USAGE, { 'dry-run': { type: 'boolean' } });
+}

@@ -1,0 +1,175 @@
+// Divides test files and checks into jobs. Each job is one process, with a weight and an expected duration for the scheduler.
+import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { nodeBin, pnpmScript, root, toolchainEnv } from '../toolchain.mjs';
+import { packageDirs, readManifest } from '../workspace-state.mjs';
+import { runProcess } from './processes.mjs';
+import { outcomeOfCheck, outcomeOfTests } from './report.mjs';
+import { SKIP_REASONS, skipExplainer } from './skips.mjs';
+import { tierOf } from './tiers.mjs';
+
+/**
+ * @typedef {object} Job
+ * @property {string} name
+ * @property {number} weight The share of the machine that the job reserves. One core has room for a weight of `WEIGHT_PER_CORE`.
+ * @property {number} seconds
+ * @property {() => Promise<import('./report.mjs').Outcome>} run
+ */
+
+/** Most tests wait for disks, sockets or timers part of the time, so two ordinary jobs share a core. */
+export const WEIGHT_PER_CORE = 2;
+/** These jobs run clusters of daemons, which lose their leader when they are starved. Two cores take two of them and one other job. */
+const DAEMON_WEIGHT = 1.5;
+/** Files are batched up to this duration, because every vitest process spends seconds on loading the same modules. */
+const BATCH_SECONDS = 100;
+/** Vitest cannot interrupt a test that blocks its event loop, so each process also has a limit. */
+const TEST_LIMIT_SECONDS = 15 * 60;
+const CHECK_LIMIT_SECONDS = 25 * 60;
+
+/** The folder for the log and the JSON report of each job. */
+export const RESULTS = join(root, 'test-results');
+
+const explainSkip = skipExplainer(SKIP_REASONS);
+const explainQuickSkip = skipExplainer(SKIP_REASONS.filter(({ isProgram }) => !isProgram));
+const resultFile = (name, extension) => join(RESULTS, name.replace(/\W+/g, '-') + extension);
+
+/** Returns the test files of a package, relative to the repository root. */
+export function testFilesOf(dir) {
+  const options = { cwd: join(root, dir), exclude: ['**/node_modules', '**/dist'] };
+  return globSync('**/*.test.ts', options)
+    .map((file) => join(dir, file))
+    .sort();
+}
+
+/** Returns the environment of a test process. The quick tier does not see etcd or moto, so it behaves alike on every machine. */
+function testEnv(isQuick) {
+  // The user's settings for etcd would change the programs under test, and npm's settings for this script would change nested npm calls.
+  const isForeign = (name) => /^ETCD(CTL|UTL)?_|^npm_(?!config_registry$)/.test(name);
+  const env = Object.fromEntries(
+    Object.entries(toolchainEnv()).filter(([name]) => !isForeign(name)),
+  );
+  const nowhere = join(RESULTS, 'not-in-the-quick-tier');
+  const hidden = isQuick ? { REF: nowhere, ORACLE: nowhere, MOTO_SERVER: nowhere } : {};
+  return { ...env, ...hidden, PATH: `${join(root, 'node_modules', '.bin')}:${env.PATH}` };
+}
+
+/**
+ * Returns a job that runs `files` of the package in `dir` with vitest. With `isLive` the output goes to the terminal and there is no
+ * time limit. `options` are passed on to vitest.
+ * @returns {Job}
+ */
+export function vitestJob({ name, dir, files, isLive = false, options = [] }) {
+  const isQuick = files.every((file) => tierOf(file).tier === 'quick');
+  const report = resultFile(isLive ? `${name} ${process.pid}` : name, '.json');
+  const isFiltered = options.some((option) => /^(-t|--testNamePattern|--bail)/.test(option));
+  const explain = isQuick ? explainQuickSkip : explainSkip;
+  const hasLimit = !isLive && process.env['KV_LONG'] !== '1';
+  return {
+    name,
+    weight: dir === 'apps/etcd' ? DAEMON_WEIGHT : 1,
+    seconds: files.reduce((sum, file) => sum + tierOf(file).seconds, 0),
+    async run() {
+      rmSync(report, { force: true });
+      const exit = await runProcess({
+        command: [
+          join(root, dir, 'node_modules', '.bin', 'vitest'),
+          'run',
+          '--root=.',
+          `--config=${join(root, 'vitest.config.ts')}`,
+          `--outputFile.json=${report}`,
+          ...(isLive ? [] : ['--maxWorkers=1']),
+          ...files.map((file) => join(root, file)),
+          ...options,
+        ],
+        cwd: join(root, dir),
+        env: testEnv(isQuick && !isLive),
+        log: isLive ? undefined : resultFile(name, '.log'),
+        limitSeconds: hasLimit ? TEST_LIMIT_SECONDS : undefined,
+      });
+      return outcomeOfTests({
+        name,
+        root,
+        files,
+        exit,
+        isFiltered,
+        json: existsSync(report) ? readFileSync(report, 'utf8') : undefined,
+        explainSkip: isFiltered ? () => 'the arguments did not select them' : explain,
+      });
+    },
+  };
+}
+
+/** Returns the jobs that run every test file of a tier. */
+export function testJobs(tier) {
+  return packageDirs(root).flatMap((dir) => {
+    const files = testFilesOf(dir)
+      .map((path) => ({ path, ...tierOf(path) }))
+      .filter((file) => file.tier === tier)
+      .sort((a, b) => b.seconds - a.seconds);
+    const batches = [];
+    for (const { path, seconds } of files) {
+      let batch = batches.find((each) => each.seconds + seconds <= BATCH_SECONDS);
+      if (batch === undefined) batches.push((batch = { files: [], seconds: 0 }));
+      batch.files.push(path);
+      batch.seconds += seconds;
+    }
+    return batches.map((batch, n) => {
+      const part = batches.length > 1 ? ` ${n + 1}/${batches.length}` : '';
+      return vitestJob({ name: `${dir} ${tier}${part}`, dir, files: batch.files });
+    });
+  });
+}
+
+/**
+ * Returns a job that passes if `command` exits with 0.
+ * @returns {Job}
+ */
+export function checkJob({ name, command, seconds, weight = 1, dir = '.' }) {
+  return {
+    name,
+    weight,
+    seconds,
+    async run() {
+      const exit = await runProcess({
+        command,
+        cwd: join(root, dir),
+        env: toolchainEnv(),
+        log: resultFile(name, '.log'),
+        limitSeconds: CHECK_LIMIT_SECONDS,
+      });
+      return outcomeOfCheck(name, exit);
+    },
+  };
+}
+
+/** Returns one job for each package, and one for all other files. One process for everything would need more than 4 GiB. */
+export function lintJobs() {
+  const dirs = packageDirs(root);
+  const lint = (name, args, seconds) => {
+    // The type checker allocates heavily. A larger young generation lets it spend less time in garbage collection.
+    const eslint = [nodeBin, '--max-semi-space-size=128', 'node_modules/eslint/bin/eslint.js'];
+    return checkJob({ name: `lint of ${name}`, command: [...eslint, ...args], seconds });
+  };
+  return [
+    ...dirs.map((dir) => lint(dir, [dir], 5 + testFilesOf(dir).length / 2)),
+    lint('the other files', ['.', ...dirs.map((dir) => `--ignore-pattern=${dir}/**`)], 10),
+  ];
+}
+
+/** Returns the checks that are not tests: lint, format, the types of tests and benchmarks, and the packed packages. */
+export function checkJobs() {
+  const pnpm = (...args) => [nodeBin, pnpmScript, ...args];
+  const script = (name) => [nodeBin, join(root, 'scripts', 'package', name)];
+  const ofPackage = (dir) => [
+    checkJob({ name: `types of ${dir}`, command: pnpm('run', 'types'), seconds: 5, dir }),
+    ...(readManifest(root, dir).private === true
+      ? []
+      : [checkJob({ name: `tarball of ${dir}`, command: script('lint.mjs'), seconds: 10, dir })]),
+  ];
+  return [
+    ...lintJobs(),
+    checkJob({ name: 'format', command: pnpm('run', 'format'), seconds: 90 }),
+    checkJob({ name: 'archive and image', command: script('check.mjs'), seconds: 60 }),
+    ...packageDirs(root).flatMap(ofPackage),
+  ];
+}

@@ -1,0 +1,259 @@
+// Declares every reason for which a test may be skipped. A skipped test fails the run unless an entry here names the test and the
+// entry's condition holds on this machine. The runner checks the condition itself, so a test cannot go missing through a mistake in
+// its own skip condition.
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmdirSync, statfsSync } from 'node:fs';
+import { homedir, networkInterfaces, tmpdir } from 'node:os';
+import { join, matchesGlob } from 'node:path';
+import { nodeBin, root } from '../toolchain.mjs';
+
+/**
+ * @typedef {object} SkipReason
+ * @property {string} text The reason as the summary prints it.
+ * @property {() => boolean} holds Whether the reason applies on this machine, in this run.
+ * @property {boolean} [isProgram] Whether the reason is a missing program. No test of the quick tier may be skipped for that.
+ * @property {readonly (string | readonly [string, RegExp])[]} tests Globs of files, each with an optional pattern for test names.
+ */
+
+const { env } = process;
+const REFERENCE = env['REF'] ?? join(homedir(), 'ref');
+const GUIDES = 'apps/etcd/e2e/guides/guides.test.ts';
+const EXT4 = 0xef53;
+/** The exit code of released.mjs when this machine cannot build a release. */
+const NOT_AVAILABLE = 3;
+
+const succeeds = (program, ...args) => spawnSync(program, args, { stdio: 'ignore' }).status === 0;
+const isOnPath = (program) => succeeds('sh', '-c', 'command -v "$0"', program);
+const hasReference = (...paths) => paths.every((path) => existsSync(join(REFERENCE, path)));
+
+function canMountSmallDisk() {
+  const folder = mkdtempSync(join(tmpdir(), 'kv-mount-'));
+  const isMounted = succeeds('mount', '-t', 'tmpfs', '-o', 'size=1m', 'kv-probe', folder);
+  const hasSmallPages = statfsSync(folder).bsize === 4096;
+  if (isMounted) succeeds('umount', folder);
+  rmdirSync(folder);
+  return isMounted && hasSmallPages;
+}
+
+function hasReleases() {
+  const script = join(root, 'scripts', 'released.mjs');
+  return ['64f8a8c', '9daeec9'].every(
+    (commit) => spawnSync(nodeBin, [script, commit]).status !== NOT_AVAILABLE,
+  );
+}
+
+function listenBacklogMax() {
+  const setting = '/proc/sys/net/core/somaxconn';
+  return existsSync(setting) ? Number(readFileSync(setting, 'latin1')) : 0;
+}
+
+/** Names the guides whose `needs` marker lists `need`. */
+const guidesNeeding = (need) => [GUIDES, new RegExp(`\\(needs .*\\b${need}\\b`)];
+
+/** @returns {SkipReason} */
+function missing(name, isAvailable, ...tests) {
+  return { text: `${name} is not available`, holds: () => !isAvailable(), isProgram: true, tests };
+}
+
+/** @returns {SkipReason} */
+function optIn(variable, ...tests) {
+  const holds = () => ['', '0'].includes(env[variable] ?? '');
+  return { text: `${variable} is not set`, holds, tests };
+}
+
+/** @type {readonly SkipReason[]} */
+export const SKIP_REASONS = [
+  optIn(
+    'KV_LONG',
+    ['apps/etcdctl/conformance/golden.test.ts', /kvctl on etcd/],
+    ['apps/etcd/conformance/gateway.test.ts', /^the gateway of etcd/],
+  ),
+  optIn('KV_CLIENTS', 'apps/etcd/e2e/clients.test.ts', 'packages/client/**/go-recipes.test.ts'),
+  optIn('KV_KUBERNETES', 'apps/etcd/e2e/kubernetes*.test.ts'),
+  optIn('KV_OFFLINE_STRACE', 'packages/utl/src/**/system-calls.test.ts'),
+  optIn('KV_PACKAGING', 'packages/client/test/packaging/packaging.test.ts'),
+  optIn('KV_SOAK_MINUTES', 'apps/etcd/e2e/chaos/soak.test.ts'),
+  optIn('UPDATE_TESTDATA', 'packages/ctl/test/golden.test.ts', [
+    'apps/etcd/e2e/etcd-releases.test.ts',
+    /is recorded$/,
+  ]),
+
+  missing(
+    'etcd 3.7.1',
+    () => hasReference('etcd', 'etcdctl', 'etcdutl'),
+    guidesNeeding('etcd'),
+    'apps/etcd/conformance/{access,conformance,gateway}.test.ts',
+    'apps/etcd/e2e/{auth,cluster,discovery,etcd-directory,feature-switches}.test.ts',
+    'apps/etcd/e2e/{leader-removal,membership,metrics,mixed-snapshot,promotion-token}.test.ts',
+    'apps/etcd/e2e/{starting-state,tls,migration/*}.test.ts',
+    'apps/etcdctl/{conformance/golden,e2e/commands}.test.ts',
+    'packages/{auth,mvcc}/conformance/**',
+    'packages/client/test/recipes/{election,lock,released}.test.ts',
+    'packages/server/src/config/reference.test.ts',
+    'packages/wal/test/etcd.test.ts',
+  ),
+  missing(
+    'etcd 3.5.17',
+    () => hasReference('v3.5.17/etcd'),
+    'apps/etcd/e2e/migration/*.test.ts',
+    'packages/server/src/config/former-settings.test.ts',
+  ),
+  missing(
+    'a build of the earlier releases',
+    hasReleases,
+    guidesNeeding('previous'),
+    'apps/etcd/e2e/{backup-histories,feature-switches,features,formats}.test.ts',
+    'apps/etcd/e2e/{promotion-token,starting-state,upgrade}.test.ts',
+    'packages/client/test/recipes/released.test.ts',
+  ),
+  missing(
+    "the scenario folder of etcd's Raft (ORACLE)",
+    () => existsSync(env['ORACLE'] ?? ''),
+    'packages/raft/test/oracle.test.ts',
+  ),
+  missing(
+    'moto',
+    () => succeeds(env['MOTO_SERVER'] ?? 'moto_server', '--help'),
+    guidesNeeding('moto'),
+    'packages/backup/src/target/s3.test.ts',
+  ),
+  missing(
+    'Go',
+    () => succeeds('go', 'version'),
+    'apps/etcd/e2e/migration/migration.test.ts',
+    'packages/client/test/recipes/go-recipes.test.ts',
+  ),
+  // Only building a client shows whether its compiler and package registry work, so this test decides for itself.
+  missing(
+    'the toolchain of a client in another language',
+    () => false,
+    'apps/etcd/e2e/clients.test.ts',
+  ),
+  missing(
+    'promtool',
+    () => isOnPath('promtool'),
+    guidesNeeding('promtool'),
+    'apps/etcd/e2e/monitoring.test.ts',
+  ),
+  missing('systemd-analyze', () => isOnPath('systemd-analyze'), [
+    'apps/etcd/e2e/deploy.test.ts',
+    /^systemd/,
+  ]),
+  missing('docker-compose', () => isOnPath('docker-compose'), [
+    'apps/etcd/e2e/deploy.test.ts',
+    /^Docker/,
+  ]),
+  missing(
+    'kube-apiserver or kubectl',
+    () => isOnPath('kube-apiserver') && isOnPath('kubectl'),
+    guidesNeeding('kube-apiserver'),
+    ['apps/etcd/e2e/deploy.test.ts', /^Kubernetes/],
+    'apps/etcd/e2e/kubernetes*.test.ts',
+  ),
+  missing('apt-get or dpkg-deb', () => isOnPath('apt-get') && isOnPath('dpkg-deb'), GUIDES),
+  missing(
+    'the packed archive',
+    () => env['KV_GUIDE_PROGRAMS'] === undefined,
+    guidesNeeding('archive'),
+  ),
+  missing(
+    'Chromium',
+    () => env['CHROMIUM'] !== undefined || isOnPath('chromium') || isOnPath('chromium-browser'),
+    ['packages/client/test/browser/*.test.ts', /^in Chromium/],
+  ),
+  missing('prlimit', () => succeeds('prlimit', '--version'), 'apps/etcd/e2e/ending.test.ts'),
+  missing(
+    'h2spec',
+    () => succeeds(env['H2SPEC'] ?? 'h2spec', '--version'),
+    'packages/rpc/src/server/h2spec.test.ts',
+  ),
+  ...['nginx', 'HAProxy'].map((program) =>
+    missing(program, () => existsSync(`/usr/sbin/${program.toLowerCase()}`), [
+      'packages/client/test/proxies.test.ts',
+      new RegExp(`^behind ${program}`),
+    ]),
+  ),
+  missing('openssl', () => succeeds('openssl', 'version'), 'packages/client/test/options.test.ts'),
+  ...[
+    ['script', /terminal/],
+    ['bash', /bash completes/],
+    ['fish', /fish completes/],
+  ].map(([program, name]) =>
+    missing(program, () => existsSync(`/usr/bin/${program}`), [
+      'apps/etcdctl/e2e/commands.test.ts',
+      name,
+    ]),
+  ),
+
+  {
+    text: 'a small tmpfs cannot be mounted',
+    holds: () => process.getuid?.() !== 0 || !canMountSmallDisk(),
+    tests: [
+      'apps/etcd/e2e/chaos/{backup-full,disk-full}.test.ts',
+      'packages/mvcc/src/**/sqlite-errors.test.ts',
+      'packages/utl/src/**/small-disk.test.ts',
+    ],
+  },
+  {
+    text: 'the tests do not run as root',
+    holds: () => process.getuid?.() !== 0,
+    tests: [['packages/utl/src/**/places.test.ts', /what root rewrites/]],
+  },
+  {
+    text: 'the temporary directory is not on ext4',
+    holds: () => statfsSync(tmpdir()).type !== EXT4,
+    tests: [['packages/bolt/src/file.test.ts', /never written to the disk/]],
+  },
+  {
+    text: 'the machine has no IPv6 loopback address',
+    holds: () =>
+      !Object.values(networkInterfaces()).some((all) => all?.some((one) => one.address === '::1')),
+    tests: ['packages/server/src/transport/bindings.test.ts'],
+  },
+  {
+    text: 'the listen backlog is limited to fewer than 1,000 connections',
+    holds: () => listenBacklogMax() < 1000,
+    tests: [['packages/server/src/transport/listener.test.ts', /a thousand clients/]],
+  },
+  {
+    text: 'the system is not Linux with a complete /proc',
+    holds: () =>
+      ['/proc/locks', '/proc/net/tcp', '/proc/self/smaps_rollup'].some((path) => !existsSync(path)),
+    tests: [
+      'apps/etcd/e2e/{ending,idle-memory,large-requests,launcher,misbehaving/misbehaving}.test.ts',
+      'apps/etcd/src/notify.test.ts',
+      'packages/server/src/daemon/data-dir.test.ts',
+      'apps/etcdctl/e2e/process.test.ts',
+      ['packages/{backup,mvcc}/src/**', /at a lower priority/],
+      'packages/mvcc/src/**/{identity,sqlite-replacement}.test.ts',
+      'packages/rpc/src/client/transport.test.ts',
+      'packages/server/src/transport/listener.test.ts',
+      'packages/wal/src/node-file-system.test.ts',
+    ],
+  },
+  {
+    text: 'the case does not apply to SQLite, whose store is a single file',
+    holds: () => true,
+    tests: [['packages/utl/src/**/copied-store.test.ts', /on sqlite says what to copy/]],
+  },
+];
+
+/**
+ * Returns a function that finds the reason for a skipped test, or undefined if the skip is unexpected. It checks each condition once.
+ * @param {readonly SkipReason[]} reasons
+ * @returns {(path: string, name: string) => string | undefined}
+ */
+export function skipExplainer(reasons) {
+  const checked = new Map();
+  const holds = (reason) => {
+    if (!checked.has(reason)) checked.set(reason, reason.holds());
+    return checked.get(reason);
+  };
+  return (path, name) => {
+    const isNamed = (test) =>
+      typeof test === 'string'
+        ? matchesGlob(path, test)
+        : matchesGlob(path, test[0]) && test[1].test(name);
+    return reasons.find((reason) => reason.tests.some(isNamed) && holds(reason))?.text;
+  };
+}

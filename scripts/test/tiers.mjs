@@ -1,0 +1,87 @@
+// Declares which command runs each test file. A file that is not listed here belongs to the quick tier.
+//   quick     npm test            needs only git, npm and Node
+//   slow      npm run test:slow   campaigns, most process tests, and every file that uses another program
+//   release   npm run test:all    does not fit into CI; `npm run release` runs it
+// An entry is a glob, relative to the repository root, and the seconds that one matching file takes on two busy cores. The first entry
+// that matches a file applies. The seconds only serve to start long files first, so a rough figure is enough.
+import { matchesGlob } from 'node:path';
+
+/** @type {readonly (readonly [glob: string, tier: 'quick' | 'slow' | 'release', seconds: number])[]} */
+export const TIERS = [
+  ['apps/etcd/e2e/discovery.test.ts', 'release', 35],
+  ['apps/etcd/e2e/feature-switches.test.ts', 'release', 100],
+  ['apps/etcd/e2e/fixed-faults/*.test.ts', 'release', 40],
+  ['apps/etcd/e2e/joining.test.ts', 'release', 100],
+  ['apps/etcd/e2e/leader-removal.test.ts', 'release', 50],
+  ['apps/etcd/e2e/limits.test.ts', 'release', 100],
+  ['apps/etcd/e2e/membership.test.ts', 'release', 90],
+  ['apps/etcd/e2e/migration/migration.test.ts', 'release', 145],
+  ['apps/etcd/e2e/snapshot.test.ts', 'release', 100],
+  ['apps/etcd/e2e/starting-state.test.ts', 'release', 100],
+  ['apps/sim/src/engine-stores.test.ts', 'release', 100],
+  ['bench/src/pauses/measure.test.ts', 'release', 100],
+  ['packages/client/test/leaks.test.ts', 'release', 100],
+  ['packages/embedded/test/*.test.ts', 'release', 60],
+  ['packages/testing/test/lifecycle.test.ts', 'release', 60],
+
+  // These three show that the real daemon starts, serves, and survives a crash.
+  ['apps/etcd/e2e/serving.test.ts', 'quick', 35],
+  ['apps/etcd/e2e/{crash,failover}.test.ts', 'quick', 12],
+
+  ['apps/etcd/e2e/guides/guides.test.ts', 'slow', 240],
+  ['apps/etcd/e2e/install.test.ts', 'slow', 240],
+  ['apps/etcd/e2e/clients.test.ts', 'slow', 110],
+  ['apps/etcd/e2e/upgrade.test.ts', 'slow', 90],
+  ['apps/etcd/conformance/{access,conformance,gateway}.test.ts', 'slow', 75],
+  ['apps/etcd/e2e/{auth,ending,formats,chaos/chaos}.test.ts', 'slow', 65],
+  ['apps/etcd/e2e/{cluster,corruption,data-at-risk,storage-engines}.test.ts', 'slow', 40],
+  ['apps/etcd/e2e/{misbehaving/misbehaving,promotion-token}.test.ts', 'slow', 35],
+  ['apps/etcd/{conformance,e2e}/**', 'slow', 15],
+
+  ['apps/etcdctl/conformance/golden.test.ts', 'slow', 110],
+  ['apps/etcdctl/e2e/{commands,inputs,remedies,users}.test.ts', 'slow', 20],
+  ['apps/sim/src/{main,lifecycle/simulate}.test.ts', 'slow', 40],
+
+  ['packages/client/test/{faults,suite}.test.ts', 'slow', 150],
+  ['packages/client/test/browser/{browser,packed}.test.ts', 'slow', 45],
+  ['packages/client/test/{auth,failover,server,docs/*}.test.ts', 'slow', 45],
+  ['packages/client/test/{advice,options,proxies,shared-watches,tls}.test.ts', 'slow', 10],
+  ['packages/client/test/{cache/cache-server,packaging/packaging}.test.ts', 'slow', 5],
+  ['packages/client/test/recipes/{election,lock,recipes,shutdown}.test.ts', 'slow', 12],
+  ['packages/client/test/recipes/{go-recipes,released}.test.ts', 'slow', 8],
+
+  ['packages/simulator/src/simulation.test.ts', 'slow', 250],
+  ['packages/simulator/src/defects.test.ts', 'slow', 80],
+  ['packages/simulator/src/retries/simulation.test.ts', 'slow', 15],
+  ['packages/testing/test/{readme,models/models}.test.ts', 'slow', 50],
+  ['packages/utl/src/**/{copied-store,interruptions}.test.ts', 'slow', 70],
+  ['packages/utl/src/**/{small-disk,system-calls}.test.ts', 'slow', 10],
+
+  // These files are short, but they use etcd or another program.
+  ['packages/{auth,mvcc}/conformance/**', 'slow', 8],
+  ['packages/backup/src/target/s3.test.ts', 'slow', 5],
+  ['packages/bolt/src/bolt.model.test.ts', 'slow', 3],
+  ['packages/ctl/test/golden.test.ts', 'slow', 1],
+  ['packages/raft/test/oracle.test.ts', 'slow', 3],
+  ['packages/rpc/src/server/h2spec.test.ts', 'slow', 1],
+  ['packages/server/src/config/{former-settings,reference}.test.ts', 'slow', 25],
+  ['packages/snapshot/src/snapshot.test.ts', 'slow', 4],
+  ['packages/wal/test/etcd.test.ts', 'slow', 20],
+
+  ['packages/mvcc/src/**/{power-loss,store.model,backend.contract}.test.ts', 'quick', 35],
+  ['packages/mvcc/src/**/{kill,replace,sqlite-backend}.test.ts', 'quick', 20],
+  ['packages/raft/test/simulation.test.ts', 'quick', 25],
+  ['packages/utl/src/**/{places,takeover}.test.ts', 'quick', 25],
+  ['tidy/src/{architecture,style}.test.ts', 'quick', 18],
+];
+
+const UNLISTED_SECONDS = 2;
+
+/**
+ * Returns the tier of a test file and the seconds that it takes.
+ * @param {string} path relative to the repository root
+ */
+export function tierOf(path) {
+  const entry = TIERS.find(([glob]) => matchesGlob(path, glob));
+  return { tier: entry?.[1] ?? 'quick', seconds: entry?.[2] ?? UNLISTED_SECONDS };
+}

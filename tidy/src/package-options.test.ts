@@ -1,0 +1,19 @@
+/** Goal: the packaging commands answer `--help` and wrong arguments with their usage, before they build anything. */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { root } from './workspace.js';
+
+it.each([
+  ['package', '--help', 0, /^Usage: npm run package/],
+  ['package', '--arch=sparc', 2, /^--arch=sparc: not one of x64, arm64\n\nUsage:/],
+  ['package', '--out', 2, /^.*--out.*\n\nUsage:/],
+  ['package', 'x64', 2, /^.*'x64'.*\n\nUsage:/],
+  ['check-artifacts', '--only=deb', 2, /^--only=deb: .*\n\nUsage: npm run check:artifacts/],
+  ['release', '--dry', 2, /^.*--dry.*\n\nUsage: npm run release/],
+])('%s %s exits with %i', (command, argument, code, text) => {
+  const args = [join(root, 'scripts/workspace.mjs'), command, argument];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  expect(code === 0 ? stdout : stderr).toMatch(text);
+  expect(status).toBe(code);
+});

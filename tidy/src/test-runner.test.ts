@@ -1,0 +1,106 @@
+/**
+ * Goal: the test runner runs every file once, on a fresh build, and its tables name files that exist. Method: compare the tables with the
+ * repository, drive the scheduler with fake jobs, and change files in a small workspace.
+ */
+import { existsSync, mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, matchesGlob } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { schedule } from '../../scripts/test/processes.mjs';
+import { SKIP_REASONS } from '../../scripts/test/skips.mjs';
+import { TIERS, tierOf } from '../../scripts/test/tiers.mjs';
+import { fingerprintOf, removeOrphans } from '../../scripts/workspace-state.mjs';
+import { files } from './documents.js';
+import { readPackages } from './workspace.js';
+
+const testFiles = [...files].filter((path) => path.endsWith('.test.ts'));
+const filesOf = (glob: string): string[] => testFiles.filter((path) => matchesGlob(path, glob));
+const globOf = (test: string | readonly [string, RegExp]): string =>
+  typeof test === 'string' ? test : test[0];
+
+/** Expands `a/{b,c}` to `a/b` and `a/c`, so that each alternative is checked. */
+function alternativesOf(glob: string): string[] {
+  const [braces, list] = /\{([^{}]*)\}/.exec(glob) ?? [];
+  if (braces === undefined || list === undefined) return [glob];
+  return list.split(',').flatMap((choice) => alternativesOf(glob.replace(braces, choice)));
+}
+
+describe('the tables of tiers and skips', () => {
+  it('name only test files that exist', () => {
+    const globs = [
+      ...TIERS.map(([glob]) => glob),
+      ...SKIP_REASONS.flatMap(({ tests }) => tests.map(globOf)),
+    ];
+    expect(globs.flatMap(alternativesOf).filter((glob) => filesOf(glob).length === 0)).toEqual([]);
+  });
+
+  it('keep every file that needs another program out of the quick tier', () => {
+    const needing = SKIP_REASONS.filter(({ isProgram }) => isProgram === true)
+      .flatMap(({ tests }) => tests.map(globOf))
+      .flatMap(filesOf);
+    expect(needing.filter((path) => tierOf(path).tier === 'quick')).toEqual([]);
+  });
+});
+
+it('the scheduler starts heavy and long jobs first, and stays within its capacity', async () => {
+  const jobs = [
+    { name: 'short', weight: 1, seconds: 1 },
+    { name: 'cluster c', weight: 1.5, seconds: 5 },
+    { name: 'long', weight: 1, seconds: 99 },
+    { name: 'cluster a', weight: 1.5, seconds: 9 },
+    { name: 'cluster b', weight: 1.5, seconds: 7 },
+  ];
+  const started: string[] = [];
+  let load = 0;
+  await schedule(jobs, 4, async ({ name, weight }) => {
+    started.push(name);
+    load += weight;
+    expect(load).toBeLessThanOrEqual(4);
+    await new Promise(setImmediate);
+    load -= weight;
+  });
+  expect(started).toEqual(['cluster a', 'cluster b', 'long', 'cluster c', 'short']);
+  expect(load).toBe(0);
+});
+
+describe('the build before a test', () => {
+  function write(workspace: string, ...paths: readonly string[]): void {
+    for (const path of paths) {
+      mkdirSync(dirname(join(workspace, path)), { recursive: true });
+      writeFileSync(join(workspace, path), '{}');
+    }
+  }
+
+  it('is not bypassed by a script that calls vitest directly', () => {
+    const bypassing = readPackages().filter(({ manifest }) =>
+      Object.values(manifest.scripts ?? {}).some((script) => script.includes('vitest')),
+    );
+    expect(bypassing.map(({ dir }) => dir)).toEqual([]);
+  });
+
+  it.each([
+    ['src/index.ts', true],
+    ['src/data/keys.ts', true],
+    ['tsconfig.json', true],
+    ['etcd/rpc.proto', true],
+    ['src/index.test.ts', false],
+    ['README.md', false],
+  ])('depends on %s: %s', (path, isInput) => {
+    using workspace = mkdtempDisposableSync(join(tmpdir(), 'kv-fingerprint-'));
+    write(workspace.path, 'package.json', 'pnpm-lock.yaml', 'pnpm-workspace.yaml', 'turbo.json');
+    write(workspace.path, 'tsconfig.base.json', 'scripts/commonjs.mjs', 'scripts/re-export.mjs');
+    write(workspace.path, 'packages/a/package.json');
+    const before = fingerprintOf(workspace.path, 'build');
+    write(workspace.path, `packages/a/${path}`);
+    expect(fingerprintOf(workspace.path, 'build') !== before).toBe(isInput);
+  });
+
+  it('removes the output of a deleted source, and no other', () => {
+    using workspace = mkdtempDisposableSync(join(tmpdir(), 'kv-orphans-'));
+    const home = join(workspace.path, 'packages/a');
+    const kept = ['dist/kept.js', 'dist/kept.js.map', 'dist/cjs/kept.js'];
+    write(home, 'package.json', 'src/kept.ts', ...kept, 'dist/old.js', 'dist/old.js.map');
+    removeOrphans(workspace.path);
+    expect([...kept, 'dist/old.js'].filter((path) => existsSync(join(home, path)))).toEqual(kept);
+  });
+});
