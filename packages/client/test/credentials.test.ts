@@ -54,7 +54,7 @@ test('a wrong password is told at once, and a function is asked for it each time
   expect(passwords).toEqual(['pw1', 'pw2']);
 });
 
-test('a password that can not be had fails the call with its reason', async () => {
+test('a password that cannot be had fails the call with its reason', async () => {
   await using server = await authenticating([]);
   const password = (): never => {
     throw new Error('the vault is closed');

@@ -159,3 +159,57 @@ it('leaves a write alone whose caller has passed a key', async () => {
   await expect(put).rejects.toMatchObject({ outcome: 'unknown' });
   expect(member.puts).toEqual([['mine', undefined, undefined]]);
 });
+
+const ownKey = { metadata: [['idempotency-key', 'mine']] } as const;
+
+it("sends the caller's key under a lower-case name, and no key of its own", async () => {
+  await using member = await server('member', []);
+  await using client = await open([member]);
+  await client.kv.put('k', 'v', { metadata: [['Idempotency-Key', 'mine']] });
+  expect(member.puts).toEqual([['mine', undefined, undefined]]);
+});
+
+it.each([
+  [['idempotency-key', 'mine'], 'each item of metadata must be a pair'],
+  [[['idempotency-key']], 'each item of metadata must be a pair'],
+  [[['idempotency-key', 1234]], 'the value of idempotency-key in metadata'],
+  [[['idempotency-key', undefined]], 'the value of idempotency-key in metadata'],
+  [[['x-request-id', 'one\ntwo']], 'must be one line of text'],
+  [[['idempotency-key', 'ü']], 'printable ASCII'],
+  [[['idempotency-key', '']], 'printable ASCII'],
+  [[['idempotency key', 'mine']], 'a name in metadata'],
+])('refuses the metadata %j before it sends anything', async (metadata, text) => {
+  await using member = await server('member', []);
+  await using client = await open([member]);
+  const put = client.kv.put('k', 'v', { metadata } as never);
+  await expect(put).rejects.toThrow(TypeError);
+  await expect(put).rejects.toThrow(text);
+  expect(member.puts).toEqual([]);
+});
+
+it.each<[string, (client: Client) => Promise<unknown>]>([
+  ['put with ttlSeconds', ({ kv }) => kv.put('k', 'v', { ...ownKey, ttlSeconds: 5 })],
+  ['create with ttlSeconds', ({ kv }) => kv.create('k', 'v', { ...ownKey, ttlSeconds: 5 })],
+  ['update', ({ kv }) => kv.update('k', () => 'v', ownKey)],
+  ['stm', ({ kv }) => kv.stm(() => Promise.resolve(), ownKey)],
+  ['counter.add', (client) => client.counter('n').add(1, ownKey as never)],
+  ['queue.add', (client) => client.queue('q').add('job', ownKey)],
+  ['lease.session', (client) => client.lease.session(5, ownKey)],
+  ['lock', (client) => client.lock('l', ownKey as never)],
+])("%s refuses the caller's key, which could not make it safe to repeat", async (_, call) => {
+  await using member = await server('member', []);
+  await using client = await open([member]);
+  await expect(call(client)).rejects.toThrow('cannot take your own idempotency-key');
+});
+
+it.each([
+  [idempotencyErrors.reused, 'use a new key'],
+  [idempotencyErrors.off, 'Turn the feature on'],
+])("gives a remedy when the member refuses the caller's key with %j", async (status, text) => {
+  await using member = await server('member', [status]);
+  await using client = await open([member]);
+  await expect(client.kv.put('k', 'v', ownKey)).rejects.toMatchObject({
+    outcome: 'definite',
+    remedy: expect.stringContaining(text) as string,
+  });
+});

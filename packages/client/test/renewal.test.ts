@@ -65,7 +65,7 @@ test.each([
   await client.kv.put('k', 'v');
 });
 
-test('files that can not be read, and two answers to one question, are mistakes in the settings', async () => {
+test('files that cannot be read, and two answers to one question, are mistakes in the settings', async () => {
   const open = (tls: object): Promise<Client> => Client.open({ endpoints: ['h:1'], tls });
   const caFile = join(directory, 'none.pem');
   const missing = { code: 'config', message: expect.stringContaining('`tls.caFile`') as string };

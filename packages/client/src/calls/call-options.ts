@@ -7,6 +7,7 @@
  */
 import { checkChoice, checkName, checkRecord, isMisspelling, wrongArgument } from './arguments.js';
 import { refuseForeignNames } from './foreign-names.js';
+import { refuseIdempotencyKey } from './metadata.js';
 import { checkTimeout } from './options.js';
 import { platform } from './platform.js';
 import type { CallSettings } from './settings.js';
@@ -194,6 +195,21 @@ const restrictions: Readonly<Partial<Record<OptionsKind, readonly string[]>>> = 
   put: ['revision', 'modRevision', 'nx', 'NX', 'xx', 'XX', 'ifNotExists', 'prevExist'],
 };
 
+const USE_TRANSACT = 'read first, and pass the key to `transact` or `replace`';
+const LEAVE_OUT = 'leave the key out';
+
+/** The calls that write more than once, or that write something else when they are repeated, with what to do instead of passing a key. */
+const adviceForOwnKey: Readonly<Partial<Record<OptionsKind, string>>> = {
+  update: USE_TRANSACT,
+  stm: USE_TRANSACT,
+  'counter.add': USE_TRANSACT,
+  'queue.add': 'give the job an `id`',
+  'queue.take': LEAVE_OUT,
+  'lease.session': LEAVE_OUT,
+  acquire: LEAVE_OUT,
+  lock: LEAVE_OUT,
+};
+
 /** Names by which other clients turn a key into a range. */
 const SELECTOR_NAMES: ReadonlySet<string> = new Set([
   'prefix',
@@ -229,6 +245,8 @@ export function checked<Options>(options: Options, kind: OptionsKind, keys?: unk
     if (Object.hasOwn(shape, name)) shape[name]?.(name, value);
     else if (!commonNames.has(name)) checkUnknown(name, value, kind, keys);
   }
+  const advice = adviceForOwnKey[kind];
+  if (advice !== undefined) refuseIdempotencyKey(given['metadata'], 'this call', advice);
   return options;
 }
 
@@ -251,6 +269,12 @@ function checkUnknown(name: string, value: unknown, kind: OptionsKind, keys: unk
   const meant = Object.keys(shapes[kind]).find((known) => isMisspelling(name, known));
   if (meant !== undefined) {
     throw new TypeError(`there is no option \`${name}\`: did you mean \`${meant}\`?`);
+  }
+  if (isMisspelling(name, 'idempotencyKey')) {
+    warnOnce(
+      `the option \`${name}\` is ignored; to pass your own key, write \`metadata: [['idempotency-key', key]]\``,
+    );
+    return;
   }
   warnOnce(
     `the option \`${name}\` is ignored; this call takes ${Object.keys(shapes[kind]).join(', ')}`,

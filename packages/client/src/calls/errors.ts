@@ -4,7 +4,7 @@ import { findWireErrorKey, type WireErrorKey } from '@kv/proto/errors';
 import type { ConnectionErrorCode, StatusError } from '@kv/rpc/client';
 import { RpcCode } from '@kv/rpc/port';
 import { appliedRevisionIn, idempotencyErrors, succeededIn } from '@kv/proto/idempotency';
-import { remedyFor } from './remedy.js';
+import { remedyFor, remedyForText } from './remedy.js';
 import { isRead, outcomeOf } from './retry.js';
 
 export type { ConnectionErrorCode } from '@kv/rpc/client';
@@ -21,7 +21,7 @@ export type ClientErrorCode =
   | 'connectionLost'
   /** The server broke a promise: a revision beyond 2^53, an answer that cannot be decoded. */
   | 'protocol'
-  /** A value that the codec can not encode or decode. */
+  /** A value that the codec cannot encode or decode. */
   | 'codec'
   /** Others changed the same keys again and again; nothing was written. */
   | 'conflict'
@@ -114,7 +114,8 @@ export class KvError extends CodedError<KvErrorCode> {
     this.grpcCode = options.grpcCode;
     this.details = options.details ?? message;
     this.methodPath = options.methodPath;
-    this.remedy = options.remedy ?? remedyFor(options.reason) ?? remedyFor(code);
+    this.remedy =
+      options.remedy ?? remedyFor(options.reason) ?? remedyFor(code) ?? remedyForText(message);
     this.denied = options.denied;
     this.reason = options.reason;
     if (options.compactRevision !== undefined) this.compactRevision = options.compactRevision;

@@ -1,4 +1,4 @@
-/** Options by the names of other clients. In JavaScript nobody tells that they mean nothing here, and a lease, a user or TLS would be ignored in silence. */
+/** Refuses the option names of other clients. JavaScript has no compiler to report them, so a lease, a user or TLS would be silently ignored. */
 import { KvError } from './errors.js';
 
 /** npm `etcd3`, Go's `clientv3.Config`, ioredis; each with what it is here. */
@@ -86,7 +86,9 @@ export function refuseForeignNames(options: object, of: Purpose): void {
     const right = Object.hasOwn(table, name) ? table[name] : undefined;
     if (right === undefined || (options as Record<string, unknown>)[name] === undefined) continue;
     const prefix = of === 'auth' || of === 'tls' ? `${of}.` : '';
-    const message = `there is no option \`${prefix}${name}\`: it is called \`${prefix}${right}\` here`;
+    // A caller who only renamed `delayMs` would wait a thousand times too long.
+    const unit = right.endsWith('Seconds') ? ', and its unit is seconds' : '';
+    const message = `there is no option \`${prefix}${name}\`: it is called \`${prefix}${right}\` here${unit}`;
     throw new KvError('config', message, { outcome: 'definite' });
   }
 }

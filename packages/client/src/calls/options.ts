@@ -13,7 +13,7 @@ import { KvError } from './errors.js';
 import { refuseForeignNames } from './foreign-names.js';
 import type { ClientHooks } from './hooks.js';
 import { platform } from './platform.js';
-import { withTlsFiles, type ClientTlsOptions } from './tls-files.js';
+import type { ClientTlsOptions } from './tls-files.js';
 
 export interface AuthOptions {
   readonly user: string;
@@ -126,7 +126,7 @@ export function checkOptions(options: ClientOptions): CheckedOptions {
   }
   return Object.freeze({
     endpoints,
-    tls: withTlsFiles(options.tls ?? {}),
+    tls: platform.withTlsFiles(options.tls ?? {}),
     auth: options.auth,
     token: options.token,
     timeoutMs: checkTimeout('timeoutMs', options.timeoutMs ?? 5_000),

@@ -14,9 +14,8 @@ export const platform: Platform = {
   warn: (text) => {
     console.warn(`KvClientWarning: ${text}`);
   },
-  readFile: () => {
-    throw new Error('a browser cannot read files');
-  },
+  // The browser client has already refused the option `tls`.
+  withTlsFiles: (options) => options,
   unref: () => undefined,
   latin1: (bytes) => {
     let text = '';

@@ -2,8 +2,8 @@
  * Everything that the client's shared code needs from Node. Bundlers for browsers replace this file with `platform-browser.ts`, as the field `browser`
  * of package.json tells them to. No other module that the browser entry point reaches may use Node.
  */
-import { readFileSync } from 'node:fs';
-import { wireTransport, type Transport } from '@kv/rpc/client';
+import { wireTransport, type TlsOptions, type Transport } from '@kv/rpc/client';
+import { withTlsFiles, type ClientTlsOptions } from './tls-files.js';
 
 export interface Platform {
   /** The transport of a client whose options name none. */
@@ -11,7 +11,8 @@ export interface Platform {
   /** Milliseconds that only rise. */
   monotonicMs(): number;
   warn(text: string): void;
-  readFile(path: string): Uint8Array;
+  /** Replaces the file names in `options` by the files' contents. */
+  withTlsFiles(options: ClientTlsOptions): TlsOptions;
   /** Lets the process exit while this timer is pending. */
   unref(timer: ReturnType<typeof setTimeout>): void;
   /** Returns a string with one character for each byte, so that strings compare as the bytes do. */
@@ -25,7 +26,7 @@ export const platform: Platform = {
   warn: (text) => {
     process.emitWarning(text, 'KvClientWarning');
   },
-  readFile: (path) => readFileSync(path),
+  withTlsFiles,
   unref: (timer) => {
     timer.unref();
   },

@@ -23,6 +23,7 @@ import {
 import { Farewells, type Farewell } from './farewells.js';
 import { EarlyWarning, FirstContact } from './first-contact.js';
 import { Hooks } from './hooks.js';
+import { checkMetadata } from './metadata.js';
 import { decoded, decodedStream, type MessageStream } from './message-stream.js';
 import {
   checkOptions,
@@ -464,9 +465,9 @@ export class RawClient implements AsyncDisposable {
   }
 }
 
-/** A list of this call's own: hooks add to it. */
-function headersOf({ metadata = [] }: { readonly metadata?: CallMetadata }): [string, string][] {
-  return metadata.map(([name, value]) => [name, value]);
+/** Returns a new list for each call, because hooks add to it. */
+function headersOf({ metadata }: { readonly metadata?: CallMetadata }): [string, string][] {
+  return metadata === undefined ? [] : checkMetadata(metadata);
 }
 
 function isDenied(error: unknown): error is KvError {

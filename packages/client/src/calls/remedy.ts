@@ -1,12 +1,19 @@
 /** The `remedy` of an error, for the codes whose remedy does not depend on the application. */
+import { idempotencyErrors } from '@kv/proto/idempotency';
 import type { ErrorReason } from './errors.js';
+import { SOCKET_REMEDIES } from './socket-remedies.js';
+
+const MAY_TAKE_EFFECT =
+  'Read the key to learn whether the write took effect, then decide whether to repeat it.';
 
 const REMEDIES: Readonly<Partial<Record<ErrorReason, string>>> = {
   busy: 'Wait longer with `timeoutMs`. If you wait for a lock, a permit or a leadership, find out which client holds it.',
   closed: 'Open a new client. A closed client cannot be opened again.',
   deadline: 'Check that the endpoints are reachable, or give the call a longer `timeoutMs`.',
-  connectionLost:
-    'Read the key to learn whether the write took effect, then decide whether to repeat it.',
+  connectionLost: MAY_TAKE_EFFECT,
+  timeout: MAY_TAKE_EFFECT,
+  timeoutLeaderFail: MAY_TAKE_EFFECT,
+  timeoutConnectionLost: MAY_TAKE_EFFECT,
   compacted:
     'Read or watch from a newer revision. With `onCompacted: "relist"`, a watch does that automatically.',
   conflict: 'Spread the writes over more keys, or raise `attemptsMax`.',
@@ -27,18 +34,22 @@ const REMEDIES: Readonly<Partial<Record<ErrorReason, string>>> = {
   noLeader:
     'This member has no leader, because it cannot reach a majority. Wait for an election, or give the client more endpoints.',
   connectionRefused: 'Check that the member is running and listens on this address.',
-  hostNotFound: 'Check the host name of the endpoint.',
-  tlsRequired: 'Use an `https://` endpoint, or set the option `tls`.',
-  tlsNotSupported: 'Use an `http://` endpoint without `tls`, or give the member a certificate.',
-  certificateUntrusted:
-    "Set `tls.ca` to the certificate of the CA that signed the member's certificate.",
-  certificateExpired: "Renew the member's certificate, and check the clocks of both machines.",
-  certificateNameMismatch:
-    'Use a host name that the certificate is valid for, or set `tls.serverName` to such a name.',
-  clientCertificateRefused:
-    'Set `tls.cert` and `tls.key` to a client certificate that is signed by a CA that the member trusts.',
+  ...SOCKET_REMEDIES,
 };
 
 export function remedyFor(code: ErrorReason | undefined): string | undefined {
   return code === undefined ? undefined : REMEDIES[code];
+}
+
+/** The refusals of a key that the caller has passed are not etcd's errors, so they have no code and are known by their text. */
+const REMEDIES_OF_OWN_KEYS: ReadonlyMap<string, string> = new Map([
+  [
+    idempotencyErrors.reused.message,
+    'Repeat a write with the same arguments, and use a new key for a new write.',
+  ],
+  [idempotencyErrors.off.message, 'Turn the feature on, or leave the key out of `metadata`.'],
+]);
+
+export function remedyForText(message: string): string | undefined {
+  return REMEDIES_OF_OWN_KEYS.get(message);
 }

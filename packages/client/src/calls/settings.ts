@@ -17,7 +17,7 @@ export interface CallSettings {
   readonly onLargeResponse?: LargeResponseListener;
 }
 
-/** Lower-case names, ASCII values. */
+/** Pairs of a name and an ASCII value. Names are sent in lower case. */
 export type CallMetadata = readonly (readonly [name: string, value: string])[];
 
 export interface StreamSettings {

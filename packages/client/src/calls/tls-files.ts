@@ -1,7 +1,7 @@
 /** Certificates and keys in files: read again for each connection, so that they may be renewed under their names while the program runs. */
+import { readFileSync } from 'node:fs';
 import type { TlsOptions } from '@kv/rpc/client';
 import { KvError } from './errors.js';
-import { platform } from './platform.js';
 
 /** `tls` of a client: PEM as text or bytes, or the files that have it. */
 export interface ClientTlsOptions extends TlsOptions {
@@ -13,7 +13,7 @@ export interface ClientTlsOptions extends TlsOptions {
 
 const NAMES = ['ca', 'cert', 'key'] as const;
 
-/** The same with texts, which change with the files. Throws `KvError` of code `config` when a file can not be read. */
+/** Replaces file names by the files' current contents. Throws a `KvError` with the code `config` if a file cannot be read. */
 export function withTlsFiles(options: ClientTlsOptions): TlsOptions {
   const { caFile, certFile, keyFile, ...texts } = options;
   const paths = { ca: caFile, cert: certFile, key: keyFile };
@@ -34,13 +34,13 @@ export function withTlsFiles(options: ClientTlsOptions): TlsOptions {
 function lastContents(name: string, path: string): () => Uint8Array {
   let contents: Uint8Array;
   try {
-    contents = platform.readFile(path);
+    contents = readFileSync(path);
   } catch (error) {
     throw configError(`\`tls.${name}File\` cannot be read: ${(error as Error).message}`, error);
   }
   return () => {
     try {
-      contents = platform.readFile(path);
+      contents = readFileSync(path);
     } catch {
       // As above.
     }

@@ -146,7 +146,7 @@ async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
   }
 }
 
-/** Makes the new name last. Windows can not sync folders, and does not need to. */
+/** Makes a rename durable. Windows cannot sync folders, and does not need to. */
 async function syncFolder(path: string): Promise<void> {
   if (process.platform === 'win32') return;
   const folder = await open(path, 'r');

@@ -9,6 +9,7 @@ import { LeaseGrantRequest, leaseService } from '@kv/proto/lease';
 import { latin1 } from '../calls/bytes.js';
 import { callSettings } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
+import { refuseIdempotencyKey, withoutIdempotency } from '../calls/metadata.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
 import { atMost, GIVE_UP_MS_MAX } from '../calls/wait.js';
 import type { WriteOptions } from '../operations/operation.js';
@@ -71,6 +72,11 @@ export class KeyLeases {
       const message = 'a put with `ttlSeconds` has a lease of its own: `lease` says otherwise';
       throw new KvError('config', message, { outcome: 'definite' });
     }
+    refuseIdempotencyKey(
+      options.metadata,
+      'a write with `ttlSeconds`',
+      'grant a lease first, and pass it as `lease`',
+    );
     const request = LeaseGrantRequest.create({ TTL: BigInt(seconds) });
     const { ID: id, TTL } = await this.#raw.call(
       leaseService.leaseGrant,
@@ -140,7 +146,8 @@ export class KeyLeases {
 
   /** The caller's write is complete, so a failure here is not reported: the lease then expires by itself. */
   async #revokeEmpty(ids: readonly bigint[], options: CallSettings): Promise<void> {
-    const { signal: _signal, ...settings } = callSettings(options);
+    const { signal: _signal, metadata = [], ...rest } = callSettings(options);
+    const settings = { ...rest, metadata: withoutIdempotency(metadata) };
     const revokeAll = async (): Promise<void> => {
       for (const id of ids) {
         // The application may have attached other keys to the lease, whose id it can read from the pair.

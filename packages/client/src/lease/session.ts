@@ -104,7 +104,10 @@ export class LeaseSession implements AsyncDisposable {
     if (!this.#controller.signal.aborted && this.remainingMs <= 0) this.#lose(this.#ranOut());
   }
 
-  /** Stops renewing and revokes the lease: its keys go at once. Idempotent. Resolves also when the server can not be reached: then it runs out. */
+  /**
+   * Stops renewing and revokes the lease, which deletes its keys at once. It is safe to call this again. The promise also resolves if the
+   * server cannot be reached; the lease then expires by itself.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close(true);
     return this.#closing;

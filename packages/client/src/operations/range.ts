@@ -77,7 +77,9 @@ export class Range<Value = Uint8Array> implements AsyncIterable<KeyValue<Value>>
     return all;
   }
 
-  /** At least one page, perhaps empty. Sorted by something else than the key, the whole range is one page: it can not be read in parts. */
+  /**
+   * Yields at least one page, which may be empty. A range that is sorted by anything but the key cannot be read in parts, so it is one page.
+   */
   async *pages(): AsyncGenerator<RangePage<Value>, void, undefined> {
     const cursor = this.#start();
     const isSplit = (this.#options.sortBy ?? 'key') === 'key';

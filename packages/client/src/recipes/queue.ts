@@ -5,7 +5,7 @@
  * its effects must tolerate that (at least once).
  */
 import { checkName, checkRecord, wrongArgument } from '../calls/arguments.js';
-import { checked } from '../calls/call-options.js';
+import { callSettings, checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
 import type { CallSettings } from '../calls/raw.js';
 import { untilClosed } from '../calls/until-closed.js';
@@ -133,8 +133,8 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
       id = crypto.randomUUID(),
       delaySeconds,
       runAt,
-      ...settings
     } = checked(options, 'queue.add');
+    const settings = callSettings(options);
     const job = checkedJobName({ priority, id });
     const nowMs = this.#wallMs();
     const dueMs = dueTimeOf(delaySeconds ?? undefined, runAt ?? undefined, nowMs);

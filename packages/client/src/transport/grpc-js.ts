@@ -17,7 +17,7 @@ import {
 } from '@kv/rpc/client';
 import { DELAY_MS_MAX } from '../calls/clock.js';
 
-/** How long one wait for readiness lasts before it is renewed; grpc-js can not be told to stop waiting. */
+/** How long one wait for readiness lasts before it is renewed; grpc-js cannot be told to stop waiting. */
 const READINESS_SLICE_MS = 1_000;
 /** grpc-js stops reading when this many messages wait to be read. */
 const UNREAD_MESSAGES_MAX = 16;

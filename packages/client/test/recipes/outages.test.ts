@@ -82,7 +82,7 @@ function clientOf(store: Store): RecipeClient {
 const held = (store: Store, lease = new FakeLease()): Held =>
   new Held(clientOf(store), { key: 'lock/7', lease, createRevision: 1 }, false);
 
-test('H-L: whose key was deleted is told, also when the store can not be asked at first', async () => {
+test('H-L: whose key was deleted is told, also when the store cannot be asked at first', async () => {
   const get = new Answers(broken(), broken(), { kvs: [], revision: 3 });
   const lock = held({ get, isStolen: true });
   await expect.poll(() => lock.signal.aborted).toBe(true);

@@ -59,7 +59,11 @@ function checkCount(name: string, value: unknown): number {
 
 function checkListen(listen: unknown): readonly string[] {
   if (!Array.isArray(listen)) throw wrong('listen', 'an array of URLs', listen);
-  return Array.from(listen, (url) => checkText('a URL of listen', url));
+  return Array.from(listen, (each) => {
+    const url = checkText('a URL of listen', each);
+    if (/^(https?|unixs?):/.test(url)) return url;
+    throw new TypeError('a URL of listen must start with its scheme, as in http://127.0.0.1:2379');
+  });
 }
 
 function checkFlags(flags: unknown): Readonly<Record<string, string>> {

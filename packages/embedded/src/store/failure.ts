@@ -23,6 +23,7 @@ const CODES: readonly (readonly [pattern: RegExp, code: EmbeddedErrorCode])[] = 
 /** Rewrites advice for the daemon's operator: an application has options instead of a command line, and no cluster to recover from. */
 function forApplication(message: string): string {
   return message
+    .replace(/\. Free disk space, then restart(?=; free)/, '')
     .replace(/(a backup),? or rebuild this member from the others/g, '$1')
     .replace(/rebuild this member from the others/g, 'restore a backup')
     .replace(/let this member join again with a new data directory/g, 'restore a backup')
