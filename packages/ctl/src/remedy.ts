@@ -37,13 +37,19 @@ const SENTENCES: Readonly<Partial<Record<KvError['code'], string>>> = {
     'The cluster has no leader: `kvctl endpoint status`, with all members in --endpoints, shows which are unreachable.',
   unhealthy:
     'After this change too few voters would be connected for a majority: remove a lost member first, and wait a few seconds after a member has started.',
+  learnerNotReady:
+    'Start the learner if it is not running, wait until `kvctl endpoint status --cluster` shows that it has caught up, and try again.',
+  peerUrlExists:
+    'A member with this peer URL exists already, perhaps from an earlier attempt: see `kvctl member list`.',
+  memberNotFound:
+    'No member has this id, or it was removed already: `kvctl member list` shows the ids.',
   compacted: 'That revision has been compacted: ask for a newer one, or leave out --rev.',
 };
 
 const OWN_LIMIT =
   'Split the request, or raise the limit of kvctl with --max-request-bytes; members have a separate flag of the same name.';
 const NO_CONNECTION =
-  'No connection was made: check --endpoints. Use the client port of a member, usually 2379, and not its peer port.';
+  'No connection was made: check --endpoints. Use the client port of a member, usually 2379, and not its peer port. A member that has just started accepts clients only once its cluster has a leader.';
 const ROOT_NEEDED = 'This needs a user with the role root.';
 
 /** Where one code has several causes. */

@@ -77,6 +77,36 @@ describe('three founders', () => {
   });
 });
 
+describe("a member that is given another member's data", () => {
+  /** Restarts the first member with some of the settings of the second. */
+  async function restartWith(...settings: readonly ('name' | 'initialAdvertisePeerUrls')[]) {
+    const [first, second] = cluster.members as readonly [MemoryMember, MemoryMember];
+    await write(await cluster.leader(), 'a', 'x');
+    await cluster.clock.advance(500);
+    await first.stop();
+    const own = first.config;
+    for (const setting of settings) first.reconfigure({ [setting]: second.config[setting] });
+    const refusal = await first.start().then(() => '', String);
+    first.reconfigure(own);
+    return { first, refusal };
+  }
+
+  it('is refused, and the data still serves its owner', async () => {
+    const { first, refusal } = await restartWith('name', 'initialAdvertisePeerUrls');
+    expect(refusal).toContain(`another member: it belongs to ${first.config.name} (`);
+    await first.start();
+    await cluster.leader();
+    expect(await read(first)).toHaveLength(1);
+  });
+
+  it.each(['name', 'initialAdvertisePeerUrls'] as const)(
+    'is not assumed if only %s is that of another member',
+    async (setting) => {
+      expect((await restartWith(setting)).refusal).toBe('');
+    },
+  );
+});
+
 describe('one that fails', () => {
   it('power of the leader: the others go on with all that was acknowledged, and it catches up', async () => {
     const leader = await cluster.leader();

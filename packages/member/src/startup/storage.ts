@@ -29,6 +29,7 @@ import type { Clock } from '../ports/clock.js';
 import type { Membership } from '../state/membership.js';
 import { forceNewCluster } from './force-new.js';
 import { logStartOf } from './log-start.js';
+import { checkDataIsOwn } from './own-data.js';
 import { repairMembership } from './repair-membership.js';
 import { MemberError, removedError } from '../ports/errors.js';
 import { hexOf } from '../ports/int64.js';
@@ -119,6 +120,8 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
       const identity = decodeIdentity(found.metadata);
       const start = logStartOf(found, dirs.snapDir, ports.fileSystem);
       const stored = repairMembership(store, start, ports.logger);
+      // With --force-new-cluster the other members are gone, so a survivor's data may be started on any machine.
+      if (!config.forceNewCluster) checkDataIsOwn(config, identity.memberId, stored.members());
       const recovered = config.forceNewCluster
         ? await continueAlone(identity, found, store, stored, wal, ports)
         : found;

@@ -54,9 +54,12 @@ export function parseArguments(words: readonly string[], settings: Settings): Ar
 /**
  * Returns the known flag that is most similar to a mistyped name, or undefined if none is similar enough to suggest.
  */
-export function nearestFlag(name: string): string | undefined {
+export function nearestFlag(
+  name: string,
+  names: Iterable<string> = FLAG_BY_NAME.keys(),
+): string | undefined {
   let best: { readonly name: string; readonly distance: number } | undefined;
-  for (const known of FLAG_BY_NAME.keys()) {
+  for (const known of names) {
     const distance = editDistance(name, known);
     if (distance <= Math.max(1, known.length / 4) && distance < (best?.distance ?? Infinity)) {
       best = { name: known, distance };

@@ -2,6 +2,7 @@
  * Reads the configuration file into the settings. Its keys are named like the flags, and a few are nested. A value of
  * the wrong type is reported with etcd's message, plus the line number and a hint.
  */
+import { nearestFlag } from './arguments.js';
 import { fileKeyOf, type FlagSpec } from './flags/flag-spec.js';
 import { FORMER_BY_KEY } from './flags/former.js';
 import { ALL_FLAGS } from './flags/table.js';
@@ -110,10 +111,11 @@ class FileReader {
       } else if (!WITHOUT_EFFECT.has(path)) {
         // etcd ignores unknown keys silently. We warn, because a mistyped key leaves its setting at a default that the
         // operator did not choose.
+        const near = nearestFlag(path, FLAG_BY_KEY.keys());
         this.#outcome.notes.push({
           level: 'warn',
           message: 'unrecognized key in configuration file',
-          fields: { key: prefix + key, line },
+          fields: { key: prefix + key, line, ...(near && { hint: `did you mean ${near}?` }) },
         });
       }
     }

@@ -79,7 +79,7 @@ describe('defaults', () => {
     expect(bootstrapProblem(member, undefined)).toBeUndefined();
   });
 
-  it('the result can not be changed', () => {
+  it('the result cannot be changed', () => {
     const { member, daemon } = run(parse([]));
     expect(Object.isFrozen(member) && Object.isFrozen(daemon)).toBe(true);
   });
@@ -683,7 +683,13 @@ describe('configuration file', () => {
       found.notes.filter((n) => n.message === 'unrecognized key in configuration file'),
     ).toEqual([
       expect.objectContaining({ fields: { key: 'nmae', line: 1 } }),
-      expect.objectContaining({ fields: { key: 'client-transport-security.cret-file', line: 3 } }),
+      expect.objectContaining({
+        fields: {
+          key: 'client-transport-security.cret-file',
+          line: 3,
+          hint: 'did you mean client-transport-security.cert-file?',
+        },
+      }),
     ]);
   });
 

@@ -49,3 +49,10 @@ describe('what to do about an error', () => {
     expect(hintFor(coded(name, code))).toContain(words);
   });
 });
+
+it.each([
+  ['cannot fetch cluster info from peer urls: could not retrieve', 'that its disk is mounted'],
+  ['d is the data directory of another member: it belongs to m2', 'do not copy that of another'],
+])('the hint for "%s" is about the data directory', (message, hint) => {
+  expect(hintFor(new Error(message))).toContain(hint);
+});

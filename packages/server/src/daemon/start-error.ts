@@ -73,8 +73,8 @@ const HINTS: Readonly<Record<string, string>> = {
   'MemberError.removed':
     'to let it join again, add it as a new member and start it with a new --data-dir',
   'MemberError.bootstrap_failed':
-    '--initial-cluster must name this member with its peer URLs, and all others; with --initial-cluster-state=existing ' +
-    'the members that "member list" shows, this one among them',
+    '--initial-cluster must name this member with its peer URLs, and all other members. With --initial-cluster-state=existing, ' +
+    'it must name exactly the members that "kvctl member list" shows, including this one',
   'MemberError.discovery_failed':
     'a discovery token works for one cluster only: write the size of the new cluster under /_etcd/registry/<token>/_config/size of a new token',
   'MemberError.discovery_denied':
@@ -99,6 +99,16 @@ const HINTS_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
     'the others know this member, and its data directory is empty: check --data-dir, and that its disk is mounted. ' +
       'If the data is lost, run "kvctl member remove $1" and "kvctl member add" with its peer URLs, ' +
       'then start it with --initial-cluster-state=existing',
+  ],
+  [
+    /^cannot fetch cluster info from peer urls.*$/s,
+    'this member has no data, and no other member responded. If it should have data, check --data-dir and that its disk is mounted, and ' +
+      'keep --initial-cluster-state=existing. If it is new, check that the other members of --initial-cluster are running',
+  ],
+  [
+    /^.* is the data directory of another member: .*$/s,
+    "correct --data-dir or the member's settings. If this member has lost its own data, do not copy that of another: remove the member, " +
+      'add it again, and start it with an empty data directory',
   ],
   [
     /^(?:an interrupted restore or export has left|".*" was interrupted, and) .*$/s,

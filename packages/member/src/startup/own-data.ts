@@ -1,0 +1,39 @@
+/** Detects a member that was given the data directory of another member of its cluster. */
+import { MemberError } from '../ports/errors.js';
+import type { MemberId } from '../ports/ids.js';
+import { hexOf } from '../ports/int64.js';
+import type { MemberConfig } from '../ports/member-config.js';
+import type { MemberRecord } from '../ports/member-record.js';
+
+/** The name of a member that was started without `--name`. It says nothing about which member the operator means. */
+const DEFAULT_NAME = 'default';
+
+/**
+ * Throws if both the name and the peer URLs in `config` are those of another member than `ownId`, to whom the data belongs. On a copy of
+ * another member's data, this process would run as a second instance of that member: the two could vote differently in one term.
+ *
+ * A different name alone is a rename, and different URLs alone are a move, so both remain possible.
+ */
+export function checkDataIsOwn(
+  config: Pick<MemberConfig, 'name' | 'initialAdvertisePeerUrls' | 'dataDir'>,
+  ownId: MemberId,
+  members: readonly MemberRecord[],
+): void {
+  if (config.name === DEFAULT_NAME) return;
+  const urls = config.initialAdvertisePeerUrls.toSorted().join();
+  const owner = members.find(({ id }) => id === ownId);
+  const meant = members.find(
+    ({ name, peerUrls }) => name === config.name && peerUrls.toSorted().join() === urls,
+  );
+  // A replacement often has its predecessor's name, and a store that lags behind the cluster may still list both.
+  if (owner === undefined || meant === undefined || owner.name === config.name) return;
+  throw new MemberError(
+    'config_mismatch',
+    `${config.dataDir} is the data directory of another member: it belongs to ${describe(owner)}, but --name and ` +
+      `--initial-advertise-peer-urls are those of ${describe(meant)}`,
+  );
+}
+
+function describe({ id, name, peerUrls }: MemberRecord): string {
+  return `${name} (${hexOf(id)}, ${peerUrls.join()})`;
+}
