@@ -93,6 +93,11 @@ it.skipIf(released === undefined)(
     expect((await kvutl(...remove, '--force')).failed).toBe(false);
     expect((await kvutl(...remove, '--force')).text).toContain('the backup has no history');
 
+    // These are what an unset shell variable and a forgotten time zone give.
+    expect((await restore('--history', '')).text).toContain('--history needs an id');
+    expect((await restore('--at', '')).text).toContain('--at is empty');
+    expect((await restore('--at', '2030-01-31T12:00:00')).text).toContain('needs a time zone');
+
     const chosen = await restore('--at', '4');
     expect(chosen.text).toMatch(`chose a restore point\t{"history": "${upgraded}"`);
     expect(chosen.text).toMatch(/restored snapshot.*"revision": 4, "hash": \d+/);

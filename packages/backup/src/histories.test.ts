@@ -268,6 +268,20 @@ describe('the files of release 0.2.0', () => {
     expect(`${old.history} ${old.state}`).toMatch(/^legacy-\w+ k0=b$/);
   });
 
+  it('are named when the newer history has lost its full backup', async () => {
+    const site = await backedUp();
+    const { target } = site;
+    nameAsReleased(target);
+    await site.startBackup().save('d');
+    await site.stopBackup();
+    const isNewImage = (name: string): boolean =>
+      name.includes(site.history) && name.endsWith('.db');
+    for (const name of [...target.files.keys()].filter(isNewImage)) target.files.delete(name);
+    await expect(restore(target)).rejects.toThrow(
+      /you can restore from these instead:\n {2}legacy-.*revisions \d+ to 4/,
+    );
+  });
+
   it('do not make a new history each time the leadership returns to this release', async () => {
     const site = await backedUp();
     const { target, history } = site;

@@ -14,7 +14,7 @@ import {
   notInHistory,
   type RestoreQuery,
 } from './choose-history.js';
-import { describeGap, describeSpans } from './describe.js';
+import { describeGap, describeHistories, describeSpans } from './describe.js';
 import { BackupError, DamagedFile } from './errors.js';
 import type { BackupFile } from './file-name.js';
 import { counterOf, type BackupHistory, type Goal } from './history.js';
@@ -80,7 +80,10 @@ export async function restorePoint(
   for (;;) {
     const usable = history.without(new Set(damaged.keys()));
     const run = usable.runTo(goal);
-    if (run === undefined) throw unreachable(history, usable, goal, [...damaged.values()]);
+    if (run === undefined) {
+      const error = unreachable(history, usable, goal, [...damaged.values()]);
+      throw withOtherHistories(error, catalogue, history);
+    }
     try {
       await assertOneWriter(target, usable, run, goal);
       const replay = await restoreMoment(target, run, folder, goal, openStore);
@@ -136,6 +139,18 @@ function unreachable(
       ? `What can be restored: ${describeSpans(usable.spans())}`
       : `To restore the last state before the gap, and lose the writes after it, add --at entry:${gap.after.index}`;
   return new BackupError('damaged', [...damage, `${cause}. ${advice}`].join('\n'));
+}
+
+/** Adds the other histories that can be restored, so that the operator does not give up on a backup that still holds data. */
+function withOtherHistories(
+  error: BackupError,
+  { histories }: Catalogue,
+  chosen: BackupHistory,
+): BackupError {
+  const others = histories.filter((each) => each.id !== chosen.id && each.spans().length > 0);
+  if (error.code !== 'damaged' || others.length === 0) return error;
+  const advice = `That is the history ${chosen.id}. With --history, you can restore from these instead:`;
+  return new BackupError('damaged', `${error.message}\n${advice}\n${describeHistories(others)}`);
 }
 
 /**

@@ -48,8 +48,14 @@ export function assertContinuous(place: string, needer: string): void {
 }
 
 /** The value of `--history`; undefined if it is not given. */
-export const historyOf = ({ flags }: Utility): string | undefined =>
-  toText(flags.string('history')) || undefined;
+export function historyOf({ flags }: Utility): string | undefined {
+  const id = toText(flags.string('history'));
+  // An unset shell variable must not choose the newest history, which is not always the good one.
+  if (id === '' && flags.isSet('history')) {
+    throw failure('--history needs an id that `kvutl snapshot list` shows');
+  }
+  return id || undefined;
+}
 
 /** The value of `--at`; undefined for the newest state. */
 export function parseRestoreQuery(text: string): RestoreQuery | undefined {
@@ -60,6 +66,9 @@ export function parseRestoreQuery(text: string): RestoreQuery | undefined {
   if (timeMs !== undefined) return { timeMs };
   throw failure(
     `--at is a revision, or a time like 2030-01-31T12:00:00Z, or entry:INDEX, and not ${JSON.stringify(text)}`,
+    parseTime(`${text}Z`) === undefined
+      ? undefined
+      : new Hint('the time needs a time zone: add Z for UTC, or an offset such as +01:00.'),
   );
 }
 

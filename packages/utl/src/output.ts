@@ -19,7 +19,7 @@ export interface OutputFormat {
   print(columns: readonly Column[]): void;
 }
 
-/** Exit 4 for a format that is unknown; one that is known and can not show the answer fails when it is to be shown, as in etcdutl. */
+/** An unknown format exits with code 4. As in etcdutl, a known format that cannot show the result fails only when that is printed. */
 export function outputOf({ flags, io }: Utility): OutputFormat {
   const format = flags.string('write-out');
   const shown = ({ text, value }: Column): string => text ?? String(value);

@@ -88,7 +88,7 @@ describe.runIf(canMount)('on a disk that is too small', { timeout: 300_000 }, ()
     const run = (): Promise<Answer> =>
       kvutl('snapshot', 'restore', backup, '--data-dir', roomy, '--wal-dir', disk);
     fs.writeFileSync(join(disk, 'lost+found'), 'ballast');
-    expect(await untilItFits(run, unchanged())).toMatch(/space/);
+    expect(await untilItFits(run, unchanged())).toMatch(/not enough space/);
     expect(await stateOf(roomy, disk)).toEqual(BACKUP_STATE);
   });
 

@@ -77,6 +77,7 @@ export interface Operation<Built, Result> {
 
 /**
  * Runs an offline operation. Its errors are passed on, except that system errors become MvccError `disk-full` or `io`.
+ * An error from after the commit point has the property `isCommitted`.
  */
 export function runOperation<Built, Result>(operation: Operation<Built, Result>): Promise<Result> {
   const run = new Run<Result>(operation);
@@ -113,23 +114,35 @@ async function perform<Result, T>(run: Run<Result>, work: () => Promise<T>): Pro
 }
 
 function describe(error: unknown, targets: readonly string[]): unknown {
-  if (!(error instanceof Error) || !('syscall' in error)) return error;
-  const isFull = systemCode(error) === 'ENOSPC' || systemCode(error) === 'EDQUOT';
-  if (!isFull) return new MvccError('io', error.message, { cause: error });
+  if (!(error instanceof Error) || error instanceof UnfinishedError) return error;
+  const full = findFullDisk(error);
+  if (full === undefined) {
+    return 'syscall' in error ? new MvccError('io', error.message, { cause: error }) : error;
+  }
   // The error of a failed write names no file.
   const places = targets.map(describeSpace).join(' or ');
   return new MvccError(
     'disk-full',
-    `not enough space for ${places}: ${error.message}. Free some space, or use a larger disk`,
+    `not enough space for ${places}: ${full.message}. Free some space, or use a larger disk`,
     { cause: error },
   );
+}
+
+const FULL_DISK_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'SQLITE_FULL'];
+
+/** Looks through the causes too, because the store and the backup wrap such an error in advice that is meant for a running member. */
+function findFullDisk(error: Error): Error | undefined {
+  if (FULL_DISK_CODES.includes(systemCode(error))) return error;
+  return error.cause instanceof Error ? findFullDisk(error.cause) : undefined;
 }
 
 /**
  * An error that occurred after the commit point (the first rename that puts the result in place). The operator must run
  * the command again to finish the operation.
  */
-class UnfinishedError extends MvccError {}
+class UnfinishedError extends MvccError {
+  readonly isCommitted = true;
+}
 
 /** The parts of an offline operation that are needed to finish it after its commit point (its first rename). */
 type Ending<Result> = Pick<

@@ -42,7 +42,7 @@ export async function adoptEtcd(
       if (storageEngine !== 'sqlite') await convertStore(store, storageEngine, { onStep });
     },
   }).catch((error: unknown) => {
-    throw explain(error, dataDir);
+    throw explainTakeoverError(error, dataDir);
   });
   if (adopted === undefined) return before;
   logger.log('info', 'imported the data directory of a member of etcd', {
@@ -58,8 +58,14 @@ export async function adoptEtcd(
 }
 
 /** The usual hints advise restoring a backup, which is wrong while etcd's own files are still there. */
-function explain(error: unknown, dataDir: string): unknown {
-  if (!(error instanceof Error) || !holdsEtcd(dataDir)) return error;
+export function explainTakeoverError(error: unknown, dataDir: string): unknown {
+  if (!(error instanceof Error)) return error;
+  if ('isCommitted' in error) {
+    // If the data directory holds a store of etcd now, it is an empty one, which etcd created after its own files were moved aside.
+    const hint = `do not start etcd on ${dataDir}: the takeover has already moved etcd's files aside, so etcd would run without the data. Remove the cause, and start this member again`;
+    return new StartError('discovery failed', error.message, { hint, cause: error });
+  }
+  if (!holdsEtcd(dataDir)) return error;
   const hint = `the takeover was refused before it changed anything, so etcd can still use ${dataDir}. Paths below member.staging name copies of its files`;
   return new StartError('discovery failed', error.message, { hint, cause: error });
 }

@@ -119,7 +119,7 @@ function parseVersion(text: string): Version {
   return { major, minor };
 }
 
-/** Why the directory can not be for that release. */
+/** Returns the reason why that release cannot use the directory. */
 async function findProblem(
   directory: string,
   current: Version,
