@@ -2,7 +2,7 @@
 //   node scripts/released.mjs [COMMIT]      (with the workspace's own Node) prints the folder, in which bin/etcd and bin/kvutl run
 // Without a commit it is the latest release. The first release, 64f8a8c, has no kvutl.
 // Installed and built once, into node_modules/.released; callers at the same time wait for the one that builds.
-// Ends with 3, and the reason on stderr, where this machine can not have it: the history is cut off, or nothing can be installed.
+// Ends with 3, and the reason on stderr, where this machine cannot have it: the history is cut off, or nothing can be installed.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -51,8 +51,8 @@ function build(commit, folder) {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   const archive = `${folder}.tar`;
-  run('git', ['archive', '-o', archive, commit], root, 1, `${commit} can not be exported`);
-  run('tar', ['-xf', archive], folder, 1, `${commit} can not be unpacked`);
+  run('git', ['archive', '-o', archive, commit], root, 1, `${commit} cannot be exported`);
+  run('tar', ['-xf', archive], folder, 1, `${commit} cannot be unpacked`);
   rmSync(archive);
   symlinkSync(join(root, '.toolchain'), join(folder, '.toolchain'));
   const apps = APPS.filter((app) => existsSync(join(folder, 'apps', app)));
@@ -62,13 +62,13 @@ function build(commit, folder) {
   // The workspace itself has most likely installed the same packages before.
   const install = ['install', '--frozen-lockfile'];
   if (attempt(...pnpm(...install, '--offline')).status !== 0) {
-    const reason = `${commit} can not be installed`;
+    const reason = `${commit} cannot be installed`;
     run(...pnpm(...install), NOT_AVAILABLE, reason, INSTALL_MS_MAX);
   }
-  run(...pnpm('--if-present', 'run', 'generate'), 1, `${commit} can not be generated`);
+  run(...pnpm('--if-present', 'run', 'generate'), 1, `${commit} cannot be generated`);
   // Its types were checked when it was released.
   const compile = [compiler, '--build', '--noCheck', ...apps.map((app) => join('apps', app))];
-  run(nodeBin, compile, folder, 1, `${commit} can not be built`);
+  run(nodeBin, compile, folder, 1, `${commit} cannot be built`);
   writeFileSync(complete, stamp);
 }
 

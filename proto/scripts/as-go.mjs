@@ -120,7 +120,7 @@ const ofSomeFields = [
     left: /I extends P>/,
   },
   {
-    why: 'callers are held to it by the interface; within a message it can not be passed on to the next',
+    why: 'callers are held to it by the interface; within a message it cannot be passed on to the next',
     from: /fromPartial<I extends Exact<DeepPartial<(\w+)>, I>>\(\s*object: I,?\s*\): \1 \{/g,
     to: 'fromPartial(object: DeepPartial<$1>): $1 {',
     left: /object: I,?\s*\): \w+ \{/,

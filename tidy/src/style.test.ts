@@ -116,7 +116,7 @@ describe('tidy', () => {
     expect(wrong).toEqual([]);
   });
 
-  it('cites no document that a reader can not open, and no code of its rows', () => {
+  it('cites no document that a reader cannot open, and no code of its rows', () => {
     const outside =
       /\b(?:rpc|semantics|errors|http|daemon|ctl|utl|metrics|reliability|observed)\.md\b|\b(?:(?:G|F|CP|B|S|J)-\d{1,3}|H-[A-Z]\d{1,2})\b/;
     const wrong = sources.flatMap((file) =>

@@ -142,7 +142,10 @@ class Node {
       'host replication all 127.0.0.1/32 trust',
     ];
     const config = {
-      ...{ scope: 'kv', namespace: '/service/', name, etcd3: { hosts } },
+      scope: 'kv',
+      namespace: '/service/',
+      name,
+      etcd3: { hosts },
       restapi: { listen: `127.0.0.1:${api}`, connect_address: `127.0.0.1:${api}` },
       bootstrap: {
         dcs: { ttl: ttlSeconds, loop_wait: 2, retry_timeout: 5 },
@@ -150,8 +153,12 @@ class Node {
         pg_hba: trust,
       },
       postgresql: {
-        ...{ listen: `127.0.0.1:${pg}`, connect_address: `127.0.0.1:${pg}`, data_dir: this.data },
-        ...{ bin_dir: pgBin, pgpass: join(folder, name, 'pgpass'), pg_hba: trust },
+        listen: `127.0.0.1:${pg}`,
+        connect_address: `127.0.0.1:${pg}`,
+        data_dir: this.data,
+        bin_dir: pgBin,
+        pgpass: join(folder, name, 'pgpass'),
+        pg_hba: trust,
         authentication: {
           superuser: { username: 'postgres', password: 'secret' },
           replication: { username: 'replicator', password: 'secret' },

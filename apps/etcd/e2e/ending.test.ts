@@ -120,7 +120,7 @@ describe('exit codes', () => {
     expect(help.stdout).toContain("  --data-dir ''\n");
   });
 
-  it('2 for words that can not be parsed, with the usage', async () => {
+  it('2 for words that cannot be parsed, with the usage', async () => {
     const daemon = await ended({ args: ['--bogus'] });
     expect(daemon.code).toBe(2);
     expect(daemon.stderr).toMatch(/^flag provided but not defined: -bogus\nUsage:\n/);
@@ -171,7 +171,7 @@ describe('exit codes', () => {
     expect(daemon.stderr).toContain('unrecognized level: "foo"');
   });
 
-  it('1 for a log file that can not be opened', async () => {
+  it('1 for a log file that cannot be opened', async () => {
     const daemon = await ended({ args: memberArgs(dataDir, '--log-outputs=/nope/x') });
     expect(daemon.code).toBe(1);
     expect((await daemon.line('failed to verify flags'))['error']).toBe(

@@ -186,7 +186,7 @@ it(
           const before = rows.dump();
           const problem = state.execute(each, rows.bucket);
           if (problem !== undefined) expect(rows.dump()).toEqual(before);
-          // A new password of nobody, and a permission given again, are the two changes that the model can not see.
+          // A new password of nobody, and a permission given again, are the two changes that the model cannot see.
           if (each.type === 'userChangePassword' && problem !== undefined) model.revision--;
           const { revision } = model;
           model.run(each);

@@ -35,7 +35,7 @@ export interface AuthUser {
   readonly passwordHash: Uint8Array;
   /** Names, ascending. They may name roles that do not exist: `root` is never looked up. */
   readonly roles: readonly string[];
-  /** Can not log in with a password, whatever is set later. */
+  /** The user cannot log in with a password, even if one is set later. */
   readonly noPassword: boolean;
 }
 

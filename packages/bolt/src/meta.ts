@@ -76,7 +76,7 @@ function pageSizes(): readonly number[] {
   return sizes;
 }
 
-/** The meta page at this offset, or why it can not be used. */
+/** Returns the meta page at this offset, or the reason why it cannot be used. */
 function metaAt(source: ByteSource, offset: number): Meta | string {
   if (offset + PAGE_HEADER_BYTES + META_BYTES > source.bytes) {
     return `${source.bytes} bytes are too few for a meta page`;

@@ -194,7 +194,7 @@ it.each<[string, (client: Client) => Promise<unknown>]>([
   ['stm', ({ kv }) => kv.stm(() => Promise.resolve(), ownKey)],
   ['counter.add', (client) => client.counter('n').add(1, ownKey as never)],
   ['queue.add', (client) => client.queue('q').add('job', ownKey)],
-  ['lease.session', (client) => client.lease.session(5, ownKey)],
+  ['lease.session', (client) => client.lease.session(5, ownKey as never)],
   ['lock', (client) => client.lock('l', ownKey as never)],
 ])("%s refuses the caller's key, which could not make it safe to repeat", async (_, call) => {
   await using member = await server('member', []);

@@ -10,7 +10,9 @@ it("declares each of etcd's methods exactly once", () => {
 });
 
 it('gives no gateway path to two methods', () => {
-  expect(DECLARED_RPCS.flatMap(({ routes }) => routes)).toEqual([...GATEWAY_METHODS.keys()]);
+  const paths = DECLARED_RPCS.flatMap(({ routes }) => routes);
+  expect(paths.filter((path, at) => paths.indexOf(path) !== at)).toEqual([]);
+  expect(paths).toEqual([...GATEWAY_METHODS.keys()]);
 });
 
 it('reserves the gateway paths below /v3/_kv/ for our own methods', () => {

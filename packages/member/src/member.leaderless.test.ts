@@ -114,7 +114,7 @@ it('a linearizable list of members fails, a local one is answered', async () => 
   ]);
 });
 
-it('leadership can not be moved from here', async () => {
+it('leadership cannot be moved from here', async () => {
   const move = m.call(maintenanceService.moveLeader, MoveLeaderRequest.create({ targetID: 1n }));
   expect(await error(move)).toMatchObject({ code: 9, message: 'etcdserver: not leader' });
 });

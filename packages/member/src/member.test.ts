@@ -158,7 +158,7 @@ describe('failure', () => {
     });
   });
 
-  it('a store that can not be changed ends the member without an answer of success', async () => {
+  it('a store that cannot be changed ends the member without an answer of success', async () => {
     let broken = false;
     const m = await MemoryMember.open({
       backendFault: (operation) =>
@@ -171,7 +171,7 @@ describe('failure', () => {
     expect((await m.member.failed).message).toMatch(/disk I\/O error/);
   });
 
-  it('a store that can not commit ends the member; the log has what was acknowledged since its last commit', async () => {
+  it('a store that cannot commit ends the member; the log has what was acknowledged since its last commit', async () => {
     let broken = false;
     const m = await MemoryMember.open({
       backendFault: (operation) =>
@@ -195,7 +195,7 @@ describe('failure', () => {
     expect(kvs.length).toBe(acknowledged + 1);
   });
 
-  it('a store that can not be read ends the member instead of serving on', async () => {
+  it('a store that cannot be read ends the member instead of serving on', async () => {
     let broken = false;
     const m = await MemoryMember.open({
       backendFault: (operation) =>
@@ -213,7 +213,7 @@ describe('failure', () => {
     expect((await m.member.failed).message).toMatch(/damaged page/);
   });
 
-  it('an entry that this version can not apply ends the member instead of being skipped', async () => {
+  it('an entry that this version cannot apply ends the member instead of being skipped', async () => {
     const m = await MemoryMember.open();
     await m.stop();
     // Imitate a log written by a later version of etcd, with a request type that this version does not know.

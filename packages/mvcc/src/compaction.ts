@@ -37,8 +37,9 @@ interface RunningHash {
   /** The revision of the previous compaction, which is reported as the hash's `compact_revision`. */
   readonly compactRevision: number;
   /**
-   * Whether any record survives the compaction. If none does, etcd hashes all records without skipping the obsolete
-   * ones.
+   * Whether any key keeps a record at or below the new compact revision. etcd's HashKV normally skips a record that is
+   * at or below the previous compact revision and that this compaction removes. If no record is kept, it does not skip
+   * them, and we must do the same to get the same hash.
    */
   readonly anyKept: boolean;
 }

@@ -6,7 +6,7 @@ export type ProxyErrorCode =
   | 'invalid'
   /** A host name without an address, or a domain without records. */
   | 'notFound'
-  /** The address can not be taken. */
+  /** The proxy cannot listen on the address. */
   | 'listen'
   /** Certificates that are not good. */
   | 'tls';

@@ -14,7 +14,7 @@ export function becomeFollower(core: Core, term: Term, leader: NodeId): void {
 
 /**
  * Enters a later term whose leader is not known yet. The election timer goes on: only a leader or a granted vote restarts it (Raft §5.2,
- * figure 2). Otherwise members that can not win would keep the one that can from asking.
+ * figure 2). Otherwise members that cannot win would keep the one that can from asking.
  */
 export function followNobody(core: Core, term: Term): void {
   const isTiming = core.role !== 'leader';

@@ -19,7 +19,7 @@ export function millisecondsOf(duration: Duration): number {
   });
 }
 
-/** NaN for what can not be read. */
+/** Returns NaN if the text is not a duration. */
 function parse(text: unknown): number {
   if (typeof text !== 'string' || text === '') return NaN;
   let ms = 0;

@@ -36,7 +36,7 @@ test('members that do not exist, in every call that names one', async () => {
   await expect(cluster.client({ members: [nobody] })).rejects.toThrow(TestClusterError);
 });
 
-test('a member that does not run can not be paused, crashed or looked at', async () => {
+test('a member that does not run cannot be paused, crashed or looked at', async () => {
   await using cluster = await createTestCluster();
   cluster.crash('m1');
   for (const step of [
@@ -52,7 +52,7 @@ test('a member that does not run can not be paused, crashed or looked at', async
   await expect(cluster.listen()).rejects.toMatchObject({ code: 'wrongState' });
 });
 
-test('clients of elsewhere can not be paused', async () => {
+test('clients of elsewhere cannot be paused', async () => {
   await using cluster = await createTestCluster();
   await using stranger = await Client.open({ endpoints: ['127.0.0.1:1'] });
   expect(() => {

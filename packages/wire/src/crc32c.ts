@@ -6,7 +6,7 @@ const FOLDED_BYTES_MIN = 1024;
 /** Begins with a remainder of zero. */
 const ZERO_SEED = 0xffff_ffff;
 
-/** Made when it is first needed; false where it can not be. */
+/** It is created on first use, and is false on a platform that does not support it. */
 let folder: Folder | false | undefined;
 
 /** The polynomial 0x1EDC6F41, bits reversed. */

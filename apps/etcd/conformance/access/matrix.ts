@@ -140,7 +140,7 @@ function isDenied(text = ''): boolean {
 async function logIn(user: string, endpoint: Endpoint): Promise<string> {
   const request = { name: user, password: passwordOf(user) };
   const { message, text } = await endpoint.ask(services.auth.authenticate, request);
-  if (message === undefined) throw new Error(`${user} can not log in: ${text}`);
+  if (message === undefined) throw new Error(`${user} cannot log in: ${text}`);
   return message.token;
 }
 

@@ -37,7 +37,7 @@ export class Site {
     request: Partial<RequestOf<M>>,
   ): Promise<ResponseOf<M>> {
     const { message, text } = await this.as('root').ask(method, request);
-    if (message === undefined) throw new Error(`root can not call ${method.path}: ${text}`);
+    if (message === undefined) throw new Error(`root cannot call ${method.path}: ${text}`);
     return message;
   }
 

@@ -23,7 +23,7 @@ test(
   async ({ skip }) => {
     using disk = mountSmallDisk(DISK_MIB);
     if (disk === undefined) {
-      skip('a file system of little size can not be mounted here');
+      skip('a file system of little size cannot be mounted here');
       return;
     }
     await using cluster = await ChaosCluster.open({

@@ -24,7 +24,7 @@ test(
   async ({ skip }) => {
     using disk = mountSmallDisk(SPACE_AT_FIRST_MIB);
     if (disk === undefined) {
-      skip('a file system of little size can not be mounted here');
+      skip('a file system of little size cannot be mounted here');
       return;
     }
     const dataDirs = { 2: join(disk.path, 'data') };

@@ -29,7 +29,7 @@ export function mountSmallDisk(mebibytes: number): SmallDisk | undefined {
   return {
     path,
     resize(size) {
-      if (!mount(`remount,size=${size}m`)) throw new Error('the small disk can not be enlarged');
+      if (!mount(`remount,size=${size}m`)) throw new Error('the small disk cannot be enlarged');
     },
     leave(bytes) {
       const { bavail, bsize } = statfsSync(path);

@@ -57,7 +57,7 @@ export async function canI(context: CommandContext): Promise<ExitCode> {
   const text = `no: no role of ${user} grants ${what}`;
   const json = missing.map((keys) => permissionJson({ ...keys, permType: PermissionType[access] }));
   configuration.printer.report(report(text, ['allowed', false], ['missing', json]));
-  // As it was asked: a part that is missing may begin at a key that can not be typed.
+  // Use the range as the user gave it, because the part without permission may begin at a key that cannot be typed.
   const command = grantCommands([{ ...asked, access }]);
   context.io.stderr(`Hint: root can grant it to a role of the user: ${command}.\n`);
   return ExitCode.error;

@@ -92,7 +92,7 @@ describe('changes', () => {
     });
   });
 
-  it('what is stored and can not be read stops the start', () => {
+  it('what is stored and cannot be read stops the start', () => {
     apply((txn) => {
       txn.bucket('members').put(utf8('1'), utf8('{"id":'));
     });

@@ -102,7 +102,7 @@ describe('§5.2 leader election', () => {
     expect([member.node.role, member.node.term]).toEqual(['candidate', 2]);
   });
 
-  it('candidates that can not win do not keep the one that can from campaigning', () => {
+  it('candidates that cannot win do not keep the one that can from campaigning', () => {
     const member = new TestMember(1, { confState: three, log: [1] });
     member.tick(9);
     // Another member has no entry; its request begins a term, and nothing more.

@@ -1,5 +1,5 @@
 /**
- * Finds out why an endpoint can not be used, by connecting as a transport would and looking at the first bytes. For transports that do not learn the
+ * Finds out why an endpoint cannot be used, by connecting as a transport would and looking at the first bytes. For transports that do not learn the
  * reason: grpc-js keeps it, and a server that wants TLS closes plaintext connections without a word.
  */
 import { connect, type Socket } from 'node:net';

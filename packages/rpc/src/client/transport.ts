@@ -385,7 +385,7 @@ export async function tlsProblem(options: TlsOptions): Promise<string | undefine
   return problemOf(options);
 }
 
-/** Why an endpoint can not be used, found out by a connection of its own; undefined when it can be after all. */
+/** Why an endpoint cannot be used, found out by a connection of its own; undefined when it can be after all. */
 export async function explainFailure(
   endpoint: Endpoint,
   tls: TlsOptions,

@@ -90,7 +90,7 @@ describe('a token', () => {
     expect(await tokens.verify(token)).toBeUndefined();
   });
 
-  it('can not be made with a public key alone', async () => {
+  it('cannot be made with a public key alone', async () => {
     const verifier = open(`jwt,sign-method=ES256,pub-key=${p256.open}`);
     await expect(verifier.issue(claims)).rejects.toThrow(
       'auth: token signing attempted with verify-only key',

@@ -67,8 +67,8 @@ describe('the declarations', () => {
     const fields = ALL_FLAGS.flatMap((flag) =>
       Object.entries(flag.fields ?? {}).map((pair) => pair.join('.')),
     );
-    expect(names).toEqual([...new Set(names)]);
-    expect(fields).toEqual([...new Set(fields)]);
+    expect(names.filter((name, at) => names.indexOf(name) !== at)).toEqual([]);
+    expect(fields.filter((field, at) => fields.indexOf(field) !== at)).toEqual([]);
   });
 
   it('omit a field whose flag converts to undefined', () => {

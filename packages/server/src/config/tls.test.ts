@@ -45,7 +45,7 @@ describe('settings of TLS', () => {
     });
   });
 
-  it('clients can not be verified by nobody', () => {
+  it('clients cannot be verified by nobody', () => {
     const error =
       '--client-cert-auth needs --trusted-ca-file, the CA that signs client certificates';
     const problems = [{ type: 'invalid', error }];
@@ -172,7 +172,7 @@ describe('settings of TLS', () => {
       ['--peer-auto-tls', '--peer-cert-allowed-cn=a', '--peer-cert-allowed-hostname=b,c'],
       'AllowedCNs and AllowedHostnames are mutually exclusive (cns=["a"], hostnames=["b" "c"])',
     ],
-  ])('of members end the start where they can not work: %j', (words, error) => {
+  ])('of members end the start where they cannot work: %j', (words, error) => {
     expect(parse(...files, '--listen-peer-urls=https://127.0.0.1:3', ...words)).toMatchObject({
       problems: [{ type: 'fatal', message: 'discovery failed', fields: { error } }],
     });

@@ -276,18 +276,15 @@ describe('metrics', () => {
   it.each([
     ['etcdserverpb.Watch', 'Watch', 'watch'],
     ['etcdserverpb.Lease', 'LeaseKeepAlive', 'lease-keepalive'],
-  ])(
-    'count what %s/%s can not take, and not that its client leaves',
-    async (service, name, api) => {
-      const metrics = new PrometheusMetrics();
-      const stream = grpcMetrics(metrics)(service, name, 'bidi_stream');
-      const family = 'etcd_network_server_stream_failures_total';
-      for (const code of [RpcCode.ok, RpcCode.cancelled, RpcCode.unavailable]) stream.handled(code);
-      expect(await metrics.expose()).not.toContain(family);
-      for (const code of [RpcCode.internal, RpcCode.resourceExhausted]) stream.handled(code);
-      expect(await metrics.expose()).toContain(`${family}{API="${api}",Type="receive"} 2\n`);
-    },
-  );
+  ])('count what %s/%s cannot take, and not that its client leaves', async (service, name, api) => {
+    const metrics = new PrometheusMetrics();
+    const stream = grpcMetrics(metrics)(service, name, 'bidi_stream');
+    const family = 'etcd_network_server_stream_failures_total';
+    for (const code of [RpcCode.ok, RpcCode.cancelled, RpcCode.unavailable]) stream.handled(code);
+    expect(await metrics.expose()).not.toContain(family);
+    for (const code of [RpcCode.internal, RpcCode.resourceExhausted]) stream.handled(code);
+    expect(await metrics.expose()).toContain(`${family}{API="${api}",Type="receive"} 2\n`);
+  });
 
   it('of other calls count no failed stream', async () => {
     const metrics = new PrometheusMetrics();

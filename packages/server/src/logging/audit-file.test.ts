@@ -85,7 +85,7 @@ it('a full file is kept under the time at which the next one begins', () => {
   );
 });
 
-it('a path that can not be written is named', () => {
+it('a path that cannot be written is named', () => {
   const path = join(directory, 'absent', 'audit.log');
   const ports = { clock: { wallMs: () => 0 }, logger: silentLogger };
   expect(() => openAuditFile(path, ports)).toThrow(

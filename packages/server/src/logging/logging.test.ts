@@ -126,7 +126,7 @@ describe('sinks', () => {
     sink.close();
   });
 
-  it('name a path that can not be opened', () => {
+  it('name a path that cannot be opened', () => {
     expect(() => openSink(['/nope/x'])).toThrow(
       'open sink "/nope/x": open /nope/x: no such file or directory',
     );

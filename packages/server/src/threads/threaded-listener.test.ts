@@ -258,7 +258,7 @@ it('cancels calls that are left when the grace is over', async () => {
   expect((await cancelled).cancelled).toBe(true);
 });
 
-it.each([1, 2])('says why %i threads can not have an address', async (threads) => {
+it.each([1, 2])('says why %i threads cannot have an address', async (threads) => {
   const other = createServer();
   await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
   opened.push(() => void other.close());

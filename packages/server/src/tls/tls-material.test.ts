@@ -208,7 +208,7 @@ describe('the certificate of --auto-tls', () => {
     },
   );
 
-  it('names the directory that can not be written', () => {
+  it('names the directory that cannot be written', () => {
     const auto = { directory: path('cert'), hosts: [], alsoClient: true, validityYears: 1 };
     expect(() => autoCertificate(auto, silentLogger)).toThrow(`open ${path('cert')}: `);
   });

@@ -439,7 +439,7 @@ describe('certificates of clients', () => {
   });
 
   it.each(['TLSv1.2', 'TLSv1.3'] as const)(
-    'can not be avoided by resuming a session of %s',
+    'cannot be avoided by resuming a session of %s',
     async (maxVersion) => {
       const listener = await open({ ...withCa(), maxVersion });
       const sessions: Buffer[] = [];

@@ -59,8 +59,9 @@ export class CostlyWrites {
   }
 
   /**
-   * Proposes the encoded request (`draft`) now or, if it is costly and must wait, when the scheduler serves its client.
-   * `command` is the decoded form of `draft`.
+   * Proposes the encoded request (`draft`), of which `command` is the decoded form. A write that is estimated to take
+   * `COSTLY_US` or more to apply waits for its client's turn if the log already holds the limit of such work, or if
+   * other such writes are waiting. Any other write is proposed at once.
    */
   propose(
     call: UnaryCall,

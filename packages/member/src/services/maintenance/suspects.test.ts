@@ -22,7 +22,7 @@ const silent = (id: MemberId): PeerHashResult => ({ type: 'none', id, reason: 'u
 const idsOf = (suspects: readonly { readonly id: MemberId }[]) => suspects.map(({ id }) => id);
 
 describe('at the start', () => {
-  it('whoever differs at the same compaction is found; who can not be compared is not', () => {
+  it('whoever differs at the same compaction is found; who cannot be compared is not', () => {
     expect(initialSuspects(own, [says(a), silent(b)])).toEqual([]);
     expect(initialSuspects(own, [says(a, { hash: 11, compactRevision: 6 })])).toEqual([]);
     expect(idsOf(initialSuspects(own, [says(a, { hash: 11 }), says(b)]))).toEqual([a]);

@@ -117,7 +117,7 @@ describe('what was written', () => {
     expect(delivered(stream)).toEqual([[2]]);
   });
 
-  it('that can not be told, as the pairs before can not be read, stops the member', async () => {
+  it('that cannot be told, as the pairs before cannot be read, stops the member', async () => {
     watch(true);
     engine.notify([put('a', muchBytes), put('a')]);
     const damaged = new Error('damaged page');

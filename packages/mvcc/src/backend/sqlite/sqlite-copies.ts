@@ -165,8 +165,8 @@ export class SqliteCopies {
 }
 
 /**
- * Deletes the copies that a crash left behind. Only the holder of the store's lock may call this, before it makes any
- * copy.
+ * Deletes the snapshot files that a crash left beside the database at `path`. Only the holder of the store's lock may
+ * call this, and only before it takes a snapshot, because a file that is still in use looks like a leftover.
  */
 export async function removeLeftoverCopies(path: string): Promise<void> {
   const prefix = copyPrefix(path);

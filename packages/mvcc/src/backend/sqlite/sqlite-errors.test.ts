@@ -52,7 +52,7 @@ describe('a real disk without space', () => {
       spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'kv-mvcc-full', folder]).status === 0;
     try {
       const isSmall = mounted && statfsSync(folder).bsize === 4096;
-      skip(!isSmall, 'a file system of little size and small pages can not be mounted here');
+      skip(!isSmall, 'a file system of little size and small pages cannot be mounted here');
       const pages = (): number => statfsSync(folder).bavail;
       // Depending on the free pages, opening fails at the lock file, the database, the `-shm` file or the WAL.
       for (let left = 0; left < 15; left += 3) {

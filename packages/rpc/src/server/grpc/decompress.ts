@@ -2,7 +2,7 @@
 import { gunzipSync } from 'node:zlib';
 import { RpcCode, RpcError } from '../../errors.js';
 
-/** The message unpacked, or why it can not be. What it unpacks to is bounded while it is unpacked. */
+/** Returns the decompressed message, or the reason why it cannot be decompressed. The size limit applies during decompression. */
 export function decompress(message: Buffer, encoding: string, bytesMax: number): Buffer | RpcError {
   if (encoding === '' || encoding === 'identity') {
     return new RpcError(

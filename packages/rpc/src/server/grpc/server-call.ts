@@ -157,7 +157,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineNode, Me
     return this.takeMessage(plain);
   }
 
-  /** The request can not be served: the call is over for its handler, too. */
+  /** Fails a request that cannot be served. This also ends the call for its handler. */
   messageFailed(problem: RpcError): void {
     const callback = this.#cancel(problem.code);
     this.#sendStatus(problem.code, problem.message);
