@@ -36,3 +36,11 @@ it('leaves code that stays optimized when V8 shrinks the heap', () => {
 it('ends when its time is over', async () => {
   expect(await warmUpMember({ calls: Infinity, durationMsMax: 0 })).toBe(0);
 });
+
+it('ends when it is in the way, after it has called each method', async () => {
+  const options = { calls: 2000, durationMsMax: 100_000 };
+  // Seven connections make eight calls each.
+  expect(await warmUpMember({ ...options, isInTheWay: () => true })).toBe(56);
+  let asked = 0;
+  expect(await warmUpMember({ ...options, isInTheWay: () => ++asked > 3 })).toBe(80);
+});

@@ -25,6 +25,8 @@ export interface WarmUpOptions {
   readonly calls: number;
   /** Ends it before, on a machine that is slow or busy. */
   readonly durationMsMax: number;
+  /** Ends the warm-up as soon as this returns true, but not before each method has been called. */
+  readonly isInTheWay?: () => boolean;
   /** Default: a transport whose only method does nothing. */
   readonly target?: WarmUpTarget;
 }
@@ -69,7 +71,7 @@ export async function warmUp(options: WarmUpOptions): Promise<number> {
   let [made, answered] = [0, 0];
   for (let n = 0; made < calls && performance.now() < endMs; n++) {
     const method = methods[n % methods.length];
-    if (method === undefined) break;
+    if (method === undefined || (n >= methods.length && options.isInTheWay?.() === true)) break;
     const client = new WarmUpClient(method.path, n % 2 === 1);
     transport.acceptRead(client, WarmUpClient.greeting);
     for (const length of GROUPS) {

@@ -41,7 +41,7 @@ import { LateRoutes } from './late-routes.js';
 import { resumeLeaseTimes, saveLeaseTimes } from './lease-times.js';
 import { adoptEtcd } from './adopt-etcd.js';
 import { backupPort } from './backup.js';
-import { allOf, openListeners } from './listeners.js';
+import { allOf, hasConnectedClients, openListeners } from './listeners.js';
 import type { Listeners } from './listeners.js';
 import { systemResolver } from './names.js';
 import { readyAlone, refuseCluster, refuseEtcdData, withoutNewMembers } from './standalone.js';
@@ -264,12 +264,16 @@ export class Daemon {
     for (const { address } of this.#listeners.peer) {
       logger.log('info', 'serving peer traffic', { address });
     }
-    const warm = this.#options.warmsUp ? warmUp(logger) : undefined;
+    // A client that is already waiting loses more by the rest of the warm-up than it would gain from it.
+    let isReady = false;
+    const isInTheWay = (): boolean => isReady && hasConnectedClients(this.#listeners);
+    const warm = this.#options.warmsUp ? warmUp(logger, isInTheWay) : undefined;
     const ready = isStandalone
       ? readyAlone(member, config.dataDir).then(() => resumeLeaseTimes(member, config.dataDir))
       : member.ready;
     const failure = await Promise.race([ready, member.failed]);
     if (failure !== undefined) throw failure;
+    isReady = true;
     await warm;
     this.#options.beforeReady?.(this);
     logger.log('info', 'ready to serve client requests');

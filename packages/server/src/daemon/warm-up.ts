@@ -10,10 +10,13 @@ const CALLS = 2000;
 /** The time limit of the warm-up. A slow machine needs most of it, and a warm-up that is cut short gains little. */
 const DURATION_MS_MAX = 1000;
 
-/** Never rejects, because without the warm-up the member is only slower at first. */
-export async function warmUp(logger: Logger): Promise<void> {
+/**
+ * Ends early when `isInTheWay` returns true. Never rejects, because without the warm-up the member is only slower at
+ * first.
+ */
+export async function warmUp(logger: Logger, isInTheWay: () => boolean): Promise<void> {
   try {
-    const calls = await warmUpMember({ calls: CALLS, durationMsMax: DURATION_MS_MAX });
+    const calls = await warmUpMember({ calls: CALLS, durationMsMax: DURATION_MS_MAX, isInTheWay });
     logger.log('debug', 'warmed up', { calls });
   } catch (error) {
     logger.log('warn', 'failed to warm up', {
