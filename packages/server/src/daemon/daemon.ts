@@ -264,7 +264,7 @@ export class Daemon {
     for (const { address } of this.#listeners.peer) {
       logger.log('info', 'serving peer traffic', { address });
     }
-    // A client that is already waiting loses more by the rest of the warm-up than it would gain from it.
+    // Once the member can serve, finishing the warm-up would only delay the clients that are already connected.
     let isReady = false;
     const isInTheWay = (): boolean => isReady && hasConnectedClients(this.#listeners);
     const warm = this.#options.warmsUp ? warmUp(logger, isInTheWay) : undefined;
