@@ -1,7 +1,7 @@
 // Goal: directories that the daemon makes are still there after power loss. Method: record which directories node:fs is asked to
 // flush, for it is the only place where that shows.
 import type * as fs from 'node:fs';
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
@@ -61,4 +61,16 @@ it('a directory that this user may not read gets a hint about permissions', () =
   expect(() => inspectDataDir(join(root, 'forbidden'), '', silent)).toThrow(
     expect.objectContaining({ hint: PERMISSION_HINT }),
   );
+});
+
+it("warns if etcd's kept files are all that is left in the directory", () => {
+  const log = vi.fn();
+  mkdirSync(join(root, 'member.etcd'));
+  inspectDataDir(root, '', { ...silent, log });
+  expect(log.mock.calls).toEqual([
+    ['warn', expect.stringContaining('starts without data'), expect.anything()],
+  ]);
+  mkdirSync(join(root, 'member'));
+  inspectDataDir(root, '', { ...silent, log });
+  expect(log).toHaveBeenCalledTimes(1);
 });

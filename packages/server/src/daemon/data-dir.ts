@@ -80,9 +80,18 @@ export function inspectDataDir(dataDir: string, walDir: string, logger: Logger):
       'data-dir': dataDir,
     });
   }
+  const initialized = names.includes('member');
+  const original = names.find(isKeptOriginal);
+  // This is no error, because a member that was removed and added again starts like this.
+  if (!initialized && original !== undefined) {
+    logger.log('warn', 'the data directory has no member; this member starts without data', {
+      'data-dir': dataDir,
+      hint: `${original} has only etcd's files from before the takeover, and is not used. To get the data back, join the running cluster or restore a backup.`,
+    });
+  }
   const logDir = walDir === '' ? join(dataDir, 'member', 'wal') : walDir;
   const hasLog = (list(logDir) ?? []).some((name) => name.endsWith('.wal'));
-  return { initialized: names.includes('member'), hasLog };
+  return { initialized, hasLog };
 }
 
 /**
