@@ -33,13 +33,29 @@ const noBytes = Buffer.alloc(0);
  * Fields that the static table lacks and that a client may spell out in every request. Recognising a name, or the value that it had last
  * time, is cheaper than creating a string, and makes later comparisons with it cheaper too. No value here is a secret.
  */
-const COMMON_NAMES = ['te', 'grpc-timeout', 'idempotency-key', 'idempotency-since'];
+const COMMON_NAMES = [
+  { name: 'te', repeats: true },
+  { name: 'grpc-timeout', repeats: true },
+  { name: 'idempotency-key', repeats: false },
+  { name: 'idempotency-since', repeats: true },
+].map((common) => ({ ...common, encoded: plainString(common.name) }));
 /** The position in `COMMON_NAMES`, or -1, by the first octet of the string. Without Huffman coding that octet is the length. */
 const COMMON_BY_OCTET = Int8Array.from({ length: 256 }, (_, octet) =>
-  COMMON_NAMES.findIndex((name) => name.length === octet),
+  COMMON_NAMES.findIndex(({ name }) => name.length === octet),
 );
-/** Longer values are not remembered. It is below 127, so that the length of a value fits into its first octet. */
+/** Values whose encoding is longer are not remembered. */
 const COMMON_VALUE_BYTES_MAX = 40;
+
+/** The field that had one of `COMMON_NAMES` last. The first `length` bytes of `encoded` are its value as the peer sent it. */
+interface LastField {
+  field: HeaderField | undefined;
+  readonly encoded: Uint8Array;
+  length: number;
+}
+
+function plainString(text: string): Uint8Array {
+  return Uint8Array.from([text.length, ...Buffer.from(text, 'latin1')]);
+}
 
 interface KnownBlock {
   readonly bytes: Uint8Array;
@@ -52,8 +68,8 @@ export class HpackDecoder {
   #tableBytesMax: number;
   /** Valid while the dynamic table does not change. */
   readonly #cache: KnownBlock[] = [];
-  /** The last field with each of `COMMON_NAMES`. */
-  readonly #common: HeaderField[] = COMMON_NAMES.map((name) => ({ name, value: '' }));
+  /** By position in `COMMON_NAMES`. */
+  readonly #lastFields: (LastField | undefined)[] = COMMON_NAMES.map(() => undefined);
   #bytes: Buffer = noBytes;
   #at = 0;
   #end = 0;
@@ -179,24 +195,34 @@ export class HpackDecoder {
   /** Reads a field whose name is spelled out. */
   #literalField(): HeaderField {
     const position = COMMON_BY_OCTET[this.#bytes[this.#at] ?? 0] ?? -1;
-    const last = position < 0 ? undefined : this.#common[position];
-    if (last === undefined || !this.#skip(last.name))
+    const common = position < 0 ? undefined : COMMON_NAMES[position];
+    if (common === undefined || !this.#skip(common.encoded, common.encoded.length)) {
       return { name: this.#string(), value: this.#string() };
-    if (this.#skip(last.value)) return last;
-    const field = { name: last.name, value: this.#string() };
-    if (field.value.length <= COMMON_VALUE_BYTES_MAX) this.#common[position] = field;
+    }
+    if (!common.repeats) return { name: common.name, value: this.#string() };
+    const last = (this.#lastFields[position] ??= {
+      field: undefined,
+      encoded: new Uint8Array(COMMON_VALUE_BYTES_MAX),
+      length: 0,
+    });
+    if (last.field !== undefined && this.#skip(last.encoded, last.length)) return last.field;
+    const start = this.#at;
+    const field = { name: common.name, value: this.#string() };
+    const length = this.#at - start;
+    if (length <= COMMON_VALUE_BYTES_MAX) {
+      for (let i = 0; i < length; i += 1) last.encoded[i] = this.#bytes[start + i] ?? 0;
+      last.field = field;
+      last.length = length;
+    }
     return field;
   }
 
-  /** Moves past the next string if it is `text` without Huffman coding. It compares from the end, where counters differ. */
-  #skip(text: string): boolean {
+  /** Moves past the next `length` bytes if they are the first ones of `expected`. It compares from the end, where counters differ. */
+  #skip(expected: Uint8Array, length: number): boolean {
     const bytes = this.#bytes;
-    const { length } = text;
-    const start = this.#at + 1;
-    if (start + length > this.#end || bytes[this.#at] !== length) return false;
-    for (let i = length - 1; i >= 0; i -= 1) {
-      if (bytes[start + i] !== text.charCodeAt(i)) return false;
-    }
+    const start = this.#at;
+    if (start + length > this.#end) return false;
+    for (let i = length - 1; i >= 0; i -= 1) if (bytes[start + i] !== expected[i]) return false;
     this.#at = start + length;
     return true;
   }
