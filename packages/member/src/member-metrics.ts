@@ -16,6 +16,7 @@ import type { WatchEngine } from './services/watch/watch-engine.js';
 
 export interface MeasuredParts {
   readonly memberId: MemberId;
+  readonly heartbeatIntervalMs: number;
   readonly store: MvccStore;
   readonly membership: Membership;
   readonly quota: Quota;
@@ -29,6 +30,7 @@ export function assembleMetrics(context: MemberContext, watch: WatchEngine): Mem
   const { ports, storage, state } = context;
   return new MemberMetrics(ports.metrics, {
     memberId: storage.identity.memberId,
+    heartbeatIntervalMs: context.config.heartbeatIntervalMs,
     store: storage.store,
     membership: state.membership,
     quota: context.quota,
@@ -129,6 +131,19 @@ function describeMember(metrics: Metrics, parts: MeasuredParts): void {
       'The storage quota: the database size at which writes that add data are refused.',
     )
     .set(quota.configuredBytes);
+  metrics
+    .gauge('kv_server_heartbeat_interval_seconds', 'The value of --heartbeat-interval.')
+    .set(parts.heartbeatIntervalMs / 1000);
+  metrics.gaugeOf(
+    'kv_server_memory_used_bytes',
+    'Memory in use, without garbage: of the heap or of the process, whichever is nearer to its limit.',
+    () => quota.memory?.usedBytes ?? 0,
+  );
+  metrics.gaugeOf(
+    'kv_server_memory_limit_bytes',
+    'The limit that applies to kv_server_memory_used_bytes, or 0 if it is unknown. Data are refused above 80 % of it.',
+    () => quota.memory?.limitBytes ?? 0,
+  );
   metrics.gaugeOf(
     'kv_server_memory_full',
     'Whether data are refused because the memory of the process is nearly full.',

@@ -31,6 +31,7 @@ export class Quota {
   readonly #measureSize: () => number;
   readonly #measureMemory: MemoryGauge | undefined;
   #sizeBytes: number;
+  #memory: MemoryUse | undefined;
   #fullMemory: MemoryUse | undefined;
 
   /**
@@ -46,6 +47,11 @@ export class Quota {
     this.#sizeBytes = measureSize();
   }
 
+  /** The memory usage at the last tick. Undefined before the first tick, and without a memory gauge. */
+  get memory(): MemoryUse | undefined {
+    return this.#memory;
+  }
+
   /** The memory usage at the last tick if it was too high to accept more data, otherwise undefined. */
   get fullMemory(): MemoryUse | undefined {
     return this.#fullMemory;
@@ -56,6 +62,7 @@ export class Quota {
     this.#updateSize();
     const use = this.#measureMemory?.();
     const isFull = use !== undefined && use.usedBytes > MEMORY_PART_MAX * use.limitBytes;
+    this.#memory = use;
     this.#fullMemory = isFull ? use : undefined;
   }
 
