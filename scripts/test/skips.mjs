@@ -86,6 +86,7 @@ export const SKIP_REASONS = [
     'apps/etcd/e2e/{auth,cluster,discovery,etcd-directory,feature-switches}.test.ts',
     'apps/etcd/e2e/{leader-removal,membership,metrics,mixed-snapshot,promotion-token}.test.ts',
     'apps/etcd/e2e/{starting-state,tls,migration/*}.test.ts',
+    ['apps/etcd/e2e/doctor/*.test.ts', /with etcd/],
     'apps/etcdctl/{conformance/golden,e2e/commands}.test.ts',
     'packages/{auth,mvcc}/conformance/**',
     'packages/client/test/recipes/{election,lock,released}.test.ts',

@@ -9,6 +9,7 @@ import { matchesGlob } from 'node:path';
 /** @type {readonly (readonly [glob: string, tier: 'quick' | 'slow' | 'release', seconds: number])[]} */
 export const TIERS = [
   ['apps/etcd/e2e/discovery.test.ts', 'release', 35],
+  ['apps/etcd/e2e/doctor/extended.test.ts', 'release', 20],
   ['apps/etcd/e2e/feature-switches.test.ts', 'release', 100],
   ['apps/etcd/e2e/fixed-faults/*.test.ts', 'release', 40],
   ['apps/etcd/e2e/joining.test.ts', 'release', 100],
@@ -36,6 +37,7 @@ export const TIERS = [
   ['apps/etcd/e2e/{auth,ending,formats,chaos/chaos}.test.ts', 'slow', 65],
   ['apps/etcd/e2e/{cluster,corruption,data-at-risk,storage-engines}.test.ts', 'slow', 40],
   ['apps/etcd/e2e/{misbehaving/misbehaving,promotion-token}.test.ts', 'slow', 35],
+  ['apps/etcd/e2e/doctor/problems.test.ts', 'slow', 35],
   ['apps/etcd/{conformance,e2e}/**', 'slow', 15],
 
   ['apps/etcdctl/conformance/golden.test.ts', 'slow', 110],

@@ -201,6 +201,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'command-lines.ts',
     'process.ts',
     'context.ts',
+    'doctor',
     'commands',
     'remedy.ts',
     'waiting.ts',

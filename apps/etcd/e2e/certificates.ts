@@ -33,10 +33,10 @@ const CURVE = { namedCurve: 'P-256' } as const;
 const ecdsaWithSha256 = sequence(oid('2a8648ce3d040302'));
 const commonName = (text: string): Buffer =>
   sequence(der(0x31, sequence(oid('550403'), der(0x0c, Buffer.from(text)))));
-const validity = sequence(
-  der(0x17, Buffer.from('200101000000Z')),
-  der(0x17, Buffer.from('491231235959Z')),
-);
+const utcTime = (date: Date): Buffer =>
+  der(0x17, Buffer.from(date.toISOString().replace(/^\d\d|[-:T]|\.\d+/g, '')));
+const validity = (notAfter = new Date('2049-12-31T23:59:59Z')): Buffer =>
+  sequence(utcTime(new Date('2020-01-01T00:00:00Z')), utcTime(notAfter));
 
 /** basicConstraints CA, keyUsage keyCertSign: both critical. */
 const ofAuthority = sequence(
@@ -59,6 +59,7 @@ interface Subject {
   readonly serial: number;
   readonly publicKey: KeyObject;
   readonly extensions: Buffer;
+  readonly notAfter?: Date | undefined;
 }
 
 function certificate(subject: Subject, issuerName: string, issuerKey: KeyObject): string {
@@ -67,7 +68,7 @@ function certificate(subject: Subject, issuerName: string, issuerKey: KeyObject)
     der(0x02, Buffer.of(subject.serial)),
     ecdsaWithSha256,
     commonName(issuerName),
-    validity,
+    validity(subject.notAfter),
     commonName(subject.name),
     subject.publicKey.export({ type: 'spki', format: 'der' }),
     der(0xa3, subject.extensions),
@@ -83,10 +84,14 @@ export function writeCertificates(directory: string): CertificateFiles {
   return writeCertificatesOf(directory, []).server;
 }
 
-/** Like `writeCertificates`, but also writes a client certificate for each of the names in `clients`. */
+/**
+ * Like `writeCertificates`, but also writes a client certificate for each of the names in `clients`. All but the CA's
+ * certificate expire at `notAfter`, if that is given.
+ */
 export function writeCertificatesOf(
   directory: string,
   clients: readonly string[],
+  notAfter?: Date,
 ): { readonly server: CertificateFiles; readonly clients: ReadonlyMap<string, KeyPairFiles> } {
   const authority = generateKeyPairSync('ec', CURVE);
   const authorityFile = join(directory, 'authority.pem');
@@ -99,7 +104,10 @@ export function writeCertificatesOf(
     const pair = generateKeyPairSync('ec', CURVE);
     const certFile = join(directory, `${file}.pem`);
     const keyFile = join(directory, `${file}-key.pem`);
-    writeFileSync(certFile, issue({ name, serial, publicKey: pair.publicKey, extensions }));
+    writeFileSync(
+      certFile,
+      issue({ name, serial, publicKey: pair.publicKey, extensions, notAfter }),
+    );
     writeFileSync(keyFile, pair.privateKey.export({ type: 'pkcs8', format: 'pem' }));
     return { certFile, keyFile };
   };

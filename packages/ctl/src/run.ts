@@ -1,6 +1,5 @@
 /** One run of kvctl: from the command line to the exit code. The only place that prints `Error: …`. */
 import {
-  findCommand,
   FlagError,
   flagSetOf,
   fromText,
@@ -17,6 +16,7 @@ import type { Command, CommandContext } from './context.js';
 import type { Configuration, ConfigureOptions, Environment, Session } from './connect/session.js';
 import { ExitCode, ExitError } from './exit.js';
 import { OutputClosed, type Io } from './io.js';
+import { findKvctlCommand } from './commands/find.js';
 import { commandTree } from './commands/table.js';
 import { explainWaiting } from './waiting.js';
 
@@ -60,7 +60,7 @@ async function dispatch(
       const { propose } = await import('./completion/propose.js');
       return propose(commandTree, args, io);
     }
-    const found = findCommand(commandTree, args);
+    const found = findKvctlCommand(args);
     const flags = flagSetOf(found.path);
     return await execute(found.path, flags, found.args, { args, environment, io });
   } catch (error) {

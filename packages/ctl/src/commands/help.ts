@@ -1,18 +1,19 @@
 /** What kvctl says about itself: `help`, `options`, `version` and `completion`. */
 import { readFileSync } from 'node:fs';
-import { findCommand, UnknownCommandError } from '@kv/cli';
+import { UnknownCommandError } from '@kv/cli';
 import { flagUsages, usageText } from '@kv/cli/usage';
 import { completionScript } from '../completion/scripts.js';
 import { GLOBAL_FLAGS } from '../connect/options.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode } from '../exit.js';
 import { helpText } from '../print/help-page.js';
+import { findKvctlCommand } from './find.js';
 import { commandTree } from './table.js';
 
 /** `help [command]`: the page of a command, or the list of all. */
 export function help({ args, io }: CommandContext): Promise<ExitCode> {
   try {
-    io.stdout(helpText(findCommand(commandTree, args).path));
+    io.stdout(helpText(findKvctlCommand(args).path));
   } catch (error) {
     if (!(error instanceof UnknownCommandError)) throw error;
     const topics = args.map((arg) => `\`${arg}\``).join(' ');

@@ -24,6 +24,7 @@ import {
   snapshotCommand,
   downgradeCommand,
 } from './table-cluster.js';
+import { doctorCommand } from './table-doctor.js';
 import {
   getCommand,
   putCommand,
@@ -175,6 +176,7 @@ export const commandTree: CommandEntry = {
     alarmCommand,
     backupCommand,
     defragCommand,
+    doctorCommand,
     endpointCommand,
     featureCommand,
     moveLeaderCommand,

@@ -1,0 +1,99 @@
+/** The gRPC requests that `doctor` makes. Apart from the login, none of them writes to the Raft log. */
+import { toBytes } from '@kv/cli';
+import { KvError, type RawClient } from '@kv/client/raw';
+import { MemberListRequest, clusterService } from '@kv/proto/cluster';
+import { RangeRequest, kvService } from '@kv/proto/kv';
+import { maintenanceService, type StatusResponse } from '@kv/proto/maintenance';
+import type { Alarm, Failed, Member, Observed, Status } from '../judge/facts.js';
+import { failed, NO_RESPONSE } from './target.js';
+
+const REFUSALS: ReadonlySet<KvError['code']> = new Set([
+  'userEmpty',
+  'authFailed',
+  'invalidAuthToken',
+  'permissionDenied',
+]);
+
+function callFailure(error: unknown): Failed {
+  const cause = error instanceof Error && !(error instanceof KvError) ? error.cause : error;
+  if (!(cause instanceof KvError)) {
+    return failed('other', error instanceof Error ? error.message : String(error));
+  }
+  if (cause.code === 'deadline') return failed('unreachable', NO_RESPONSE);
+  return failed(REFUSALS.has(cause.code) ? 'credentials' : 'other', cause.details);
+}
+
+/** Stops waiting when the signal aborts. The request itself ends when its client is closed. */
+export function observe<T>(work: Promise<T>, signal: AbortSignal): Promise<Observed<T>> {
+  return new Promise((resolve) => {
+    const giveUp = (): void => {
+      resolve(failed('unreachable', NO_RESPONSE));
+    };
+    if (signal.aborted) giveUp();
+    signal.addEventListener('abort', giveUp, { once: true });
+    work.then(
+      (value) => {
+        resolve({ value });
+      },
+      (error: unknown) => {
+        resolve(callFailure(error));
+      },
+    );
+  });
+}
+
+export async function getStatus(client: RawClient): Promise<Status> {
+  return statusOf(await client.call(maintenanceService.status, {}));
+}
+
+function statusOf(response: StatusResponse): Status {
+  const { header, leader, downgradeInfo } = response;
+  return {
+    id: (header?.memberId ?? 0n).toString(16),
+    clusterId: (header?.clusterId ?? 0n).toString(16),
+    version: response.version,
+    hasLeader: leader !== 0n,
+    isLeader: leader !== 0n && leader === header?.memberId,
+    isLearner: response.isLearner,
+    committedIndex: Number(response.raftIndex),
+    appliedIndex: Number(response.raftAppliedIndex),
+    revision: Number(header?.revision ?? 0n),
+    sizeBytes: Number(response.dbSize),
+    inUseBytes: Number(response.dbSizeInUse),
+    quotaBytes: response.dbSizeQuota === 0n ? undefined : Number(response.dbSizeQuota),
+    alarms: response.errors.flatMap(alarmsIn),
+    ...(downgradeInfo?.enabled === true && { downgradeTo: downgradeInfo.targetVersion }),
+  };
+}
+
+/** The status lists an alarm as `memberID:123 alarm:NOSPACE`. The Alarm RPC is not used, because it needs a quorum. */
+function alarmsIn(error: string): readonly Alarm[] {
+  const type = /alarm:\s*(\w+)/.exec(error)?.[1];
+  const id = /memberID:\s*(\d+)/.exec(error)?.[1] ?? '0';
+  return type === undefined ? [] : [{ type, memberId: BigInt(id).toString(16) }];
+}
+
+/** Asks for the member's own copy of the list, which it has without a quorum. */
+export async function getMembers(client: RawClient): Promise<readonly Member[]> {
+  const request = MemberListRequest.create({ linearizable: false });
+  const { members } = await client.call(clusterService.memberList, request);
+  return members.map(({ ID, name, isLearner, peerURLs, clientURLs }) => ({
+    id: ID.toString(16),
+    name,
+    isLearner,
+    peerUrls: peerURLs,
+    clientUrls: clientURLs,
+  }));
+}
+
+/** Reads the key that `endpoint health` reads. */
+export async function readLinearizably(client: RawClient): Promise<true> {
+  try {
+    const request = RangeRequest.create({ key: toBytes('health'), countOnly: true });
+    await client.call(kvService.range, request);
+  } catch (error) {
+    // A member checks the permission only after it has confirmed the quorum.
+    if (!(error instanceof KvError && error.code === 'permissionDenied')) throw error;
+  }
+  return true;
+}

@@ -1,0 +1,70 @@
+/** Reads certificates: from a TLS handshake that sends no request, and from the files of the command line. */
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import * as tls from 'node:tls';
+import type { TlsOptions } from '@kv/client/raw';
+import type { Certificate, LocalCertificate, Observed } from '../judge/facts.js';
+import { failed, socketFailure, tlsOptionsOf, type Target } from './target.js';
+
+export interface Handshake {
+  readonly certificate: X509Certificate;
+  /** OpenSSL's code for why the chain was not accepted. */
+  readonly chainError: string | undefined;
+}
+
+/** Accepts any certificate, because the point is to describe a bad one. */
+export async function shakeHands(
+  target: Target,
+  signal: AbortSignal,
+): Promise<Observed<Handshake>> {
+  let socket: tls.TLSSocket | undefined;
+  try {
+    socket = tls.connect({
+      ...target.where,
+      ...tlsOptionsOf(target),
+      rejectUnauthorized: false,
+      checkServerIdentity: () => undefined,
+    });
+    // A server that wants a client certificate can refuse after the handshake has completed on this side.
+    socket.on('error', () => undefined);
+    await once(socket, 'secureConnect', { signal });
+    const certificate = socket.getPeerX509Certificate();
+    if (certificate === undefined) return failed('other', 'the server sent no certificate');
+    const chainError = socket.authorized ? undefined : String(socket.authorizationError);
+    return { value: { certificate, chainError } };
+  } catch (error) {
+    return socketFailure(error);
+  } finally {
+    socket?.destroy();
+  }
+}
+
+export function covers(certificate: X509Certificate, host: string): boolean {
+  return tls.checkServerIdentity(host, certificate.toLegacyObject()) === undefined;
+}
+
+export function describe(certificate: X509Certificate): Certificate {
+  // Node has no subject for a certificate that is identified only by its alternative names.
+  const subject = certificate.subject as string | undefined;
+  return {
+    subject: subject?.replaceAll('\n', ', ') ?? 'the certificate',
+    notBeforeMs: Date.parse(certificate.validFrom),
+    notAfterMs: Date.parse(certificate.validTo),
+  };
+}
+
+export function localCertificates({ cert, ca }: TlsOptions): readonly LocalCertificate[] {
+  const authorities = certificatesIn(ca);
+  // A bundle often keeps an old CA beside its successor. A CA that matters and has expired shows as an untrusted server certificate.
+  const newest = authorities.toSorted((a, b) => b.notAfterMs - a.notAfterMs).slice(0, 1);
+  return [
+    ...certificatesIn(cert).map((each) => ({ ...each, flag: '--cert' as const })),
+    ...newest.map((each) => ({ ...each, flag: '--cacert' as const })),
+  ];
+}
+
+function certificatesIn(pem: Uint8Array | string = ''): readonly Certificate[] {
+  const pattern = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+  const blocks = Buffer.from(pem).toString('latin1').match(pattern) ?? [];
+  return blocks.map((block) => describe(new X509Certificate(block)));
+}

@@ -1,0 +1,84 @@
+/** Extracts what the checks need from a page in Prometheus' text format. */
+import type { Metrics, Observed, Usage } from '../judge/facts.js';
+
+const SYNCS = 'etcd_disk_wal_fsync_duration_seconds';
+
+interface Series {
+  readonly labels: string;
+  readonly value: number;
+}
+
+function parse(text: string): ReadonlyMap<string, readonly Series[]> {
+  const families = new Map<string, Series[]>();
+  for (const line of text.split('\n')) {
+    const [, name, labels = '', number] = /^(\w+)(?:\{([^}]*)\})? (\S+)/.exec(line) ?? [];
+    const value = Number(number);
+    if (name === undefined || !Number.isFinite(value)) continue;
+    const family = families.get(name) ?? [];
+    family.push({ labels, value });
+    families.set(name, family);
+  }
+  return families;
+}
+
+const labelOf = (series: Series | undefined, name: string): string | undefined =>
+  new RegExp(`(?:^|,)${name}="([^"]*)"`).exec(series?.labels ?? '')?.[1];
+
+function usageOf(usedBytes: number | undefined, limitBytes = 0): Usage | undefined {
+  return usedBytes === undefined || limitBytes <= 0 ? undefined : { usedBytes, limitBytes };
+}
+
+export function metricsOf(text: string): Observed<Metrics> {
+  const families = parse(text);
+  const all = (name: string): readonly Series[] => families.get(name) ?? [];
+  const one = (name: string): number | undefined => all(name)[0]?.value;
+  const ms = (name: string): number | undefined => {
+    const seconds = one(name);
+    return seconds === undefined ? undefined : Math.round(seconds * 1000);
+  };
+  const id = labelOf(all('etcd_server_id')[0], 'server_id');
+  if (id === undefined || !/^[0-9a-f]{1,16}$/.test(id)) {
+    return { failure: { kind: 'other', reason: '/metrics does not have the metrics of a member' } };
+  }
+  const value: Metrics = {
+    id,
+    version: labelOf(all('etcd_server_version')[0], 'server_version') ?? 'unknown',
+    isEtcd: !families.has('nodejs_version_info') && !families.has('kv_server_memory_full'),
+    hasLeader: one('etcd_server_has_leader') === 1,
+    isLeader: one('etcd_server_is_leader') === 1,
+    isLearner: one('etcd_server_is_learner') === 1,
+    committedIndex: one('etcd_server_proposals_committed_total') ?? 0,
+    appliedIndex: one('etcd_server_proposals_applied_total') ?? 0,
+    revision: one('etcd_debugging_mvcc_current_revision') ?? 0,
+    sizeBytes: one('etcd_mvcc_db_total_size_in_bytes') ?? 0,
+    inUseBytes: one('etcd_mvcc_db_total_size_in_use_in_bytes') ?? 0,
+    quotaBytes: one('etcd_server_quota_backend_bytes'),
+    startedAtMs: ms('process_start_time_seconds'),
+    connectedPeers: all('etcd_network_active_peers')
+      .filter((series) => series.value > 0)
+      .flatMap((series) => labelOf(series, 'Remote') ?? []),
+    leaderChanges: one('etcd_server_leader_changes_seen_total'),
+    heartbeatMs: ms('kv_server_heartbeat_interval_seconds'),
+    syncBuckets: all(`${SYNCS}_bucket`)
+      .map((series) => ({
+        upToMs: Math.round(Number(labelOf(series, 'le')) * 1000),
+        count: series.value,
+      }))
+      .filter(({ upToMs }) => Number.isFinite(upToMs))
+      .sort((a, b) => a.upToMs - b.upToMs),
+    syncCount: one(`${SYNCS}_count`),
+    keys: one('etcd_debugging_mvcc_keys_total'),
+    compactRevision: one('etcd_debugging_mvcc_compact_revision'),
+    compactedAtMs: ms('etcd_debugging_mvcc_db_compaction_last'),
+    watchers: one('etcd_debugging_mvcc_watcher_total'),
+    slowWatchers: one('etcd_debugging_mvcc_slow_watcher_total'),
+    memory: usageOf(one('kv_server_memory_used_bytes'), one('kv_server_memory_limit_bytes')),
+    // Connections, streams and watchers may take half of the budget.
+    clientMemory: usageOf(
+      one('kv_client_memory_standing_bytes'),
+      (one('kv_client_memory_limit_bytes') ?? 0) / 2,
+    ),
+    otherBackupHistories: one('kv_backup_other_histories'),
+  };
+  return { value };
+}

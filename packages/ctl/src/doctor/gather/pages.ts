@@ -1,0 +1,118 @@
+/** Requests the HTTP pages of a member. None of them needs a login. */
+import { once } from 'node:events';
+import { get as getPlain, type IncomingMessage } from 'node:http';
+import { get as getSecure } from 'node:https';
+import type { Backup, ClockOffset, Observed } from '../judge/facts.js';
+import { failed, NO_RESPONSE, socketFailure, tlsOptionsOf, type Target } from './target.js';
+
+/** A page of metrics has some hundred kilobytes. */
+const PAGE_CHARACTERS_MAX: number = 16 * 1024 * 1024;
+
+export interface Page {
+  readonly status: number;
+  readonly text: string;
+  readonly clock: Observed<ClockOffset>;
+}
+
+export async function getPage(
+  target: Target,
+  path: string,
+  signal: AbortSignal,
+): Promise<Observed<Page>> {
+  const { where, isTls } = target;
+  const options = {
+    ...('path' in where ? { socketPath: where.path } : where),
+    path,
+    signal,
+    agent: false,
+  };
+  try {
+    const sentMs = Date.now();
+    const request = isTls ? getSecure({ ...tlsOptionsOf(target), ...options }) : getPlain(options);
+    // An error after the headers also ends the response, and is reported from there.
+    request.on('error', () => undefined);
+    const [response] = (await once(request, 'response', { signal })) as [IncomingMessage];
+    const clock = offsetOf(response.headers.date, sentMs, Date.now());
+    let text = '';
+    for await (const chunk of response.setEncoding('utf8')) {
+      text += chunk as string;
+      if (text.length > PAGE_CHARACTERS_MAX) return failed('other', `${path} is too long`);
+    }
+    return { value: { status: response.statusCode ?? 0, text, clock } };
+  } catch (error) {
+    return signal.aborted ? failed('unreachable', NO_RESPONSE) : socketFailure(error);
+  }
+}
+
+/** The server read its clock at some point during the request, and the header drops the fraction of a second. */
+function offsetOf(
+  date: string | undefined,
+  sentMs: number,
+  receivedMs: number,
+): Observed<ClockOffset> {
+  const dateMs = Date.parse(date ?? '');
+  if (Number.isNaN(dateMs)) return failed('absent', 'its responses have no Date header');
+  return { value: { minMs: dateMs - receivedMs, maxMs: dateMs + 1000 - sentMs } };
+}
+
+/** Returns the text of a page that was served with status 200. */
+export function textOf(page: Observed<Page>, path: string): Observed<string> {
+  if (page.failure !== undefined) return page;
+  const { status, text } = page.value;
+  if (status === 200) return { value: text };
+  return failed(status === 404 ? 'absent' : 'other', `${path} responded with status ${status}`);
+}
+
+/** Returns undefined for anything that is not there, because the text comes from a server that may be any program. */
+function fieldOf(json: string, ...path: readonly string[]): unknown {
+  try {
+    return path.reduce<unknown>(
+      (value, name) => (value as Record<string, unknown> | null | undefined)?.[name],
+      JSON.parse(json),
+    );
+  } catch {
+    return undefined;
+  }
+}
+
+/** Uses `/backup` rather than `/_kv/backup`, which older releases lack. */
+export async function getBackup(target: Target, signal: AbortSignal): Promise<Observed<Backup>> {
+  const page = textOf(await getPage(target, '/backup', signal), '/backup');
+  if (page.failure !== undefined) return page;
+  const [where, error] = [fieldOf(page.value, 'target'), fieldOf(page.value, 'error')];
+  if (typeof where !== 'string' || typeof error !== 'string') {
+    return failed('other', '/backup did not respond with a backup status');
+  }
+  const timeOf = (name: string): number | undefined => {
+    const time = fieldOf(page.value, name, 'time');
+    const ms = typeof time === 'string' ? Date.parse(time) : NaN;
+    return Number.isNaN(ms) ? undefined : ms;
+  };
+  const isWriter = fieldOf(page.value, 'isWriter') === true;
+  const times = { upToDateAtMs: timeOf('backup'), verifiedAtMs: timeOf('trial') };
+  return { value: { target: where, isWriter, error, ...times } };
+}
+
+/** etcd shows its heartbeat interval nowhere but on its command line. Nothing else is kept of that line, which may hold secrets. */
+export async function getHeartbeatFlagMs(
+  target: Target,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const page = await getPage(target, '/debug/vars', signal);
+  const words = fieldOf(page.value?.text ?? '', 'cmdline');
+  const line = Array.isArray(words) ? words.join(' ') : '';
+  const found = [...line.matchAll(/ --?heartbeat-interval[= ](\d+)/g)].at(-1)?.[1];
+  return found === undefined ? undefined : Number(found);
+}
+
+/** `/health` makes a linearizable read for a caller that cannot log in. The alarms are a check of their own. */
+export async function getHealth(target: Target, signal: AbortSignal): Promise<Observed<true>> {
+  const page = await getPage(target, '/health?exclude=NOSPACE&exclude=CORRUPT', signal);
+  if (page.failure !== undefined) return page;
+  if (page.value.status === 200) return { value: true };
+  const reason = fieldOf(page.value.text, 'reason');
+  return failed(
+    'other',
+    `/health failed: ${typeof reason === 'string' ? reason : page.value.status}`,
+  );
+}

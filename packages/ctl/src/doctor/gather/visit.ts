@@ -1,0 +1,152 @@
+/** Everything that is asked of one endpoint: a first visit, and a second sample later. Each ends when its signal aborts. */
+import type { RawClient, TlsOptions } from '@kv/client/raw';
+import { stateOf } from '../judge/cluster.js';
+import type { EndpointFacts, Failed, Observed, Sample } from '../judge/facts.js';
+import { addressOf } from '../judge/urls.js';
+import { getMembers, getStatus, observe, readLinearizably } from './calls.js';
+import { covers, shakeHands, type Handshake } from './certificates.js';
+import { metricsOf } from './metrics.js';
+import { getBackup, getHealth, getHeartbeatFlagMs, getPage, textOf } from './pages.js';
+import { failed, NO_RESPONSE, targetOf, type Target } from './target.js';
+
+export type Place = Pick<EndpointFacts, 'url' | 'isGiven' | 'isTls'>;
+
+export interface Access {
+  readonly material: TlsOptions;
+  /** Opens a client for this endpoint alone, and logs in if the user gave a name. */
+  readonly connect: (place: Place) => Promise<RawClient>;
+}
+
+export interface Visit {
+  /** `now` repeats `before` until the second sample is taken. */
+  readonly facts: EndpointFacts;
+  readonly handshake: Handshake | undefined;
+  /** Absent if the endpoint was not reached. */
+  readonly link?: { readonly target: Target; readonly client: Observed<RawClient> };
+}
+
+export async function visit(place: Place, access: Access, signal: AbortSignal): Promise<Visit> {
+  let target: Target;
+  try {
+    target = targetOf(place.url, place.isTls, access.material);
+  } catch (error) {
+    return unreached(place, failed('other', (error as Error).message), undefined);
+  }
+  const { handshake, obstacle } = await approach(target, signal);
+  if (obstacle !== undefined) return unreached(place, obstacle, handshake);
+
+  // A login needs a quorum, so the pages must not wait for it.
+  const connecting = observe(access.connect(place), signal).then(explainLogin);
+  const [client, before, members, heartbeatFlagMs, backup] = await Promise.all([
+    connecting,
+    sample(target, connecting, signal),
+    ask(connecting, getMembers, signal),
+    getHeartbeatFlagMs(target, signal),
+    getBackup(target, signal),
+  ]);
+  const facts: EndpointFacts = {
+    ...place,
+    address: addressOf(place.url),
+    members,
+    before,
+    now: before,
+    read: before.status.failure === undefined ? failed('other', 'not tried yet') : before.status,
+    backup,
+    ...(heartbeatFlagMs !== undefined && { heartbeatFlagMs }),
+  };
+  return { facts, handshake, link: { target, client } };
+}
+
+/** Takes the second sample and tests the quorum. What timed out on the first visit is not waited for again. */
+export async function revisit(first: Visit, signal: AbortSignal): Promise<Visit> {
+  const { facts, link } = first;
+  if (link === undefined || stateOf(facts.before) === undefined) return first;
+  const { status } = facts.before;
+  const client = Promise.resolve(status.failure === undefined ? link.client : status);
+  const now = await sample(link.target, client, signal, facts.before);
+  const state = stateOf(now);
+  let read: Observed<true>;
+  if (state?.hasLeader !== true) read = failed('other', 'it knows no leader');
+  else if (state.isLearner) read = failed('absent', 'a learner serves no linearizable reads');
+  else if (now.status.failure === undefined) read = await ask(client, readLinearizably, signal);
+  else read = await getHealth(link.target, signal);
+  return { ...first, facts: { ...facts, now, read } };
+}
+
+function unreached(place: Place, obstacle: Failed, handshake: Handshake | undefined): Visit {
+  const none: Sample = { status: obstacle, metrics: obstacle, clock: obstacle };
+  const rest = { members: obstacle, before: none, now: none, read: obstacle, backup: obstacle };
+  const address = addressOf(place.url);
+  return { facts: { ...place, address, failure: obstacle.failure, ...rest }, handshake };
+}
+
+/** Finds out whether the endpoint can be used at all. The gRPC client would retry until its deadline instead of saying why not. */
+async function approach(
+  target: Target,
+  signal: AbortSignal,
+): Promise<{ readonly handshake?: Handshake | undefined; readonly obstacle?: Failed }> {
+  let handshake: Handshake | undefined;
+  if (target.isTls) {
+    const shaken = await shakeHands(target, signal);
+    if (shaken.failure !== undefined) {
+      if (shaken.failure.kind !== 'other') return { obstacle: shaken };
+      const plain = await getPage({ ...target, isTls: false }, '/version', signal);
+      const isPlain = plain.value?.status === 200;
+      return { obstacle: isPlain ? failed('wrongScheme', 'it does not use TLS') : shaken };
+    }
+    handshake = shaken.value;
+    const isValid =
+      handshake.chainError === undefined && covers(handshake.certificate, target.name);
+    if (!isValid && target.material.insecureSkipVerify !== true) {
+      return {
+        handshake,
+        obstacle: failed('serverCertificate', 'its certificate was not accepted'),
+      };
+    }
+  }
+  const version = await getPage(target, '/version', signal);
+  if (version.value?.status === 200) return { handshake };
+  if (version.failure !== undefined && version.failure.kind !== 'other') {
+    return { handshake, obstacle: version };
+  }
+  if (!target.isTls && (await shakeHands(target, signal)).value !== undefined) {
+    return { obstacle: failed('wrongScheme', 'it requires TLS') };
+  }
+  // With --listen-client-http-urls, the client port serves only gRPC.
+  return { handshake };
+}
+
+function explainLogin(client: Observed<RawClient>): Observed<RawClient> {
+  if (client.failure?.reason !== NO_RESPONSE) return client;
+  return failed('unreachable', 'the login, which needs a quorum, did not complete in time');
+}
+
+async function ask<T>(
+  connecting: Promise<Observed<RawClient>>,
+  request: (client: RawClient) => Promise<T>,
+  signal: AbortSignal,
+): Promise<Observed<T>> {
+  const client = await connecting;
+  return client.failure === undefined ? observe(request(client.value), signal) : client;
+}
+
+async function sample(
+  target: Target,
+  client: Promise<Observed<RawClient>>,
+  signal: AbortSignal,
+  earlier?: Sample,
+): Promise<Sample> {
+  const unavailable = earlier?.metrics.failure;
+  const [status, page] = await Promise.all([
+    ask(client, getStatus, signal),
+    unavailable === undefined
+      ? getPage(target, '/metrics', signal)
+      : failed(unavailable.kind, unavailable.reason),
+  ]);
+  const text = textOf(page, '/metrics');
+  return {
+    status,
+    metrics: text.failure === undefined ? metricsOf(text.value) : text,
+    clock: page.failure === undefined ? page.value.clock : page,
+  };
+}

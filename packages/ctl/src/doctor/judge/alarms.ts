@@ -1,0 +1,67 @@
+/** Reports the active alarms, which make the cluster refuse writes. */
+import { clusterStep, labelOf, memberStep, type Cluster } from './cluster.js';
+import type { Alarm } from './facts.js';
+import type { Notes, Step } from './finding.js';
+import { COMPACTION_WARNING, DEFRAG_WARNING, reclaimSteps, sizeText } from './space.js';
+
+const DISARM = ['alarm', 'disarm'];
+
+export function checkAlarms(cluster: Cluster, notes: Notes): void {
+  // Alarms are replicated, so the member that has applied most speaks for all.
+  const [status] = cluster.responders
+    .flatMap(({ endpoint }) => endpoint.now.status.value ?? [])
+    .toSorted((a, b) => b.appliedIndex - a.appliedIndex);
+  if (status === undefined) {
+    const hasResponders = cluster.responders.length > 0;
+    notes.gap(hasResponders ? 'no member reported its status' : 'no member responded');
+    return;
+  }
+  const corrupt = status.alarms.filter(({ type }) => type === 'CORRUPT');
+  const noSpace = status.alarms.filter(({ type }) => type === 'NOSPACE');
+  const line = ({ type, memberId: id }: Alarm): string => {
+    const member = cluster.members?.find((each) => each.id === id);
+    return `${type} names ${member === undefined ? `the ID ${id}, which is not in the member list` : labelOf(member)}`;
+  };
+  if (corrupt.length > 0) {
+    notes.find({
+      id: 'alarm-corrupt',
+      summary: 'The CORRUPT alarm is active: the data of the members differ, and writes fail.',
+      evidence: corrupt.map(line),
+      advice:
+        'Confirm with `kvctl endpoint hashkv --cluster` which member differs from the majority, and keep a copy of its data directory. Remove that member before you disarm the alarm, and then add a new one. A removed member cannot rejoin.',
+      steps: corruptionSteps(cluster, corrupt),
+    });
+  }
+  if (noSpace.length === 0) return;
+  // `alarm disarm` clears every alarm, so it would also let a corrupt member serve again.
+  const canDisarm = cluster.hasQuorum && corrupt.length === 0;
+  notes.find({
+    id: 'alarm-nospace',
+    summary: 'The NOSPACE alarm is active, so writes that add data fail.',
+    evidence: [...noSpace.map(line), ...cluster.responders.map(sizeText)],
+    advice: `Make room, and disarm the alarm. If the current keys alone fill the quota or the memory, delete some first, or the alarm returns. ${COMPACTION_WARNING} ${DEFRAG_WARNING}`,
+    ...(canDisarm && { steps: [...reclaimSteps(cluster), clusterStep(cluster, DISARM)] }),
+  });
+}
+
+/** Proposes steps only if the alarm names one member, and all others, at least two, work. Anything else needs a person's judgement. */
+function corruptionSteps(cluster: Cluster, alarms: readonly Alarm[]): readonly Step[] {
+  const { members, leader, responders } = cluster;
+  const id = alarms[0]?.memberId;
+  // etcd names the ID 0 if it cannot tell which member is wrong.
+  if (members === undefined || leader === undefined || alarms.length > 1) return [];
+  if (id === undefined || id === '0') return [];
+  const disarm = clusterStep(cluster, DISARM, id);
+  if (!members.some((member) => member.id === id)) return [disarm];
+  const voters = members.filter((member) => member.id !== id && !member.isLearner);
+  const working = responders.filter(
+    ({ state, endpoint }) => state.id !== id && endpoint.read.value === true,
+  );
+  const [successor] = working;
+  if (successor === undefined || working.length < Math.max(2, voters.length)) return [];
+  return [
+    ...(leader.state.id === id ? [memberStep(leader, ['move-leader', successor.state.id])] : []),
+    clusterStep(cluster, ['member', 'remove', id], id),
+    disarm,
+  ];
+}

@@ -1,0 +1,104 @@
+/** Checks that the continuous backup is set up on all members, up to date, and verified. */
+import { everyMetrics, memberTimeMs, type Cluster, type Responder } from './cluster.js';
+import type { Backup } from './facts.js';
+import type { Limits, Notes } from './finding.js';
+import { durationText, HOUR_MS, timeText } from './text.js';
+
+/** How a member's `error` begins to describe a failed restore verification. */
+const VERIFICATION_FAILED = 'the last restore verification failed';
+const STOPGAP = 'Until that is fixed, take backups with `kvctl snapshot save`.';
+
+type Keeper = Responder & { readonly backup: Backup };
+
+export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): void {
+  const keepers: Keeper[] = [];
+  const without: Responder[] = [];
+  for (const member of everyMetrics(cluster, notes)) {
+    const { value: backup, failure } = member.endpoint.backup;
+    if (member.metrics.isEtcd) notes.gap('etcd does not report its backups');
+    else if (failure === undefined) keepers.push({ ...member, backup });
+    else if (failure.kind === 'absent') without.push(member);
+    else notes.gap(`the backup status of ${member.label} is unavailable: ${failure.reason}`);
+  }
+  const evidence = without.map(({ label }) => `${label} runs without --backup-dir`);
+  const advice = 'Restart the members, one at a time, with the same --backup-dir.';
+  // Only the writer knows why a backup fails. The others see the same files.
+  const keeper = keepers.find(({ backup }) => backup.isWriter) ?? keepers[0];
+  if (keeper === undefined) {
+    if (without.length === 0) return;
+    notes.find({
+      id: 'backup-missing',
+      summary: 'The cluster keeps no continuous backup.',
+      evidence,
+      advice: `${advice} Ignore this if you save snapshots on a schedule.`,
+    });
+    return;
+  }
+  if (without.length > 0) {
+    const summary = 'The backup stops whenever one of these members is the leader.';
+    notes.find({ id: 'backup-partial', summary, evidence, advice });
+  }
+  checkAges(cluster, keeper, notes, limits);
+  const others = keeper.endpoint.now.metrics.value?.otherBackupHistories ?? 0;
+  if (others === 0) return;
+  notes.find({
+    id: 'backup-other-histories',
+    summary: 'The backup holds histories that this cluster does not write.',
+    evidence: [`${keeper.backup.target} holds ${others} of them`],
+    advice:
+      'This is expected after a restore. Otherwise the cluster may have started without its data, or two clusters share the target. Compare them with `kvutl snapshot list`.',
+  });
+}
+
+function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limits): void {
+  const { target, upToDateAtMs, verifiedAtMs, error } = keeper.backup;
+  const nowMs = memberTimeMs(cluster, keeper);
+  const uptimeMs = nowMs - (keeper.endpoint.now.metrics.value?.startedAtMs ?? 0);
+  const age = (ms: number): string =>
+    `${timeText(ms)}, ${durationText(Math.max(0, nowMs - ms))} ago`;
+  const reported = error === '' ? [] : [`${keeper.label} reports: ${error}`];
+  const hasFailedVerification = error.includes(VERIFICATION_FAILED);
+
+  const backupAgeMs = upToDateAtMs === undefined ? uptimeMs : nowMs - upToDateAtMs;
+  if (backupAgeMs > limits.backupAgeMs || (error !== '' && !hasFailedVerification)) {
+    notes.find({
+      id: 'backup-outdated',
+      summary: `The backup in ${target} is not up to date.`,
+      evidence: [
+        upToDateAtMs === undefined
+          ? 'no restore point is known'
+          : `its newest restore point is ${age(upToDateAtMs)}`,
+        ...reported,
+      ],
+      advice: `Check that the leader can write to the target, and that the target has free space. ${STOPGAP}`,
+    });
+  } else if (upToDateAtMs === undefined) notes.gap('the first backup has not been written yet');
+
+  if (hasFailedVerification) {
+    notes.find({
+      id: 'backup-verification-failed',
+      summary: `The backup in ${target} failed its restore verification.`,
+      evidence: reported,
+      advice: `Run \`kvutl snapshot verify\` on the backup, and check that the leader has disk space for another copy of the store. ${STOPGAP}`,
+    });
+    return;
+  }
+  // The first verification follows the first full backup, so it does not take a whole verification interval to be overdue.
+  const isOverdue =
+    verifiedAtMs === undefined
+      ? uptimeMs > Math.min(HOUR_MS, limits.verificationAgeMs)
+      : nowMs - verifiedAtMs > limits.verificationAgeMs;
+  if (isOverdue) {
+    notes.find({
+      id: 'backup-unverified',
+      summary: `No recent restore verification shows that the backup in ${target} works.`,
+      evidence: [
+        verifiedAtMs === undefined
+          ? 'it has never been verified'
+          : `it was last verified at ${age(verifiedAtMs)}`,
+      ],
+      advice:
+        'Set --backup-verify-interval=24h on all members. To verify the backup once, run `kvutl snapshot verify` on it.',
+    });
+  } else if (verifiedAtMs === undefined) notes.gap('the backup has not been verified yet');
+}

@@ -1,0 +1,143 @@
+/** Joins the observations of single endpoints into one view of the cluster, which all checks share. */
+import type { EndpointFacts, Facts, Member, MemberState, Metrics, Sample } from './facts.js';
+import type { Notes, Step } from './finding.js';
+import { addressOf } from './urls.js';
+
+/** A member that responded. */
+export interface Responder {
+  /** Its name and ID, for findings. */
+  readonly label: string;
+  readonly endpoint: EndpointFacts;
+  readonly state: MemberState;
+}
+
+export interface Cluster {
+  readonly facts: Facts;
+  /** Undefined if no endpoint returned the member list. */
+  readonly members: readonly Member[] | undefined;
+  /** One for each member, even if several endpoints lead to it. */
+  readonly responders: readonly Responder[];
+  /** The members that did not respond. */
+  readonly absent: readonly Member[];
+  readonly leader: Responder | undefined;
+  /** Whether a member served a linearizable read. */
+  readonly hasQuorum: boolean;
+}
+
+const NAME_LENGTH_MAX = 64;
+
+export function labelOf({ id, name }: Pick<Member, 'id' | 'name'>): string {
+  return name === '' ? `member ${id}` : `member ${name.slice(0, NAME_LENGTH_MAX)} (${id})`;
+}
+
+export function stateOf({ status, metrics }: Sample): MemberState | undefined {
+  if (status.value === undefined) return metrics.value;
+  return { ...status.value, quotaBytes: status.value.quotaBytes ?? metrics.value?.quotaBytes };
+}
+
+export function clusterIdOf({ now }: EndpointFacts): string | undefined {
+  return now.status.value?.clusterId;
+}
+
+/** Whether several members responded at this endpoint, as they do behind a load balancer. Its samples then describe no single member. */
+export function isBalanced({ before, now }: EndpointFacts): boolean {
+  const ids = [before, now].flatMap(({ status, metrics }) => [status.value?.id, metrics.value?.id]);
+  return new Set(ids.filter((id) => id !== undefined)).size > 1;
+}
+
+/** Returns the endpoints of the cluster that is examined: the one that most given endpoints belong to, or the first of them in a tie. */
+export function ownEndpoints(endpoints: readonly EndpointFacts[]): readonly EndpointFacts[] {
+  const ids = endpoints.filter(({ isGiven }) => isGiven).flatMap((each) => clusterIdOf(each) ?? []);
+  const votes = (id: string): number => ids.filter((other) => other === id).length;
+  const [chosen] = ids.toSorted((a, b) => votes(b) - votes(a));
+  return endpoints.filter((each) => (clusterIdOf(each) ?? chosen) === chosen);
+}
+
+/** Prefers the member list of the member that has applied most, because a member that is cut off may have an old one. */
+export function membersOf(endpoints: readonly EndpointFacts[]): readonly Member[] | undefined {
+  const applied = ({ before }: EndpointFacts): number => stateOf(before)?.appliedIndex ?? 0;
+  return ownEndpoints(endpoints)
+    .toSorted((a, b) => applied(b) - applied(a))
+    .find(({ members }) => members.value !== undefined)?.members.value;
+}
+
+export function clusterOf(facts: Facts): Cluster {
+  const members = membersOf(facts.endpoints);
+  const own = ownEndpoints(facts.endpoints);
+  const responders = new Map<string, Responder>();
+  for (const endpoint of own) {
+    const state = stateOf(endpoint.now);
+    if (state === undefined || isBalanced(endpoint) || responders.has(state.id)) continue;
+    const name = members?.find(({ id }) => id === state.id)?.name;
+    const label =
+      name === undefined ? `the member at ${endpoint.url}` : labelOf({ id: state.id, name });
+    responders.set(state.id, { label, endpoint, state });
+  }
+  const all = [...responders.values()];
+  return {
+    facts,
+    members,
+    responders: all,
+    absent: members?.filter(({ id }) => !responders.has(id)) ?? [],
+    // A leader that was cut off claims to lead until its election timeout has passed, but it cannot read.
+    leader: all.find(({ state, endpoint }) => state.isLeader && endpoint.read.value === true),
+    hasQuorum: own.some(({ read }) => read.value === true),
+  };
+}
+
+export function endpointsOf({ facts }: Cluster, { clientUrls }: Member): readonly EndpointFacts[] {
+  const addresses = clientUrls.map(addressOf);
+  return facts.endpoints.filter(({ address }) => addresses.includes(address));
+}
+
+/** Returns the member list, or records why it is unknown. */
+export function listedMembers(cluster: Cluster, notes: Notes): readonly Member[] {
+  if (cluster.members !== undefined) return cluster.members;
+  const reason = cluster.responders[0]?.endpoint.members.failure?.reason;
+  notes.gap(reason === undefined ? 'no member responded' : `the member list is unknown: ${reason}`);
+  return [];
+}
+
+/** Returns the members that responded, and records which others the check misses. */
+export function everyResponder(cluster: Cluster, notes: Notes): readonly Responder[] {
+  listedMembers(cluster, notes);
+  for (const member of cluster.absent) notes.gap(`${labelOf(member)} could not be examined`);
+  return cluster.responders;
+}
+
+/** Like `everyResponder`, for a check that needs the metrics. */
+export function everyMetrics(
+  cluster: Cluster,
+  notes: Notes,
+): readonly (Responder & { readonly metrics: Metrics })[] {
+  return everyResponder(cluster, notes).flatMap((responder) => {
+    const { value, failure } = responder.endpoint.now.metrics;
+    if (failure === undefined) return [{ ...responder, metrics: value }];
+    notes.gap(`the metrics of ${responder.label} are unavailable: ${failure.reason}`);
+    return [];
+  });
+}
+
+/**
+ * Returns a step for the whole cluster. It keeps those of the user's endpoints that can serve it, and falls back on the members' own URLs.
+ * `exceptId` leaves out a member that the remedy removes.
+ */
+export function clusterStep(cluster: Cluster, args: readonly string[], exceptId?: string): Step {
+  const usable = cluster.responders
+    .filter(({ state, endpoint }) => state.id !== exceptId && endpoint.read.value === true)
+    .map(({ endpoint }) => endpoint);
+  const given = usable.filter(({ isGiven }) => isGiven);
+  const chosen = given.length > 0 ? given : usable;
+  // kvctl uses the scheme of the first endpoint for all of them.
+  const alike = chosen.filter(({ isTls }) => isTls === chosen[0]?.isTls);
+  return { endpoints: alike.map(({ url }) => url), args };
+}
+
+export function memberStep({ endpoint }: Responder, args: readonly string[]): Step {
+  return { endpoints: [endpoint.url], args };
+}
+
+/** Returns the time on the member's own clock, to about a second, so that a wrong clock of the observer does not distort an age. */
+export function memberTimeMs({ facts }: Cluster, { endpoint }: Responder): number {
+  return facts.nowMs + (endpoint.now.clock.value?.minMs ?? 0);
+}

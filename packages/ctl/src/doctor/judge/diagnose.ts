@@ -1,0 +1,118 @@
+/** Runs every check on the facts. This folder imports nothing from outside and does no I/O, so that it also runs in a browser. */
+import { checkAlarms } from './alarms.js';
+import { checkBackup } from './backup.js';
+import { checkClocks } from './clocks.js';
+import { clusterOf, type Cluster } from './cluster.js';
+import { checkEndpoints } from './endpoints.js';
+import type { Facts } from './facts.js';
+import {
+  Notes,
+  SEVERITIES,
+  type Finding,
+  type FindingId,
+  type Limits,
+  type Severity,
+  type Step,
+} from './finding.js';
+import { checkMembers } from './members.js';
+import { checkMemory } from './memory.js';
+import { checkQuorum } from './quorum.js';
+import { checkCompaction, checkQuota } from './space.js';
+import { printable } from './text.js';
+import { checkDisks, checkElections } from './timing.js';
+import { checkCertificates, checkEncryption } from './tls.js';
+import { checkVersions } from './versions.js';
+import { checkWatchers } from './watchers.js';
+
+/** Scripts depend on these names. */
+const CHECKS: Readonly<Record<string, (cluster: Cluster, notes: Notes, limits: Limits) => void>> = {
+  endpoints: checkEndpoints,
+  quorum: checkQuorum,
+  members: checkMembers,
+  elections: checkElections,
+  disk: checkDisks,
+  clocks: checkClocks,
+  certificates: checkCertificates,
+  encryption: checkEncryption,
+  versions: checkVersions,
+  alarms: checkAlarms,
+  quota: checkQuota,
+  compaction: checkCompaction,
+  memory: checkMemory,
+  watchers: checkWatchers,
+  backup: checkBackup,
+};
+
+const MOST_SEVERE_FIRST: readonly Severity[] = ['critical', 'warning', 'info'];
+
+export interface ReportedFinding extends Finding {
+  readonly check: string;
+  readonly severity: Severity;
+  readonly steps: readonly Step[];
+}
+
+export interface CheckResult {
+  readonly name: string;
+  /** `failed` has a warning or worse. `ignored` has only such findings as the user ignores. `incomplete` could not look at everything. */
+  readonly status: 'passed' | 'failed' | 'ignored' | 'incomplete';
+  /** What it could not look at, and why. */
+  readonly notChecked: readonly string[];
+}
+
+/** No text in it contains a control character. */
+export interface Diagnosis {
+  /** `unknown` if no member could be examined. Otherwise the worst severity above `info`, or `ok`. */
+  readonly status: 'ok' | 'warning' | 'critical' | 'unknown';
+  /** The members that were examined. */
+  readonly examined: readonly string[];
+  /** The most severe come first. */
+  readonly findings: readonly ReportedFinding[];
+  readonly checks: readonly CheckResult[];
+}
+
+export function diagnose(
+  facts: Facts,
+  limits: Limits,
+  ignored: readonly FindingId[] = [],
+): Diagnosis {
+  const cluster = clusterOf(facts);
+  const findings: ReportedFinding[] = [];
+  const checks = Object.entries(CHECKS).map(([name, check]): CheckResult => {
+    const notes = new Notes();
+    check(cluster, notes, limits);
+    const kept = notes.findings.filter(({ id }) => !ignored.includes(id));
+    findings.push(...kept.map((finding) => reported(name, finding)));
+    return { name, status: statusOf(notes, kept), notChecked: [...notes.gaps].map(printable) };
+  });
+  const rank = ({ severity }: ReportedFinding): number => MOST_SEVERE_FIRST.indexOf(severity);
+  findings.sort((a, b) => rank(a) - rank(b));
+  const worst = findings[0]?.severity ?? 'info';
+  const examined = cluster.responders.map(({ label }) => printable(label));
+  const status = worst === 'info' ? 'ok' : worst;
+  return { status: examined.length === 0 ? 'unknown' : status, examined, findings, checks };
+}
+
+function statusOf({ findings, gaps }: Notes, kept: readonly Finding[]): CheckResult['status'] {
+  const isProblem = ({ id }: Finding): boolean => SEVERITIES[id] !== 'info';
+  if (kept.some(isProblem)) return 'failed';
+  if (gaps.size > 0) return 'incomplete';
+  return findings.some(isProblem) ? 'ignored' : 'passed';
+}
+
+function reported(check: string, finding: Finding): ReportedFinding {
+  const { id, summary, evidence, advice, steps = [] } = finding;
+  // A quorum may be known only through a load balancer, which leaves a step without an endpoint.
+  const isRunnable = steps.every(({ endpoints }) => endpoints.length > 0);
+  return {
+    id,
+    check,
+    severity: SEVERITIES[id],
+    summary: printable(summary),
+    evidence: evidence.map(printable),
+    advice: printable(advice),
+    steps: (isRunnable ? steps : []).map(({ endpoints, args }) => ({
+      endpoints: endpoints.map(printable),
+      args: args.map(printable),
+    })),
+  };
+}

@@ -1,0 +1,88 @@
+/** Checks that the endpoints and credentials of the command line lead to one cluster. */
+import { clusterIdOf, endpointsOf, stateOf, type Cluster } from './cluster.js';
+import type { EndpointFacts, Failure } from './facts.js';
+import type { Notes } from './finding.js';
+import { withTls } from './urls.js';
+
+export function checkEndpoints(cluster: Cluster, notes: Notes): void {
+  const { endpoints } = cluster.facts;
+  findUnreachable(cluster, notes);
+  findWrongSchemes(endpoints, notes);
+  findRefusals(endpoints, notes);
+  findOtherClusters(endpoints, notes);
+}
+
+function failureOf({ failure, now }: EndpointFacts): Failure | undefined {
+  return failure ?? now.status.failure;
+}
+
+function findUnreachable(cluster: Cluster, notes: Notes): void {
+  // The check of the members reports these, and knows more about them.
+  const ofAbsent = cluster.absent.flatMap((member) => endpointsOf(cluster, member));
+  for (const endpoint of cluster.facts.endpoints) {
+    const failure = failureOf(endpoint);
+    if (failure === undefined || !endpoint.isGiven || ofAbsent.includes(endpoint)) continue;
+    if (stateOf(endpoint.now) !== undefined) {
+      notes.gap(`${endpoint.url} did not report its status: ${failure.reason}`);
+    } else if (failure.kind === 'serverCertificate') {
+      notes.gap(`${endpoint.url} was not contacted: ${failure.reason}`);
+    } else if (!['wrongScheme', 'clientCertificate', 'credentials'].includes(failure.kind)) {
+      notes.find({
+        id: 'endpoint-unreachable',
+        summary: `No member responds at ${endpoint.url}.`,
+        evidence: [failure.reason],
+        advice:
+          'Start the member, or correct --endpoints: it takes client ports, usually 2379, and not peer ports. A member that has had no leader since it started does not respond.',
+      });
+    }
+  }
+}
+
+function findWrongSchemes(endpoints: readonly EndpointFacts[], notes: Notes): void {
+  const isWrong = ({ failure }: EndpointFacts): boolean => failure?.kind === 'wrongScheme';
+  const given = endpoints.filter(({ isGiven }) => isGiven);
+  const wrong = given.filter(isWrong);
+  if (wrong.length === 0) return;
+  const corrected = given.map((each) =>
+    isWrong(each) ? withTls(each.url, !each.isTls) : each.url,
+  );
+  notes.find({
+    id: 'endpoint-wrong-scheme',
+    summary: 'The endpoints and the members disagree about TLS.',
+    evidence: wrong.map(({ url, failure }) => `${url}: ${failure?.reason ?? ''}`),
+    advice: wrong.some(({ isTls }) => isTls)
+      ? 'If the member should use TLS, correct its --listen-client-urls. Otherwise use these endpoints, over which passwords and data travel unencrypted.'
+      : 'Use these endpoints. Add --cacert if this machine does not trust the CA of the members.',
+    steps: [{ endpoints: corrected, args: ['doctor'] }],
+  });
+}
+
+function findRefusals(endpoints: readonly EndpointFacts[], notes: Notes): void {
+  const advices = {
+    clientCertificate:
+      'Give --cert and --key of a client certificate that a CA in --trusted-ca-file has signed.',
+    credentials: 'Give --user with the right password, or a valid --auth-jwt-token.',
+  };
+  for (const [kind, advice] of Object.entries(advices)) {
+    const refusing = endpoints.filter((endpoint) => failureOf(endpoint)?.kind === kind);
+    if (refusing.length === 0) continue;
+    notes.find({
+      id: 'credentials-refused',
+      summary: 'The cluster refused access, so some checks could not run.',
+      evidence: refusing.map((each) => `${each.url}: ${failureOf(each)?.reason ?? ''}`),
+      advice,
+    });
+  }
+}
+
+function findOtherClusters(endpoints: readonly EndpointFacts[], notes: Notes): void {
+  const known = endpoints.filter((endpoint) => clusterIdOf(endpoint) !== undefined);
+  if (new Set(known.map(clusterIdOf)).size < 2) return;
+  notes.find({
+    id: 'different-clusters',
+    summary: 'The endpoints belong to different clusters. Only one of them was examined.',
+    evidence: known.map((each) => `${each.url} is in cluster ${clusterIdOf(each) ?? ''}`),
+    advice:
+      'Clients that use these endpoints write to different stores. Correct --endpoints, or the --data-dir of the odd member. If that member has founded a cluster of its own, replace it.',
+  });
+}

@@ -1,0 +1,175 @@
+/**
+ * What `doctor` has observed of a cluster. Facts are plain data that survive `JSON.stringify`. Member and cluster IDs are hexadecimal,
+ * times are Unix milliseconds, and texts are ordinary strings that may contain anything a server sent.
+ */
+
+/** A value, or the reason why it could not be obtained. */
+export type Observed<T> = { readonly value: T; readonly failure?: never } | Failed;
+
+export interface Failed {
+  readonly value?: never;
+  readonly failure: Failure;
+}
+
+export interface Failure {
+  readonly kind:
+    | 'unreachable'
+    /** The endpoint responds to plaintext although TLS was asked for, or the other way round. */
+    | 'wrongScheme'
+    /** This side did not accept the server's certificate. */
+    | 'serverCertificate'
+    /** The server did not accept this side's certificate, or required one. */
+    | 'clientCertificate'
+    /** The server required a user, or refused the password or the token. */
+    | 'credentials'
+    /** The server responded that it does not have this. */
+    | 'absent'
+    | 'other';
+  readonly reason: string;
+}
+
+export interface Facts {
+  /** When the observation ended, by the observer's clock. */
+  readonly nowMs: number;
+  /** The endpoints that the user gave, in that order, followed by the client URLs of the members that were not among them. */
+  readonly endpoints: readonly EndpointFacts[];
+  /** The certificates that the members present at their `https` peer URLs. */
+  readonly peerCertificates: readonly PeerCertificate[];
+  /** The certificates in the files of `--cert` and `--cacert`. */
+  readonly localCertificates: readonly LocalCertificate[];
+}
+
+export interface EndpointFacts {
+  /** As the user or the member list wrote it. */
+  readonly url: string;
+  /** `host:port`, or the path of a socket. */
+  readonly address: string;
+  readonly isGiven: boolean;
+  readonly isTls: boolean;
+  /** Why nothing could be asked of this endpoint. */
+  readonly failure?: Failure;
+  readonly certificate?: ServerCertificate;
+  readonly members: Observed<readonly Member[]>;
+  /** Two samples, some time apart, separate a lasting state from a passing one. */
+  readonly before: Sample;
+  readonly now: Sample;
+  /** Succeeds if the member served a linearizable read, which takes a quorum. */
+  readonly read: Observed<true>;
+  /** The `--heartbeat-interval` on the command line that `/debug/vars` shows. */
+  readonly heartbeatFlagMs?: number;
+  readonly backup: Observed<Backup>;
+}
+
+export interface Member {
+  readonly id: string;
+  /** Empty until the member has started once. */
+  readonly name: string;
+  readonly isLearner: boolean;
+  readonly peerUrls: readonly string[];
+  readonly clientUrls: readonly string[];
+}
+
+export interface Sample {
+  readonly status: Observed<Status>;
+  readonly metrics: Observed<Metrics>;
+  readonly clock: Observed<ClockOffset>;
+}
+
+/** The member's clock minus the observer's lies between these bounds. */
+export interface ClockOffset {
+  readonly minMs: number;
+  readonly maxMs: number;
+}
+
+/** What both the Status RPC and the metrics report. The metrics need no login, so they are also available without a quorum. */
+export interface MemberState {
+  readonly id: string;
+  readonly version: string;
+  readonly hasLeader: boolean;
+  readonly isLeader: boolean;
+  readonly isLearner: boolean;
+  readonly committedIndex: number;
+  readonly appliedIndex: number;
+  readonly revision: number;
+  readonly sizeBytes: number;
+  readonly inUseBytes: number;
+  /** Negative if there is no quota. The Status RPC of etcd 3.5 does not report it. */
+  readonly quotaBytes: number | undefined;
+}
+
+export interface Status extends MemberState {
+  readonly clusterId: string;
+  readonly alarms: readonly Alarm[];
+  /** The target version while a downgrade is enabled. */
+  readonly downgradeTo?: string;
+}
+
+export interface Alarm {
+  /** `NOSPACE` or `CORRUPT`. */
+  readonly type: string;
+  readonly memberId: string;
+}
+
+/** A value is undefined if the member does not export its metric. */
+export interface Metrics extends MemberState {
+  readonly isEtcd: boolean;
+  readonly startedAtMs: number | undefined;
+  /** The IDs of the members to which this one has a Raft connection. */
+  readonly connectedPeers: readonly string[];
+  /** Includes the first leader that the process saw. */
+  readonly leaderChanges: number | undefined;
+  readonly heartbeatMs: number | undefined;
+  /** The histogram of WAL syncs since the process started: cumulative counts, by rising bound. */
+  readonly syncBuckets: readonly { readonly upToMs: number; readonly count: number }[];
+  readonly syncCount: number | undefined;
+  readonly keys: number | undefined;
+  /** Zero or less if the history was never compacted. */
+  readonly compactRevision: number | undefined;
+  /** Zero if this process has not compacted. */
+  readonly compactedAtMs: number | undefined;
+  readonly watchers: number | undefined;
+  readonly slowWatchers: number | undefined;
+  readonly memory: Usage | undefined;
+  /** The memory that connections, streams and watchers hold, and the part of the budget that they may take. */
+  readonly clientMemory: Usage | undefined;
+  readonly otherBackupHistories: number | undefined;
+}
+
+export interface Usage {
+  readonly usedBytes: number;
+  readonly limitBytes: number;
+}
+
+export interface Backup {
+  readonly target: string;
+  readonly isWriter: boolean;
+  /** The time of the newest restore point, and that of the last successful restore verification. */
+  readonly upToDateAtMs: number | undefined;
+  readonly verifiedAtMs: number | undefined;
+  /** Empty if the member reports no problem. */
+  readonly error: string;
+}
+
+export interface Certificate {
+  readonly subject: string;
+  readonly notBeforeMs: number;
+  readonly notAfterMs: number;
+}
+
+export interface ServerCertificate extends Certificate {
+  /** The subject alternative names, for display. */
+  readonly names: string;
+  /** The host names and addresses by which this member is reached or advertised, but which the certificate does not cover. */
+  readonly uncoveredHosts: readonly string[];
+  /** Why its chain was not accepted. Absent if it was, or if it was not verified. */
+  readonly distrust?: string;
+}
+
+export interface PeerCertificate {
+  readonly url: string;
+  readonly certificate: Observed<ServerCertificate>;
+}
+
+export interface LocalCertificate extends Certificate {
+  readonly flag: '--cert' | '--cacert';
+}

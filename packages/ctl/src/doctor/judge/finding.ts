@@ -1,0 +1,89 @@
+/** What a check produces: findings with their remedies, and the reasons why it could not look at something. */
+
+/** Scripts depend on these IDs and severities. Never rename one. */
+export const SEVERITIES = {
+  'endpoint-unreachable': 'warning',
+  'endpoint-wrong-scheme': 'warning',
+  'credentials-refused': 'warning',
+  'different-clusters': 'critical',
+  'no-quorum': 'critical',
+  'no-fault-tolerance': 'warning',
+  'single-voter': 'info',
+  'even-voters': 'info',
+  'member-down': 'warning',
+  'member-not-started': 'warning',
+  'member-unreachable': 'warning',
+  'member-cut-off': 'warning',
+  'member-lagging': 'warning',
+  'learner-not-promoted': 'info',
+  'frequent-elections': 'warning',
+  'slow-disk': 'warning',
+  'slow-leader': 'warning',
+  'clock-drift': 'warning',
+  'local-clock-drift': 'info',
+  'certificate-expired': 'critical',
+  'certificate-expiring': 'warning',
+  'certificate-name': 'warning',
+  'certificate-untrusted': 'warning',
+  plaintext: 'warning',
+  'mixed-tls': 'warning',
+  'mixed-versions': 'warning',
+  'downgrade-enabled': 'warning',
+  'quota-nearly-full': 'warning',
+  'quota-differs': 'warning',
+  fragmented: 'warning',
+  'memory-nearly-full': 'warning',
+  'client-memory-nearly-full': 'warning',
+  'alarm-nospace': 'critical',
+  'alarm-corrupt': 'critical',
+  'compaction-missing': 'warning',
+  'slow-watchers': 'warning',
+  'backup-missing': 'info',
+  'backup-partial': 'warning',
+  'backup-outdated': 'warning',
+  'backup-unverified': 'warning',
+  'backup-verification-failed': 'critical',
+  'backup-other-histories': 'info',
+} as const;
+
+export type FindingId = keyof typeof SEVERITIES;
+export type Severity = (typeof SEVERITIES)[FindingId];
+
+export const isFindingId = (text: string): text is FindingId => Object.hasOwn(SEVERITIES, text);
+
+/** One run of kvctl, without the flags for TLS and credentials. */
+export interface Step {
+  readonly endpoints: readonly string[];
+  readonly args: readonly string[];
+}
+
+export interface Finding {
+  readonly id: FindingId;
+  readonly summary: string;
+  readonly evidence: readonly string[];
+  /** What to do. It warns about any step that cannot be undone. */
+  readonly advice: string;
+  /** Each step may run only if the one before it succeeded. Absent where kvctl cannot fix the problem. */
+  readonly steps?: readonly Step[];
+}
+
+/** The limits that depend on how the operator has set up the backup. */
+export interface Limits {
+  readonly backupAgeMs: number;
+  readonly verificationAgeMs: number;
+}
+
+/** Collects the outcome of one check. */
+export class Notes {
+  readonly findings: Finding[] = [];
+  readonly gaps: Set<string> = new Set<string>();
+
+  find(finding: Finding): void {
+    this.findings.push(finding);
+  }
+
+  /** Records that the check could not look at something, so that it does not count as passed. */
+  gap(reason: string): void {
+    this.gaps.add(reason);
+  }
+}

@@ -1,0 +1,105 @@
+/** Checks that each member runs, follows the leader and keeps up with it. */
+import {
+  clusterStep,
+  endpointsOf,
+  labelOf,
+  listedMembers,
+  stateOf,
+  type Cluster,
+  type Responder,
+} from './cluster.js';
+import type { Member } from './facts.js';
+import type { Notes } from './finding.js';
+import { isConnectedToLeader } from './quorum.js';
+import { capitalized } from './text.js';
+
+/** A member lags if, at the second sample, it still lacks more than this many of the entries that were committed at the first. */
+const LAG_ENTRIES_MAX = 1000;
+
+export function checkMembers(cluster: Cluster, notes: Notes): void {
+  listedMembers(cluster, notes);
+  for (const member of cluster.absent) checkAbsent(cluster, member, notes);
+  const committed = Math.max(
+    ...cluster.responders.map(({ endpoint }) => stateOf(endpoint.before)?.committedIndex ?? 0),
+  );
+  for (const responder of cluster.responders) checkResponder(cluster, responder, committed, notes);
+}
+
+function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
+  const label = labelOf(member);
+  const isConnected = isConnectedToLeader(cluster, member);
+  // A member that only this machine cannot reach is healthy, so a removal is proposed only if the leader misses the member too.
+  const removal =
+    isConnected === false ? { steps: [clusterStep(cluster, ['member', 'remove', member.id])] } : {};
+  if (member.name === '') {
+    notes.find({
+      id: 'member-not-started',
+      summary: `${capitalized(label)} was added, but has never served.`,
+      evidence: [`its peer URLs are ${member.peerUrls.join(', ')}`],
+      advice:
+        'Start it with --initial-cluster-state=existing, and wait until it has caught up. If it was added by mistake, remove it.',
+      ...removal,
+    });
+    return;
+  }
+  const evidence = endpointsOf(cluster, member).map(
+    ({ url, failure, now }) =>
+      `${url}: ${(failure ?? now.status.failure)?.reason ?? 'another member responds there'}`,
+  );
+  if (isConnected === false) {
+    notes.find({
+      id: 'member-down',
+      summary: `${capitalized(label)} is down.`,
+      evidence: [...evidence, 'the leader has no connection to it'],
+      advice:
+        'Start it on its own data directory. Only if its data are lost, remove it and add a new member. A removed member cannot rejoin.',
+      ...removal,
+    });
+    return;
+  }
+  notes.find({
+    id: 'member-unreachable',
+    summary: `${capitalized(label)} cannot be reached from this machine.`,
+    evidence: isConnected === true ? [...evidence, 'the leader is connected to it'] : evidence,
+    advice:
+      'Check that it runs, and check its --advertise-client-urls, its certificate and the firewall. If this machine reaches it by another address, add that to --endpoints.',
+  });
+}
+
+function checkResponder(
+  cluster: Cluster,
+  { label, state }: Responder,
+  committed: number,
+  notes: Notes,
+): void {
+  const progress = `it has applied entry ${state.appliedIndex}, and the cluster had committed entry ${committed}`;
+  if (!cluster.hasQuorum) {
+    notes.gap('no member confirmed a quorum, so there is no leader to compare the members with');
+  } else if (!state.hasLeader) {
+    notes.find({
+      id: 'member-cut-off',
+      summary: `${capitalized(label)} runs, but knows no leader although the cluster has one.`,
+      evidence: [progress],
+      advice:
+        'Look in its log for "prober detected unhealthy status", which names the problem with the network or the peer certificates.',
+    });
+  } else if (committed - state.appliedIndex > LAG_ENTRIES_MAX) {
+    notes.find({
+      id: 'member-lagging',
+      summary: `${capitalized(label)} is ${committed - state.appliedIndex} entries behind.`,
+      evidence: [progress],
+      advice:
+        'If it has just started, wait for it to catch up. Otherwise check its disk, its CPU and its network connection to the leader.',
+    });
+  } else if (state.isLearner) {
+    notes.find({
+      id: 'learner-not-promoted',
+      summary: `${capitalized(label)} is a learner, so it does not add to the fault tolerance.`,
+      evidence: [progress],
+      advice: 'Promote it, unless it is meant to stay a learner.',
+      ...(state.appliedIndex >= committed && {
+        steps: [clusterStep(cluster, ['member', 'promote', state.id])],
+      }),
+    });
+  }
+}

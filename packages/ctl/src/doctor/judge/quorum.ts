@@ -1,0 +1,82 @@
+/** Checks that the cluster has a quorum, and how many more voters may fail. */
+import { labelOf, listedMembers, type Cluster } from './cluster.js';
+import type { Member } from './facts.js';
+import type { Notes } from './finding.js';
+import { counted } from './text.js';
+
+/** Whether the leader has a Raft connection to this member. Undefined if the leader's metrics are unknown. */
+export function isConnectedToLeader({ leader }: Cluster, { id }: Member): boolean | undefined {
+  return leader?.endpoint.now.metrics.value?.connectedPeers.includes(id);
+}
+
+/** Whether the member takes part in Raft. Undefined if neither it nor the leader says so. */
+function isWorking(cluster: Cluster, member: Member): boolean | undefined {
+  const responder = cluster.responders.find(({ state }) => state.id === member.id);
+  if (responder !== undefined) return responder.state.hasLeader;
+  return member.name !== '' && isConnectedToLeader(cluster, member);
+}
+
+export function checkQuorum(cluster: Cluster, notes: Notes): void {
+  const voters = listedMembers(cluster, notes).filter(({ isLearner }) => !isLearner);
+  const majority = Math.floor(voters.length / 2) + 1;
+  if (cluster.hasQuorum) {
+    if (voters.length > 0) checkTolerance(cluster, voters, majority, notes);
+    return;
+  }
+  const asked = cluster.responders.filter(({ state }) => !state.isLearner || !state.hasLeader);
+  if (asked.length === 0) {
+    notes.gap(cluster.responders.length === 0 ? 'no member responded' : 'only learners responded');
+    return;
+  }
+  notes.find({
+    id: 'no-quorum',
+    summary: 'No member that responded can reach a quorum, so writes and linearizable reads fail.',
+    evidence: [
+      ...(voters.length > 0
+        ? [`a quorum is ${majority} of ${counted(voters.length, 'voter')}`]
+        : []),
+      ...asked.map(({ label, endpoint }) => `${label}: ${endpoint.read.failure?.reason ?? ''}`),
+      ...cluster.absent.map((member) => `${labelOf(member)} does not respond`),
+    ],
+    advice:
+      'Start the members that are down, on their own data directories, and check the network between the peer URLs. Only if a majority is lost for good, follow "Recover from a lost quorum" in the manual.',
+  });
+}
+
+function checkTolerance(
+  cluster: Cluster,
+  voters: readonly Member[],
+  majority: number,
+  notes: Notes,
+): void {
+  const failed = voters.filter((voter) => isWorking(cluster, voter) === false);
+  const unknown = voters.filter((voter) => isWorking(cluster, voter) === undefined);
+  for (const voter of unknown) notes.gap(`${labelOf(voter)} could not be examined`);
+  const size = `a quorum is ${majority} of ${counted(voters.length, 'voter')}`;
+  const grow = 'add a learner with `kvctl member add --learner`, start it, and promote it';
+  if (voters.length === 1) {
+    notes.find({
+      id: 'single-voter',
+      summary: 'The cluster has one voter, so it is unavailable whenever that member is.',
+      evidence: [size],
+      advice: `To tolerate a failure, grow it to three voters. For each, ${grow}.`,
+    });
+  } else if (voters.length - failed.length <= majority) {
+    notes.find({
+      id: 'no-fault-tolerance',
+      summary: 'The cluster loses its quorum if one more voter fails.',
+      evidence: [size, ...failed.map((voter) => `${labelOf(voter)} is not taking part`)],
+      advice:
+        failed.length > 0
+          ? 'Bring the failed voters back, or replace them. Until then, do not restart any other member.'
+          : `Grow the cluster to three voters: ${grow}.`,
+    });
+  } else if (voters.length % 2 === 0) {
+    notes.find({
+      id: 'even-voters',
+      summary: `${voters.length} voters tolerate no more failures than ${voters.length - 1} do.`,
+      evidence: [size],
+      advice: 'Add or remove one voter.',
+    });
+  }
+}

@@ -1,0 +1,137 @@
+/** Checks the size of the store against its quota, and that old revisions are compacted. */
+import {
+  clusterStep,
+  everyMetrics,
+  everyResponder,
+  memberStep,
+  memberTimeMs,
+  type Cluster,
+  type Responder,
+} from './cluster.js';
+import type { Notes, Step } from './finding.js';
+import { bytesText, counted, DAY_MS, durationText, usageText } from './text.js';
+
+const QUOTA_FRACTION_MAX = 0.8;
+/** Free pages are worth a defragmentation if they are most of the file, and at least this much or a quarter of the quota. */
+const FREE_BYTES_MIN = 100e6;
+/** A shorter history is harmless even if nothing compacts it. */
+const HISTORY_REVISIONS_MIN = 10_000;
+/** The remedy for a missing compaction keeps this many revisions, so that watchers that are slightly behind are not cancelled. */
+const KEPT_REVISIONS = 1000;
+/** Compaction and defragmentation of a large store take longer than the default time limit. */
+const LONG_TIMEOUT = '--command-timeout=5m';
+
+export const COMPACTION_WARNING =
+  'Compaction permanently discards older revisions, and cancels watchers that are behind.';
+export const DEFRAG_WARNING = 'A member of etcd does not serve requests while it is defragmented.';
+
+function compactionStep(cluster: Cluster, revision: number): Step {
+  return clusterStep(cluster, ['compaction', '--physical', String(revision), LONG_TIMEOUT]);
+}
+
+/** Learners refuse to defragment. */
+function defragSteps(members: readonly Responder[]): readonly Step[] {
+  const voters = members.filter(({ state }) => !state.isLearner);
+  // One step for all members, unless their schemes differ: kvctl asks them one after the other.
+  if (new Set(voters.map(({ endpoint }) => endpoint.isTls)).size !== 1) {
+    return voters.map((voter) => memberStep(voter, ['defrag', LONG_TIMEOUT]));
+  }
+  return [
+    { endpoints: voters.map(({ endpoint }) => endpoint.url), args: ['defrag', LONG_TIMEOUT] },
+  ];
+}
+
+/** Returns the steps that discard all history and give its space back. They need a quorum. */
+export function reclaimSteps(cluster: Cluster): readonly Step[] {
+  const { responders } = cluster;
+  const revision = Math.max(...responders.map(({ state }) => state.revision));
+  // A second compaction at the same revision fails, which would keep the later steps from running.
+  const isCompacted = responders.some(
+    ({ endpoint }) => (endpoint.now.metrics.value?.compactRevision ?? 0) >= revision,
+  );
+  return [...(isCompacted ? [] : [compactionStep(cluster, revision)]), ...defragSteps(responders)];
+}
+
+export function sizeText({ label, state }: Responder): string {
+  const { sizeBytes, inUseBytes, quotaBytes = 0 } = state;
+  const size = quotaBytes > 0 ? usageText(sizeBytes, quotaBytes) : bytesText(sizeBytes);
+  return `the store of ${label} takes ${size}, and ${bytesText(inUseBytes)} of that is in use`;
+}
+
+export function checkQuota(cluster: Cluster, notes: Notes): void {
+  const full: Responder[] = [];
+  const fragmented: Responder[] = [];
+  const quotas = new Map<string, number>();
+  for (const member of everyResponder(cluster, notes)) {
+    const { sizeBytes, inUseBytes, quotaBytes } = member.state;
+    if (quotaBytes === undefined) {
+      notes.gap(`${member.label} does not report its quota`);
+      continue;
+    }
+    const limitBytes = quotaBytes > 0 ? quotaBytes : Infinity;
+    quotas.set(member.label, limitBytes);
+    const freeBytes = sizeBytes - inUseBytes;
+    // A defragmentation alone loses no history, so it is proposed first wherever it gives much space back.
+    if (freeBytes > inUseBytes && freeBytes >= Math.min(FREE_BYTES_MIN, limitBytes / 4)) {
+      fragmented.push(member);
+    } else if (sizeBytes >= QUOTA_FRACTION_MAX * limitBytes) full.push(member);
+  }
+  if (full.length > 0) {
+    notes.find({
+      id: 'quota-nearly-full',
+      summary: 'The store is near its quota, at which the cluster refuses writes.',
+      evidence: full.map(sizeText),
+      advice: `Compact and defragment. If the current keys alone fill the quota, delete some first, or raise --quota-backend-bytes on all members. ${COMPACTION_WARNING} ${DEFRAG_WARNING}`,
+      ...(cluster.hasQuorum && { steps: reclaimSteps(cluster) }),
+    });
+  }
+  if (fragmented.length > 0) {
+    notes.find({
+      id: 'fragmented',
+      summary: 'Most of the store is free space, which counts against the quota.',
+      evidence: fragmented.map(sizeText),
+      advice: `Defragment it. ${DEFRAG_WARNING}`,
+      steps: defragSteps(fragmented),
+    });
+  }
+  if (new Set(quotas.values()).size > 1) {
+    notes.find({
+      id: 'quota-differs',
+      summary: 'The members have different quotas, and the smallest one stops writes on all.',
+      evidence: [...quotas].map(
+        ([label, bytes]) => `${label} has ${bytes === Infinity ? 'no quota' : bytesText(bytes)}`,
+      ),
+      advice: 'Restart the members, one at a time, with the same --quota-backend-bytes.',
+    });
+  }
+}
+
+export function checkCompaction(cluster: Cluster, notes: Notes): void {
+  // Compaction is replicated, so the member that has applied most speaks for all.
+  const [member] = everyMetrics(cluster, notes).toSorted(
+    (a, b) => b.metrics.revision - a.metrics.revision,
+  );
+  if (member === undefined) return;
+  const { revision, keys, compactRevision, compactedAtMs = 0, startedAtMs = 0 } = member.metrics;
+  if (keys === undefined || compactRevision === undefined) {
+    notes.gap(`${member.label} does not report its keys and its last compaction`);
+    return;
+  }
+  const revisions = revision - Math.max(0, compactRevision);
+  // Revisions that mostly created keys leave little for a compaction to discard.
+  if (revisions < Math.max(HISTORY_REVISIONS_MIN, 2 * keys)) return;
+  const idleMs = memberTimeMs(cluster, member) - Math.max(compactedAtMs, startedAtMs);
+  if (compactRevision > 0 && idleMs < DAY_MS) return;
+  notes.find({
+    id: 'compaction-missing',
+    summary: 'Old revisions are not compacted, so the store grows with every write.',
+    evidence: [
+      `the history has ${revisions} revisions for ${counted(keys, 'key')}`,
+      compactRevision > 0
+        ? `there has been no compaction for at least ${durationText(idleMs)}`
+        : 'it has never been compacted',
+    ],
+    advice: `Start all members with --auto-compaction-retention=1h, unless a retention is set and has not passed yet. To catch up now, compact all but the last ${KEPT_REVISIONS} revisions. ${COMPACTION_WARNING}`,
+    ...(cluster.hasQuorum && { steps: [compactionStep(cluster, revision - KEPT_REVISIONS)] }),
+  });
+}

@@ -1,0 +1,110 @@
+/** Checks the certificates, and that traffic between machines is encrypted. */
+import { everyResponder, labelOf, listedMembers, type Cluster } from './cluster.js';
+import type { Certificate, ServerCertificate } from './facts.js';
+import type { Notes } from './finding.js';
+import { DAY_MS, durationText, timeText } from './text.js';
+import { isLocal, isTlsUrl } from './urls.js';
+
+const EXPIRY_NOTICE_MS: number = 30 * DAY_MS;
+/** Short-lived certificates are renewed automatically when about a third of their lifetime is left. A warning must come later than that. */
+const EXPIRY_NOTICE_FRACTION = 0.2;
+
+const RENEW_SERVER =
+  'Replace the certificate and key files with new ones. The member reads them again without a restart.';
+
+export function checkCertificates(cluster: Cluster, notes: Notes): void {
+  const { endpoints, peerCertificates, localCertificates, nowMs } = cluster.facts;
+  everyResponder(cluster, notes);
+  const checkServer = (url: string, certificate: ServerCertificate): void => {
+    checkValidity(`The certificate at ${url}`, certificate, RENEW_SERVER, nowMs, notes);
+    checkIdentity(url, certificate, notes);
+  };
+  for (const { url, certificate } of endpoints) {
+    if (certificate !== undefined) checkServer(url, certificate);
+  }
+  for (const { url, certificate } of peerCertificates) {
+    if (certificate.failure === undefined) checkServer(url, certificate.value);
+    else notes.gap(`the peer certificate at ${url} is unavailable: ${certificate.failure.reason}`);
+  }
+  for (const certificate of localCertificates) {
+    const advice =
+      certificate.flag === '--cert'
+        ? 'Have a new client certificate issued.'
+        : 'Create a new CA, add it to the trusted CAs of all members and clients, and reissue the certificates that the old one signed.';
+    checkValidity(`A certificate in ${certificate.flag}`, certificate, advice, nowMs, notes);
+  }
+}
+
+function checkValidity(
+  what: string,
+  { subject, notBeforeMs, notAfterMs }: Certificate,
+  advice: string,
+  nowMs: number,
+  notes: Notes,
+): void {
+  const evidence = [`${subject} is valid from ${timeText(notBeforeMs)} to ${timeText(notAfterMs)}`];
+  const leftMs = notAfterMs - nowMs;
+  if (leftMs < 0 || nowMs < notBeforeMs) {
+    notes.find({
+      id: 'certificate-expired',
+      summary: `${what} ${leftMs < 0 ? 'has expired' : 'is not valid yet'}.`,
+      evidence: [...evidence, `this machine's time is ${timeText(nowMs)}`],
+      advice,
+    });
+  } else if (
+    leftMs < Math.min(EXPIRY_NOTICE_MS, EXPIRY_NOTICE_FRACTION * (notAfterMs - notBeforeMs))
+  ) {
+    const summary = `${what} expires in ${durationText(leftMs)}.`;
+    notes.find({ id: 'certificate-expiring', summary, evidence, advice });
+  }
+}
+
+function checkIdentity(url: string, certificate: ServerCertificate, notes: Notes): void {
+  const { subject, names, uncoveredHosts, distrust } = certificate;
+  if (uncoveredHosts.length > 0) {
+    notes.find({
+      id: 'certificate-name',
+      summary: `The certificate at ${url} is not valid for ${uncoveredHosts.join(', ')}.`,
+      evidence: [`its subject alternative names are: ${names === '' ? 'none' : names}`],
+      advice:
+        'Reissue it with every name and address by which the member is reached, or use only its present names in --endpoints and in the advertised URLs.',
+    });
+  }
+  if (distrust !== undefined) {
+    notes.find({
+      id: 'certificate-untrusted',
+      summary: `The certificate at ${url} is not trusted.`,
+      evidence: [`${subject}: ${distrust}`],
+      advice:
+        'Give the CA that signed it with --cacert. If you did, check that this CA is valid, and that the member sends its intermediate certificates.',
+    });
+  }
+}
+
+export function checkEncryption(cluster: Cluster, notes: Notes): void {
+  const members = listedMembers(cluster, notes);
+  for (const [traffic, field] of [
+    ['client', 'clientUrls'],
+    ['peer', 'peerUrls'],
+  ] as const) {
+    const urls = members.flatMap((member) => member[field].map((url) => ({ member, url })));
+    const plain = urls.filter(({ url }) => !isTlsUrl(url));
+    const line = ({ member, url }: (typeof urls)[number]): string =>
+      `${labelOf(member)} advertises ${url}`;
+    const advice =
+      traffic === 'client'
+        ? 'Set --cert-file and --key-file, and write https:// in --listen-client-urls and --advertise-client-urls.'
+        : 'One member at a time, set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, write https:// in --listen-peer-urls, and announce the new URL with `kvctl member update`.';
+    const exposed = plain.filter(({ url }) => !isLocal(url));
+    // A member may add a plaintext URL on loopback to its TLS URLs, so only a member without any TLS URL is the odd one.
+    const isMixed =
+      plain.length < urls.length && plain.some(({ member }) => !member[field].some(isTlsUrl));
+    if (isMixed) {
+      const summary = `Only some members use TLS for ${traffic} traffic.`;
+      notes.find({ id: 'mixed-tls', summary, evidence: urls.map(line), advice });
+    } else if (exposed.length > 0) {
+      const summary = `The ${traffic} traffic crosses the network unencrypted.`;
+      notes.find({ id: 'plaintext', summary, evidence: exposed.map(line), advice });
+    }
+  }
+}

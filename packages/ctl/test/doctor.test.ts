@@ -1,0 +1,208 @@
+/** Goal: the judgements of `doctor` that real processes cannot show cheaply, and the form of its commands. Method: plant them in facts. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { flagSetOf, pathText } from '@kv/cli';
+import { describe, expect, it } from 'vitest';
+import { findKvctlCommand } from '../src/commands/find.js';
+import { commandLine } from '../src/doctor/command-line.js';
+import { diagnose, type Diagnosis } from '../src/doctor/judge/diagnose.js';
+import type { Backup, EndpointFacts, Member, Metrics, Status } from '../src/doctor/judge/facts.js';
+import { SEVERITIES } from '../src/doctor/judge/finding.js';
+
+const NOW_MS = 1_800_000_000_000;
+const HOUR_MS = 3_600_000;
+
+interface Change {
+  readonly state?: Partial<Status & Metrics>;
+  readonly member?: Partial<Member>;
+  readonly backup?: Partial<Backup>;
+  readonly endpoint?: Partial<EndpointFacts>;
+}
+
+/** Judges a healthy cluster with one change for each member. The first member leads. */
+function judge(...changes: readonly Change[]): Diagnosis {
+  const ids = ['a', 'b', 'c', 'd'].slice(0, Math.max(3, changes.length));
+  const members = ids.map((id, at) => ({
+    ...{ id, name: id, isLearner: false },
+    ...{ peerUrls: [`https://${id}:2380`], clientUrls: [`https://${id}:2379`] },
+    ...changes[at]?.member,
+  }));
+  const endpoints = ids.map((id, at): EndpointFacts => {
+    const value: Status & Metrics = {
+      id,
+      clusterId: '1',
+      version: '3.7.1',
+      isEtcd: false,
+      hasLeader: true,
+      isLeader: at === 0,
+      isLearner: false,
+      committedIndex: 5000,
+      appliedIndex: 5000,
+      revision: 5000,
+      sizeBytes: 1e6,
+      inUseBytes: 1e6,
+      quotaBytes: 2e9,
+      alarms: [],
+      startedAtMs: NOW_MS - 100 * HOUR_MS,
+      connectedPeers: ids,
+      leaderChanges: 1,
+      heartbeatMs: 100,
+      syncBuckets: [{ upToMs: 128, count: 1000 }],
+      syncCount: 1000,
+      keys: 10,
+      compactRevision: 1,
+      compactedAtMs: NOW_MS,
+      watchers: 1,
+      slowWatchers: 0,
+      memory: { usedBytes: 1e8, limitBytes: 1e9 },
+      clientMemory: undefined,
+      otherBackupHistories: 0,
+      ...changes[at]?.state,
+    };
+    const sample = {
+      status: { value },
+      metrics: { value },
+      clock: { value: { minMs: -900, maxMs: 100 } },
+    };
+    const backup = {
+      target: '/backup',
+      isWriter: at === 0,
+      upToDateAtMs: NOW_MS,
+      verifiedAtMs: NOW_MS,
+      error: '',
+      ...changes[at]?.backup,
+    };
+    return {
+      url: `https://${id}:2379`,
+      address: `${id}:2379`,
+      isGiven: true,
+      isTls: true,
+      members: { value: members },
+      before: sample,
+      now: sample,
+      read: { value: true },
+      backup: { value: backup },
+      ...changes[at]?.endpoint,
+    };
+  });
+  const facts = { nowMs: NOW_MS, endpoints, peerCertificates: [], localCertificates: [] };
+  return diagnose(facts, { backupAgeMs: 600_000, verificationAgeMs: 48 * HOUR_MS });
+}
+
+const failed = { failure: { kind: 'unreachable', reason: 'no response in time' } } as const;
+const silent: Change = {
+  endpoint: { now: { status: failed, metrics: failed, clock: failed }, read: failed },
+};
+const plainPeer: Change = { member: { peerUrls: ['http://10.0.0.1:2380'] } };
+const alarms = (...list: readonly (readonly [string, string])[]): Change => ({
+  state: { alarms: list.map(([type, memberId]) => ({ type, memberId })) },
+});
+
+describe('the judgement', () => {
+  it('passes every check of a healthy cluster', () => {
+    const { status, findings, checks } = judge();
+    expect([status, findings]).toEqual(['ok', []]);
+    expect(checks.filter((check) => check.status !== 'passed')).toEqual([]);
+  });
+
+  it.each<[string, ...Change[]]>([
+    ['member-lagging', {}, { state: { appliedIndex: 3000 } }],
+    ['member-unreachable', {}, silent],
+    ['even-voters', {}, {}, {}, {}],
+    ['plaintext', plainPeer, plainPeer, plainPeer],
+    ['mixed-tls', plainPeer],
+    ['mixed-versions', { state: { version: '3.6.1' } }],
+    ['memory-nearly-full', { state: { memory: { usedBytes: 75, limitBytes: 100 } } }],
+    ['client-memory-nearly-full', { state: { clientMemory: { usedBytes: 90, limitBytes: 100 } } }],
+    ['compaction-missing', { state: { revision: 50_000, compactedAtMs: NOW_MS - 30 * HOUR_MS } }],
+    ['backup-outdated', { backup: { upToDateAtMs: NOW_MS - HOUR_MS } }],
+    ['backup-unverified', { backup: { verifiedAtMs: NOW_MS - 50 * HOUR_MS } }],
+    [
+      'backup-verification-failed',
+      { backup: { error: 'the last restore verification failed: x' } },
+    ],
+    ['backup-other-histories', { state: { otherBackupHistories: 1 } }],
+  ])('finds %s and nothing else', (id, ...changes) => {
+    expect(judge(...changes).findings.map((finding) => finding.id)).toEqual([id]);
+  });
+
+  it('counts a member without a leader against the fault tolerance', () => {
+    const { findings } = judge({}, { state: { hasLeader: false }, endpoint: { read: failed } });
+    expect(findings.map(({ id }) => id)).toEqual(['no-fault-tolerance', 'member-cut-off']);
+  });
+
+  it.each<[string, Change]>([
+    ['elections that are spread over days', { state: { leaderChanges: 20 } }],
+    ['a few slow syncs', { state: { syncCount: 1009 } }],
+    ['a long history that was compacted recently', { state: { revision: 5e6 } }],
+  ])('does not warn of %s', (_, change) => {
+    expect(judge(change).findings).toEqual([]);
+  });
+
+  it('neither removes a member that the leader reaches, nor passes its checks', () => {
+    const { findings, checks } = judge({}, silent);
+    expect(findings[0]?.steps).toEqual([]);
+    expect(checks.find(({ name }) => name === 'disk')?.status).toBe('incomplete');
+  });
+
+  it('does not disarm NOSPACE during CORRUPT, or remove a member that was not singled out', () => {
+    const { findings } = judge(alarms(['NOSPACE', 'a'], ['CORRUPT', '0']));
+    expect(findings.map(({ id, steps }) => [id, steps])).toEqual([
+      ['alarm-corrupt', []],
+      ['alarm-nospace', []],
+    ]);
+  });
+
+  it('lets no control character through', () => {
+    const text = '\u001b]0;x\u0007\u009b\u202e\n';
+    const { findings, examined } = judge({
+      member: { name: text },
+      backup: { target: text, error: text },
+    });
+    const shown = [
+      ...examined,
+      ...findings.flatMap(({ summary, evidence }) => [summary, ...evidence]),
+    ];
+    expect(findings).toHaveLength(1);
+    expect(shown.join('')).toMatch(/^[ -~]*$/);
+  });
+
+  it('imports nothing from outside its folder', () => {
+    const folder = new URL('../src/doctor/judge/', import.meta.url);
+    for (const name of readdirSync(folder)) {
+      expect(readFileSync(new URL(name, folder), 'utf8')).not.toMatch(
+        /from '(?!\.\/)|\bBuffer\b|Date\.now/,
+      );
+    }
+  });
+
+  it('has each finding in the manual, with its severity', () => {
+    const page = readFileSync(
+      new URL('../../../docs/reference/doctor.md', import.meta.url),
+      'utf8',
+    );
+    const rows = [...page.matchAll(/^\| `([\w-]+)` +\| (critical|warning|info) /gm)];
+    expect(Object.fromEntries(rows.map(([, id, severity]) => [id, severity]))).toEqual(SEVERITIES);
+  });
+});
+
+describe('a command', () => {
+  const step = { endpoints: ['https://a:2379'], args: ['alarm', 'disarm'] };
+
+  it.each([
+    [['--user=root:secret'], '--user=root'],
+    [['--user=root', '--password=secret'], '--user=root'],
+    [['--auth-jwt-token=secret'], '--auth-jwt-token="${TOKEN:?}"'],
+    [["--cacert=it's $(here)"], String.raw`--cacert='it'\''s $(here)'`],
+  ])('carries over %j as %s', (args, carried) => {
+    const flags = flagSetOf(findKvctlCommand(['doctor']).path);
+    flags.parse(args);
+    expect(commandLine([step], flags, new Map())).toBe(
+      `kvctl --endpoints=https://a:2379 ${carried} alarm disarm`,
+    );
+  });
+});
+
+it('keeps `do` as the abbreviation of `downgrade`', () => {
+  expect(pathText(findKvctlCommand(['do', 'cancel']).path)).toBe('etcdctl downgrade cancel');
+  expect(pathText(findKvctlCommand(['doc']).path)).toBe('etcdctl doctor');
+});
