@@ -3,13 +3,16 @@
  * etcd adds later. They are not exported from the index, which holds only etcd's API.
  */
 import { featuresService } from './features.js';
+import { historyService } from './history.js';
 import { idempotencyService } from './idempotency.js';
 
 /** Our own services by subject, as `services` lists etcd's. A member serves every service that is listed here. */
 export const adminServices: {
   readonly features: typeof featuresService;
+  readonly history: typeof historyService;
   readonly idempotency: typeof idempotencyService;
 } = {
   features: featuresService,
+  history: historyService,
   idempotency: idempotencyService,
 };

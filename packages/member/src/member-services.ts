@@ -9,6 +9,7 @@ import type { DeclaredRpc, DeclaredService } from './services/declare-service.js
 import { ELECTION_SERVICE } from './services/election/rpcs.js';
 import { FEATURES_SERVICE } from './services/features/rpcs.js';
 import { HEALTH_SERVICE } from './services/health-service.js';
+import { HISTORY_SERVICE } from './services/history/rpcs.js';
 import { IDEMPOTENCY_SERVICE } from './services/idempotency/rpcs.js';
 import { KV_SERVICE } from './services/kv/rpcs.js';
 import { LEASE_SERVICE } from './services/lease/rpcs.js';
@@ -31,6 +32,7 @@ const BASE_SERVICES: Record<Exclude<ServiceName, ComposedName>, DeclaredService<
   maintenance: MAINTENANCE_SERVICE,
   auth: AUTH_SERVICE,
   features: FEATURES_SERVICE,
+  history: HISTORY_SERVICE,
   idempotency: IDEMPOTENCY_SERVICE,
   health: HEALTH_SERVICE,
 };

@@ -27,6 +27,7 @@ import { FixedView } from './fixed-view.js';
 import { hashAllTask, hashKvTask } from './hash.js';
 import { newerFormatError } from './formats/formats.js';
 import { RecordHistory } from './history.js';
+import { rangeEnd } from './key-range.js';
 import { defaultMvccLimits } from './limits.js';
 import type { Key, KeyRange, LeaseId, Revision, StoredKeyValue, StoreEvent } from './model.js';
 import type {
@@ -266,6 +267,26 @@ export class MvccStore {
   history(query: HistoryQuery): HistoryCursor {
     this.#core.guard();
     return new RecordHistory(this.#core, query);
+  }
+
+  /**
+   * Returns the key's newest put or deletion at or below revision `at`, from the key index alone. The result does not
+   * depend on how far a compaction has come: what it is going to remove is never returned.
+   */
+  lastChange(
+    key: Key,
+    at: number,
+  ): { readonly revision: number; readonly isDeletion: boolean } | undefined {
+    this.#core.guard();
+    if (at < this.compactRevision) return undefined;
+    let change: { revision: number; isDeletion: boolean } | undefined;
+    const end = rangeEnd({ type: 'single', key });
+    this.#core.index.forEachAt(key, end, Math.min(at, this.revision), (signedSeq, revision) => {
+      const isDeletion = signedSeq < 0;
+      if (!isDeletion || revision >= this.compactRevision) change = { revision, isDeletion };
+      return false;
+    });
+    return change;
   }
 
   /**

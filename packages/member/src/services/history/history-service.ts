@@ -1,0 +1,131 @@
+/** `kv.admin.v1.History`: lists the changes of a key from the key index, and looks up the times of revisions. */
+import type { Key, MvccStore } from '@kv/mvcc';
+import { historyService } from '@kv/proto/history';
+import { RpcCode, RpcError, type UnaryCall, type UnaryHandler } from '@kv/rpc';
+import { bufferOver } from '../../ports/buffer.js';
+import { errorOf } from '../../ports/errors.js';
+import type { AuthParts } from '../auth/assemble.js';
+import type { MemberContext } from '../context.js';
+import { readRequest } from '../request-bytes.js';
+import { failedWith, rpcErrorOf } from '../status.js';
+
+/** The time of each change takes up to 44 lookups, so a page is kept short. */
+const PAGE_CHANGES = 32;
+/** A time in the year 2527. */
+const TIME_MS_MAX = 2 ** 44;
+
+const NO_TIMES =
+  'no times of revisions are recorded: start all members with --revision-times=10s, and see `kvctl feature list`';
+
+export interface HistoryServiceParts extends MemberContext {
+  readonly auth: AuthParts;
+}
+
+export const keyOf = ({ key }: { readonly key: Uint8Array }): Key =>
+  bufferOver(key).toString('latin1') as Key;
+
+export class HistoryService {
+  readonly #parts: HistoryServiceParts;
+
+  constructor(parts: HistoryServiceParts) {
+    this.#parts = parts;
+  }
+
+  readonly changes: UnaryHandler = this.#read(historyService.changes.request, (call, request) => {
+    const { storage, auth, headers } = this.#parts;
+    const { store } = storage;
+    const key = keyOf(request);
+    const problem = auth.keyAccess.range(call, { type: 'single', key });
+    if (problem !== undefined) return rpcErrorOf(problem);
+    const changes = [];
+    const isPast = request.revision > 0n && request.revision < BigInt(store.revision);
+    let at: number = isPast ? Number(request.revision) : store.revision;
+    while (changes.length < PAGE_CHANGES) {
+      const change = store.lastChange(key, at);
+      if (change === undefined) break;
+      // The times before a compaction are removed, and the first remaining one could be far too late.
+      const timeMs = change.revision < store.compactRevision ? 0 : timeOf(store, change.revision);
+      const revision = BigInt(change.revision);
+      changes.push({ revision, deleted: change.isDeletion, timeMs: BigInt(timeMs) });
+      at = change.revision - 1;
+    }
+    return historyService.changes.response.encode({
+      header: headers.message(store.revision),
+      changes,
+      compactRevision: BigInt(Math.max(0, store.compactRevision)),
+    });
+  });
+
+  readonly revisionAt: UnaryHandler = this.#read(
+    historyService.revisionAt.request,
+    (_, request) => {
+      const { storage, ports, headers } = this.#parts;
+      const { store } = storage;
+      const times = store.revisionTimes;
+      const timeMs = Number(request.timeMs);
+      const refusal = (text: string): RpcError => new RpcError(RpcCode.failedPrecondition, text);
+      if (times.revisionAt(Infinity) === undefined) return refusal(NO_TIMES);
+      if (timeMs > ports.clock.wallMs()) return refusal('that time is in the future');
+      const revision = times.revisionAt(timeMs);
+      if (revision === undefined) {
+        return refusal('that time is before the first one that --revision-times recorded');
+      }
+      if (revision < store.compactRevision)
+        return refusal('the revision of that time was compacted');
+      const nextMs = timeOf(store, revision + 1);
+      const next = nextMs === 0 ? undefined : times.revisionAt(nextMs);
+      return historyService.revisionAt.response.encode({
+        header: headers.message(store.revision),
+        revision: BigInt(revision),
+        timeMs: BigInt(timeOf(store, revision)),
+        revisionMax: BigInt(next ?? store.revision),
+      });
+    },
+  );
+
+  /** Returns a handler that calls `serve` after a linearizable read. */
+  #read<Request>(
+    { decode }: { readonly decode: (bytes: Uint8Array) => Request },
+    serve: (call: UnaryCall, request: Request) => Uint8Array | RpcError,
+  ): UnaryHandler {
+    return (call) => {
+      const request = readRequest(call, () => decode(call.request));
+      if (request === undefined) return;
+      this.#parts.replica.readIndex.join({
+        ready: () => {
+          if (call.cancelled) return;
+          try {
+            const response = serve(call, request);
+            if (response instanceof RpcError) call.fail(response);
+            else call.reply(response);
+          } catch (error) {
+            // Only a damaged or closed store throws here.
+            call.fail(failedWith(errorOf(error)));
+            this.#parts.fail(error);
+          }
+        },
+        failed: (failure) => {
+          call.fail(rpcErrorOf(failure));
+        },
+      });
+    };
+  }
+}
+
+/**
+ * Returns the first recorded time at which the store had reached `revision`, or 0 if there is none yet. The table is ordered by time,
+ * and revisions rise with time, so a binary search over times finds it.
+ */
+function timeOf({ revisionTimes }: MvccStore, revision: number): number {
+  const isReached = (timeMs: number): boolean =>
+    (revisionTimes.revisionAt(timeMs) ?? 0) >= revision;
+  if (!isReached(TIME_MS_MAX)) return 0;
+  let low = 0;
+  let high = TIME_MS_MAX;
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    if (isReached(middle)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
