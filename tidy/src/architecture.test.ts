@@ -191,6 +191,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/cli': ['bytes.ts', 'go', 'grammar', 'index.ts'],
   '@kv/ctl': [
+    'changes',
     'exit.ts',
     'input-text.ts',
     'go',

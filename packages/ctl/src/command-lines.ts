@@ -1,4 +1,4 @@
-/** The entry point `@kv/ctl/grammar`, for programs with commands of their own: the parser of `@kv/cli`, shell completion, and tables. */
+/** The entry point `@kv/ctl/grammar`, for programs with commands of their own: the parser of `@kv/cli`, shell completion, tables, and the export format. */
 export {
   findCommand,
   FlagError,
@@ -13,6 +13,9 @@ export {
 } from '@kv/cli';
 export type { CommandPath, CommandSpec, FlagSet, FlagSpec } from '@kv/cli';
 export { usageText } from '@kv/cli/usage';
+export { writeExport } from './changes/export-format.js';
+export { parsePoint, POINT_FORMS } from './changes/point.js';
+export { spanOfPrefix } from './changes/store.js';
 export { propose } from './completion/propose.js';
 export { completionScript } from './completion/scripts.js';
 export { Progress } from './print/progress.js';

@@ -18,6 +18,8 @@ export interface Io {
   onStop(signals: readonly StopSignal[], listener: () => void): void;
   /** Whether standard error is a terminal, on which a line may be drawn again. */
   readonly drawsProgress: boolean;
+  /** Whether standard input is a terminal, so that a question can be asked. The default is false. */
+  readonly isInteractive?: boolean;
 }
 
 /** Signals with which users ask a program to end. */
@@ -52,6 +54,9 @@ export function processIo(): Io {
     },
     lines: () => input.lines(),
     onStop,
+    get isInteractive() {
+      return process.getBuiltinModule('node:tty').isatty(0);
+    },
     get drawsProgress() {
       return process.getBuiltinModule('node:tty').isatty(2);
     },

@@ -8,6 +8,7 @@ import {
   kvService,
 } from '@kv/proto/kv';
 import type { RawClient } from '@kv/client/raw';
+import type { Session } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
 import { orFail, limit } from './shared/calls.js';
@@ -16,7 +17,9 @@ import { isSerializable, rangeOfFlags } from './shared/range.js';
 export async function get(context: CommandContext): Promise<ExitCode> {
   const { flags } = context;
   const request = getRequest(flags, context.args);
-  const { client, config, printer } = await context.open();
+  const { client, config, printer } = await (flags.isSet('at')
+    ? openAt(context, request)
+    : context.open());
   const settings = { timeoutMs: config.commandTimeoutMs };
   const call = flags.bool('stream')
     ? collectStream(client, request, config.commandTimeoutMs)
@@ -31,6 +34,18 @@ export async function get(context: CommandContext): Promise<ExitCode> {
   }
   printer.get(answer, valueOnly);
   return ExitCode.success;
+}
+
+/** Opens the connection, and sets the request's revision to the one that `--at` names. */
+async function openAt(context: CommandContext, request: RangeRequest): Promise<Session> {
+  if (context.flags.isSet('rev')) {
+    throw badArgs('`--at` and `--rev` cannot be set at the same time, choose one');
+  }
+  const { pointOf, revisionOf } = await import('./history/revision.js');
+  const point = pointOf(context, 'at');
+  const session = await context.open();
+  if (point !== undefined) request.revision = await orFail(revisionOf(point, session, context.io));
+  return session;
 }
 
 /** The request of a `get` line, here and in transactions. Throws `ExitError`. */

@@ -4,7 +4,7 @@ import type { CommandEntry } from '../context.js';
 import { bool, consistency, int, KEY_VALUE, string } from './table-parts.js';
 import * as text from './table-texts.js';
 
-const getFlags: readonly FlagSpec[] = [
+export const getFlags: readonly FlagSpec[] = [
   { ...consistency, proposals: ['l', 's'] },
   {
     ...string('order', 'Order of results; ASCEND or DESCEND (ASCEND by default)'),
@@ -57,7 +57,10 @@ export const getCommand: CommandEntry = {
   use: 'get [options] <key> [range_end]',
   short: 'Gets the key or a range of keys',
   group: KEY_VALUE,
-  flags: getFlags,
+  flags: [
+    ...getFlags,
+    string('at', 'Get the keys as they were at a time, such as 2030-01-31T12:00:00Z or 2h-ago'),
+  ],
   load: async () => (await import('./get.js')).get,
 };
 

@@ -25,6 +25,7 @@ import {
   downgradeCommand,
 } from './table-cluster.js';
 import { doctorCommand } from './table-doctor.js';
+import { historyCommands } from './table-history.js';
 import {
   getCommand,
   putCommand,
@@ -173,6 +174,7 @@ export const commandTree: CommandEntry = {
     delCommand,
     txnCommand,
     compactionCommand,
+    ...historyCommands,
     alarmCommand,
     backupCommand,
     defragCommand,

@@ -13,7 +13,7 @@ import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
 import { splitWords, trimSpace } from '../go/scan.js';
 import type { Io } from '../io.js';
-import { delCommand, delFlags, getCommand, putCommand } from './table-keys.js';
+import { delCommand, delFlags, getCommand, getFlags, putCommand } from './table-keys.js';
 import { parseComparison } from './shared/compare-line.js';
 import { delRequest } from './del.js';
 import { orFail, explicitTimeoutMs } from './shared/calls.js';
@@ -70,12 +70,14 @@ async function requests(io: Io, isDryRun: boolean, isLast = false): Promise<Requ
 
 /** Only the whole transaction can be a dry run. */
 const delLine: CommandSpec = { ...delCommand, flags: delFlags };
+/** Without `--at`: a line is parsed without a connection, so it cannot look up a time. */
+const getLine: typeof getCommand = { ...getCommand, flags: getFlags };
 
 /** Request lines have a grammar like the command's own, of three commands. */
 const requestTree: CommandSpec = {
   use: '',
   short: '',
-  commands: [putCommand, getCommand, delLine],
+  commands: [putCommand, getLine, delLine],
 };
 
 async function parseRequest(line: ByteString, io: Io, isDryRun: boolean): Promise<RequestOp> {
@@ -89,7 +91,7 @@ async function parseRequest(line: ByteString, io: Io, isDryRun: boolean): Promis
       const value = putRequest(flags, flags.args, withoutInput);
       return RequestOp.create({ request: { $case: 'requestPut', value } });
     }
-    case getCommand: {
+    case getLine: {
       const value = getRequest(flags, flags.args);
       return RequestOp.create({ request: { $case: 'requestRange', value } });
     }

@@ -49,6 +49,7 @@ export async function configure(
     io,
     opened,
     asksPassword = true,
+    logsFailedAttempts = true,
   }: {
     readonly environment: Environment;
     readonly io: Io;
@@ -65,7 +66,7 @@ export async function configure(
   const options = { hex: flags.bool('hex') };
   const printer = await openPrinter(flags.string('write-out'), options, io);
   if (printer === undefined) throw new ExitError(ExitCode.badFeature, 'unsupported output format');
-  const clients = new Clients(config, io, opened);
+  const clients = new Clients(config, io, opened, logsFailedAttempts);
   return {
     configuration: {
       config,
@@ -99,9 +100,16 @@ export class Clients {
   readonly #config: ClientConfig;
   readonly #io: Io;
   readonly #opened: (client: RawClient) => void;
+  readonly #logsFailedAttempts: boolean;
   readonly #open: RawClient[] = [];
 
-  constructor(config: ClientConfig, io: Io, opened: (client: RawClient) => void) {
+  constructor(
+    config: ClientConfig,
+    io: Io,
+    opened: (client: RawClient) => void,
+    logsFailedAttempts = true,
+  ) {
+    this.#logsFailedAttempts = logsFailedAttempts;
     this.#config = config;
     this.#io = io;
     this.#opened = opened;
@@ -159,7 +167,7 @@ export class Clients {
       requestBytesMax: config.requestBytesMax,
       responseBytesMax: config.responseBytesMax,
       onFailedAttempt: (failure) => {
-        this.#log(first, failure);
+        if (this.#logsFailedAttempts) this.#log(first, failure);
       },
     };
   }

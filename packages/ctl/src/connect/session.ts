@@ -10,6 +10,8 @@ export type Environment = ReadonlyMap<string, ByteString>;
 export interface ConfigureOptions {
   /** False: of a user whose password was not given, the password is empty. Default: it is asked for. */
   readonly asksPassword?: boolean;
+  /** Set to false by a command that expects some of its requests to be refused. By default, each failed attempt is logged. */
+  readonly logsFailedAttempts?: boolean;
 }
 
 export interface Session extends Configuration {

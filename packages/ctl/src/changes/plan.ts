@@ -1,0 +1,89 @@
+/** Works out the steps of an undo or an import. Planning only reads, and reads the present state at the one revision `now`. */
+import { scanTogether } from './scan.js';
+import { isSame, keyAfter } from './store.js';
+import type { Bytes, Content, Pair, Span, Step, Store } from './store.js';
+
+const READS_AT_A_TIME = 64;
+
+export interface PlannedStep extends Step {
+  /** Set if the step would also take back a change after the revision that is reverted. */
+  readonly losesLaterChange?: boolean;
+}
+
+const contentOf = (pair: Content | undefined): Content | undefined =>
+  pair && { value: pair.value, lease: pair.lease };
+
+function stepOf(key: Bytes, present: Pair | undefined, wanted: Content | undefined): Step {
+  const guard = present?.modRevision ?? 0n;
+  return { key, guard, before: contentOf(present), after: contentOf(wanted) };
+}
+
+/** Yields the steps that turn the span as it is at revision `now` into what it is at revision `wanted`. */
+export async function* stepsBetween(
+  store: Store,
+  span: Span,
+  now: bigint,
+  wanted: bigint,
+): AsyncGenerator<Step> {
+  for await (const [key, present, then] of scanTogether(store, span, [now, wanted])) {
+    if (!isSame(present, then)) yield stepOf(key, present, then);
+  }
+}
+
+/** Yields the steps that give each key that `revision` changed within the span its content from before that revision. */
+export async function* stepsToRevert(
+  store: Store,
+  span: Span,
+  now: bigint,
+  revision: bigint,
+): AsyncGenerator<PlannedStep> {
+  // Most revisions change few keys. Find them without values, and read values only from the first to the last of them.
+  let changed: Span | undefined;
+  const around = [revision - 1n, revision];
+  for await (const [key, old, made] of scanTogether(store, span, around, true)) {
+    if (old?.modRevision === made?.modRevision) continue;
+    changed = { start: changed?.start ?? key, end: keyAfter(key) };
+  }
+  if (changed === undefined) return;
+  for await (const [key, old, made, present] of scanTogether(store, changed, [...around, now])) {
+    if (old?.modRevision === made?.modRevision || isSame(present, old)) continue;
+    const losesLaterChange = present?.modRevision !== made?.modRevision;
+    yield { ...stepOf(key, present, old), losesLaterChange };
+  }
+}
+
+/** Yields the steps that store these contents. Keys are read one by one, because the user may not be allowed to read those between them. */
+export async function* stepsToStore(
+  store: Store,
+  contents: ReadonlyMap<Bytes, Content>,
+  now: bigint,
+): AsyncGenerator<Step> {
+  const keys = [...contents.keys()].sort();
+  for (let from = 0; from < keys.length; from += READS_AT_A_TIME) {
+    const some = keys.slice(from, from + READS_AT_A_TIME);
+    const pairs = await Promise.all(some.map((key) => store.get(key, now)));
+    for (const [at, key] of some.entries()) {
+      const wanted = contents.get(key);
+      if (!isSame(pairs[at], wanted)) yield stepOf(key, pairs[at], wanted);
+    }
+  }
+}
+
+/** Returns the leases that the steps would attach keys to, and that no longer exist. */
+export async function goneLeases(store: Store, steps: readonly Step[]): Promise<Set<bigint>> {
+  const ids = [...new Set(steps.map(({ after }) => after?.lease ?? 0n))].filter((id) => id !== 0n);
+  const gone = new Set<bigint>();
+  for (let from = 0; from < ids.length; from += READS_AT_A_TIME) {
+    const check = async (id: bigint): Promise<void> => {
+      if (!(await store.hasLease(id))) gone.add(id);
+    };
+    await Promise.all(ids.slice(from, from + READS_AT_A_TIME).map(check));
+  }
+  return gone;
+}
+
+/** Returns the same step, writing its key without a lease. */
+export const detached = <S extends Step>(step: S): S => ({
+  ...step,
+  after: step.after && { value: step.after.value, lease: 0n },
+});

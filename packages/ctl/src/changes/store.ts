@@ -1,0 +1,73 @@
+/**
+ * What history, undo, export and import need of a cluster. The files of this folder import nothing from outside it, so that they also
+ * run in a browser.
+ */
+
+/** A key or a value, with one character per byte. Such strings compare in the order of the store. */
+export type Bytes = string;
+
+/** What a put stores. `lease` is 0 for none. */
+export interface Content {
+  readonly value: Bytes;
+  readonly lease: bigint;
+}
+
+export interface Pair extends Content {
+  readonly key: Bytes;
+  readonly modRevision: bigint;
+  readonly version: bigint;
+}
+
+/** The keys from `start` up to, but not including, `end`. Without an end, all keys from `start` on. */
+export interface Span {
+  readonly start: Bytes;
+  readonly end: Bytes | undefined;
+}
+
+/** One planned write. An undefined content means that the key does not exist. */
+export interface Step {
+  readonly key: Bytes;
+  /** The key's mod_revision when the plan was made, or 0 if it did not exist. The write happens only while that still holds. */
+  readonly guard: bigint;
+  readonly before: Content | undefined;
+  readonly after: Content | undefined;
+}
+
+/** The result of a write. With every type but `written` and `unknown`, nothing was written. */
+export type WriteResult =
+  | { readonly type: 'written' | 'conflict' }
+  | { readonly type: 'tooLarge' | 'leaseGone' | 'unknown'; readonly error: unknown };
+
+/** Reads are linearizable, and revision 0 is the current one. Methods reject with any failure that their result cannot express. */
+export interface Store {
+  get(key: Bytes, revision: bigint): Promise<Pair | undefined>;
+  page(
+    span: Span,
+    revision: bigint,
+    limit: number,
+    keysOnly: boolean,
+  ): Promise<{ readonly pairs: readonly Pair[]; readonly more: boolean }>;
+  hasLease(id: bigint): Promise<boolean>;
+  /** Makes all steps in one transaction if every guard holds. */
+  write(steps: readonly Step[]): Promise<WriteResult>;
+}
+
+export function spanOfPrefix(prefix: Bytes): Span {
+  for (let at = prefix.length - 1; at >= 0; at--) {
+    const byte = prefix.charCodeAt(at);
+    if (byte < 0xff) {
+      return { start: prefix, end: prefix.slice(0, at) + String.fromCharCode(byte + 1) };
+    }
+  }
+  return { start: prefix, end: undefined };
+}
+
+/** The smallest key that is greater than `key`. */
+export const keyAfter = (key: Bytes): Bytes => `${key}\0`;
+
+export const isSame = (a: Content | undefined, b: Content | undefined): boolean =>
+  a?.value === b?.value && a?.lease === b?.lease;
+
+/** The bytes of keys and values that the request for a step carries. The key is in the comparison and in the write. */
+export const requestBytes = ({ key, after }: Step): number =>
+  2 * key.length + (after?.value.length ?? 0);

@@ -1,0 +1,91 @@
+/** The files of `undo` and `import`: reads exports and saved plans, and saves a plan durably. */
+import { closeSync, fsyncSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { quote, toBytes, toText, type ByteString } from '@kv/cli';
+import { LineError } from '../../changes/json-lines.js';
+import { planLines, type SavedPlan } from '../../changes/plan-format.js';
+import { ExitCode, ExitError } from '../../exit.js';
+import { InputText } from '../../input-text.js';
+import type { Io } from '../../io.js';
+import { writeInPieces } from '../../print/pieces.js';
+
+const CHUNK_BYTES = 1024 * 1024;
+
+/** Parses the file, or standard input for `-`. A bad line ends the command. */
+export function parseFile<T>(
+  path: ByteString,
+  io: Io,
+  parse: (lines: Iterable<ByteString>) => T,
+  bytesMax: number = Infinity,
+): T {
+  try {
+    return parse(limited(path === '-' ? inputLines(io) : fileLines(path), bytesMax));
+  } catch (error) {
+    if (!(error instanceof LineError)) throw error;
+    const message = `${quote(path)}: ${error.message}. Nothing was written`;
+    throw new ExitError(ExitCode.invalidInput, message);
+  }
+}
+
+function* limited(lines: Iterable<ByteString>, bytesMax: number): Generator<ByteString> {
+  let bytes = 0;
+  for (const line of lines) {
+    bytes += line.length;
+    if (bytes > bytesMax) throw new LineError(`it is larger than --max-plan-bytes=${bytesMax}`);
+    yield line;
+  }
+}
+
+function* inputLines(io: Io): Generator<ByteString> {
+  for (let line = io.readLine(); line !== ''; line = io.readLine()) yield line;
+}
+
+function* fileLines(path: ByteString): Generator<ByteString> {
+  const fd = openSync(toText(path), 'r');
+  try {
+    const text = new InputText();
+    const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
+    let rest = '';
+    for (let length = readSync(fd, chunk); length > 0; length = readSync(fd, chunk)) {
+      const lines = text.decode(chunk.subarray(0, length)).toString('latin1').split('\n');
+      lines[0] = rest + (lines[0] ?? '');
+      rest = lines.pop() ?? '';
+      yield* lines;
+    }
+    yield rest;
+  } finally {
+    closeSync(fd);
+  }
+}
+
+/** Creates the file, never replacing one, and returns when it is on disk. Only its owner may read it, because it holds values. */
+export function savePlan(path: ByteString, plan: SavedPlan): void {
+  const fd = openSync(toText(path), 'wx', 0o600);
+  try {
+    const write = (bytes: ByteString | Uint8Array): void => {
+      writeFileSync(fd, typeof bytes === 'string' ? toBytes(bytes) : bytes);
+    };
+    writeInPieces({ stdout: write, stderr: write }, (add) => {
+      for (const line of planLines(plan)) add(line);
+    });
+    fsyncSync(fd);
+  } catch (error) {
+    rmSync(toText(path));
+    throw error;
+  } finally {
+    closeSync(fd);
+  }
+  // Windows cannot open a folder to sync it.
+  if (process.platform === 'win32') return;
+  const folder = openSync(dirname(toText(path)), 'r');
+  try {
+    fsyncSync(folder);
+  } finally {
+    closeSync(folder);
+  }
+}
+
+/** Progress is not synced. If a power failure loses some, the guards of the repeated steps still hold. */
+export function appendToPlan(path: ByteString, line: ByteString): void {
+  writeFileSync(toText(path), toBytes(line), { flag: 'a' });
+}

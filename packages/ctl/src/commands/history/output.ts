@@ -1,0 +1,42 @@
+/** Prints keys, values and changes. Everything that comes from the store is quoted, so that escape sequences stay text. */
+import { quote, type ByteString } from '@kv/cli';
+import type { Content, Step } from '../../changes/store.js';
+import type { Session } from '../../connect/session.js';
+import { errorText } from '../../connect/error-text.js';
+import type { Command } from '../../context.js';
+import { ExitCode, ExitError } from '../../exit.js';
+import { OutputClosed } from '../../io.js';
+import { unsupported } from '../../print/printer.js';
+
+export const keysText = (count: number): ByteString => `${count} ${count === 1 ? 'key' : 'keys'}`;
+
+export function contentText({ value, lease }: Content, bytesMax: number = Infinity): ByteString {
+  const rest = value.length > bytesMax ? `... (${value.length} bytes)` : '';
+  const attached = lease === 0n ? '' : ` (lease ${lease.toString(16)})`;
+  return quote(value.slice(0, bytesMax)) + rest + attached;
+}
+
+/** One line without its newline: `+` for a key that is created, `-` for one that is deleted, and `~` for one that changes. */
+export function stepText({ key, before, after }: Step, bytesMax: number = Infinity): ByteString {
+  const mark = before === undefined ? '+' : after === undefined ? '-' : '~';
+  const contents = [before, after].flatMap((each) => (each ? [contentText(each, bytesMax)] : []));
+  return `${mark} ${quote(key)} ${contents.join(' -> ')}`;
+}
+
+/** Whether `-w json` was given. Formats other than that and the simple one are refused. */
+export function wantsJson({ printer: { format } }: Session): boolean {
+  if (format !== 'json' && format !== 'simple') unsupported(format);
+  return format === 'json';
+}
+
+/** Reports a failed request of the command as other commands do, with etcd's text and a hint. */
+export function reportingFailures(command: Command): Command {
+  return async (context) => {
+    try {
+      return await command(context);
+    } catch (error) {
+      if (error instanceof ExitError || error instanceof OutputClosed) throw error;
+      throw new ExitError(ExitCode.error, errorText(error), { cause: error });
+    }
+  };
+}

@@ -1,0 +1,53 @@
+/** Turns the value of `--at`, `--from` or `--to` into a revision. */
+import { fromText, quote, type ByteString } from '@kv/cli';
+import { KvError } from '@kv/client/raw';
+import { historyService } from '@kv/proto/history';
+import { parsePoint, POINT_FORMS, type Point } from '../../changes/point.js';
+import type { Session } from '../../connect/session.js';
+import type { CommandContext } from '../../context.js';
+import { badArgs, ExitCode, ExitError } from '../../exit.js';
+import type { Io } from '../../io.js';
+
+const GRPC_FAILED_PRECONDITION = 9;
+const GRPC_UNIMPLEMENTED = 12;
+
+export const isUnimplemented = (error: unknown): boolean =>
+  error instanceof KvError && error.grpcCode === GRPC_UNIMPLEMENTED;
+
+export const timeText = (timeMs: bigint | number): ByteString =>
+  new Date(Number(timeMs)).toISOString();
+
+/** Returns undefined if the flag is not given. An empty value, as from an unset shell variable, is an error. */
+export function pointOf({ flags }: CommandContext, name: string): Point | undefined {
+  if (!flags.isSet(name)) return undefined;
+  const point = parsePoint(flags.string(name));
+  if (point !== undefined) return point;
+  throw badArgs(`--${name} must be ${POINT_FORMS}, not ${quote(flags.string(name))}`);
+}
+
+/** For a time, this prints the revision and its uncertainty on standard error. */
+export async function revisionOf(point: Point, session: Session, io: Io): Promise<bigint> {
+  if ('revision' in point) return point.revision;
+  try {
+    const { revision, revisionMax, timeMs } = await session.client.call(
+      historyService.revisionAt,
+      { timeMs: BigInt(point.timeMs) },
+      { timeoutMs: session.config.commandTimeoutMs },
+    );
+    const uncertainty =
+      revisionMax === revision
+        ? 'Nothing was written since.'
+        : `Later writes up to revision ${revisionMax} may also be older than that time, and are not included.`;
+    const recorded = `recorded at ${timeText(timeMs)}`;
+    io.stderr(`${timeText(point.timeMs)} is revision ${revision}, ${recorded}. ${uncertainty}\n`);
+    return revision;
+  } catch (error) {
+    if (isUnimplemented(error)) {
+      const message =
+        'this server cannot look up times, which needs a member of this release with --revision-times. Give a revision instead';
+      throw new ExitError(ExitCode.error, message);
+    }
+    if (!(error instanceof KvError) || error.grpcCode !== GRPC_FAILED_PRECONDITION) throw error;
+    throw new ExitError(ExitCode.error, fromText(error.details));
+  }
+}

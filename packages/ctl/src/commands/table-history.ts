@@ -1,0 +1,77 @@
+/** Commands that read the history of keys and take changes back. As `table.ts`. */
+import type { FlagSpec } from '@kv/cli';
+import type { CommandEntry } from '../context.js';
+import { bool, int, KEY_VALUE, string } from './table-parts.js';
+
+const POINT = 'revision or time, such as 2030-01-31T12:00:00Z or 2h-ago';
+
+const planFlags: readonly FlagSpec[] = [
+  bool('yes', 'Write the plan without asking', 'y'),
+  bool('dry-run', 'Print the plan, and write nothing'),
+  {
+    ...string(
+      'gone-leases',
+      'For keys whose lease no longer exists: fail, skip them, or detach them from the lease',
+      'fail',
+    ),
+    proposals: ['fail', 'skip', 'detach'],
+  },
+  string(
+    'plan-file',
+    'New file for a plan that does not fit one request (default: a file in the current folder)',
+  ),
+  string('resume', 'Continue the plan that was saved in this file'),
+  {
+    name: 'max-plan-bytes',
+    type: 'uint',
+    default: 536_870_912n,
+    usage: 'Refuse a larger plan or input, because both are held in memory',
+  },
+];
+
+export const historyCommands: readonly CommandEntry[] = [
+  {
+    use: 'history [options] <key>',
+    short: 'Lists the versions of a key, newest first',
+    group: KEY_VALUE,
+    flags: [int('limit', 'Maximum number of versions')],
+    load: async () => (await import('./history/history.js')).history,
+  },
+  {
+    use: 'diff <prefix> --from <revision or time> [options]',
+    short: 'Shows how the keys with a prefix have changed',
+    group: KEY_VALUE,
+    flags: [
+      string('from', `Compare from this ${POINT}`),
+      string('to', 'Compare up to this revision or time (default: now)'),
+    ],
+    load: async () => (await import('./history/diff.js')).diff,
+  },
+  {
+    use: 'undo [options] (<revision> | --prefix <prefix> --to <revision or time>)',
+    short: 'Reverts one revision, or rolls a prefix back',
+    group: KEY_VALUE,
+    flags: [
+      string('prefix', 'Change only keys with this prefix'),
+      string('to', `Roll the prefix back to this ${POINT}`),
+      bool('all-keys', 'Allow an empty --prefix with --to, which rolls back the whole store'),
+      bool('overwrite', 'Revert a revision even for keys that have changed again since'),
+      ...planFlags,
+    ],
+    load: async () => (await import('./history/undo.js')).undo,
+  },
+  {
+    use: 'export [options] <prefix>',
+    short: 'Writes the keys with a prefix as JSON Lines',
+    group: KEY_VALUE,
+    flags: [string('at', `Export the keys at this ${POINT}`)],
+    load: async () => (await import('./history/export.js')).exportKeys,
+  },
+  {
+    use: 'import [options] <file>',
+    short: 'Shows what an export would change, then writes its keys',
+    group: KEY_VALUE,
+    flags: planFlags,
+    load: async () => (await import('./history/import.js')).importKeys,
+  },
+];

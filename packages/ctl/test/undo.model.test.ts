@@ -1,0 +1,235 @@
+/** Plans and their execution against a model of the store, with concurrent writers, lost responses, crashes, compactions and expiring leases. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { applyAtomically, applyInBatches, type GoneLeasePolicy } from '../src/changes/apply.js';
+import { planLines, progressLine, readPlan } from '../src/changes/plan-format.js';
+import { stepsBetween, stepsToRevert } from '../src/changes/plan.js';
+import { spanOfPrefix } from '../src/changes/store.js';
+import type { Content, Pair, Span, Step, Store, WriteResult } from '../src/changes/store.js';
+
+type Random = (below: number) => number;
+type State = ReadonlyMap<string, Pair>;
+
+/** Neighbours that a double cannot tell apart. */
+const LEASES = [2n ** 62n + 1n, 2n ** 62n + 2n];
+const FIRST_REVISION = 2n ** 60n;
+const PREFIX = 'p\xff';
+
+class Crash extends Error {}
+
+class ModelStore implements Store {
+  readonly states = new Map<bigint, State>([[FIRST_REVISION, new Map()]]);
+  readonly leases = new Set(LEASES);
+  revision = FIRST_REVISION;
+  stepsMax = Infinity;
+  /** Runs before each write, and decides its fate. */
+  fate: () => 'normal' | 'requestLost' | 'responseLost' | 'crashBefore' | 'crashAfter' = () =>
+    'normal';
+
+  at(revision = 0n): State {
+    const state = this.states.get(revision || this.revision);
+    if (state === undefined) throw new Error('compacted');
+    return state;
+  }
+
+  commit(changes: readonly (readonly [string, Content | undefined])[]): void {
+    const state = new Map(this.at());
+    const modRevision = ++this.revision;
+    for (const [key, content] of changes) {
+      if (content === undefined) state.delete(key);
+      else state.set(key, { ...content, key, modRevision, version: 1n });
+    }
+    this.states.set(modRevision, state);
+  }
+
+  compact(): void {
+    for (const revision of this.states.keys()) {
+      if (revision < this.revision) this.states.delete(revision);
+    }
+  }
+
+  expire(id: bigint): void {
+    this.leases.delete(id);
+    const attached = [...this.at().values()].filter(({ lease }) => lease === id);
+    this.commit(attached.map(({ key }) => [key, undefined]));
+  }
+
+  get(key: string, revision: bigint): Promise<Pair | undefined> {
+    return Promise.resolve(this.at(revision).get(key));
+  }
+
+  page({ start, end }: Span, revision: bigint, limit: number): ReturnType<Store['page']> {
+    const all = [...this.at(revision).values()]
+      .filter(({ key }) => key >= start && (end === undefined || key < end))
+      .sort((a, b) => (a.key < b.key ? -1 : 1));
+    const pairs = all.slice(0, Math.min(limit, 5));
+    return Promise.resolve({ pairs, more: pairs.length < all.length });
+  }
+
+  hasLease(id: bigint): Promise<boolean> {
+    return Promise.resolve(this.leases.has(id));
+  }
+
+  write(steps: readonly Step[]): Promise<WriteResult> {
+    const fate = this.fate();
+    const isSent = fate !== 'requestLost' && fate !== 'crashBefore';
+    const result = isSent ? this.#txn(steps) : undefined;
+    if (fate === 'normal' && result !== undefined) return Promise.resolve(result);
+    if (fate.startsWith('crash')) return Promise.reject(new Crash());
+    return Promise.resolve({ type: 'unknown', error: new Crash() });
+  }
+
+  #txn(steps: readonly Step[]): WriteResult {
+    if (steps.length > this.stepsMax) return { type: 'tooLarge', error: undefined };
+    if (steps.some(({ key, guard }) => (this.at().get(key)?.modRevision ?? 0n) !== guard)) {
+      return { type: 'conflict' };
+    }
+    if (steps.some(({ after }) => after && after.lease !== 0n && !this.leases.has(after.lease))) {
+      return { type: 'leaseGone', error: undefined };
+    }
+    this.commit(steps.map(({ key, after }) => [key, after]));
+    return { type: 'written' };
+  }
+}
+
+function randomOf(seed: number): Random {
+  let state = seed >>> 0;
+  return (below) => {
+    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
+    return Math.floor((state / 2 ** 32) * below);
+  };
+}
+
+const pick = <T>(random: Random, choices: readonly T[]): T => choices[random(choices.length)] as T;
+const keyOf = (random: Random): string =>
+  pick(random, [PREFIX, PREFIX, PREFIX, 'p', 'q']) +
+  '\0'.repeat(random(3)) +
+  'a\xe9\xff\n'.slice(random(5));
+
+function edited(random: Random): ModelStore {
+  const store = new ModelStore();
+  for (let edit = 5 + random(30); edit > 0; edit--) {
+    const change = (): [string, Content | undefined] => {
+      const lease = pick(random, [0n, 0n, ...LEASES]);
+      const value = pick(random, ['', 'a', '\xff\0', '\xc3\xa9']);
+      return [keyOf(random), random(3) === 0 ? undefined : { value, lease }];
+    };
+    store.commit(Array.from({ length: 1 + random(5) }, change));
+  }
+  return store;
+}
+
+const contents = (state: State): Map<string, Content> =>
+  new Map(Array.from(state, ([key, { value, lease }]) => [key, { value, lease }]));
+
+async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const list: T[] = [];
+  for await (const item of items) list.push(item);
+  return list;
+}
+
+const forSeeds = (check: (random: Random) => Promise<void>): Promise<void> =>
+  fc.assert(
+    fc.asyncProperty(fc.noBias(fc.integer()), (seed) => check(randomOf(seed))),
+    { numRuns: 400, endOnFailure: true },
+  );
+
+test('a rollback that is interrupted and resumed equals the model, and keeps every concurrent change', () =>
+  forSeeds(async (random) => {
+    const store = edited(random);
+    const wanted = pick(random, [...store.states.keys()]);
+    const policy = pick<GoneLeasePolicy>(random, ['fail', 'skip', 'detach']);
+    const [before, target] = [contents(store.at()), contents(store.at(wanted))];
+    const { revision } = store;
+    const steps = await all(stepsBetween(store, spanOfPrefix(PREFIX), revision, wanted));
+    let file = [...planLines({ clusterId: 1n, revision, policy, steps })].join('');
+
+    const concurrent = new Map<string, Content>();
+    const expiring = random(3) === 0 ? LEASES[0] : undefined;
+    store.stepsMax = 1 + random(6);
+    store.fate = () => {
+      if (random(8) === 0) {
+        const change = [keyOf(random), { value: `other ${store.revision}`, lease: 0n }] as const;
+        concurrent.set(...change);
+        store.commit([change]);
+      }
+      if (expiring !== undefined && store.leases.has(expiring) && random(4) === 0) {
+        store.expire(expiring);
+      }
+      if (random(5) === 0) store.compact();
+      const faults = ['requestLost', 'responseLost', 'crashBefore', 'crashAfter'] as const;
+      return random(4) === 0 ? pick(random, faults) : 'normal';
+    };
+    const reported = new Set<string>();
+    for (let isDone = false; !isDone;) {
+      reported.clear();
+      try {
+        const plan = readPlan(file.split('\n'));
+        for await (const { settled, left } of applyInBatches(store, plan.steps, plan.policy)) {
+          const line = progressLine(
+            settled,
+            left.map(({ step }) => step),
+          );
+          const isTorn = random(10) === 0;
+          file += isTorn ? line.slice(0, random(line.length)) : line;
+          if (isTorn) throw new Crash();
+          for (const { step } of left) reported.add(step.key);
+        }
+        isDone = true;
+      } catch (error) {
+        if (!(error instanceof Crash)) throw error;
+      }
+    }
+
+    const after = contents(store.at());
+    const isGone = (content?: Content): boolean =>
+      content !== undefined && content.lease !== 0n && !store.leases.has(content.lease);
+    const surviving = (content?: Content): Content | undefined =>
+      isGone(content) ? undefined : content;
+    for (const key of new Set([...before.keys(), ...target.keys(), ...after.keys()])) {
+      const [old, goal, found] = [before.get(key), target.get(key), after.get(key)];
+      if (concurrent.has(key)) expect(found).toEqual(concurrent.get(key));
+      else if (!key.startsWith(PREFIX)) expect(found).toEqual(surviving(old));
+      else if (reported.has(key)) {
+        expect(isGone(old) || isGone(goal)).toBe(true);
+        expect([surviving(old), surviving(goal)]).toContainEqual(found);
+      } else if (isGone(goal) && policy === 'detach') {
+        expect([undefined, { ...goal, lease: 0n }]).toContainEqual(found);
+      } else expect(found).toEqual(surviving(goal));
+    }
+  }));
+
+test('reverting a revision restores exactly its keys, all or none, and marks those that changed again', () =>
+  forSeeds(async (random) => {
+    const store = edited(random);
+    const revision = pick(random, [...store.states.keys()].slice(1));
+    const [old, made, now] = [store.at(revision - 1n), store.at(revision), store.at()];
+    const steps = await all(stepsToRevert(store, spanOfPrefix(''), store.revision, revision));
+    const expected = contents(now);
+    for (const key of new Set([...old.keys(), ...made.keys()])) {
+      if (old.get(key) === made.get(key)) continue;
+      const content = contents(old).get(key);
+      if (content === undefined) expected.delete(key);
+      else expected.set(key, content);
+    }
+    for (const { key, losesLaterChange } of steps) {
+      expect(losesLaterChange).toBe(now.get(key) !== made.get(key));
+    }
+    const rival = random(4) === 0 ? steps.at(-1) : undefined;
+    if (rival !== undefined) store.commit([[rival.key, { value: 'other', lease: 0n }]]);
+    const untouched = contents(store.at());
+    const fates = [pick(random, ['normal', 'requestLost', 'responseLost'] as const)];
+    store.fate = () => fates.pop() ?? 'normal';
+    const { type } = await applyAtomically(store, steps);
+    expect(type === 'written').toBe(rival === undefined);
+    expect(contents(store.at())).toEqual(rival === undefined ? expected : untouched);
+  }));
+
+test('a resumed plan does not write a key again that was deleted after its batch', () => {
+  const after = { value: 'v', lease: 0n };
+  const steps = ['a', 'b', 'c'].map((key) => ({ key, guard: 0n, before: undefined, after }));
+  const lines = [...planLines({ clusterId: 1n, revision: 2n, policy: 'fail', steps })];
+  const progress = progressLine(steps.slice(0, 2), steps.slice(1, 2));
+  expect(readPlan([...lines, ...progress.split('\n')]).steps).toEqual(steps.slice(1));
+  expect(() => readPlan(lines.slice(0, -1))).toThrow('the plan was cut off');
+});
