@@ -6,6 +6,7 @@ export const meantDifferences: ReadonlyMap<string, string> = new Map([
     String.raw`txn < "val(\"foo\") = \"x\"\n\nget foo\n\n"`,
     'The last list may end with the input, as editors leave it.',
   ],
+  ['get --help', 'kvctl has --at.'],
   ['options', 'kvctl has --password-file.'],
   ...[
     ...['', '--help', 'help', 'help bogus'],

@@ -40,7 +40,11 @@ export class Server implements AsyncDisposable {
   readonly #process: ChildProcess;
   readonly #dataDir: string;
 
-  static async start(binary: string, membership?: Membership): Promise<Server> {
+  static async start(
+    binary: string,
+    membership?: Membership,
+    flags: readonly string[] = [],
+  ): Promise<Server> {
     const { name, initialCluster, clientPort, peerPort } = membership ?? (await alone());
     const dataDir = mkdtempSync(join(tmpdir(), 'kvctl-conformance-'));
     const url = (port: number): string => `http://127.0.0.1:${port}`;
@@ -56,6 +60,7 @@ export class Server implements AsyncDisposable {
         ...['--listen-client-urls', url(clientPort), '--advertise-client-urls', url(clientPort)],
         ...['--listen-peer-urls', url(peerPort), '--initial-advertise-peer-urls', peerUrl],
         ...['--initial-cluster', initialCluster],
+        ...flags,
       ],
       { stdio: 'ignore' },
     );

@@ -147,6 +147,22 @@ const snapshot: CommandSpec<UtilityCommand> = {
       load: async () => (await import('./commands/verify.js')).verify,
     },
     {
+      use: 'dump <filename, folder or bucket> [options]',
+      short: 'Writes the keys of a snapshot or continuous backup as JSON Lines for kvctl import',
+      group: BEYOND,
+      flags: [
+        text('prefix', 'Write only the keys with this prefix'),
+        text(
+          'at',
+          'Write the keys at this revision. A continuous backup also takes a time such as 2030-01-31T12:00:00Z or 2h-ago, or entry:INDEX (default: the newest state)',
+        ),
+        text('history', 'From a continuous backup with several histories, read this one'),
+        yes('skip-hash-check', 'Accept a file without an integrity hash'),
+      ],
+      checkArgs: exactlyOne,
+      load: async () => (await import('./commands/dump.js')).dump,
+    },
+    {
       use: 'list <folder or bucket>',
       short:
         'Lists the histories of a continuous backup, with what each can restore, gaps and damage',

@@ -1,0 +1,68 @@
+/** `snapshot dump`: the keys of a prefix in a snapshot or a continuous backup, in the format of `kvctl export`. */
+import type { RestoreQuery } from '@kv/backup';
+import type { ByteSource } from '@kv/bolt';
+import { ExitCode } from '@kv/ctl';
+import { parsePoint, POINT_FORMS, toText } from '@kv/ctl/grammar';
+import {
+  assertContinuous,
+  historyOf,
+  isContinuous,
+  parseRestoreQuery,
+  withBackup,
+  withRestorePoint,
+} from '../continuous-backup.js';
+import { withDatabase } from '../database-file.js';
+import { withDigest } from '../digest.js';
+import { dumpDatabase } from '../dump/dump-database.js';
+import { withUnpacked } from '../unpack.js';
+import { failure, logTo, type Utility, type UtilityCommand } from '../utility.js';
+
+export const dump: UtilityCommand = async (utility) => {
+  const { args, flags, io } = utility;
+  const [path = ''] = args;
+  const prefix = flags.string('prefix');
+  const at = queryOf(utility);
+  const history = historyOf(utility);
+  if (history !== undefined) assertContinuous(path, '--history');
+  if (isContinuous(path)) {
+    await withBackup(path, (backup) =>
+      withRestorePoint(backup, { history, at }, (database, point, bypassed) => {
+        for (const problem of bypassed) {
+          logTo(io, 'warn', 'worked around a damaged file; no data is lost', { problem });
+        }
+        const { history: id, index: entry, revision } = point;
+        logTo(io, 'info', 'chose a restore point', { history: id, entry, revision });
+        return dumpDatabase(database, { prefix, io });
+      }),
+    );
+    return ExitCode.success;
+  }
+  const revision = at !== undefined && 'revision' in at ? at.revision : undefined;
+  if (at !== undefined && revision === undefined) assertContinuous(path, 'a time or entry in --at');
+  await withUnpacked(path, (file) =>
+    withDigest(file, flags.bool('skip-hash-check'), (digest) =>
+      withDatabase(file, (database: ByteSource) =>
+        dumpDatabase(digest.guard(database), {
+          prefix,
+          io,
+          revision,
+          verify: () => digest.passed(),
+        }),
+      ),
+    ),
+  );
+  return ExitCode.success;
+};
+
+function queryOf({ flags }: Utility): RestoreQuery | undefined {
+  if (!flags.isSet('at')) return undefined;
+  const text = toText(flags.string('at'));
+  if (text.startsWith('entry:')) return parseRestoreQuery(text);
+  const point = parsePoint(text);
+  if (point !== undefined && 'timeMs' in point) return point;
+  // A store holds no revision beyond 2^53, so such a number is refused rather than rounded.
+  if (point !== undefined && point.revision <= Number.MAX_SAFE_INTEGER) {
+    return { revision: Number(point.revision) };
+  }
+  throw failure(`--at must be ${POINT_FORMS}, not ${JSON.stringify(text)}`);
+}
