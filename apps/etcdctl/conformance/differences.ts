@@ -1,3 +1,5 @@
+import { GET_USAGE_LINES } from './get-usage-lines.js';
+
 /** Where kvctl prints something else than etcdctl 3.7.1 on purpose, and why. The golden files have kvctl's answer there. */
 export const meantDifferences: ReadonlyMap<string, string> = new Map([
   ['version', 'A third line names the version of kvctl itself.'],
@@ -6,7 +8,8 @@ export const meantDifferences: ReadonlyMap<string, string> = new Map([
     String.raw`txn < "val(\"foo\") = \"x\"\n\nget foo\n\n"`,
     'The last list may end with the input, as editors leave it.',
   ],
-  ['get --help', 'kvctl has --at.'],
+  ...GET_USAGE_LINES.map((line) => [line, 'The usage of get lists --at.'] as const),
+  ['e', 'kvctl also suggests a command of its own.'],
   ['options', 'kvctl has --password-file.'],
   ...[
     ...['', '--help', 'help', 'help bogus'],
