@@ -1,4 +1,5 @@
 /** `@kv/engine-leveldb`: stores on LevelDB. Loaded by `etcd --storage-engine leveldb`. */
+import { readdirSync } from 'node:fs';
 import { ClassicLevel } from 'classic-level';
 import type { Change, Listing, Pair, StorageEngine } from '@kv/engine';
 
@@ -8,7 +9,12 @@ const PART_PAIRS_MAX = 256;
 /** See `EngineModule`. */
 export async function open(path: string): Promise<StorageEngine> {
   const encodings = { keyEncoding: 'view', valueEncoding: 'view' } as const;
-  const database = new ClassicLevel<Uint8Array, Uint8Array>(path, encodings);
+  // LevelDB takes any error in its own look for this file to mean that there is no database, and would replace ours with an empty one.
+  const createIfMissing = !readdirSync(path).includes('CURRENT');
+  const database = new ClassicLevel<Uint8Array, Uint8Array>(path, {
+    ...encodings,
+    createIfMissing,
+  });
   await database.open();
   return new LevelEngine(database);
 }

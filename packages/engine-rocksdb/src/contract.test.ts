@@ -1,10 +1,11 @@
 // RocksDB keeps the contract of engines, and stores on it that of backends. Method: the shared cases, on files; a crash is a copy of them.
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { openEngineBackend } from '@kv/engine';
 import { compareStores, engineContract, fileHarness, storeHarness } from '@kv/engine/testing';
 import { backendContract, formatContract } from '@kv/mvcc/testing';
-import { afterAll, describe, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 import * as engine from './index.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'kv-rocksdb-'));
@@ -26,4 +27,25 @@ describe('a store on it', () => {
   it.each(seeds)('holds what the plain backend holds, through crashes, with seed %i', (seed) =>
     compareStores(store, seed),
   );
+});
+
+it('refuses a store that has lost its file CURRENT, and deletes none of its files', async () => {
+  const path = join(folder, 'lost-current');
+  const open = () => openEngineBackend(path, 'rocksdb', engine);
+  const [key, value] = [Buffer.from('key'), Buffer.from('value')];
+  const written = await open();
+  written.begin();
+  written.writeRow('meta', key, value);
+  written.commit();
+  await written.checkpoint();
+  await written.close();
+  const [current, aside] = [join(path, 'data', 'CURRENT'), join(folder, 'CURRENT')];
+  renameSync(current, aside);
+  const names = readdirSync(join(path, 'data'));
+  await expect(open()).rejects.toThrow('the file data/CURRENT is missing');
+  expect(readdirSync(join(path, 'data'))).toEqual(names);
+  renameSync(aside, current);
+  const repaired = await open();
+  expect(Buffer.from(repaired.readRow('meta', key) ?? [])).toEqual(value);
+  await repaired.close();
 });

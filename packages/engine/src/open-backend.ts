@@ -1,8 +1,9 @@
 /** Opens or creates a store on an engine: a folder with the engine's files, and a file that names the engine. */
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { LockFile } from '@kv/mvcc';
-import { freeBytesOf, removeLeftoverCopies, syncDirectory } from '@kv/mvcc/backend';
+import { corruptError, freeBytesOf, removeLeftoverCopies, syncDirectory } from '@kv/mvcc/backend';
 import type { FreeBytes } from '@kv/mvcc';
 import { databaseCopies } from './copies.js';
 import { EngineBackend } from './engine-backend.js';
@@ -31,6 +32,7 @@ export async function openEngineBackend(
   try {
     if (lock !== undefined) await removeLeftoverCopies(path);
     await createFolder(path, name);
+    checkCurrentFile(path);
     engine = await module.open(join(path, 'data'));
     const copies = databaseCopies(path, options.freeBytes ?? freeBytesOf);
     return await EngineBackend.open({ path, engine, copies, release: () => lock?.release() });
@@ -47,6 +49,19 @@ const NAME_FILE = 'engine';
 export function engineAt(path: string): string | undefined {
   const file = join(path, NAME_FILE);
   return existsSync(file) ? readFileSync(file, 'utf8').trim() : undefined;
+}
+
+/** The tables and logs of LevelDB and RocksDB. */
+const DATA_FILE = /^\d+\.(ldb|sst|log)$/;
+
+/** Both engines take a folder without the file `CURRENT` for a new one, and would delete the tables in it as leftovers. */
+function checkCurrentFile(path: string): void {
+  const folder = join(path, 'data');
+  const names = readdirSync(folder);
+  if (names.includes('CURRENT')) return;
+  if (names.some((name) => DATA_FILE.test(name) && statSync(join(folder, name)).size > 0)) {
+    throw corruptError(path, 'the file data/CURRENT is missing');
+  }
 }
 
 /** It gets its name when it is complete: a crash leaves a store on this engine, or none. */
