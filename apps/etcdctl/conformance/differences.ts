@@ -14,7 +14,7 @@ export const meantDifferences: ReadonlyMap<string, string> = new Map([
   ...[
     ...['', '--help', 'help', 'help bogus'],
     ...['__complete ""', '__complete help ""', '__complete -w json ""'],
-  ].map((line) => [line, 'kvctl has backup, doctor and feature.'] as const),
+  ].map((line) => [line, 'kvctl has more commands.'] as const),
   ...['auth', 'auth --help'].map((line) => [line, 'kvctl has can-i.'] as const),
   ...['bash', 'zsh', 'fish', 'powershell'].map(
     (shell) =>

@@ -204,5 +204,6 @@ describe('a command', () => {
 
 it('keeps `do` as the abbreviation of `downgrade`', () => {
   expect(pathText(findKvctlCommand(['do', 'cancel']).path)).toBe('etcdctl downgrade cancel');
+  expect(pathText(findKvctlCommand(['u', 'list']).path)).toBe('etcdctl user list');
   expect(pathText(findKvctlCommand(['doc']).path)).toBe('etcdctl doctor');
 });

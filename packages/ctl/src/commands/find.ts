@@ -2,10 +2,11 @@
 import { findCommand, UnknownCommandError, type ByteString } from '@kv/cli';
 import type { Command } from '../context.js';
 import { doctorCommand } from './table-doctor.js';
+import { historyCommands } from './table-history.js';
 import { commandTree } from './table.js';
 
-/** `do` has always meant `downgrade`, and would be ambiguous with `doctor`. */
-const NEWCOMERS = [doctorCommand];
+/** For example, `do` has always meant `downgrade` and `u` has meant `user`. They would be ambiguous with `doctor` and `undo`. */
+const NEWCOMERS = [doctorCommand, ...historyCommands];
 
 /** Throws `UnknownCommandError`. */
 export function findKvctlCommand(
@@ -16,6 +17,11 @@ export function findKvctlCommand(
   } catch (error) {
     if (!(error instanceof UnknownCommandError)) throw error;
     const commands = commandTree.commands?.filter((each) => !NEWCOMERS.includes(each)) ?? [];
-    return findCommand({ ...commandTree, commands }, args);
+    try {
+      return findCommand({ ...commandTree, commands }, args);
+    } catch {
+      // The first error also suggests the new commands.
+      throw error;
+    }
   }
 }
