@@ -60,8 +60,11 @@ export const APPLY_WAIT_MS = 1000;
 /** The maximum size of a response from the KV service. This is gRPC's limit, which etcd also uses. */
 export const MESSAGE_BYTES_MAX: number = 2 ** 31 - 1;
 
-/** The estimated work, in microseconds, that a long read does in one step before it lets other requests run. */
-export const STEP_US = 500;
+/**
+ * The estimated work, in microseconds, that a long read does in one step before it lets other requests run. It is just below the
+ * cost of one full group of small records, so that a step does not go on to load a second group.
+ */
+export const STEP_US = 400;
 
 /**
  * The estimated work, in microseconds, spent on applying entries in one event-loop iteration. It is more than a read's

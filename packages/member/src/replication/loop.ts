@@ -127,6 +127,11 @@ export class ReplicaLoop {
     this.wake();
   }
 
+  /** Whether an iteration of the loop is scheduled. */
+  get isDue(): boolean {
+    return this.#scheduled;
+  }
+
   /** Schedules an iteration of the loop, unless one is already scheduled or the loop is not running. */
   wake(): void {
     if (this.#scheduled || this.#state !== 'running') return;

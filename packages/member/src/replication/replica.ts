@@ -415,6 +415,11 @@ export class Replica {
     this.readIndex.termBegan(this.#clock.monotonicMs());
   }
 
+  /** Whether an iteration of the Raft loop is scheduled. */
+  get isLoopDue(): boolean {
+    return this.#loop.isDue;
+  }
+
   /** Proposes a configuration change as soon as a leader is known. `dropped` is called if Raft refuses it. */
   proposeConfChange(change: ConfChange, dropped: () => void): void {
     this.#loop.proposeConfChange(change, dropped);

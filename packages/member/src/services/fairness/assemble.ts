@@ -27,6 +27,7 @@ export function assembleFairness(context: MemberContext, access: Access): Fairne
       return typeof identity === 'object' ? identity.user : undefined;
     },
     isBlocked: (kind) => proposals.isFull(kind),
+    isRaftDue: () => context.replica.isLoopDue,
     requestTimeoutMs: context.config.requestTimeoutMs,
   });
   pending.onChange(() => {

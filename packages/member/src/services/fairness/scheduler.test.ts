@@ -19,6 +19,7 @@ const TIMEOUT_MS = 7000;
 class World {
   nowMs = 0;
   isBlocked = false;
+  isRaftDue = false;
   readonly errors: unknown[] = [];
   readonly usedMs = new Map<string, number>();
   readonly budget: MemoryBudget;
@@ -43,6 +44,7 @@ class World {
       budget: this.budget,
       userOf: ({ metadata }) => metadata.get('user'),
       isBlocked: () => this.isBlocked,
+      isRaftDue: () => this.isRaftDue,
       requestTimeoutMs: TIMEOUT_MS,
     });
   }
@@ -114,6 +116,28 @@ function client(address: string, { user, commonName }: Record<string, string> = 
 }
 
 const about = (part: number): unknown => expect.closeTo(part, 1);
+
+describe('a step of a long request', () => {
+  it('lets the Raft loop go first, but never twice in a row', () => {
+    const world = new World();
+    world.list('list', client('a:1'), 1);
+    const iterations = () => Array.from({ length: 4 }, () => world.iterate());
+    expect(iterations()).toEqual([1, 1, 1, 1]);
+    world.isRaftDue = true;
+    expect(iterations()).toEqual([0, 1, 0, 1]);
+  });
+
+  it('holds back no queued request for the Raft loop', () => {
+    const world = new World();
+    world.isRaftDue = true;
+    world.isBlocked = true;
+    const call = world.call(client('b:1'), 'write', () => undefined);
+    world.list('list', client('a:1'), 1);
+    world.isBlocked = false;
+    world.iterate();
+    expect(call.end?.type).toBe('ok');
+  });
+});
 
 describe('with spare capacity', () => {
   it('runs every request as it arrives, however many there have been', () => {

@@ -57,6 +57,8 @@ export interface SchedulerParts {
    * scheduler's queues, where their order is still fair.
    */
   readonly isBlocked: (kind: WriteKind) => boolean;
+  /** Returns whether the Raft loop is about to run, for example to write a proposal to the log or to apply it. */
+  readonly isRaftDue: () => boolean;
   /** A write that has waited this long for room in the proposal window is refused. */
   readonly requestTimeoutMs: number;
 }
@@ -91,6 +93,7 @@ export class Scheduler {
   /** The extra cost that `addCost` has reported for the work that is currently running. */
   #addedMs = 0;
   #isSliceDue = false;
+  #hasSkipped = false;
   #forgotAtMs = 0;
 
   constructor(parts: SchedulerParts) {
@@ -213,7 +216,9 @@ export class Scheduler {
       blocked.clear();
     }
     if (this.#urgent.isBusy) this.#serve(this.#urgent, URGENT_SLICE_MS);
-    if (this.#ordinary.isBusy) this.#serve(this.#ordinary, this.#sliceLength.ms);
+    if (this.#ordinary.isBusy && !this.#letsRaftGoFirst()) {
+      this.#serve(this.#ordinary, this.#sliceLength.ms);
+    }
     // Clear the flag only now, so that the next time slice is scheduled after the Raft loop, which the work above may
     // have woken.
     this.#isSliceDue = false;
@@ -221,6 +226,17 @@ export class Scheduler {
     this.#watchBlocked();
     this.#forgetIdle();
   };
+
+  /**
+   * Returns whether the steps of long requests skip this iteration. A time slice is scheduled an iteration ahead, so it would run before
+   * the Raft loop that a request has woken since, and each stage of that request would wait for a second step. Steps never skip two
+   * iterations in a row, so that a busy loop cannot starve them.
+   */
+  #letsRaftGoFirst(): boolean {
+    const hasOnlySteps = this.#waiting.step === this.waiting;
+    this.#hasSkipped = !this.#hasSkipped && hasOnlySteps && this.#parts.isRaftDue();
+    return this.#hasSkipped;
+  }
 
   #serve(queues: ClientQueues, sliceMs: number): void {
     const { clock, isBlocked } = this.#parts;
