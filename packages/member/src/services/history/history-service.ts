@@ -3,14 +3,14 @@ import type { Key, MvccStore } from '@kv/mvcc';
 import { historyService } from '@kv/proto/history';
 import { RpcCode, RpcError, type UnaryCall, type UnaryHandler } from '@kv/rpc';
 import { bufferOver } from '../../ports/buffer.js';
-import { errorOf } from '../../ports/errors.js';
 import type { AuthParts } from '../auth/assemble.js';
 import type { MemberContext } from '../context.js';
+import type { FairnessParts } from '../fairness/assemble.js';
 import { readRequest } from '../request-bytes.js';
-import { failedWith, rpcErrorOf } from '../status.js';
+import { isReplaced, rpcErrorOf } from '../status.js';
 
 /** The time of each change takes up to 44 lookups, so a page is kept short. */
-const PAGE_CHANGES = 32;
+const PAGE_CHANGES = 16;
 /** A time in the year 2527. */
 const TIME_MS_MAX = 2 ** 44;
 
@@ -19,6 +19,7 @@ const NO_TIMES =
 
 export interface HistoryServiceParts extends MemberContext {
   readonly auth: AuthParts;
+  readonly fairness: FairnessParts;
 }
 
 export const keyOf = ({ key }: { readonly key: Uint8Array }): Key =>
@@ -92,23 +93,31 @@ export class HistoryService {
       const request = readRequest(call, () => decode(call.request));
       if (request === undefined) return;
       this.#parts.replica.readIndex.join({
+        // One round can confirm thousands of calls, so each waits for its client's turn.
         ready: () => {
-          if (call.cancelled) return;
-          try {
-            const response = serve(call, request);
-            if (response instanceof RpcError) call.fail(response);
-            else call.reply(response);
-          } catch (error) {
-            // Only a damaged or closed store throws here.
-            call.fail(failedWith(errorOf(error)));
-            this.#parts.fail(error);
-          }
+          this.#parts.fairness.scheduler.step(call, () => {
+            this.#respond(call, () => serve(call, request));
+          });
         },
         failed: (failure) => {
           call.fail(rpcErrorOf(failure));
         },
       });
     };
+  }
+
+  #respond(call: UnaryCall, serve: () => Uint8Array | RpcError): void {
+    if (call.cancelled) return;
+    try {
+      const response = serve();
+      if (response instanceof RpcError) call.fail(response);
+      else call.reply(response);
+    } catch (error) {
+      // Unless a snapshot merely replaced the store, the member must stop, because it cannot read its data.
+      const wasReplaced = isReplaced(error);
+      call.fail(rpcErrorOf(wasReplaced ? 'leaderChanged' : 'stopped'));
+      if (!wasReplaced) this.#parts.fail(error);
+    }
   }
 }
 
