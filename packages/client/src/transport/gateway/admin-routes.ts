@@ -41,6 +41,10 @@ export function addAdminRoutes(): void {
       RoleGrantPermission: 'role/grant',
       RoleRevokePermission: 'role/revoke',
     }),
+    ...routesOf('kv.admin.v1.History', '_kv/history/', {
+      Changes: 'changes',
+      RevisionAt: 'revision',
+    }),
     ...routesOf('v3lockpb.Lock', 'lock/', { Lock: 'lock', Unlock: 'unlock' }),
     ...routesOf('v3electionpb.Election', 'election/', {
       Campaign: 'campaign',

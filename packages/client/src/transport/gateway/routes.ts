@@ -22,6 +22,7 @@ const STREAMS: Readonly<Record<string, MethodKind>> = {
 
 /** The messages of a method are named after it, as in `PutRequest`, except for these and for those of users and roles. */
 const MESSAGE_NAMES: Readonly<Record<string, string>> = {
+  Changes: 'KeyChanges',
   Compact: 'Compaction',
   Observe: 'Leader',
   Since: 'IdempotencySince',
