@@ -10,7 +10,7 @@
  *
  * Older releases know the second name, and refuse to start on what is no file of theirs.
  */
-import { existsSync, rmSync, statSync } from 'node:fs';
+import { rmSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { LockFile, SqliteBackend, type Backend } from '@kv/mvcc';
 import { exists, followLinks, remove, rename, sync } from '@kv/mvcc/offline';
@@ -67,10 +67,11 @@ function removeCopies(path: string): void {
   }
 }
 
-/** Undefined where no store is. */
+/** Returns undefined where no store is. It throws if the disk fails, because that must not be mistaken for a missing store. */
 export function findEngine(path: string): EngineName | undefined {
-  if (!existsSync(path)) return undefined;
-  if (statSync(path).isFile()) return 'sqlite';
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return undefined;
+  if (stats.isFile()) return 'sqlite';
   const name = engineAt(path);
   return name !== undefined && isEngineName(name) ? name : undefined;
 }

@@ -1,9 +1,10 @@
 /** Opens or creates a store on an engine: a folder with the engine's files, and a file that names the engine. */
-import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { LockFile } from '@kv/mvcc';
 import { corruptError, freeBytesOf, removeLeftoverCopies, syncDirectory } from '@kv/mvcc/backend';
+import { exists } from '@kv/mvcc/offline';
 import type { FreeBytes } from '@kv/mvcc';
 import { databaseCopies } from './copies.js';
 import { EngineBackend } from './engine-backend.js';
@@ -48,7 +49,7 @@ const NAME_FILE = 'engine';
 /** The engine whose store is in the folder `path`; undefined if there is none. */
 export function engineAt(path: string): string | undefined {
   const file = join(path, NAME_FILE);
-  return existsSync(file) ? readFileSync(file, 'utf8').trim() : undefined;
+  return exists(file) ? readFileSync(file, 'utf8').trim() : undefined;
 }
 
 /** The tables and logs of LevelDB and RocksDB. */
@@ -66,7 +67,7 @@ function checkCurrentFile(path: string): void {
 
 /** It gets its name when it is complete: a crash leaves a store on this engine, or none. */
 async function createFolder(path: string, name: string): Promise<void> {
-  if (existsSync(join(path, 'data'))) return;
+  if (exists(join(path, 'data'))) return;
   const draft = `${path}.draft`;
   rmSync(draft, { recursive: true, force: true });
   mkdirSync(join(draft, 'data'), { recursive: true, mode: 0o700 });
