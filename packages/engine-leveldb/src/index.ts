@@ -9,7 +9,7 @@ const PART_PAIRS_MAX = 256;
 /** See `EngineModule`. */
 export async function open(path: string): Promise<StorageEngine> {
   const encodings = { keyEncoding: 'view', valueEncoding: 'view' } as const;
-  // LevelDB takes any error in its own look for this file to mean that there is no database, and would replace ours with an empty one.
+  // If LevelDB gets an I/O error while it checks for this file, it assumes that there is no database, and creates an empty one over ours.
   const createIfMissing = !readdirSync(path).includes('CURRENT');
   const database = new ClassicLevel<Uint8Array, Uint8Array>(path, {
     ...encodings,

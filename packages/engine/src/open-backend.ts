@@ -55,7 +55,7 @@ export function engineAt(path: string): string | undefined {
 /** The tables and logs of LevelDB and RocksDB. */
 const DATA_FILE = /^\d+\.(ldb|sst|log)$/;
 
-/** Both engines take a folder without the file `CURRENT` for a new one, and would delete the tables in it as leftovers. */
+/** Refuses a store that has data but no file `CURRENT`. An engine could treat it as a new database, and delete its tables. */
 function checkCurrentFile(path: string): void {
   const folder = join(path, 'data');
   const names = readdirSync(folder);
