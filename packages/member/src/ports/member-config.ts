@@ -129,6 +129,9 @@ export interface MemberConfig {
   /** *Cluster-wide.* The limit on the total size of those results. Beyond it, the oldest are evicted early. The default is 16 MiB. */
   readonly idempotencyBytesMax?: number;
 
+  /** Whether the member may, without an operator, take actions that remove history or change the membership. The default is false. */
+  readonly autopilot?: boolean;
+
   /** The time after which an unused auth token expires. The default is 300 s. */
   readonly authTokenTtlMs?: number;
   /** Whether clients must present a TLS certificate. The certificate's common name is then taken as the user name. */

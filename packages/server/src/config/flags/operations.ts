@@ -190,6 +190,14 @@ export const FEATURE_FLAGS = [
         : undefined,
   },
   {
+    name: 'autopilot',
+    type: 'bool',
+    default: 'false',
+    text: 'Let the cluster take actions that otherwise need an operator. Set it on all members.',
+    isOwn: true,
+    fields: { member: 'autopilot' },
+  },
+  {
     name: 'warning-apply-duration',
     type: 'duration',
     default: '100ms',
