@@ -24,6 +24,7 @@ catalog:
   '@types/ws': 8.18.2
   '@typescript/native': npm:typescript@7.1.2
   '@vitest/expect': 5.1.1
+  axe-core: 4.14.1
   better-sqlite3: 13.2.0
   classic-level: 3.0.0
   commander: 15.1.0
@@ -31,6 +32,7 @@ catalog:
   etcd3: 1.1.2
   fast-check: 4.10.2
   jose: 6.3.1
+  preact: 11.3.0
   prettier: 3.10.1
   prom-client: 15.1.3
   publint: 0.3.25
@@ -40,6 +42,7 @@ catalog:
   typedoc: 0.28.20
   typescript: npm:@typescript/typescript6@6.0.2
   typescript-eslint: 8.73.0
+  uplot: 1.6.32
   vite: 8.3.8
   vitest: 5.1.1
   ws: 8.23.4

@@ -40,7 +40,7 @@ function addStatus(hash, root, file) {
 /** Whether a build reads this file. `path` is relative to its package. */
 function isBuildInput(path) {
   if (/\.test\.ts$|\.md$|^src\/gen\//.test(path)) return false;
-  return /^(src|scripts)\/|^[^/]+\.(json|yaml)$|\.proto$/.test(path);
+  return /^(src|scripts)\/|^[^/]+\.(json|yaml|config\.js)$|\.proto$/.test(path);
 }
 
 /** Returns a digest of what a step depends on: the manifests and the lockfile for `install`, and also the sources for `build`. */

@@ -61,6 +61,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/client': ['@kv/rpc/client', '@kv/rpc/port', '@kv/proto'],
   '@kv/cli': [],
   '@kv/ctl': ['@kv/cli', '@kv/client', '@kv/proto', '@kv/auth'],
+  '@kv/console': [],
   '@kv/proxy': [
     '@kv/cli',
     '@kv/client',

@@ -1,0 +1,2 @@
+/** Starts the console. */
+document.body.append('kv console');
