@@ -174,6 +174,9 @@ importers:
 
   apps/etcd:
     dependencies:
+      '@kv/console':
+        specifier: workspace:*
+        version: link:../../packages/console
       '@kv/proxy':
         specifier: workspace:*
         version: link:../../packages/proxy

@@ -15,6 +15,7 @@ import {
   freePort,
   has,
   inImage,
+  openConsole,
   putAndGet,
   runIn,
   until,
@@ -123,8 +124,9 @@ async function checkEngines(installation, addBinding) {
     });
   }
   // After the engines, because adding one must not remove SQLite's driver.
-  await withMember(installation, ['--data-dir=sqlite'], (member) => {
+  await withMember(installation, ['--data-dir=sqlite'], async (member) => {
     putAndGet(member);
+    await openConsole(member);
     expect(readFileSync(`/proc/${member.pid}/comm`, 'utf8'), 'etcd');
   });
 }
@@ -187,8 +189,9 @@ async function checkNpm(source, { folder, bucket }, mayLackNode) {
   if (mayLackNode) {
     await withMember(installation, [], () => undefined).catch(follow(/npm install node@\d+/));
   }
-  await withMember(installation, [], (member) => {
+  await withMember(installation, [], async (member) => {
     putAndGet(member);
+    await openConsole(member);
     const args = ['--input-type=module', '--eval', READ_WITH_CLIENT, member.client];
     expect(run('node', args, { cwd: folder, env }), 'hello');
   });

@@ -7,7 +7,7 @@ import { root } from '../toolchain.mjs';
 import { unpackLibraries } from './debian.mjs';
 import { layFiles } from './image.mjs';
 import { makeProgramFolder, programs } from './program-folder.mjs';
-import { expect, has, inImage, putAndGet, withMember } from './programs.mjs';
+import { expect, has, inImage, openConsole, putAndGet, withMember } from './programs.mjs';
 import { run } from './run.mjs';
 
 const { version: packageVersion } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -31,7 +31,10 @@ try {
   const upper = join(work, 'upper');
   layFiles(folder, system, upper);
   run('cp', ['-al', `${upper}/.`, system]);
-  await withMember(inImage(system), [], putAndGet);
+  await withMember(inImage(system), [], async (member) => {
+    putAndGet(member);
+    await openConsole(member);
+  });
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

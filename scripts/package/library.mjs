@@ -8,6 +8,8 @@ import { packageDirs } from '../workspace-state.mjs';
 
 /** No package depends on these: a member loads them by name. */
 const ENGINES = ['@kv/engine-leveldb', '@kv/engine-rocksdb'];
+/** Its built files are for browsers, and import nothing, so they are packed as they are. */
+const CONSOLE = '@kv/console';
 /** What is packed: the programs, the client library, the embedded store, the storage engines, and the packages below them. */
 const ALL = ['@kv/etcd', '@kv/etcdctl', '@kv/etcdutl', '@kv/client', '@kv/embedded', ...ENGINES];
 
@@ -57,6 +59,7 @@ function moduleOf(specifier, packages, isRequired) {
   const [scope, name, ...rest] = specifier.split('/');
   const entry = packages.get(`${scope}/${name}`)?.manifest.exports?.[['.', ...rest].join('/')];
   if (entry === undefined) throw new Error(`nothing that is packed exports ${specifier}`);
+  if (typeof entry === 'string') return join(name, entry);
   return join(name, ((isRequired && entry.require) || entry).default);
 }
 
@@ -100,6 +103,10 @@ export function writeLibrary(target, { types, tops = ALL, external = [] }) {
     const kept = { name, version, type, license, dependencies };
     writeFileSync(join(folder, 'package.json'), `${JSON.stringify(kept, null, 2)}\n`);
     const dist = join(root, dir, 'dist');
+    if (name === CONSOLE) {
+      cpSync(dist, join(folder, 'dist'), { recursive: true });
+      continue;
+    }
     for (const file of readdirSync(dist, { recursive: true })) {
       // The entry points `./sim` re-export the simulator, which is not packed.
       if (!wanted.test(file) || file.startsWith('sim/')) continue;

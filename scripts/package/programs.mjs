@@ -84,3 +84,15 @@ export function putAndGet({ kvctl }) {
   expect(kvctl('put', 'greeting', 'hello'), 'OK');
   expect(kvctl('get', 'greeting'), 'hello');
 }
+
+/** Fetches the page of the web console from a member of {@link withMember}, and every file that the page names. */
+export async function openConsole({ client }) {
+  const read = async (name) => {
+    const response = await fetch(new URL(name, `${client}/console/`));
+    if (!response.ok) throw new Error(`the console's file ${name} has status ${response.status}`);
+    return response.text();
+  };
+  const page = await read('./');
+  expect(page, '<script');
+  for (const [, name] of page.matchAll(/(?:src|href)="(\.\/[^"]+)"/g)) await read(name);
+}

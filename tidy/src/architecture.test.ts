@@ -84,7 +84,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/testing': ['@kv/member', '@kv/server', '@kv/client', '@kv/rpc', '@kv/wal', '@kv/mvcc'],
   '@kv/embedded': ['@kv/threads', '@kv/server', '@kv/client', '@kv/rpc/client'],
-  '@kv/etcd': ['@kv/server', '@kv/proxy'],
+  '@kv/etcd': ['@kv/console', '@kv/server', '@kv/proxy'],
   '@kv/etcdctl': ['@kv/ctl'],
   '@kv/sim': [
     '@kv/backup',

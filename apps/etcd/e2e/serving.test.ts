@@ -220,7 +220,7 @@ describe('a daemon', () => {
     expect(await kv.get('a')).toBe('1');
   });
 
-  it('prints three lines for a person who asked for them, when it serves', async () => {
+  it('prints some lines for a person who asked for them, when it serves', async () => {
     const daemon = new DaemonProcess({
       args: memberArgs(join(directory.path, 'data')),
       env: { KV_START_BANNER: '1' },

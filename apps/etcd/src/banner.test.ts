@@ -9,13 +9,18 @@ function banner(...words: string[]): readonly string[] {
   return bannerText(parsed.member, parsed.daemon).split('\n');
 }
 
-describe('the three lines for a person', () => {
+describe('the lines for a person', () => {
   it('say where it listens, where its data is, and what to type', () => {
-    const [, listening, data, next, end] = banner('--data-dir=d');
+    const [, listening, data, next, page, end] = banner('--data-dir=d');
     expect(listening).toContain('http://localhost:2379');
     expect(data).toContain(resolve('d'));
     expect(next).toContain('bin/kvctl put hello world');
+    expect(page).toBe('Console       http://localhost:2379/console/');
     expect(end).toBe('');
+  });
+
+  it('name no console if it is off', () => {
+    expect(banner('--enable-console=false').join()).not.toContain('Console');
   });
 
   it('name the endpoint when it is not the usual one', () => {

@@ -2,6 +2,7 @@
  * Runs a member as a process: parses the configuration, starts the daemon, and turns a signal or a failure into an exit
  * code.
  */
+import { fileURLToPath } from 'node:url';
 import { collectYoungGarbage, parseConfig, flagListing, goArchOf, usage } from '@kv/server';
 import type { Logger, ParsedConfig } from '@kv/server';
 import { Daemon } from '@kv/server/daemon';
@@ -76,6 +77,8 @@ async function run({
     budgetBytes: processBudgetBytes(),
     memory: memoryGauge(),
     collectYoungGarbage,
+    findConsole: () =>
+      fileURLToPath(new URL('dist', import.meta.resolve('@kv/console/package.json'))),
     // Only the owner may read the member's files. Some libraries create files without asking for a mode, so the umask
     // enforces it.
     beforeWriting: () => {

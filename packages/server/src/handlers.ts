@@ -12,6 +12,7 @@ import { webSocketListener } from './gateway/websocket.js';
 import type { UpgradeListener, WebSocketParts } from './gateway/websocket.js';
 import type { BackupReporter } from './http/backup-route.js';
 import { Access } from './http/access.js';
+import { consoleHandler, consoleIsOff } from './http/console.js';
 import { debugVars } from './http/debug-vars.js';
 import type { HttpHandler } from './http/exchange.js';
 import { Health } from './http/health.js';
@@ -33,7 +34,7 @@ export interface MemberHandlersOptions {
     DaemonConfig,
     'clientTls' | 'corsOrigins' | 'enableGrpcGateway' | 'enablePprof' | 'hostWhitelist'
   > &
-    Partial<Pick<DaemonConfig, 'listenClientUrls' | 'listenClientHttpUrls'>>;
+    Partial<Pick<DaemonConfig, 'listenClientUrls' | 'listenClientHttpUrls' | 'enableConsole'>>;
   /**
    * The URLs that the member advertises to clients. A loopback listener accepts their host names in the `Host` header.
    */
@@ -43,6 +44,8 @@ export interface MemberHandlersOptions {
   readonly backup?: BackupReporter;
   /** The budget to which the memory held on behalf of clients is charged. */
   readonly budget?: MemoryBudget;
+  /** Returns the folder with the built files of the web console. Absent if the program has none. */
+  readonly findConsole?: () => string;
 }
 
 export interface MemberHandlers {
@@ -59,7 +62,7 @@ export interface MemberHandlers {
 }
 
 export function memberHandlers(options: MemberHandlersOptions): MemberHandlers {
-  const { member, calls, metrics, daemon, logger, budget } = options;
+  const { member, calls, metrics, daemon, logger, budget, findConsole } = options;
   invariant(calls instanceof InProcessCalls, 'the handlers are given an InProcessCalls');
   const loopbackNames = loopbackNamesOf(options);
   const access = new Access({
@@ -79,6 +82,9 @@ export function memberHandlers(options: MemberHandlersOptions): MemberHandlers {
     variables: debugVars(member),
     ...(options.backup && { backup: options.backup }),
     ...(daemon.enablePprof === true ? { profiles: profilesHandler() } : {}),
+    ...(findConsole && {
+      console: daemon.enableConsole === true ? consoleHandler(findConsole, logger) : consoleIsOff,
+    }),
   };
   if (!daemon.enableGrpcGateway)
     return { metrics: metricsHandler(parts), client: clientHandler(parts) };

@@ -5,6 +5,7 @@
 import { defaultMemberConfig, parseInitialCluster, toMs } from '@kv/member';
 import type { AutoCompaction, MemberConfig } from '@kv/member';
 import type { Discovery } from '../discovery/discover.js';
+import { servesConsole } from './console.js';
 import type { DaemonConfig } from './daemon-config.js';
 import type { Derived } from './derived.js';
 import { effectiveGates } from './feature-gates.js';
@@ -58,6 +59,7 @@ export function daemonConfig(
     peerClientFiles: fields.peerClientFiles,
     ...(settings.isOn('enable-distributed-tracing') ? { tracing: fields.tracing } : {}),
     ...(address === '' ? {} : { backup: { address, settings: fields.backup } }),
+    enableConsole: servesConsole(settings),
     effectiveGates: effectiveGates(settings.gates),
     discovery: discovery(fields),
     startFields: startFields(settings),

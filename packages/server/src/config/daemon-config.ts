@@ -57,6 +57,8 @@ export interface DaemonConfig
   readonly tracing?: TracingSettings;
   /** Absent if there is no continuous backup. */
   readonly backup?: BackupConfig;
+  /** Whether the member serves the web console. If absent, it does not. */
+  readonly enableConsole?: boolean;
   /** The value of every feature gate, including the defaults. `featureGates` holds only the gates that the operator set. */
   readonly effectiveGates: ReadonlyMap<string, boolean>;
   /** How a new member finds the initial members if `--initial-cluster` does not list them. */

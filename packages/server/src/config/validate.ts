@@ -13,6 +13,7 @@ import {
 } from '@kv/member';
 import type { EtcdUrl } from '@kv/member';
 import { invariant } from '@kv/wire';
+import { checkConsole } from './console.js';
 import type { Derived } from './derived.js';
 import { effectiveGates } from './feature-gates.js';
 import type { FlagSpec } from './flags/flag-spec.js';
@@ -46,6 +47,7 @@ export function validate(settings: Settings, derived: Derived, findings: Finding
   checkGates(settings, findings);
   checkDeclaredRules(settings, findings.problems);
   checkBackup(settings, findings.problems);
+  checkConsole(settings, findings.problems);
   checkName(settings, findings);
   checkTls(settings, findings.problems);
 }

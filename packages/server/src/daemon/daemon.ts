@@ -71,6 +71,8 @@ export interface DaemonOptions {
   readonly collectYoungGarbage?: () => void;
   /** Whether the member must be, and stay, the only one of its cluster. See `standalone.ts`. */
   readonly isStandalone?: boolean;
+  /** Returns the folder with the built files of the web console. Without it, the daemon serves no console. */
+  readonly findConsole?: () => string;
   /** Called after the sockets have been opened, and before the first file of the data directory is written. */
   readonly beforeWriting?: () => void;
   /**
@@ -228,7 +230,7 @@ export class Daemon {
   }
 
   async #serve(): Promise<void> {
-    const { member: config, daemon, logger, isStandalone = false } = this.#options;
+    const { member: config, daemon, logger, isStandalone = false, findConsole } = this.#options;
     const member = this.#member;
     const { maxRequestBytes } = config;
     const extensive = daemon.extensiveMetrics === true;
@@ -247,6 +249,7 @@ export class Daemon {
       advertisedUrls: config.advertiseClientUrls,
       budget,
       ...(this.#backup && { backup: this.#backup }),
+      ...(findConsole && { findConsole }),
     });
     // The metrics listeners start before there is a leader, so an operator can probe a member that has none.
     for (const listener of this.#listeners.metrics) {

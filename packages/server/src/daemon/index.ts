@@ -1,4 +1,5 @@
 /** `@kv/server/daemon`: the start and stop of a member with its listeners, which the program `etcd` and `@kv/embedded` share. */
+export { consoleUrl } from '../config/console.js';
 export { Daemon } from './daemon.js';
 export type { DaemonOptions } from './daemon.js';
 export {

@@ -10,6 +10,10 @@ const HEADER = Buffer.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff);
 /** An empty deflate block with the "final block" bit set. */
 const LAST_BLOCK = Buffer.of(3, 0);
 
+/** Returns whether the value of an `Accept-Encoding` header allows gzip. */
+export const readsGzip = (encodings = ''): boolean =>
+  /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/.test(encodings);
+
 export class GzipPieces {
   #header: Buffer = HEADER;
   #checksum = 0;

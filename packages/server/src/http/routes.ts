@@ -46,6 +46,8 @@ export interface ClientParts extends ObservationParts {
   readonly variables?: HttpHandler;
   /** The handler for `/debug/pprof` and the paths below it. If absent, they are not served. */
   readonly profiles?: HttpHandler;
+  /** The handler for `/console` and the paths below it. If absent, they are not served. */
+  readonly console?: HttpHandler;
 }
 
 export function versionHandler(member: VersionSource): HttpHandler {
@@ -96,6 +98,9 @@ export function clientRoutes(parts: ClientParts): Route[] {
     { path: '/debug/vars', guard: 'etcd', handler: variables, share: 'diagnostics' },
     { path: '/debug/pprof', guard: 'etcd', handler: profiles, share: 'diagnostics' },
     { path: '/debug/pprof/', guard: 'etcd', handler: profiles, share: 'diagnostics' },
+    // These files are the same on every member and hold no data, so a link on another site may lead to them.
+    { path: '/console', guard: 'etcd', handler: parts.console, share: 'diagnostics' },
+    { path: '/console/', guard: 'etcd', handler: parts.console, share: 'diagnostics' },
     { path: '/backup', guard: 'own', handler: backup },
     { path: `${OWN_PREFIX}backup`, guard: 'own', handler: backup },
     { path: `${OWN_PREFIX}revision`, guard: 'own', handler: revision },

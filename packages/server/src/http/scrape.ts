@@ -8,7 +8,7 @@
 import type { MemoryBudget } from '@kv/rpc';
 import type { HttpHandler } from './exchange.js';
 import { CONTENT_TYPES } from './exposition-format.js';
-import { GzipPieces } from './gzip-pieces.js';
+import { GzipPieces, readsGzip } from './gzip-pieces.js';
 import { Pacer } from './pacer.js';
 import { PrometheusMetrics } from './prometheus.js';
 import { httpWork } from './work-queue.js';
@@ -17,9 +17,6 @@ import { httpWork } from './work-queue.js';
  * The estimated memory that a scrape holds while it waits for a slow client: the process metrics and one chunk of text.
  */
 const SCRAPE_BYTES = 128 * 1024;
-
-const readsGzip = (encodings = ''): boolean =>
-  /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/.test(encodings);
 
 export function metricsScrape(metrics: PrometheusMetrics, budget?: MemoryBudget): HttpHandler {
   return async (request, reply) => {

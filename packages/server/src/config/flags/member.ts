@@ -219,6 +219,13 @@ export const MEMBER_FLAGS = [
     fields: { daemon: 'enableGrpcGateway' },
   },
   {
+    name: 'enable-console',
+    type: 'bool',
+    default: 'false',
+    text: 'Serve the web console under /console/ on the client URLs. If this flag is not set, the console is on when the JSON gateway is on and all client URLs that the member listens on are loopback addresses or Unix sockets.',
+    isOwn: true,
+  },
+  {
     name: 'raft-read-timeout',
     type: 'duration',
     default: '5s',
