@@ -18,12 +18,21 @@ export function fieldsBytes(fields: readonly HeaderField[]): number {
   return bytes;
 }
 
+const lengthBit = (name: string): number => 1 << (name.length % 30);
+
 export class HeaderMetadata implements Metadata {
   readonly fields: readonly HeaderField[];
   #bytes: number | undefined;
+  /** One bit for the length of each name. Most lookups are for a name that is absent, and this spares them the scan. */
+  readonly #nameLengths: number;
 
-  constructor(fields: readonly HeaderField[]) {
+  /** `sameNames` is metadata whose fields have the same names, if the caller has one. */
+  constructor(fields: readonly HeaderField[], sameNames?: HeaderMetadata) {
     this.fields = fields;
+    this.#nameLengths =
+      sameNames === undefined
+        ? fields.reduce((bits, { name }) => bits | lengthBit(name), 0)
+        : sameNames.#nameLengths;
   }
 
   /** The memory of the fields. */
@@ -32,6 +41,7 @@ export class HeaderMetadata implements Metadata {
   }
 
   get(key: string): string | undefined {
+    if ((this.#nameLengths & lengthBit(key)) === 0) return undefined;
     for (const field of this.fields) {
       if (field.name === key) return field.value;
     }

@@ -40,6 +40,11 @@ const CONNECTION_HEADERS = new Set([
   'upgrade',
 ]);
 
+/** RFC 9113 §8.2.1. Three searches are faster than one loop or one regular expression. */
+export function isForbiddenValue(value: string): boolean {
+  return value.includes('\0') || value.includes('\r') || value.includes('\n');
+}
+
 /** Checks RFC 9113 §8.2 and §8.3; returns what is wrong. */
 export function checkFields(fields: readonly HeaderField[], trailers: boolean): string | undefined {
   const seen = new Set<string>();
@@ -58,7 +63,7 @@ export function checkFields(fields: readonly HeaderField[], trailers: boolean): 
       if (CONNECTION_HEADERS.has(name)) return `header ${name} of the connection`;
       if (name === 'te' && value !== 'trailers') return `te: ${value}`;
     }
-    if (/[\0\r\n]/.test(value)) return `value of header ${name}`;
+    if (isForbiddenValue(value)) return `value of header ${name}`;
   }
   if (trailers) return undefined;
   for (const name of [':method', ':scheme', ':path']) {

@@ -4,7 +4,7 @@
  */
 import type { HeaderField } from '../../hpack/tables.js';
 import { HeaderMetadata } from './metadata.js';
-import type { RequestHead } from './request-head.js';
+import { isForbiddenValue, type RequestHead } from './request-head.js';
 import { parseTimeoutMs } from './timeout.js';
 
 type CallHead = RequestHead & { type: 'call' };
@@ -33,9 +33,9 @@ export class TimedHeads {
     const { at, keyAt } = known;
     const timeoutMs = at < 0 ? undefined : parseTimeoutMs(fields[at]?.value ?? '');
     if (at >= 0 && timeoutMs === undefined) return undefined;
-    if (keyAt >= 0 && hasControlCode(fields[keyAt]?.value ?? '')) return undefined;
+    if (keyAt >= 0 && isForbiddenValue(fields[keyAt]?.value ?? '')) return undefined;
     const { route, encoding, contentBytes } = known.head;
-    const metadata = new HeaderMetadata(fields);
+    const metadata = new HeaderMetadata(fields, known.head.metadata);
     return { type: 'call', route, metadata, timeoutMs, encoding, contentBytes };
   }
 
@@ -47,12 +47,6 @@ export class TimedHeads {
     const keyAt = fields.findIndex(({ name }) => name === KEY_NAME);
     if (this.#known.unshift({ fields, at, keyAt, head }) > KNOWN_MAX) this.#known.pop();
   }
-}
-
-/** Returns true for every value that `checkFields` refuses, and for a few others, which are then parsed in full. */
-function hasControlCode(value: string): boolean {
-  for (let i = 0; i < value.length; i++) if (value.charCodeAt(i) <= 0x0d) return true;
-  return false;
 }
 
 function isAlike(fields: readonly HeaderField[], known: Known): boolean {
