@@ -27,7 +27,7 @@ import { contextOf, type Membership, type MembershipProblem } from './membership
 import { confStateToJson } from './conf-state.js';
 import { setStorageVersion } from './storage-version.js';
 import { MemberError } from '../ports/errors.js';
-import type { MemberId } from '../ports/ids.js';
+import type { MemberId, RequestSequence } from '../ports/ids.js';
 import type { Pending } from '../requests/pending.js';
 import type { Proposal } from '../requests/proposal.js';
 import type { RequestIds } from '../requests/request-id.js';
@@ -162,6 +162,8 @@ export class Applier {
   readonly #kv: KvState;
   /** The index of the last entry that has been applied to the store. */
   #applied: LogIndex;
+  /** The sequence number of this member's proposal that was applied last. */
+  #lastSequence = 0;
 
   // The following fields collect the results of the batch that is being applied.
   #changes: RequestResult[] = [];
@@ -561,6 +563,14 @@ export class Applier {
    * an unrelated request. The entry's bytes are therefore compared as well.
    */
   #proposalOf(data: Buffer): Proposal | undefined {
+    // A leader applies its own proposals in order, and from the very buffers that it proposed, so it seldom has to parse the id.
+    const next = this.#ports.pending.find((this.#lastSequence + 1) as RequestSequence);
+    const proposal = next?.data === data ? next : this.#findProposal(data);
+    if (proposal !== undefined) this.#lastSequence = proposal.sequence;
+    return proposal;
+  }
+
+  #findProposal(data: Buffer): Proposal | undefined {
     const sequence = ownSequence(this.#ports.ids, data);
     const proposal = sequence === undefined ? undefined : this.#ports.pending.find(sequence);
     return proposal?.data.equals(data) === true ? proposal : undefined;
