@@ -18,6 +18,7 @@ import type { KeyableCommand, KeyedWriteCommand, Since } from './command.js';
 import { decodeDeleteRange, decodePut, decodeTxn } from './kv-codec.js';
 import { RequestField } from './request-field.js';
 import { decodeCompact, decodeLeaseGrant, decodeLeaseRevoke } from './state-codec.js';
+import { XXHASH_BYTES_MAX, xxhash32 } from './xxhash.js';
 
 export const KEY_BYTES_MAX = 160;
 
@@ -25,8 +26,9 @@ const NUMBER_BYTES = 6;
 const EPOCH_AT = 2;
 const PAGE_AT: number = EPOCH_AT + NUMBER_BYTES;
 const KEY_AT: number = PAGE_AT + NUMBER_BYTES;
-const CRC_BYTES = 4;
+const CHECKSUM_BYTES = 4;
 const SHA_BYTES = 16;
+const TWO_24 = 0x100_0000;
 const TWO_32 = 0x1_0000_0000;
 
 /** What the metadata of a call say about its idempotency. */
@@ -60,7 +62,7 @@ export class KeyedRequest {
     this.#field = field;
     this.#request = request;
     this.#original = original;
-    this.#digestBytes = needsSha ? SHA_BYTES : CRC_BYTES;
+    this.#digestBytes = needsSha ? SHA_BYTES : CHECKSUM_BYTES;
     // Three single bytes hold the two lengths, and the field number with which the digest begins.
     this.length = KEY_AT + attempt.key.length + 3 + this.#digestBytes + request.length;
   }
@@ -75,14 +77,18 @@ export class KeyedRequest {
     writeNumber(entry, start + PAGE_AT, since?.page ?? 0);
     let at = start + KEY_AT;
     entry[at++] = key.length;
-    for (let n = 0; n < key.length; n++) entry[at++] = key.charCodeAt(n);
+    at += entry.write(key, at, key.length, 'latin1');
     entry[at++] = 1 + this.#digestBytes;
     entry[at++] = this.#field;
-    // The CRC-32 of zlib is native code, and several times faster for a small request than our CRC-32C.
-    if (this.#digestBytes === CRC_BYTES) writeWord(entry, at, crc32(this.#original));
+    if (this.#digestBytes === CHECKSUM_BYTES) writeWord(entry, at, checksumOf(this.#original));
     else hash('sha256', this.#original, 'buffer').copy(entry, at, 0, SHA_BYTES);
     entry.set(this.#request, at + this.#digestBytes);
   }
+}
+
+/** The CRC-32 of zlib is native code, which is faster only for a long request. */
+function checksumOf(request: Uint8Array): number {
+  return request.length <= XXHASH_BYTES_MAX ? xxhash32(request) : crc32(request);
 }
 
 /** Writes `NUMBER_BYTES` bytes in big-endian order, without the argument checks that make `writeUIntBE` slow. */
@@ -101,9 +107,11 @@ function writeWord(bytes: Buffer, at: number, value: number): void {
 }
 
 function readNumber(bytes: Buffer, at: number): number {
-  let value = 0;
-  for (let n = 0; n < NUMBER_BYTES; n++) value = value * 256 + (bytes[at + n] ?? 0);
-  return value;
+  return readHalf(bytes, at) * TWO_24 + readHalf(bytes, at + 3);
+}
+
+function readHalf(bytes: Buffer, at: number): number {
+  return ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
 }
 
 /** Returns false only for a PutRequest that has no other fields than a key, a value and a lease, in this order. */
