@@ -1,6 +1,15 @@
 /** `history`, `diff`, `undo`, `export`, `import` and `kvutl snapshot dump` against real servers. `KV_LONG=1` recovers 100,000 keys. */
-import { execFile, execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { execFile, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -68,13 +77,18 @@ function useServer(binary: string, flags: readonly string[]) {
     return result;
   };
   /** Runs the command as on a terminal. `answer` is called while it waits at its question. */
-  const ask = async (words: string, answer: () => string): Promise<Result> => {
+  const ask = async (
+    words: string,
+    answer: () => string,
+    onStop: Io['onStop'] = () => undefined,
+  ): Promise<Result> => {
     const output = { stdout: '', stderr: '' };
     const io = {
       stdout: (bytes: string) => (output.stdout += bytes),
       stderr: (bytes: string) => (output.stderr += bytes),
       readLine: answer,
       isInteractive: true,
+      onStop,
     };
     const exit = await runKvctl(argsOf(words), new Map(), io as unknown as Io);
     return { ...output, exit };
@@ -153,7 +167,10 @@ describe.each([ourServer, etcd].filter(existsSync))(
       expect(statSync(plan).mode & 0o777).toBe(0o600);
       await ok('del b/17');
       await ok(`compaction ${await revision()}`);
-      await fails(`${words} --yes`, 'compacted');
+      await fails(
+        `${words} --yes`,
+        'compacted\nHint: The cluster no longer has that revision. `kvutl snapshot dump`',
+      );
       expect(await ok(`undo --resume ${plan} --yes`)).toContain('Done: 1 key.');
       expect(await keys('b/')).toBe(before);
       const foreign = fileWith(
@@ -162,6 +179,35 @@ describe.each([ourServer, etcd].filter(existsSync))(
           .replace(/\n\n[^]*/, ''),
       );
       await fails(`undo --resume ${foreign} --yes`, 'another cluster');
+    });
+
+    test('a signal ends a plan after a recorded batch, so resuming creates no key again', async () => {
+      const plan = newPath();
+      const words = `import ${fileWith(linesOf('s/', 20))} --plan-file ${plan}`;
+      const stopped = await ask(
+        words,
+        () => 'y\n',
+        (_, listener) => {
+          listener();
+        },
+      );
+      expect(stopped.stderr).toMatch(
+        /interrupted\. Stopped after \d of 20 keys: continue with --resume/,
+      );
+      await ok('del s/0');
+      await fails(`${words} --yes`, 'the file exists. Continue its plan with --resume');
+      await ok(`import --resume ${plan} --yes`);
+      expect((await keys('s/')).match(/"key"/g)).toHaveLength(19);
+      expect(await ok(`import --resume ${plan} --yes`)).toContain('already been written');
+    });
+
+    test('a plan says what its lines do not show', async () => {
+      await ok(`put long ${'v'.repeat(99)}1`);
+      const words = `--to ${await revision()} --dry-run`;
+      await ok(`put long ${'v'.repeat(99)}2`);
+      expect(await ok(`undo --prefix long ${words}`)).toContain('[the values differ further on]');
+      expect((await run(`undo --prefix lnog ${words}`)).stderr).toContain('No key has the prefix');
+      await fails(`undo --all-keys ${words}`, 'give both --prefix "" and --all-keys');
     });
 
     test('a plan of few keys and many bytes is split too', async () => {
@@ -241,6 +287,8 @@ describe.each([ourServer, etcd].filter(existsSync))(
         expect(stdout).not.toMatch(/"a\/|version/);
       }
       expect(await ok('get u/ --prefix --user alice:pw')).toBe('');
+      const dry = await run(`undo --prefix u/ --to ${good} --dry-run --user alice:pw`);
+      expect(dry.stderr).toContain('You may not write "u/read/0"');
       const undone = await ok(`undo ${deletion} --prefix u/mine/ --yes --user alice:pw`);
       expect(undone).toContain('Done: 2 keys');
       if (binary === etcd) return;
@@ -293,12 +341,15 @@ describe('with revision times and a continuous backup', () => {
     await recorded();
     expect(await run(`get t --at ${time}`)).toMatchObject({
       stdout: 't\nold\n',
-      stderr: `${time} is revision 2, recorded at ${time}. Later writes up to revision 3 may also be older than that time, and are not included.\n`,
+      stderr: `${time} is revision 2, recorded at ${time}. Later writes up to revision 3 may also be older than that time, but are treated as newer.\n`,
     });
     expect(await ok(`diff t --from ${time}`)).toBe('~ "t" "old" -> "new"\n');
     await fails('get t --at 1d-ago', 'before the first');
     await fails('get t --at 2999-01-01T00:00:00Z', 'in the future');
-    await ok(`undo --prefix t --to ${time} --yes`);
+    await ok('put t2 surely-newer');
+    expect(await ok(`undo --prefix t --to ${time} --yes`)).toContain(
+      '~ "t" "new" -> "old" [may be older than that time]\n- "t2" "surely-newer"\n',
+    );
     expect(await ok('get t')).toBe('t\nold\n');
   });
 
@@ -312,6 +363,18 @@ describe('with revision times and a continuous backup', () => {
     expect(stdout.match(/\n/g)).toHaveLength(41);
     expect(stdout).toMatch(/"first"\n$/);
     expect(stderr).toBe(`History before revision ${compacted} was compacted.\n`);
+  });
+
+  test('a dump whose reader does not read has removed its copy, and ends at a signal', async () => {
+    const [snapshot, temporary] = [newPath(), mkdtempSync(join(dir, 'tmp-'))];
+    await ok(`import ${fileWith(`{"key":"big","value":"${'v'.repeat(1_000_000)}"}`)} --yes`);
+    await ok(`snapshot save ${snapshot}`);
+    const env = { ...process.env, TMPDIR: temporary };
+    const child = spawn(process.execPath, [kvutlMain, 'snapshot', 'dump', snapshot], { env });
+    await once(child.stdout, 'readable');
+    expect(readdirSync(temporary).filter((name) => name.startsWith('kvutl-'))).toEqual([]);
+    child.kill('SIGTERM');
+    expect(await once(child, 'exit')).toEqual([null, 'SIGTERM']);
   });
 
   test('a deleted prefix is taken back by one command, and again from the backup after a compaction', async () => {

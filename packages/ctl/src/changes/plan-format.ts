@@ -84,7 +84,11 @@ export function readPlan(lines: Iterable<Bytes>): SavedPlan {
       for (let at = first; at <= last; at++) if (!open.has(at)) made.add(at);
     }
   });
-  if (header?.['steps'] !== steps.length) throw new LineError('the plan was cut off');
+  if (header?.['steps'] !== steps.length) {
+    throw new LineError(
+      'the plan was cut off while it was saved: delete it, and run the first command again',
+    );
+  }
   const policy = header['gone_leases'];
   return {
     clusterId: integer(header, 'cluster'),

@@ -8,6 +8,8 @@ const READS_AT_A_TIME = 64;
 export interface PlannedStep extends Step {
   /** Set if the step would also take back a change after the revision that is reverted. */
   readonly losesLaterChange?: boolean;
+  /** Set if the step takes back a change that may have been made before the time to which a prefix is rolled back. */
+  readonly isUncertain?: boolean;
 }
 
 const contentOf = (pair: Content | undefined): Content | undefined =>
@@ -27,6 +29,21 @@ export async function* stepsBetween(
 ): AsyncGenerator<Step> {
   for await (const [key, present, then] of scanTogether(store, span, [now, wanted])) {
     if (!isSame(present, then)) yield stepOf(key, present, then);
+  }
+}
+
+/** Like `stepsBetween`, for a time whose revision is only known to lie between `earliest` and `latest`. It rolls back to `earliest`. */
+export async function* stepsToTime(
+  store: Store,
+  span: Span,
+  now: bigint,
+  earliest: bigint,
+  latest: bigint,
+): AsyncGenerator<PlannedStep> {
+  const revisions = [now, earliest, latest];
+  for await (const [key, present, first, last] of scanTogether(store, span, revisions)) {
+    if (isSame(present, first)) continue;
+    yield { ...stepOf(key, present, first), isUncertain: !isSame(first, last) };
   }
 }
 

@@ -1,4 +1,5 @@
 /** Writes one prefix of a database as an export. The database is ordered by revision, so it is first loaded into a scratch store. */
+import { appendFileSync, closeSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ByteSource } from '@kv/bolt';
@@ -13,6 +14,7 @@ import { placeToImport } from '../space.js';
 import { failure } from '../utility.js';
 
 const KEYS_PER_STEP = 1024;
+const PIECE_BYTES: number = 64 * 1024;
 
 export interface DumpOptions {
   /** One character per byte. */
@@ -24,26 +26,50 @@ export interface DumpOptions {
   readonly verify?: () => Promise<void>;
 }
 
-export function dumpDatabase(database: ByteSource, options: DumpOptions): Promise<void> {
-  const { prefix, io, revision, verify } = options;
-  return withScratch(async (folder) => {
-    const backend = await SqliteBackend.open(join(folder, 'db'), { locked: false, isDraft: true });
-    try {
-      await readDatabase(database, backend);
-      await verify?.();
-      await using store = await MvccStore.open(backend);
-      const view = store.read(revision as Revision | undefined);
-      if (view.type !== 'view') {
-        const held = `${Math.max(1, store.compactRevision)} to ${store.revision}`;
-        throw failure(`the snapshot holds revisions ${held}, not revision ${view.requested}`);
-      }
-      await writeExport(prefix, BigInt(view.revision), pairsOf(view, prefix), (bytes) => {
-        io.stdout(bytes);
-      });
-    } finally {
-      await backend.close();
-    }
+/**
+ * The export goes to a file first, and is printed only after the scratch folder has been removed. Printing blocks while the reader does
+ * not read, and meanwhile no signal listener could run to remove the copy of the store.
+ */
+export async function dumpDatabase(database: ByteSource, options: DumpOptions): Promise<void> {
+  const fd = await withScratch(async (folder) => {
+    const path = join(folder, 'export');
+    await exportTo(path, join(folder, 'db'), database, options);
+    return openSync(path, 'r');
   }, placeToImport(database));
+  try {
+    for (;;) {
+      const piece = Buffer.allocUnsafe(PIECE_BYTES);
+      const length = readSync(fd, piece);
+      if (length === 0) return;
+      options.io.stdout(piece.subarray(0, length));
+    }
+  } finally {
+    closeSync(fd);
+  }
+}
+
+async function exportTo(
+  path: string,
+  storePath: string,
+  database: ByteSource,
+  { prefix, revision, verify }: DumpOptions,
+): Promise<void> {
+  const backend = await SqliteBackend.open(storePath, { locked: false, isDraft: true });
+  try {
+    await readDatabase(database, backend);
+    await verify?.();
+    await using store = await MvccStore.open(backend);
+    const view = store.read(revision as Revision | undefined);
+    if (view.type !== 'view') {
+      const held = `${Math.max(1, store.compactRevision)} to ${store.revision}`;
+      throw failure(`the snapshot holds revisions ${held}, not revision ${view.requested}`);
+    }
+    await writeExport(prefix, BigInt(view.revision), pairsOf(view, prefix), (bytes) => {
+      appendFileSync(path, bytes, 'latin1');
+    });
+  } finally {
+    await backend.close();
+  }
 }
 
 async function* pairsOf(view: ReadView, prefix: string): Parameters<typeof writeExport>[2] {

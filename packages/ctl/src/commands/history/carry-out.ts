@@ -15,6 +15,7 @@ import { badArgs, ExitCode, ExitError } from '../../exit.js';
 import { OutputClosed } from '../../io.js';
 import { writeInPieces } from '../../print/pieces.js';
 import { Progress } from '../../print/progress.js';
+import { interruption } from '../shared/processes.js';
 import { Cluster, openQuietly } from './cluster.js';
 import { appendToPlan, parseFile, savePlan } from './files.js';
 import { keysText, stepText } from './output.js';
@@ -77,7 +78,15 @@ export async function carryOut(
   );
   confirm(context);
   const plan = { ...head, policy, steps };
-  savePlan(path, plan);
+  try {
+    savePlan(path, plan);
+  } catch (error) {
+    const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
+    const reason = exists
+      ? 'the file exists. Continue its plan with --resume, or give another --plan-file'
+      : errorText(error);
+    throw failure(`cannot save the plan in ${quote(path)}: ${reason}. Nothing was written`);
+  }
   return writeInBatches(context, cluster, plan, path);
 }
 
@@ -89,7 +98,7 @@ export async function resume(context: CommandContext): Promise<ExitCode> {
   const plan = flags.isSet('gone-leases') ? { ...saved, policy: policyOf(context) } : saved;
   const [first] = plan.steps;
   if (first === undefined) {
-    io.stdout('Nothing to change.\n');
+    io.stdout('This plan has already been written completely, so it is not written again.\n');
     return ExitCode.success;
   }
   const cluster = new Cluster(await openQuietly(context));
@@ -139,8 +148,14 @@ async function show(
   });
   printPlan(context, planned, steps, (step) => {
     const lease = hasGoneLease(step) ? ` [${GONE_LEASE_NOTES[policy]}]` : '';
-    return lease + (step.losesLaterChange === true ? ' [overwrites a later change]' : '');
+    const later = step.losesLaterChange === true ? ' [overwrites a later change]' : '';
+    return lease + later + (step.isUncertain === true ? ' [may be older than that time]' : '');
   });
+  if (planned.some((step) => step.isUncertain === true)) {
+    context.io.stdout(
+      'The plan also takes back the changes that may be older than that time. To keep one, see `kvctl history KEY` and give --to a revision.\n',
+    );
+  }
   const orphans = steps.filter(hasGoneLease).length;
   if (orphans > 0) {
     throw failure(
@@ -179,6 +194,9 @@ async function mayWrite(
   steps: readonly Step[],
 ): Promise<boolean> {
   if (flags.bool('dry-run')) {
+    const key = await cluster.findForbidden(steps);
+    if (key !== undefined)
+      io.stderr(`You may not write ${quote(key)}, so a real run would fail.\n`);
     io.stderr('Dry run: nothing was changed.\n');
     return false;
   }
@@ -230,6 +248,9 @@ async function writeInBatches(
   progress.begin('writing', steps.length);
   let done = 0;
   let missed = 0;
+  // Finish the batch in flight and record it. Otherwise a resumed run could not tell whether it was written.
+  const stop = interruption(io);
+  let remaining = steps.length;
   try {
     for await (const { settled, left } of applyInBatches(cluster, steps, policy)) {
       const leftSteps = left.map(({ step }) => step);
@@ -241,6 +262,8 @@ async function writeInBatches(
         if (reason !== 'leaseGone' || policy !== 'skip') missed++;
       }
       progress.add(settled.length);
+      remaining -= settled.length;
+      if (stop.aborted && remaining > 0) throw failure('interrupted');
     }
   } catch (error) {
     if (error instanceof OutputClosed) throw error;

@@ -5,7 +5,7 @@ import { spanOfPrefix, type Step } from '../../changes/store.js';
 import type { Command } from '../../context.js';
 import { badArgs, ExitCode } from '../../exit.js';
 import { oneArgument } from '../shared/calls.js';
-import { Cluster } from './cluster.js';
+import { Cluster, openQuietly } from './cluster.js';
 import { reportingFailures, stepText, wantsJson } from './output.js';
 import { pointOf, revisionOf } from './revision.js';
 
@@ -14,7 +14,7 @@ export const diff: Command = reportingFailures(async (context) => {
   const prefix = oneArgument(context.args, 'diff command needs one argument as prefix');
   const [from, to] = [pointOf(context, 'from'), pointOf(context, 'to')];
   if (from === undefined) throw badArgs('diff command needs --from');
-  const session = await context.open();
+  const session = await openQuietly(context);
   const isJson = wantsJson(session);
   const cluster = new Cluster(session);
   const first = await revisionOf(from, session, io);

@@ -5,7 +5,7 @@ import { spanOfPrefix } from '../../changes/store.js';
 import type { Command } from '../../context.js';
 import { ExitCode } from '../../exit.js';
 import { oneArgument } from '../shared/calls.js';
-import { Cluster } from './cluster.js';
+import { Cluster, openQuietly } from './cluster.js';
 import { reportingFailures } from './output.js';
 import { pointOf, revisionOf } from './revision.js';
 
@@ -13,7 +13,7 @@ export const exportKeys: Command = reportingFailures(async (context) => {
   const { io } = context;
   const prefix = oneArgument(context.args, 'export command needs one argument as prefix');
   const at = pointOf(context, 'at');
-  const session = await context.open();
+  const session = await openQuietly(context);
   const cluster = new Cluster(session);
   const revision = at ? await revisionOf(at, session, io) : (await cluster.head(prefix)).revision;
   await writeExport(prefix, revision, scan(cluster, spanOfPrefix(prefix), revision), (bytes) => {

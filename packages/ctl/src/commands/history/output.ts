@@ -7,6 +7,10 @@ import type { Command } from '../../context.js';
 import { ExitCode, ExitError } from '../../exit.js';
 import { OutputClosed } from '../../io.js';
 import { unsupported } from '../../print/printer.js';
+import { hasCode } from './cluster.js';
+
+const COMPACTED_HINT =
+  'Hint: The cluster no longer has that revision. `kvutl snapshot dump` reads older keys from a snapshot or a backup, and `kvctl import` writes them back.';
 
 export const keysText = (count: number): ByteString => `${count} ${count === 1 ? 'key' : 'keys'}`;
 
@@ -20,7 +24,18 @@ export function contentText({ value, lease }: Content, bytesMax: number = Infini
 export function stepText({ key, before, after }: Step, bytesMax: number = Infinity): ByteString {
   const mark = before === undefined ? '+' : after === undefined ? '-' : '~';
   const contents = [before, after].flatMap((each) => (each ? [contentText(each, bytesMax)] : []));
-  return `${mark} ${quote(key)} ${contents.join(' -> ')}`;
+  return `${mark} ${quote(key)} ${contents.join(' -> ')}${hiddenDifference(before, after, bytesMax)}`;
+}
+
+/** Two shortened values can look the same. */
+function hiddenDifference(
+  a: Content | undefined,
+  b: Content | undefined,
+  bytesMax: number,
+): ByteString {
+  if (a === undefined || b === undefined || a.value === b.value) return '';
+  const isHidden = a.value.slice(0, bytesMax) === b.value.slice(0, bytesMax);
+  return isHidden ? ' [the values differ further on]' : '';
 }
 
 /** Whether `-w json` was given. Formats other than that and the simple one are refused. */
@@ -36,6 +51,9 @@ export function reportingFailures(command: Command): Command {
       return await command(context);
     } catch (error) {
       if (error instanceof ExitError || error instanceof OutputClosed) throw error;
+      // The usual hint names --rev, which these commands lack.
+      if (hasCode(error, 'compacted'))
+        throw new ExitError(ExitCode.error, `${errorText(error)}\n${COMPACTED_HINT}`);
       throw new ExitError(ExitCode.error, errorText(error), { cause: error });
     }
   };

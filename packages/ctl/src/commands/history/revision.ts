@@ -27,7 +27,16 @@ export function pointOf({ flags }: CommandContext, name: string): Point | undefi
 
 /** For a time, this prints the revision and its uncertainty on standard error. */
 export async function revisionOf(point: Point, session: Session, io: Io): Promise<bigint> {
-  if ('revision' in point) return point.revision;
+  return (await revisionsOf(point, session, io)).revision;
+}
+
+/** Like `revisionOf`. The true revision of a time lies between `revision` and `revisionMax`. */
+export async function revisionsOf(
+  point: Point,
+  session: Session,
+  io: Io,
+): Promise<{ readonly revision: bigint; readonly revisionMax: bigint }> {
+  if ('revision' in point) return { revision: point.revision, revisionMax: point.revision };
   try {
     const { revision, revisionMax, timeMs } = await session.client.call(
       historyService.revisionAt,
@@ -37,10 +46,10 @@ export async function revisionOf(point: Point, session: Session, io: Io): Promis
     const uncertainty =
       revisionMax === revision
         ? 'Nothing was written since.'
-        : `Later writes up to revision ${revisionMax} may also be older than that time, and are not included.`;
+        : `Later writes up to revision ${revisionMax} may also be older than that time, but are treated as newer.`;
     const recorded = `recorded at ${timeText(timeMs)}`;
     io.stderr(`${timeText(point.timeMs)} is revision ${revision}, ${recorded}. ${uncertainty}\n`);
-    return revision;
+    return { revision, revisionMax };
   } catch (error) {
     if (isUnimplemented(error)) {
       const message =

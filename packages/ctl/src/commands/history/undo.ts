@@ -1,5 +1,6 @@
 /** `undo`: reverts one revision, or rolls a prefix back to a revision or a time. */
-import { stepsBetween, stepsToRevert } from '../../changes/plan.js';
+import { quote } from '@kv/cli';
+import { stepsBetween, stepsToRevert, stepsToTime } from '../../changes/plan.js';
 import { parsePoint } from '../../changes/point.js';
 import { spanOfPrefix } from '../../changes/store.js';
 import type { Command, CommandContext } from '../../context.js';
@@ -8,7 +9,7 @@ import { oneArgument } from '../shared/calls.js';
 import { carryOut, checkFlags, resume } from './carry-out.js';
 import { Cluster, hasCode, openQuietly } from './cluster.js';
 import { reportingFailures } from './output.js';
-import { pointOf, revisionOf } from './revision.js';
+import { pointOf, revisionsOf } from './revision.js';
 
 const USAGE = 'undo command needs either a revision above 1, or --prefix and --to';
 
@@ -23,17 +24,26 @@ export const undo: Command = reportingFailures(async (context) => {
   }
   const to = pointOf(context, 'to');
   if (to === undefined) return revert(context);
-  if (args.length > 0 || !flags.isSet('prefix')) throw badArgs(USAGE);
+  if (args.length > 0 || !(flags.isSet('prefix') || flags.bool('all-keys'))) throw badArgs(USAGE);
   const prefix = flags.string('prefix');
   // An unset shell variable must not roll the whole store back.
-  if ((prefix === '') !== flags.bool('all-keys')) {
+  if (!flags.isSet('prefix') || (prefix === '') !== flags.bool('all-keys')) {
     throw badArgs('to roll back the whole store, give both --prefix "" and --all-keys');
   }
   const session = await openQuietly(context);
   const cluster = new Cluster(session);
-  const wanted = await revisionOf(to, session, io);
+  const { revision, revisionMax } = await revisionsOf(to, session, io);
   const head = await cluster.head(prefix);
-  const steps = stepsBetween(cluster, spanOfPrefix(prefix), head.revision, wanted);
+  const span = spanOfPrefix(prefix);
+  const isEmptyAt = async (at: bigint): Promise<boolean> =>
+    (await cluster.page(span, at, 1, true)).pairs.length === 0;
+  if ((await isEmptyAt(revision)) && (await isEmptyAt(head.revision))) {
+    io.stderr(`No key has the prefix ${quote(prefix)}, now or at revision ${revision}.\n`);
+  }
+  const steps =
+    revision === revisionMax
+      ? stepsBetween(cluster, span, head.revision, revision)
+      : stepsToTime(cluster, span, head.revision, revision, revisionMax);
   return carryOut(context, cluster, head, steps);
 });
 

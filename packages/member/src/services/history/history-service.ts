@@ -16,6 +16,8 @@ const TIME_MS_MAX = 2 ** 44;
 
 const NO_TIMES =
   'no times of revisions are recorded: start all members with --revision-times=10s, and see `kvctl feature list`';
+const NO_TIMES_YET =
+  'no time has been recorded yet: the first record comes up to one interval of --revision-times after `kvctl feature list` shows that feature as enabled';
 
 export interface HistoryServiceParts extends MemberContext {
   readonly auth: AuthParts;
@@ -60,12 +62,14 @@ export class HistoryService {
   readonly revisionAt: UnaryHandler = this.#read(
     historyService.revisionAt.request,
     (_, request) => {
-      const { storage, ports, headers } = this.#parts;
+      const { config, storage, ports, headers } = this.#parts;
       const { store } = storage;
       const times = store.revisionTimes;
       const timeMs = Number(request.timeMs);
       const refusal = (text: string): RpcError => new RpcError(RpcCode.failedPrecondition, text);
-      if (times.revisionAt(Infinity) === undefined) return refusal(NO_TIMES);
+      if (times.revisionAt(Infinity) === undefined) {
+        return refusal((config.revisionTimesIntervalMs ?? 0) > 0 ? NO_TIMES_YET : NO_TIMES);
+      }
       if (timeMs > ports.clock.wallMs()) return refusal('that time is in the future');
       const revision = times.revisionAt(timeMs);
       if (revision === undefined) {
