@@ -5,14 +5,17 @@
 import { featuresService } from './features.js';
 import { historyService } from './history.js';
 import { idempotencyService } from './idempotency.js';
+import { topService } from './top.js';
 
 /** Our own services by subject, as `services` lists etcd's. A member serves every service that is listed here. */
 export const adminServices: {
   readonly features: typeof featuresService;
   readonly history: typeof historyService;
   readonly idempotency: typeof idempotencyService;
+  readonly top: typeof topService;
 } = {
   features: featuresService,
   history: historyService,
   idempotency: idempotencyService,
+  top: topService,
 };

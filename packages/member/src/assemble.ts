@@ -14,7 +14,9 @@ import { assembleFeatures, type FeatureParts } from './services/features/assembl
 import { assembleIdempotency, type IdempotencyParts } from './services/idempotency/assemble.js';
 import { assembleLeases, type LeaseParts } from './services/lease/assemble.js';
 import { assembleMaintenance, type MaintenanceTasks } from './services/maintenance/assemble.js';
+import { Traffic } from './services/top/traffic.js';
 import { assembleWatch } from './services/watch/assemble.js';
+import { WatchAccess } from './services/watch/watch-access.js';
 import type { WatchEngine } from './services/watch/watch-engine.js';
 
 /** All parts of a member, grouped by the folder that builds them. */
@@ -26,6 +28,8 @@ export interface MemberParts extends MemberContext {
   readonly idempotency: IdempotencyParts;
   readonly cluster: ClusterParts;
   readonly auth: AuthParts;
+  readonly watchAccess: WatchAccess;
+  readonly traffic: Traffic;
   readonly fairness: FairnessParts;
   readonly admission: Admission;
   readonly metrics: MemberMetrics;
@@ -43,6 +47,8 @@ export function assemble(environment: MemberEnvironment, published: () => void):
   const idempotency = assembleIdempotency(context);
   const cluster = assembleCluster(context, published);
   const auth = assembleAuth(context);
+  const watchAccess = new WatchAccess(context.state, auth.access);
+  const traffic = new Traffic(context.ports.clock, context.ports.random);
   const fairness = assembleFairness(context, auth.access);
   const admission = assembleAdmission(context, auth.access, fairness.scheduler);
   const metrics = assembleMetrics(context, watch);
@@ -55,6 +61,8 @@ export function assemble(environment: MemberEnvironment, published: () => void):
     idempotency,
     cluster,
     auth,
+    watchAccess,
+    traffic,
     fairness,
     admission,
     metrics,

@@ -17,6 +17,7 @@ import { assembleLockParts } from './services/lock/assemble.js';
 import type { LockServiceParts } from './services/lock/lock-service.js';
 import { LOCK_SERVICE } from './services/lock/rpcs.js';
 import { MAINTENANCE_SERVICE } from './services/maintenance/rpcs.js';
+import { TOP_SERVICE } from './services/top/rpcs.js';
 import { WATCH_SERVICE } from './services/watch/rpcs.js';
 
 /** The tables below are keyed by these names, so a service of `@kv/proto` that is missing from them is a compile error. */
@@ -34,6 +35,7 @@ const BASE_SERVICES: Record<Exclude<ServiceName, ComposedName>, DeclaredService<
   features: FEATURES_SERVICE,
   history: HISTORY_SERVICE,
   idempotency: IDEMPOTENCY_SERVICE,
+  top: TOP_SERVICE,
   health: HEALTH_SERVICE,
 };
 

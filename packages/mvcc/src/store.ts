@@ -43,11 +43,13 @@ import type {
 import { PreparedStore } from './prepared-store.js';
 import { NewestView, PastView, RevisionPin } from './read-view.js';
 import { raiseFormat } from './raise-format.js';
+import { visitRecordSizes, type SizeVisitor } from './record-sizes.js';
 import { runWithYields, recover } from './recovery.js';
 import { confStateKey, StoreCore } from './store-core.js';
 import { exportStoreImage } from './store-image.js';
 import type { TableName, TableReader } from './tables.js';
 import { verifyRecords } from './verification.js';
+import type { Steps } from './work-meter.js';
 import { BatchTxn } from './write-txn.js';
 
 /**
@@ -287,6 +289,14 @@ export class MvccStore {
       return false;
     });
     return change;
+  }
+
+  /**
+   * Visits every stored version of the keys with this prefix, oldest first, in steps of about half a millisecond. It shows the store as
+   * of its first step, but pins nothing, so it misses versions that a compaction removes meanwhile. `visit` must not use the store.
+   */
+  visitSizes(prefix: Key, visit: SizeVisitor): Steps<void> {
+    return visitRecordSizes(this.#core, prefix, visit);
   }
 
   /**

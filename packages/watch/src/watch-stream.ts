@@ -61,6 +61,10 @@ export interface WatchStream {
   revoke(id: WatchId, reason: string): boolean;
   /** Does so with each watcher for whose keys there is a reason. */
   revokeWhere(reasonFor: (range: KeyRange) => string | undefined): void;
+  /** Returns the keys of a watcher, or undefined if the stream has no watcher with this id. */
+  rangeOf(id: WatchId): KeyRange | undefined;
+  /** Yields the keys of each watcher that has not ended. The stream may change between two results. */
+  ranges(): Iterable<KeyRange>;
   /**
    * The client's progress request: one notification for the stream, if every watcher is live and has reached its start,
    * and there is one at all; else nothing (etcd watchable_store.go, progressIfSync).
@@ -154,6 +158,14 @@ export class HubStream implements WatchStream, WatcherSink, ReadyStream {
       // Being told of the one before, the owner may have closed the stream.
       if (reason !== undefined && !this.#closed) this.revoke(id, reason);
     }
+  }
+
+  rangeOf(id: WatchId): KeyRange | undefined {
+    return this.#watchers.get(id)?.range;
+  }
+
+  *ranges(): Iterable<KeyRange> {
+    for (const { range, place } of this.#watchers.values()) if (place !== 'ended') yield range;
   }
 
   requestProgress(): void {

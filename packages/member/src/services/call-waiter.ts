@@ -4,6 +4,7 @@
  */
 import type { StreamCall, UnaryCall } from '@kv/rpc';
 import { offerSpecimen } from '@kv/wire';
+import type { TxnOp } from '../requests/command.js';
 import type { Outcome } from '../requests/outcome.js';
 import type { ProposalFailure, Waiter } from '../requests/proposal.js';
 import type { ProposalRenewal } from './auth/renewed-proposal.js';
@@ -20,6 +21,7 @@ import { notExecutedError, rpcErrorOf } from './status.js';
 export type AnswerOutcome = (
   call: UnaryCall,
   outcome: Exclude<Outcome, { type: 'rejected' | 'notExecuted' }>,
+  op?: TxnOp,
 ) => void;
 
 /** The most times that one request is proposed again because users or roles changed while it was in flight. */
@@ -30,16 +32,18 @@ export class CallWaiter implements Waiter {
   readonly #call: UnaryCall;
   readonly #respond: AnswerOutcome;
   readonly #renewal: ProposalRenewal | undefined;
+  readonly #op: TxnOp | undefined;
   #renewals = 0;
 
   /**
    * Pass `renewal` for a request whose permissions are checked when it is applied. The request is then proposed again
-   * if it is rejected with `authOldRevision`.
+   * if it is rejected with `authOldRevision`. `op` is passed on to `respond`.
    */
-  constructor(call: UnaryCall, respond: AnswerOutcome, renewal?: ProposalRenewal) {
+  constructor(call: UnaryCall, respond: AnswerOutcome, renewal?: ProposalRenewal, op?: TxnOp) {
     this.#call = call;
     this.#respond = respond;
     this.#renewal = renewal;
+    this.#op = op;
   }
 
   get remote(): string {
@@ -48,7 +52,7 @@ export class CallWaiter implements Waiter {
 
   applied(outcome: Outcome, entry: Buffer): void {
     if (outcome.type === 'notExecuted') this.#call.fail(notExecutedError(outcome));
-    else if (outcome.type !== 'rejected') this.#respond(this.#call, outcome);
+    else if (outcome.type !== 'rejected') this.#respond(this.#call, outcome, this.#op);
     else if (
       outcome.reason === 'authOldRevision' &&
       this.#renewal !== undefined &&

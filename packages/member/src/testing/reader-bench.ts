@@ -20,6 +20,7 @@ import { ResponseHeaders } from '../services/header.js';
 import { KvReader } from '../services/kv/kv-reader.js';
 import { LongReads } from '../services/kv/long-reads.js';
 import type { RangeStreamPorts } from '../services/kv/range-stream.js';
+import { Traffic } from '../services/top/traffic.js';
 import { loadReplicatedState } from '../state/replicated-state.js';
 import { executeTxn, planTxn } from '../state/txn.js';
 import { FakeClock } from './time/fake-clock.js';
@@ -56,8 +57,9 @@ export class ReaderBench {
     const state = loadReplicatedState(store, defaultMemberConfig);
     const access = new KeyAccess(state, { known: () => undefined });
     const metrics = new RequestMetrics(clock, silentLogger, noMetrics, Infinity);
-    this.reader = new KvReader(this.reads, headers, metrics, access);
-    this.streamPorts = { reads: this.reads, headers, access, chunkBytes: 64 * 1024 };
+    const traffic = new Traffic(clock, () => 0);
+    this.reader = new KvReader(this.reads, headers, metrics, access, traffic);
+    this.streamPorts = { reads: this.reads, headers, access, traffic, chunkBytes: 64 * 1024 };
   }
 
   /** The store caches next to nothing, so that a record that was removed too early cannot be read from memory. */

@@ -38,6 +38,12 @@ export class KeyAccess {
     );
   }
 
+  /** Checks that the call has a user whose credentials are still valid. */
+  caller(call: Identifiable): Problem {
+    if (!this.#view.auth.isEnabled) return undefined;
+    return this.#refresh(call) ?? (call.caller === undefined ? 'userEmpty' : this.#newer(call));
+  }
+
   /** Checks that the caller may run a read-only transaction. */
   txn(call: Identifiable, command: TxnCommand): Problem {
     if (!this.#view.auth.isEnabled) return undefined;

@@ -54,6 +54,11 @@ export class DeferredResponse {
     if (success) yield* this.#send();
   }
 
+  /** Returns the encoded size of the pairs of one range of the response, once the response has been measured. */
+  bytesOf(read: DeferredRead): number {
+    return this.#readers.get(read)?.fieldBytes ?? 0;
+  }
+
   /**
    * Computes the size of every range in the response. If a sort needs too much memory, fails the call and returns
    * false.

@@ -6,13 +6,15 @@
 import type { MvccStore, Revision, Steps } from '@kv/mvcc';
 import type { UnaryCall } from '@kv/rpc';
 import type { RequestMetrics } from '../../replication/request-metrics.js';
-import type { RangeCommand, TxnCommand } from '../../requests/command.js';
+import type { RangeCommand, TxnCommand, TxnOp } from '../../requests/command.js';
 import type { RangeOutcome } from '../../requests/outcome.js';
 import { deferredRange, isPlain, readTxn } from '../../state/txn.js';
 import type { KeyAccess } from '../auth/key-access.js';
 import type { AnswerRead } from '../call-waiter.js';
 import type { ResponseHeaders } from '../header.js';
 import { isReplaced, rpcErrorOf, type CallProblem } from '../status.js';
+import type { Traffic } from '../top/traffic.js';
+import { countTraffic } from './count-traffic.js';
 import { DeferredResponse, hasDeferredReads } from './deferred-response.js';
 import { encodeResponse, responseSize, type FullOpOutcome } from './kv-encode.js';
 import { LongRead } from './long-read.js';
@@ -24,18 +26,21 @@ export class KvReader {
   readonly #headers: ResponseHeaders;
   readonly #metrics: RequestMetrics;
   readonly #access: KeyAccess;
+  readonly #traffic: Traffic;
 
   constructor(
     reads: LongReads,
     headers: ResponseHeaders,
     metrics: RequestMetrics,
     access: KeyAccess,
+    traffic: Traffic,
   ) {
     this.#reads = reads;
     this.#store = reads.ports.store;
     this.#headers = headers;
     this.#metrics = metrics;
     this.#access = access;
+    this.#traffic = traffic;
   }
 
   /** Serves a Range from the newest revision, or from the revision that the request names. */
@@ -61,17 +66,22 @@ export class KvReader {
   /**
    * Responds to a write. It must be called in the event-loop iteration in which the write was applied. A later entry of
    * the same batch may have compacted the revision that the response reads. That is safe: compaction deletes records
-   * only in later iterations, and by then this method has pinned the revision.
+   * only in later iterations, and by then this method has pinned the revision. Pass `op` to have the write counted
+   * for `kvctl top`.
    */
-  respondToWrite(call: UnaryCall, outcome: FullOpOutcome): void {
+  respondToWrite(call: UnaryCall, outcome: FullOpOutcome, op?: TxnOp): void {
     // Reply even if the client has disconnected, because the audit log takes the revision from the response.
     if (call.cancelled || !hasDeferredReads(outcome)) {
+      if (op !== undefined) this.#count(call, op, outcome);
       this.#reply(call, outcome);
       return;
     }
     const read = new LongRead(this.#reads, call, true);
     const response = new DeferredResponse(read, call, this.#headers, outcome);
-    read.run(response.measureAndSend(), () => {
+    const measured = (): void => {
+      if (op !== undefined) this.#count(call, op, outcome, response);
+    };
+    read.run(response.measureAndSend(measured), () => {
       this.#reply(call, outcome);
     });
   }
@@ -93,6 +103,9 @@ export class KvReader {
     if (command.revision <= 0 && query.range.type === 'single' && isPlain(command)) {
       const kv = store.readNewest().get(query.range.key);
       const kvs = kv === undefined ? [] : [kv];
+      if (this.#traffic.isOn) {
+        this.#traffic.count('read', call, query.range, 1, kv?.encoded.length ?? 0);
+      }
       this.#reply(call, { type: 'range', revision, kvs, count: kvs.length, more: false });
       return this.#metrics.read('Range', true, arrivedMs, startedMs, call, command);
     }
@@ -102,6 +115,7 @@ export class KvReader {
     const response = new DeferredResponse(read, call, this.#headers, outcome);
     read.run(
       response.measureAndSend((success) => {
+        if (success) this.#count(call, command, outcome, response);
         this.#metrics.read('Range', success, arrivedMs, startedMs, call, command);
       }),
     );
@@ -123,11 +137,12 @@ export class KvReader {
     const read = new LongRead(this.#reads, call);
     read.pin(view);
     const plan = readTxn(command, view, this.#store, read.meter);
-    read.run(this.#txnSteps(call, read, plan, measured));
+    read.run(this.#txnSteps(call, command, read, plan, measured));
   }
 
   *#txnSteps(
     call: UnaryCall,
+    command: TxnCommand,
     read: LongRead,
     plan: ReturnType<typeof readTxn>,
     measured: (success: boolean) => void,
@@ -139,7 +154,15 @@ export class KvReader {
       return;
     }
     this.#metrics.txnRead(outcome);
-    yield* new DeferredResponse(read, call, this.#headers, outcome).measureAndSend(measured);
+    const response = new DeferredResponse(read, call, this.#headers, outcome);
+    yield* response.measureAndSend((success) => {
+      if (success) this.#count(call, command, outcome, response);
+      measured(success);
+    });
+  }
+
+  #count(call: UnaryCall, op: TxnOp, outcome: FullOpOutcome, response?: DeferredResponse): void {
+    if (this.#traffic.isOn) countTraffic(this.#traffic, call, op, outcome, response);
   }
 
   #reply(call: UnaryCall, outcome: FullOpOutcome): void {

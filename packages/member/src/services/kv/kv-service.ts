@@ -4,7 +4,7 @@
  */
 import type { StreamCall, UnaryCall } from '@kv/rpc';
 import { assertNever, invariant, unreachable } from '@kv/wire';
-import { withoutKey, type TxnCommand } from '../../requests/command.js';
+import { withoutKey, type TxnCommand, type TxnOp } from '../../requests/command.js';
 import { RequestField } from '../../requests/entry-codec.js';
 import { decodeRange } from '../../requests/kv-codec.js';
 import { isReadOnly, isSerializable } from '../../state/txn.js';
@@ -21,6 +21,8 @@ import type { CostlyWrites } from '../fairness/costly-writes.js';
 import type { Scheduler } from '../fairness/scheduler.js';
 import type { ResponseHeaders } from '../header.js';
 import type { KeyedWrites } from '../idempotency/keyed-writes.js';
+import type { Traffic } from '../top/traffic.js';
+import { countTraffic } from './count-traffic.js';
 import { encodePutResponse } from './kv-encode.js';
 import { readRequest } from '../request-bytes.js';
 import { KvReader } from './kv-reader.js';
@@ -47,6 +49,7 @@ export interface KvServiceParts extends LongReadPorts {
   readonly renewal: ProposalRenewal;
   readonly quota: Quota;
   readonly metrics: RequestMetrics;
+  readonly traffic: Traffic;
   readonly compaction: CompactionDriver;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
@@ -62,10 +65,10 @@ export class KvService {
 
   constructor(parts: KvServiceParts) {
     this.#parts = parts;
-    const { headers, access, metrics } = parts;
+    const { headers, access, metrics, traffic } = parts;
     const reads = new LongReads(parts);
-    this.#reader = new KvReader(reads, headers, metrics, access);
-    this.#streamPorts = { reads, headers, access, chunkBytes: parts.maxRequestBytes };
+    this.#reader = new KvReader(reads, headers, metrics, access, traffic);
+    this.#streamPorts = { reads, headers, access, traffic, chunkBytes: parts.maxRequestBytes };
   }
 
   readonly range = (call: UnaryCall): void => {
@@ -116,7 +119,7 @@ export class KvService {
     }
     const problem = checkPut(command);
     if (problem !== undefined) call.fail(rpcErrorOf(problem));
-    else this.#parts.proposer.propose(draft, this.#waiter(call));
+    else this.#parts.proposer.propose(draft, this.#waiter(call, command));
   };
 
   readonly deleteRange = (call: UnaryCall): void => {
@@ -126,7 +129,7 @@ export class KvService {
     invariant(command.type === 'deleteRange', 'a deletion is decoded as a deletion');
     const problem = checkDeleteRange(command);
     if (problem !== undefined) call.fail(rpcErrorOf(problem));
-    else this.#parts.costlyWrites.propose(call, draft, command, this.#waiter(call));
+    else this.#parts.costlyWrites.propose(call, draft, command, this.#waiter(call, command));
   };
 
   readonly txn = (call: UnaryCall): void => {
@@ -141,7 +144,7 @@ export class KvService {
     const problem = checkTxn(command, this.#parts.maxTxnOps);
     if (problem !== undefined) call.fail(rpcErrorOf(problem));
     else if (!isReadOnly(command)) {
-      this.#parts.costlyWrites.propose(call, draft, command, this.#waiter(call));
+      this.#parts.costlyWrites.propose(call, draft, command, this.#waiter(call, command));
     } else this.#readTxn(call, command);
   };
 
@@ -180,8 +183,10 @@ export class KvService {
     });
   };
 
-  #waiter(call: UnaryCall): CallWaiter {
-    return new CallWaiter(call, this.#respond, this.#parts.renewal);
+  #waiter(call: UnaryCall, op?: TxnOp): CallWaiter {
+    const { renewal, traffic } = this.#parts;
+    // The operation is kept only while `kvctl top` is running, which then counts it with its outcome.
+    return new CallWaiter(call, this.#respond, renewal, traffic.isOn ? op : undefined);
   }
 
   #refuseForSpace(call: UnaryCall): void {
@@ -189,16 +194,18 @@ export class KvService {
     call.fail(quotaError(this.#parts.quota));
   }
 
-  readonly #respond: AnswerOutcome = (call, outcome) => {
-    const { headers } = this.#parts;
+  readonly #respond: AnswerOutcome = (call, outcome, op) => {
+    const { headers, traffic } = this.#parts;
     switch (outcome.type) {
       case 'put':
-        if (outcome.read === undefined) call.reply(encodePutResponse(headers, outcome));
-        else this.#reader.respondToWrite(call, outcome);
+        if (outcome.read === undefined) {
+          if (op !== undefined) countTraffic(traffic, call, op, outcome);
+          call.reply(encodePutResponse(headers, outcome));
+        } else this.#reader.respondToWrite(call, outcome, op);
         return;
       case 'deleteRange':
       case 'txn':
-        this.#reader.respondToWrite(call, outcome);
+        this.#reader.respondToWrite(call, outcome, op);
         return;
       case 'compact':
         call.reply(

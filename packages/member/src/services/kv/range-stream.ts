@@ -9,6 +9,7 @@ import type { RangeCommand } from '../../requests/command.js';
 import type { KeyAccess } from '../auth/key-access.js';
 import type { ResponseHeaders } from '../header.js';
 import { rpcErrorOf } from '../status.js';
+import type { Traffic } from '../top/traffic.js';
 import { TIGHT_PART_BYTES_MAX } from './deferred-response.js';
 import { encodeRangeChunk } from './kv-encode.js';
 import { revisionProblem } from './kv-reader.js';
@@ -29,6 +30,7 @@ export interface RangeStreamPorts {
   readonly reads: LongReads;
   readonly headers: ResponseHeaders;
   readonly access: KeyAccess;
+  readonly traffic: Traffic;
   /** The target size of a chunk, in bytes. */
   readonly chunkBytes: number;
 }
@@ -71,7 +73,7 @@ interface Source {
 function* sendChunks(
   call: StreamCall,
   source: Source,
-  { headers, chunkBytes }: RangeStreamPorts,
+  { headers, traffic, chunkBytes }: RangeStreamPorts,
 ): Steps<void> {
   const { query, reader, read, revision } = source;
   let chunkKeys = FIRST_CHUNK_KEYS;
@@ -84,6 +86,7 @@ function* sendChunks(
     );
     const { length } = chunk;
     read.meter.spend(length * COST_US.byte);
+    if (traffic.isOn) traffic.count('read', call, query.range, 0, length);
     if (!call.write(chunk)) read.waitForClient();
     return length;
   };
@@ -104,7 +107,9 @@ function* sendChunks(
   }
   yield* reader.finishCount(read.meter);
   const last = { kvs: orderChunk(query, kvs), more: reader.more, count: reader.count };
-  call.write(encodeRangeChunk(last, { headers, revision }));
+  const chunk = encodeRangeChunk(last, { headers, revision });
+  if (traffic.isOn) traffic.count('read', call, query.range, 1, chunk.length);
+  call.write(chunk);
   call.end();
 }
 

@@ -7,6 +7,7 @@ import type { IdempotencyParts } from '../idempotency/assemble.js';
 import type { FairnessParts } from '../fairness/assemble.js';
 import { CostlyWrites } from '../fairness/costly-writes.js';
 import type { MaintenanceTasks } from '../maintenance/assemble.js';
+import type { Traffic } from '../top/traffic.js';
 import {
   keysOfDeleteRange,
   keysOfPut,
@@ -21,6 +22,7 @@ interface Dependencies extends MemberContext {
   readonly idempotency: IdempotencyParts;
   readonly fairness: FairnessParts;
   readonly maintenance: MaintenanceTasks;
+  readonly traffic: Traffic;
 }
 
 function create(parts: Dependencies): KvService {
@@ -43,6 +45,7 @@ function create(parts: Dependencies): KvService {
     logger: ports.logger,
     clock: ports.clock,
     quota: parts.quota,
+    traffic: parts.traffic,
     metrics: parts.requestMetrics,
     compaction: parts.maintenance.compaction,
     maxTxnOps: config.maxTxnOps,

@@ -1,23 +1,26 @@
 /** Declares the only method of `etcdserverpb.Watch`. */
 import { watchService } from '@kv/proto';
 import type { StreamHandler } from '@kv/rpc';
-import type { AuthParts } from '../auth/assemble.js';
 import type { MemberContext } from '../context.js';
 import { declareService, type DeclaredService } from '../declare-service.js';
-import { WatchAccess } from './watch-access.js';
+import type { Traffic } from '../top/traffic.js';
+import type { WatchAccess } from './watch-access.js';
 import type { WatchEngine } from './watch-engine.js';
 import { watchHandler } from './watch-service.js';
 
 interface Dependencies extends MemberContext {
-  readonly auth: AuthParts;
   readonly watch: WatchEngine;
+  readonly watchAccess: WatchAccess;
+  readonly traffic: Traffic;
 }
 
-function create({ config, ports, state, headers, auth, watch }: Dependencies): StreamHandler {
+function create(parts: Dependencies): StreamHandler {
+  const { config, ports, headers } = parts;
   return watchHandler({
-    engine: watch,
+    engine: parts.watch,
     headers,
-    access: new WatchAccess(state, auth.access),
+    access: parts.watchAccess,
+    traffic: parts.traffic,
     clock: ports.clock,
     random: ports.random,
     metrics: ports.metrics,

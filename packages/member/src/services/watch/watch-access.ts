@@ -52,6 +52,11 @@ export class WatchAccess {
     });
   }
 
+  /** All open watch streams. The list is a copy. */
+  get streams(): readonly AccessedWatch[] {
+    return [...this.#followed];
+  }
+
   /** Returns the reason why this caller may not create a watcher on the range, or undefined if that is allowed. */
   refusal(call: WatchingCall, range: KeyRange): string | undefined {
     if (!this.#view.auth.isEnabled) return undefined;

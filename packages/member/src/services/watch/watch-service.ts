@@ -8,7 +8,7 @@ import { keyFromBytes } from '@kv/mvcc';
 import type { Key, Revision } from '@kv/mvcc';
 import { singleUse } from '@kv/rpc';
 import type { MemoryBudget, RpcError, StreamHandler } from '@kv/rpc';
-import { watchId, type WatchCreateRequest, type WatchStream } from '@kv/watch';
+import { watchId, type WatchCreateRequest, type WatchResponse, type WatchStream } from '@kv/watch';
 import { keyRangeOf } from '../../requests/kv-codec.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
@@ -18,6 +18,7 @@ import type { Metrics } from '../../ports/metrics.js';
 import type { ResponseHeaders } from '../header.js';
 import { counterFromInt64 } from '../../ports/int64.js';
 import { readRequest } from '../request-bytes.js';
+import type { Traffic } from '../top/traffic.js';
 import { WatchAccount, WatchBudget, type BudgetedWatch } from './watch-budget.js';
 import { encodeWatchResponse } from './watch-codec.js';
 import { WatchMetrics, type Written } from './watch-metrics.js';
@@ -26,6 +27,7 @@ export interface WatchServiceParts {
   readonly engine: WatchEngine;
   readonly headers: ResponseHeaders;
   readonly access: WatchAccess;
+  readonly traffic: Traffic;
   readonly clock: Clock;
   readonly random: Random;
   readonly progressIntervalMs: number;
@@ -152,7 +154,7 @@ class WatchCall implements AccessedWatch, BudgetedWatch {
   }
 
   pump(): void {
-    const { clock, headers, metrics } = this.#parts;
+    const { clock, headers, metrics, traffic } = this.#parts;
     const startedMs = clock.monotonicMs();
     const written: Written = { events: 0, changes: 0, controls: 0 };
     while (!this.#full) {
@@ -162,7 +164,10 @@ class WatchCall implements AccessedWatch, BudgetedWatch {
       this.#full = !this.call.write(
         message.length < FREED_BYTES_MIN ? message : singleUse(message),
       );
-      if (response.type === 'events') written.events += response.batch.eventCount;
+      if (response.type === 'events') {
+        written.events += response.batch.eventCount;
+        if (traffic.isOn) this.#countEvents(response);
+      }
       if (response.type === 'events' || response.type === 'progress') written.changes += 1;
       else written.controls += 1;
     }
@@ -171,6 +176,15 @@ class WatchCall implements AccessedWatch, BudgetedWatch {
       this.#paused = false;
       this.call.resume();
     }
+  }
+
+  #countEvents({ watchId, batch }: WatchResponse & { readonly type: 'events' }): void {
+    const { traffic } = this.#parts;
+    const factor = traffic.sample(batch.encodedBytes);
+    const range = factor === 0 ? undefined : this.stream.rangeOf(watchId);
+    if (range === undefined) return;
+    const bytes = factor * batch.encodedBytes;
+    traffic.record('event', this.call, range, factor * batch.eventCount, bytes);
   }
 
   #end(): void {

@@ -1,0 +1,42 @@
+/** Adds up the stored versions of keys by prefix. */
+import type { MvccStore, Steps } from '@kv/mvcc';
+import type { SpaceCounts } from '@kv/proto/top';
+import { rowLength, type Grouping } from './grouping.js';
+import { TopTable } from './top-table.js';
+import type { Viewer } from './viewer.js';
+
+export type Sizes = Record<keyof SpaceCounts, number>;
+
+export interface Space {
+  readonly total: Sizes;
+  readonly prefixes: TopTable<Sizes>;
+}
+
+function newSizes(): Sizes {
+  return { keys: 0, bytes: 0, historyVersions: 0, historyBytes: 0 };
+}
+
+export function* measureSpace(
+  store: MvccStore,
+  grouping: Grouping,
+  viewer: Pick<Viewer, 'seesKeys'>,
+): Steps<Space> {
+  const total = newSizes();
+  const prefixes = new TopTable(newSizes);
+  yield* store.visitSizes(grouping.prefix, (key, bytes, isCurrent) => {
+    if (!viewer.seesKeys({ type: 'single', key })) return;
+    addTo(total, bytes, isCurrent);
+    addTo(prefixes.add(key, rowLength(grouping, key, key.length), '', bytes), bytes, isCurrent);
+  });
+  return { total, prefixes };
+}
+
+function addTo(sizes: Sizes, bytes: number, isCurrent: boolean): void {
+  if (isCurrent) {
+    sizes.keys += 1;
+    sizes.bytes += bytes;
+  } else {
+    sizes.historyVersions += 1;
+    sizes.historyBytes += bytes;
+  }
+}
