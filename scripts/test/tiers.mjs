@@ -42,7 +42,7 @@ export const TIERS = [
 
   ['apps/etcdctl/conformance/golden.test.ts', 'slow', 110],
   ['apps/etcdctl/e2e/history.test.ts', 'slow', 20],
-  ['apps/etcdctl/e2e/{commands,inputs,remedies,users}.test.ts', 'slow', 20],
+  ['apps/etcdctl/e2e/{commands,inputs,remedies,top,users}.test.ts', 'slow', 20],
   ['apps/sim/src/{main,lifecycle/simulate}.test.ts', 'slow', 40],
 
   ['packages/client/test/{faults,suite}.test.ts', 'slow', 150],

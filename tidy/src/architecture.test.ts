@@ -193,6 +193,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   '@kv/cli': ['bytes.ts', 'go', 'grammar', 'index.ts'],
   '@kv/ctl': [
     'changes',
+    'top',
     'exit.ts',
     'input-text.ts',
     'go',

@@ -20,6 +20,8 @@ export interface Io {
   readonly drawsProgress: boolean;
   /** Whether standard input is a terminal, so that a question can be asked. The default is false. */
   readonly isInteractive?: boolean;
+  /** The current height of the terminal, if standard output is one. */
+  readonly screen?: { readonly rows: number } | undefined;
 }
 
 /** Signals with which users ask a program to end. */
@@ -56,6 +58,11 @@ export function processIo(): Io {
     onStop,
     get isInteractive() {
       return process.getBuiltinModule('node:tty').isatty(0);
+    },
+    get screen() {
+      if (!process.getBuiltinModule('node:tty').isatty(1)) return undefined;
+      // A pseudo-terminal whose size was never set reports 0.
+      return { rows: process.stdout.rows || 24 };
     },
     get drawsProgress() {
       return process.getBuiltinModule('node:tty').isatty(2);

@@ -3,10 +3,11 @@ import { findCommand, UnknownCommandError, type ByteString } from '@kv/cli';
 import type { Command } from '../context.js';
 import { doctorCommand } from './table-doctor.js';
 import { historyCommands } from './table-history.js';
+import { topCommand } from './table-top.js';
 import { commandTree } from './table.js';
 
 /** For example, `do` has always meant `downgrade` and `u` has meant `user`. They would be ambiguous with `doctor` and `undo`. */
-const NEWCOMERS = [doctorCommand, ...historyCommands];
+const NEWCOMERS = [doctorCommand, topCommand, ...historyCommands];
 
 /** Throws `UnknownCommandError`. */
 export function findKvctlCommand(

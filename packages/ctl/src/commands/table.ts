@@ -25,6 +25,7 @@ import {
   downgradeCommand,
 } from './table-cluster.js';
 import { doctorCommand } from './table-doctor.js';
+import { topCommand } from './table-top.js';
 import { historyCommands } from './table-history.js';
 import {
   getCommand,
@@ -182,6 +183,7 @@ export const commandTree: CommandEntry = {
     endpointCommand,
     featureCommand,
     moveLeaderCommand,
+    topCommand,
     watchCommand,
     {
       use: 'version',
