@@ -15,6 +15,7 @@ export const meantDifferences: ReadonlyMap<string, string> = new Map([
     ...['', '--help', 'help', 'help bogus'],
     ...['__complete ""', '__complete help ""', '__complete -w json ""'],
   ].map((line) => [line, 'kvctl has more commands.'] as const),
+  ['comp x', 'kvctl also suggests top.'],
   ...['auth', 'auth --help'].map((line) => [line, 'kvctl has can-i.'] as const),
   ...['bash', 'zsh', 'fish', 'powershell'].map(
     (shell) =>
