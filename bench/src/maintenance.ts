@@ -7,6 +7,7 @@ import {
   kvService,
   maintenanceService,
 } from '@kv/proto';
+import { topService } from '@kv/proto/top';
 import type { Side } from './side.js';
 
 /** Removes all history. */
@@ -35,6 +36,11 @@ export async function readSnapshot(side: Side): Promise<void> {
   if (bytes < total) {
     throw new Error(`${side.name}: the snapshot has ${String(bytes)} of ${String(total)} bytes`);
   }
+}
+
+/** Adds up the space of all prefixes, as `kvctl top` does. */
+export async function measureSpace(side: Side): Promise<void> {
+  await side.client.unary(topService.space, { grouping: undefined });
 }
 
 export async function defragment(side: Side): Promise<void> {

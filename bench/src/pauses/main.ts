@@ -11,7 +11,7 @@ function positive(text: string): number {
 
 const { keys, rate, bound, port } = new Command('pnpm --filter @kv/bench pauses')
   .description(
-    'Times every turn of a member: load, restart, snapshot, compaction, defragmentation.',
+    'Times every turn of a member: load, restart, snapshot, space for top, compaction, defragmentation.',
   )
   .option('--keys <number>', 'keys of 32 B with 256 B', positive, 1_000_000)
   .option('--rate <number>', 'puts a second after the load', positive, 5000)

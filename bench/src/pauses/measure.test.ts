@@ -31,6 +31,7 @@ it(
       'load',
       'restart',
       'snapshot',
+      'space for top',
       'compaction',
       'defragmentation',
     ]);

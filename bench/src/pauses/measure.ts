@@ -5,7 +5,7 @@ import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { fillByTxns, loadByPuts, putSteadily } from '../loader.js';
-import { compact, defragment, readSnapshot } from '../maintenance.js';
+import { compact, defragment, measureSpace, readSnapshot } from '../maintenance.js';
 import { root } from '../reference.js';
 import { Side } from '../side.js';
 import type { Pauses } from './probe.js';
@@ -61,6 +61,7 @@ export async function* measurePauses(plan: PausePlan): AsyncGenerator<Phase, voi
   const startMs = await side.start();
   yield { ...(await during('restart', () => delay(AFTER_START_MS))), durationMs: startMs };
   yield await during('snapshot', readSnapshot);
+  yield await during('space for top', measureSpace);
   await fillByTxns(side, 0, Math.ceil(keys * OVERWRITTEN_PART));
   yield await during('compaction', compact);
   yield await during('defragmentation', defragment);
