@@ -12,7 +12,8 @@ export interface MemberOptions {
   readonly dataDir: string;
   /** `http://127.0.0.1:1`; with https the member makes its certificate. */
   readonly clientUrl: string;
-  readonly peerPort: number;
+  /** With https the member makes its certificate here too. */
+  readonly peerUrl: string;
   /** `m1=http://127.0.0.1:1,m2=...` */
   readonly initialCluster: string;
   /** Further flags; they win over the others. */
@@ -22,7 +23,6 @@ export interface MemberOptions {
 
 const READY_LINE = 'ready to serve client requests';
 const START_MS_MAX = 120_000;
-const url = (port: number): string => `http://127.0.0.1:${String(port)}`;
 
 /** All that differs from the defaults: room for the big store, and TLS where it is measured. */
 const flagsOf = (member: MemberOptions): string[] => [
@@ -31,8 +31,9 @@ const flagsOf = (member: MemberOptions): string[] => [
   `--listen-client-urls=${member.clientUrl}`,
   `--advertise-client-urls=${member.clientUrl}`,
   ...(member.clientUrl.startsWith('https:') ? ['--auto-tls'] : []),
-  `--listen-peer-urls=${url(member.peerPort)}`,
-  `--initial-advertise-peer-urls=${url(member.peerPort)}`,
+  `--listen-peer-urls=${member.peerUrl}`,
+  `--initial-advertise-peer-urls=${member.peerUrl}`,
+  ...(member.peerUrl.startsWith('https:') ? ['--peer-auto-tls'] : []),
   `--initial-cluster=${member.initialCluster}`,
   '--quota-backend-bytes=8589934592',
   ...(member.flags ?? []),
@@ -120,12 +121,39 @@ export class MemberProcess {
 
   /** Resident memory of the process in bytes (Linux: VmRSS). */
   residentBytes(): number {
-    const status = readFileSync(`/proc/${String(this.pid)}/status`, 'utf8');
-    return Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1] ?? Number.NaN) * 1024;
+    return this.#sumOf('status', 'VmRSS') * 1024;
+  }
+
+  /** The most resident memory that the process has had, in bytes. */
+  residentPeakBytes(): number {
+    return this.#sumOf('status', 'VmHWM') * 1024;
+  }
+
+  /** The resident memory that no file backs, so that the kernel cannot drop it, in bytes. */
+  anonymousBytes(): number {
+    return this.#sumOf('status', 'RssAnon', 'RssShmem') * 1024;
+  }
+
+  /** The bytes that the process has caused to be written to disk. Those that it deleted before they got there do not count. */
+  writtenBytes(): number {
+    return this.#sumOf('io', 'write_bytes') - this.#sumOf('io', 'cancelled_write_bytes');
+  }
+
+  /** Disk space of the store in bytes. That is the data directory without Raft's WAL. */
+  storeBytes(): number {
+    return this.diskBytes() - bytesBelow(join(this.#options.dataDir, 'member', 'wal'));
   }
 
   /** Disk space that the data directory takes, in bytes; preallocated log segments count. */
   diskBytes(): number {
     return bytesBelow(this.#options.dataDir);
+  }
+
+  /** Adds up the named lines of one of the process's files in /proc. */
+  #sumOf(file: string, ...names: readonly string[]): number {
+    const text = readFileSync(`/proc/${String(this.pid)}/${file}`, 'utf8');
+    const valueOf = (name: string): number =>
+      Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1] ?? Number.NaN);
+    return names.reduce((sum, name) => sum + valueOf(name), 0);
   }
 }

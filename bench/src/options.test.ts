@@ -12,6 +12,10 @@ test('without words everything is measured', () => {
       seconds: 1.5,
       keys: 1_000_000,
       members: 1,
+      pods: 20_000,
+      rate: 1100,
+      tls: 'off',
+      baseline: undefined,
       markdownFile: undefined,
       jsonFile: undefined,
       firstPort: 21_700,
@@ -36,6 +40,22 @@ test('every problem is named at once', () => {
     ],
   });
   expect(parseOptions(['--round', '1'])).toHaveProperty('problems');
+});
+
+test('the steady rate is lower for three members, unless it is given', () => {
+  expect(parseOptions(['--members=3'])).toMatchObject({ options: { rate: 500 } });
+  expect(parseOptions(['--members=3', '--rate=900'])).toMatchObject({ options: { rate: 900 } });
+});
+
+test('bad options of the Kubernetes workload are named', () => {
+  expect(parseOptions(['--pods=10', '--rate=fast', '--tls=yes', '--baseline=/no/etcd'])).toEqual({
+    problems: [
+      '--tls is yes, not off, on or both',
+      '--baseline: /no/etcd does not exist',
+      '--pods is 10, not a whole number from 1000 to 500000',
+      '--rate is fast, not a whole number from 1 to 100000',
+    ],
+  });
 });
 
 test('--only names suites, or parts of names of workloads', () => {

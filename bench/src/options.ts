@@ -1,4 +1,6 @@
 /** The words after `pnpm bench`: read into one value, or into every problem with them. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import type { Shape } from './shape.js';
 import { allShapes, clusterShapes, parseShape } from './shape.js';
@@ -14,6 +16,7 @@ export const SUITE_NAMES = [
   'fairness',
   'watchers',
   'store',
+  'kubernetes',
 ] as const;
 export type SuiteName = (typeof SUITE_NAMES)[number];
 
@@ -27,22 +30,43 @@ export interface Options {
   /** Keys of the big store. */
   readonly keys: number;
   readonly members: 1 | 3;
+  /** Pods of the Kubernetes workload. */
+  readonly pods: number;
+  /** Writes per second in its steady phases. */
+  readonly rate: number;
+  /** Whether it runs without TLS, with TLS, or once each way. */
+  readonly tls: (typeof TLS_CHOICES)[number];
+  /** The `etcd` program of another build of this store, which it also measures. */
+  readonly baseline: string | undefined;
   readonly markdownFile: string | undefined;
   readonly jsonFile: string | undefined;
   /** The first of the ports on 127.0.0.1 that servers listen on; they take fewer than twenty. */
   readonly firstPort: number;
 }
 
-const DEFAULTS = { rounds: '3', seconds: '1.5', keys: '1000000', members: '1', port: '21700' };
+const DEFAULTS = {
+  rounds: '3',
+  seconds: '1.5',
+  keys: '1000000',
+  members: '1',
+  pods: '20000',
+  tls: 'off',
+  port: '21700',
+};
+const TLS_CHOICES = ['off', 'on', 'both'] as const;
+/** 5,000 nodes make about 1,100 writes/s. Three members that share two cores would be too close to saturation at that rate. */
+const RATES = { single: '1100', cluster: '500' };
 
-type Values = Partial<Record<'only' | 'shapes' | 'markdown' | 'json', string>> &
+type Values = Partial<
+  Record<'only' | 'shapes' | 'markdown' | 'json' | 'rate' | 'baseline', string>
+> &
   Record<keyof typeof DEFAULTS, string>;
 
 function benchCommand(): Command {
   const suites = SUITE_NAMES.join(', ');
   const preset = (flags: string, name: keyof typeof DEFAULTS, description: string): Option =>
     new Option(flags, description).default(DEFAULTS[name], DEFAULTS[name]);
-  const cluster = 'puts against three local members on each side, instead of everything else';
+  const cluster = 'three local members on each side, for puts and kubernetes only';
   const markdown = 'between the marks of docs/benchmarks.md, or as a new file';
   return new Command('npm run bench --')
     .description('Measures this store and etcd 3.7.1 side by side, in one run.')
@@ -55,6 +79,13 @@ function benchCommand(): Command {
     .addOption(preset('--seconds <number>', 'seconds', 'length of one round'))
     .addOption(preset('--keys <number>', 'keys', 'keys of the big store'))
     .addOption(preset('--members <1|3>', 'members', `3: ${cluster}`))
+    .addOption(preset('--pods <number>', 'pods', 'kubernetes: pods in the store'))
+    .option(
+      '--rate <number>',
+      `kubernetes: writes/s of the steady phases (default: ${RATES.single}, or ${RATES.cluster} with three members)`,
+    )
+    .addOption(preset('--tls <off|on|both>', 'tls', 'kubernetes: TLS for clients and peers'))
+    .option('--baseline <program>', 'kubernetes: also measures this bin/etcd of another build')
     .option('--markdown <file>', `writes the report there too: ${markdown}`)
     .option('--json <file>', 'writes every round there')
     .addOption(preset('--port <number>', 'port', 'first of the ports that servers take'));
@@ -77,17 +108,28 @@ export function parseOptions(
     return { problems: [error instanceof Error ? error.message : String(error)] };
   }
   const problems: string[] = [];
-  const number = (name: keyof typeof DEFAULTS, min: number, max: number, whole = true): number => {
-    const value = Number(values[name]);
+  const given = { rate: values.members === '3' ? RATES.cluster : RATES.single, ...values };
+  const number = (
+    name: keyof typeof DEFAULTS | 'rate',
+    min: number,
+    max: number,
+    whole = true,
+  ): number => {
+    const value = Number(given[name]);
     if (!(value >= min && value <= max) || (whole && !Number.isInteger(value))) {
       problems.push(
-        `--${name} is ${values[name]}, not a ${whole ? 'whole ' : ''}number from ${min} to ${max}`,
+        `--${name} is ${given[name]}, not a ${whole ? 'whole ' : ''}number from ${min} to ${max}`,
       );
     }
     return value;
   };
   const { members } = values;
   if (members !== '1' && members !== '3') problems.push(`--members is ${members}, not 1 or 3`);
+  const tls = TLS_CHOICES.find((choice) => choice === values.tls);
+  if (tls === undefined) problems.push(`--tls is ${values.tls}, not off, on or both`);
+  const baseline = values.baseline === undefined ? undefined : resolve(values.baseline);
+  if (baseline !== undefined && !existsSync(baseline))
+    problems.push(`--baseline: ${baseline} does not exist`);
   const options: Options = {
     only: words(values.only),
     shapes: shapesOf(values.shapes, members === '3', problems),
@@ -95,6 +137,10 @@ export function parseOptions(
     seconds: number('seconds', 0.1, 600, false),
     keys: number('keys', 1000, 100_000_000),
     members: members === '3' ? 3 : 1,
+    pods: number('pods', 1000, 500_000),
+    rate: number('rate', 1, 100_000),
+    tls: tls ?? 'off',
+    baseline,
     markdownFile: values.markdown,
     jsonFile: values.json,
     firstPort: number('port', 1024, 65_000),

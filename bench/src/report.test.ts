@@ -97,3 +97,16 @@ test('a report replaces what stands between its marks, and nothing else', () => 
   expect(withinMarks(written, 'new\n', 1)).toBe(written);
   expect(withinMarks('no marks', 'new\n', 3)).toBe('new\n');
 });
+
+test('a section with stated goals says which are met, and names its peer', () => {
+  const rows: Comparison[] = [
+    { ...memory, name: 'a', goal: 2.5, goalText: '2.5x better', peer: 'baseline' },
+    { ...memory, name: 'b', goal: 3, goalText: '3x better' },
+    { ...memory, name: 'c', better: 'neither' },
+  ];
+  const lines = markdownReport([], rows, []).replace(/ +/g, ' ').split('\n');
+  expect(lines).toContain('| workload | ours | baseline | ours is | goal |');
+  expect(lines).toContain('| a, MiB | 100 | 250 | 2.50x better | 2.5x better: met |');
+  expect(lines).toContain('| b, MiB | 100 | 250 | 2.50x better | 3x better: **missed** |');
+  expect(lines).toContain('| c, MiB | 100 | 250 | | |');
+});

@@ -37,9 +37,16 @@ function cellsOf(row: Comparison, shown: readonly (typeof PAIRS)[number][]): str
     unit === 'requests/s' ? name : `${name}, ${unit}`,
     figure(median(ours.values)),
     figure(median(theirs.values)),
-    verdict(timesBetter(row), spreadOf(row) > SPREAD_MAX),
+    row.better === 'neither' ? '' : verdict(timesBetter(row), spreadOf(row) > SPREAD_MAX),
     ...shown.map(([, key]) => pair(ours[key], theirs[key])),
   ];
+}
+
+function goalCell(row: Comparison): string {
+  const { goal, goalText = '' } = row;
+  const ratio = timesBetter(row);
+  if (goal === undefined || goalText === '' || Number.isNaN(ratio)) return goalText;
+  return `${goalText}: ${ratio >= goal ? 'met' : '**missed**'}`;
 }
 
 /** Renders rows as a Markdown table whose columns line up, the first to the left and the others to the right. */
@@ -58,10 +65,12 @@ export function markdownTable(
 
 function sectionText(title: string, rows: readonly Comparison[]): string {
   const shown = PAIRS.filter(([, key]) => rows.some((row) => row.ours[key] !== undefined));
-  const header = ['workload', 'ours', 'etcd 3.7.1', 'ours is', ...shown.map(([title]) => title)];
+  const peer = rows[0]?.peer ?? 'etcd 3.7.1';
+  const header = ['workload', 'ours', peer, 'ours is', ...shown.map(([title]) => title)];
+  const hasGoals = rows.some((row) => row.goalText !== undefined);
   const table = markdownTable(
-    header,
-    rows.map((row) => cellsOf(row, shown)),
+    hasGoals ? [...header, 'goal'] : header,
+    rows.map((row) => [...cellsOf(row, shown), goalCell(row)]),
   );
   return `### ${title}\n\n${table}`;
 }

@@ -16,7 +16,7 @@ export function framed(message: Uint8Array): Buffer {
 }
 
 /** Cuts what arrives on a stream into messages. */
-class MessageCutter {
+export class MessageCutter {
   #chunks: Buffer[] = [];
   #length = 0;
   #wanted = HEAD_BYTES;

@@ -15,6 +15,8 @@ import { compareDisturbances } from './suites/disturbance.js';
 import { checkDurability } from './suites/durability.js';
 import { compareFairness } from './suites/fairness.js';
 import { compareFirstSeconds } from './suites/first-second.js';
+import { compareKubernetes } from './suites/kubernetes.js';
+import type { Contender } from './suites/kubernetes.js';
 import { requestWorkloads } from './suites/requests.js';
 import { shapeWorkloads } from './suites/shapes.js';
 import { compareStores } from './suites/store.js';
@@ -66,6 +68,7 @@ export class Run {
     await this.#workloads(
       shapeWorkloads(shapes, generator, members).filter((w) => isChosen(options, 'shapes', w.name)),
     );
+    await this.#kubernetes();
     if (members > 1) return;
     await this.#start();
     const larger = requestWorkloads().filter((w) => isChosen(options, 'requests', w.name));
@@ -85,26 +88,19 @@ export class Run {
   }
 
   #open(access: Access = 'plain'): { readonly ours: Side; readonly theirs: Side } {
+    return { ours: this.#openSide('ours', access), theirs: this.#openSide('etcd', access) };
+  }
+
+  /** The baseline takes our ports, because it never runs at the same time. */
+  #openSide(name: Contender, access: Access): Side {
+    if (this.isAbandoned()) throw new Error('the run was interrupted');
     const { options, reference } = this.#context;
-    const { members, firstPort } = options;
-    const sides = {
-      ours: new Side({
-        name: 'ours',
-        executable: join(root, 'bin', 'etcd'),
-        members,
-        firstPort,
-        access,
-      }),
-      theirs: new Side({
-        name: 'etcd',
-        executable: reference.etcd,
-        members,
-        firstPort: firstPort + PORTS_PER_SIDE,
-        access,
-      }),
-    };
-    this.#sides.add(sides.ours).add(sides.theirs);
-    return sides;
+    const { members, baseline = '' } = options;
+    const executable = { ours: join(root, 'bin', 'etcd'), etcd: reference.etcd, baseline }[name];
+    const firstPort = options.firstPort + (name === 'etcd' ? PORTS_PER_SIDE : 0);
+    const side = new Side({ name, executable, members, firstPort, access });
+    this.#sides.add(side);
+    return side;
   }
 
   /** Runs what needs both sides running and empty. */
@@ -191,6 +187,19 @@ export class Run {
     await this.#guarded('big store', async () => {
       this.rows.push(...(await compareStores(() => this.#open(), options, say)));
     });
+  }
+
+  async #kubernetes(): Promise<void> {
+    const { options, say } = this.#context;
+    if (!isChosen(options, 'kubernetes')) return;
+    for (const isTls of { off: [false], on: [true], both: [false, true] }[options.tls]) {
+      await this.#guarded(isTls ? 'kubernetes with TLS' : 'kubernetes', async () => {
+        const open = (name: Contender): Side => this.#openSide(name, isTls ? 'tls' : 'plain');
+        const { rows, note } = await compareKubernetes({ options, isTls, open, say });
+        this.rows.push(...rows);
+        this.notes.push(note);
+      });
+    }
   }
 
   #hasH2load(suite: string): boolean {

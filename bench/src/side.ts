@@ -50,10 +50,9 @@ export class Side {
     this.#dir = mkdtempSync(join(tmpdir(), 'kv-bench-'));
     const numbers = Array.from({ length: members }, (_, i) => i);
     const memberName = (i: number): string => `m${String(i + 1)}`;
-    const peerPort = (i: number): number => firstPort + 2 * i + 1;
-    const initialCluster = numbers
-      .map((i) => `${memberName(i)}=http://127.0.0.1:${String(peerPort(i))}`)
-      .join(',');
+    const peerScheme = members > 1 ? this.#scheme : 'http';
+    const peerUrl = (i: number): string => `${peerScheme}://127.0.0.1:${firstPort + 2 * i + 1}`;
+    const initialCluster = numbers.map((i) => `${memberName(i)}=${peerUrl(i)}`).join(',');
     this.members = numbers.map(
       (i) =>
         new MemberProcess({
@@ -61,7 +60,7 @@ export class Side {
           executable,
           dataDir: join(this.#dir, memberName(i)),
           clientUrl: `${this.#scheme}://127.0.0.1:${String(firstPort + 2 * i)}`,
-          peerPort: peerPort(i),
+          peerUrl: peerUrl(i),
           initialCluster,
           flags,
           env,
@@ -93,6 +92,12 @@ export class Side {
   /** The same with its scheme. */
   get url(): string {
     return `${this.#scheme}://${this.endpoint}`;
+  }
+
+  /** The client URLs of all members, the leader's first. */
+  get urls(): string[] {
+    const followers = this.members.filter((member) => member !== this.leader);
+    return [this.url, ...followers.map(({ endpoint }) => `${this.#scheme}://${endpoint}`)];
   }
 
   /** What each call carries beside gRPC's own headers. */

@@ -44,6 +44,7 @@ export const TIERS = [
   ['apps/etcdctl/e2e/history.test.ts', 'slow', 20],
   ['apps/etcdctl/e2e/{commands,inputs,remedies,top,users}.test.ts', 'slow', 20],
   ['apps/sim/src/{main,lifecycle/simulate}.test.ts', 'slow', 40],
+  ['bench/src/kubernetes/round.test.ts', 'slow', 20],
 
   ['packages/client/test/{faults,suite}.test.ts', 'slow', 150],
   ['packages/client/test/browser/{browser,packed}.test.ts', 'slow', 45],

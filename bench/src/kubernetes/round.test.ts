@@ -1,0 +1,138 @@
+/**
+ * Goal: a round measures every figure on a real member, and the generator notices a server that tampers with its responses.
+ * Method: a very small cluster. For the defects, a proxy in front of the member changes one message.
+ */
+import { once } from 'node:events';
+import { connect, createServer } from 'node:http2';
+import type { ServerHttp2Stream } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { kvService, watchService } from '@kv/proto';
+import type { Event } from '@kv/proto';
+import { describe, expect, test } from 'vitest';
+import { root } from '../reference.js';
+import { MessageCutter, framed } from '../rpc-client.js';
+import { Side } from '../side.js';
+import type { Access } from '../side.js';
+import { ControlPlane } from './control-plane.js';
+import { p99Within, runRound } from './round.js';
+
+const PODS = 510;
+const TIMEOUT_MS = 600_000;
+
+const openSide = (access: Access): Side =>
+  new Side({
+    name: 'ours',
+    executable: join(root, 'bin', 'etcd'),
+    members: 1,
+    firstPort: 25_480,
+    access,
+  });
+
+test('a p99 counts the writes that overlap the interval, from the time when they were due', () => {
+  const timings = [
+    { dueMs: 0, doneMs: 90 },
+    { dueMs: 95, doneMs: 110 },
+    { dueMs: 120, doneMs: 121 },
+    { dueMs: 201, doneMs: 900 },
+  ];
+  expect(p99Within(timings, 100, 200)).toBe(15);
+});
+
+test(
+  'a round over TLS checks what it receives, and yields every figure',
+  { timeout: TIMEOUT_MS },
+  async () => {
+    await using side = openSide('tls');
+    const plan = { pods: PODS, saturationWrites: 400, steadyPerSecond: 100, steadySeconds: 0.5 };
+    const { figures, checked } = await runRound(side, plan, 1);
+    // A short compaction may overlap no write, and a temporary folder in memory causes no disk writes.
+    const { compactionP99Ms: _, writtenPerStored, ...others } = figures;
+    for (const [name, value] of Object.entries(others)) expect(value, name).toBeGreaterThan(0);
+    expect(writtenPerStored).toBeGreaterThanOrEqual(0);
+    expect(checked.expired).toBeGreaterThan(80);
+    expect(checked.events).toBeGreaterThan(3 * (500 + checked.expired));
+    expect(checked.listed).toBeGreaterThanOrEqual(3 * (PODS - 5) + 600);
+  },
+);
+
+/** Returns the message to send instead, or undefined to leave it alone. Only the first change takes effect. */
+type Tamper = (path: string, message: Buffer) => Uint8Array | undefined;
+
+async function proxyOf(url: string, tamper: Tamper): Promise<{ url: string } & Disposable> {
+  const upstream = connect(url).on('error', () => undefined);
+  let isPlanted = false;
+  const server = createServer().on(
+    'stream',
+    (stream: ServerHttp2Stream, headers: Record<string, string>) => {
+      const call = upstream.request(headers);
+      for (const end of [stream, call]) end.on('error', () => undefined);
+      stream.pipe(call);
+      stream.respond({ ':status': 200 }, { waitForTrailers: true });
+      stream.on('wantTrailers', () => {
+        stream.sendTrailers({ 'grpc-status': '0' });
+      });
+      const cutter = new MessageCutter();
+      call.on('data', (chunk: Buffer) => {
+        cutter.take(chunk, (message) => {
+          const changed = isPlanted ? undefined : tamper(headers[':path'] ?? '', message);
+          isPlanted ||= changed !== undefined;
+          stream.write(framed(changed ?? message));
+        });
+      });
+      call.on('end', () => stream.end());
+    },
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    [Symbol.dispose]: () => {
+      upstream.destroy();
+      server.close();
+    },
+  };
+}
+
+function inEvents(change: (events: Event[]) => Event[]): Tamper {
+  const { path, response } = watchService.watch;
+  return (called, message) => {
+    const decoded = called === path ? response.decode(message) : undefined;
+    if (decoded === undefined || decoded.events.length === 0) return undefined;
+    return response.encode({ ...decoded, events: change(decoded.events) });
+  };
+}
+
+const flipListedByte: Tamper = (path, message) => {
+  if (path !== kvService.range.path) return undefined;
+  const page = kvService.range.response.decode(message);
+  const value = page.kvs[7]?.value;
+  if (value === undefined) return undefined;
+  value[100] = (value[100] ?? 0) ^ 1;
+  return kvService.range.response.encode(page);
+};
+
+describe('behind a proxy', { timeout: TIMEOUT_MS }, () => {
+  async function run(tamper: Tamper): Promise<void> {
+    await using side = openSide('plain');
+    await side.start();
+    using proxy = await proxyOf(side.url, tamper);
+    const revision = await side.revision();
+    using plane = new ControlPlane({ urls: [proxy.url], revision, pods: PODS, seed: 1 });
+    await plane.populate();
+    await plane.saturate(50);
+    await plane.list('pods', 500);
+    await plane.check();
+  }
+
+  test.each<[string, Tamper, RegExp]>([
+    ['a lost event', inEvents((events) => events.slice(1)), /missed the event|after revision/],
+    [
+      'a duplicated event',
+      inEvents((events) => [...events, ...events]),
+      /extra event|after revision/,
+    ],
+    ['one wrong bit in a list', flipListedByte, /pages of 500 at revision \d+ is wrong/],
+  ])('%s fails the round', async (_, tamper, message) => {
+    await expect(run(tamper)).rejects.toThrow(message);
+  });
+});
