@@ -30,7 +30,11 @@ const reference = await findReference(say).catch((error: unknown) => {
 });
 
 const h2load = await isInstalled('h2load');
-if (!h2load) {
+// These two suites make their own load.
+const usesGenerator =
+  options.only.length === 0 ||
+  options.only.some((word) => word !== 'kubernetes' && word !== 'zookeeper');
+if (!h2load && usesGenerator) {
   say(
     "bench: h2load is not installed (package nghttp2-client): etcd's benchmark tool makes the load, and takes most of the machine",
   );
@@ -40,7 +44,9 @@ const generator: LoadGenerator = h2load ? h2loadGenerator : toolGenerator(refere
 const startedMs = performance.now();
 const conditions = [
   ...describeMachine(),
-  `load by ${generator.name}; ${String(options.rounds)} alternating rounds of about ${String(options.seconds)} s each; members on each side: ${String(options.members)}`,
+  usesGenerator
+    ? `load by ${generator.name}; ${String(options.rounds)} alternating rounds of about ${String(options.seconds)} s each; members on each side: ${String(options.members)}`
+    : `${options.rounds} alternating rounds with --seconds ${options.seconds}; members on each side: ${options.members}`,
 ];
 const run = new Run({ options, reference, generator, h2load, say });
 

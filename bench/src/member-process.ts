@@ -53,6 +53,13 @@ function blocksOf(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.blocks ?? 0;
 }
 
+/** CPU time that a process has taken so far, in microseconds, to a hundredth of a second (proc(5): utime, stime). */
+export function processorMicrosOf(pid: number): number {
+  const stat = readFileSync(`/proc/${String(pid)}/stat`, 'utf8');
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return (Number(fields[11]) + Number(fields[12])) * 10_000;
+}
+
 export class MemberProcess {
   readonly endpoint: string;
   readonly #options: MemberOptions;
@@ -112,11 +119,8 @@ export class MemberProcess {
     await exited;
   }
 
-  /** Processor time that the process has taken so far, in microseconds, to a hundredth of a second (proc(5): utime, stime). */
   processorMicros(): number {
-    const stat = readFileSync(`/proc/${String(this.pid)}/stat`, 'utf8');
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return (Number(fields[11]) + Number(fields[12])) * 10_000;
+    return processorMicrosOf(this.pid);
   }
 
   /** Resident memory of the process in bytes (Linux: VmRSS). */

@@ -17,6 +17,7 @@ export const SUITE_NAMES = [
   'watchers',
   'store',
   'kubernetes',
+  'zookeeper',
 ] as const;
 export type SuiteName = (typeof SUITE_NAMES)[number];
 

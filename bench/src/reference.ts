@@ -13,10 +13,16 @@ const BUILD_MS_MAX = 15 * 60_000;
 export interface Reference {
   readonly etcd: string;
   readonly benchmark: string;
+  /** The folder for ZooKeeper's jars, which need not exist. */
+  readonly zooKeeperJars: string;
 }
 
 function below(dir: string): Reference | undefined {
-  const found = { etcd: join(dir, 'etcd'), benchmark: join(dir, 'benchmark') };
+  const found = {
+    etcd: join(dir, 'etcd'),
+    benchmark: join(dir, 'benchmark'),
+    zooKeeperJars: process.env['ZOOKEEPER_JARS'] ?? join(dir, 'zookeeper'),
+  };
   return existsSync(found.etcd) && existsSync(found.benchmark) ? found : undefined;
 }
 

@@ -75,7 +75,7 @@ function sectionText(title: string, rows: readonly Comparison[]): string {
   return `### ${title}\n\n${table}`;
 }
 
-const LEGEND = `Figures are medians of the rounds. The p99 and the servers' CPU time for each operation are given as ours / etcd. \`~\` marks rounds that lie more than ${String(SPREAD_MAX * 100)} % apart.`;
+const LEGEND = `Figures are medians of the rounds. The p99 and the servers' CPU time for each operation are given as ours / theirs. \`~\` marks rounds that lie more than ${String(SPREAD_MAX * 100)} % apart.`;
 
 /** What it ran on, a table for each section in order of appearance, and what went wrong. */
 export function markdownReport(

@@ -4,7 +4,7 @@ import type { Comparison, Sample } from './comparison.js';
 import { loadAverage } from './machine.js';
 import type { Side } from './side.js';
 
-export interface Workload {
+export interface Workload<S = Side> {
   readonly section: string;
   readonly name: string;
   readonly unit: string;
@@ -12,13 +12,13 @@ export interface Workload {
   /** A cautious guess: requests per second that any server manages. */
   readonly guessPerSecond: number;
   /** Makes about this many requests, and rejects unless all of them had the effect that they should have. */
-  run(side: Side, requests: number): Promise<Sample>;
+  run(side: S, requests: number): Promise<Sample>;
 }
 
 /** The two sides and how long to measure; `say` prints progress. */
-export interface Setting {
-  readonly ours: Side;
-  readonly theirs: Side;
+export interface Setting<S = Side> {
+  readonly ours: S;
+  readonly theirs: S;
   readonly rounds: number;
   readonly seconds: number;
   readonly say: (line: string) => void;
@@ -40,14 +40,17 @@ const withProcessorTime = (sample: Sample, micros: number): Sample =>
     ? sample
     : { ...sample, processorMicros: micros / sample.operations };
 
-export async function compare(workload: Workload, setting: Setting): Promise<Comparison> {
+export async function compare<S extends Pick<Side, 'name' | 'processorMicros'>>(
+  workload: Workload<S>,
+  setting: Setting<S>,
+): Promise<Comparison> {
   const { ours, theirs, rounds, seconds, say } = setting;
-  const samples = new Map<Side, Sample[]>([
+  const samples = new Map<S, Sample[]>([
     [ours, []],
     [theirs, []],
   ]);
-  const rates = new Map<Side, number>();
-  const requests = (side: Side, share: number): number =>
+  const rates = new Map<S, number>();
+  const requests = (side: S, share: number): number =>
     Math.ceil((rates.get(side) ?? workload.guessPerSecond) * seconds * share);
   for (let round = 0; round < rounds; round += 1) {
     const load = loadAverage();
@@ -59,9 +62,9 @@ export async function compare(workload: Workload, setting: Setting): Promise<Com
       rates.set(side, sample.perSecond);
       samples.get(side)?.push(withProcessorTime(sample, side.processorMicros() - before));
     }
-    const last = (side: Side): string => (samples.get(side)?.at(-1)?.perSecond ?? 0).toFixed(0);
+    const last = (side: S): string => (samples.get(side)?.at(-1)?.perSecond ?? 0).toFixed(0);
     say(
-      `${workload.name}, round ${String(round + 1)}, load average ${load}: ours ${last(ours)}, etcd ${last(theirs)} ${workload.unit}`,
+      `${workload.name}, round ${String(round + 1)}, load average ${load}: ours ${last(ours)}, ${theirs.name} ${last(theirs)} ${workload.unit}`,
     );
   }
   const { section, name, unit, goal } = workload;

@@ -1,5 +1,6 @@
 /** One run: the suites in their order, each on servers of its own; what fails is noted and the rest goes on. */
 import { join } from 'node:path';
+import { isInstalled } from './command.js';
 import type { Comparison } from './comparison.js';
 import type { LoadGenerator } from './generators.js';
 import { isChosen } from './options.js';
@@ -22,6 +23,10 @@ import { shapeWorkloads } from './suites/shapes.js';
 import { compareStores } from './suites/store.js';
 import { toolWorkloads } from './suites/tool.js';
 import { compareWatchers } from './suites/watchers.js';
+import { checkZooKeeperDurability, compareWithZooKeeper } from './suites/zookeeper.js';
+import { storeContestant, zooKeeperContestant } from './zookeeper/contestants.js';
+import { findZooKeeper } from './zookeeper/installation.js';
+import { ZooKeeperServer } from './zookeeper/server.js';
 
 export interface RunOptions {
   readonly options: Options;
@@ -42,7 +47,7 @@ export class Run {
   /** Workloads without a result, and why. */
   readonly problems: string[] = [];
   readonly #context: RunOptions;
-  readonly #sides = new Set<Side>();
+  readonly #sides = new Set<AsyncDisposable>();
   #abandoned = false;
 
   constructor(context: RunOptions) {
@@ -69,7 +74,12 @@ export class Run {
       shapeWorkloads(shapes, generator, members).filter((w) => isChosen(options, 'shapes', w.name)),
     );
     await this.#kubernetes();
-    if (members > 1) return;
+    if (members > 1) {
+      if (options.only.includes('zookeeper'))
+        this.notes.push('zookeeper: not measured, the suite needs --members 1');
+      return;
+    }
+    await this.#zooKeeper();
     await this.#start();
     const larger = requestWorkloads().filter((w) => isChosen(options, 'requests', w.name));
     if (larger.length > 0 && this.#hasH2load('requests')) await this.#workloads(larger);
@@ -200,6 +210,27 @@ export class Run {
         this.notes.push(note);
       });
     }
+  }
+
+  async #zooKeeper(): Promise<void> {
+    const { options, reference, say } = this.#context;
+    if (!isChosen(options, 'zookeeper')) return;
+    const found = findZooKeeper(reference.zooKeeperJars, await isInstalled('java'));
+    if (typeof found === 'string') {
+      this.notes.push(`zookeeper: not measured, ${found}`);
+      return;
+    }
+    await this.#guarded('zookeeper', async () => {
+      await using side = this.#openSide('ours', 'plain');
+      await using server = new ZooKeeperServer(found, options.firstPort + PORTS_PER_SIDE);
+      this.#sides.add(server);
+      await side.start();
+      await server.untilReady();
+      const [ours, theirs] = [await storeContestant(side), await zooKeeperContestant(server)];
+      const setting = { ours, theirs, rounds: options.rounds, seconds: options.seconds, say };
+      this.notes.push(await checkZooKeeperDurability(setting));
+      this.rows.push(...(await compareWithZooKeeper(setting, options.shapes, found.version)));
+    });
   }
 
   #hasH2load(suite: string): boolean {

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { isInstalled } from '../command.js';
 import { putsByH2load } from '../generators.js';
 import type { Setting } from '../rounds.js';
-import type { Side } from '../side.js';
 
 const PUTS = 200;
 const CALLS = ['fsync', 'fdatasync', 'sync_file_range', 'msync'];
@@ -38,11 +37,12 @@ async function attached(strace: ChildProcess): Promise<void> {
   });
 }
 
-async function syncsPerPut(side: Side): Promise<number> {
+/** Counts the syncs of a process while `work` runs. */
+export async function countSyncs(pid: number, work: () => Promise<unknown>): Promise<number> {
   const dir = mkdtempSync(join(tmpdir(), 'kv-strace-'));
   const summary = join(dir, 'summary');
   const args = ['-f', '-c', '-e', `trace=${CALLS.join(',')}`, '-o', summary];
-  const strace = spawn('strace', [...args, '-p', String(side.leader.pid)], {
+  const strace = spawn('strace', [...args, '-p', String(pid)], {
     stdio: ['ignore', 'ignore', 'pipe'],
   });
   const ended = new Promise<void>((resolve) => {
@@ -52,10 +52,10 @@ async function syncsPerPut(side: Side): Promise<number> {
   });
   try {
     await attached(strace);
-    await putsByH2load(side, { connections: 1, streams: 1 }, PUTS);
+    await work();
     strace.kill('SIGINT');
     await ended;
-    return parseStraceCounts(readFileSync(summary, 'utf8')) / PUTS;
+    return parseStraceCounts(readFileSync(summary, 'utf8'));
   } finally {
     strace.kill('SIGKILL');
     rmSync(dir, { recursive: true, force: true });
@@ -67,7 +67,8 @@ export async function checkDurability({ ours, theirs }: Setting): Promise<string
   if (!(await isInstalled('strace'))) return 'durability: not checked, strace is not installed';
   const counts: string[] = [];
   for (const side of [ours, theirs]) {
-    const count = await syncsPerPut(side);
+    const puts = (): Promise<unknown> => putsByH2load(side, { connections: 1, streams: 1 }, PUTS);
+    const count = (await countSyncs(side.leader.pid, puts)) / PUTS;
     if (count < 1) {
       throw new Error(`${side.name} syncs ${count.toFixed(2)} times for each put that it answers`);
     }
