@@ -11,7 +11,7 @@ import {
   watchService,
 } from '@kv/proto';
 import type { UnaryMethod } from '@kv/proto';
-import { Connection } from './connection.js';
+import { Connection, errorTextOf } from './connection.js';
 import type { Receiver } from './connection.js';
 import { FieldCutter } from './field-cutter.js';
 import type { FieldSink } from './field-cutter.js';
@@ -65,14 +65,14 @@ class TxnResponseSink implements FieldSink {
   }
 }
 
-function receiverOf(cutter: FieldCutter, onEnd: () => void): Receiver {
+function receiverOf(cutter: FieldCutter, onEnd: (trailers: Buffer) => void): Receiver {
   return {
     take: (bytes, start, end) => {
       cutter.take(bytes, start, end);
     },
-    end: () => {
+    end: (trailers) => {
       if (!cutter.isBetweenMessages) throw new Error('a call ended in the middle of a message');
-      onEnd();
+      onEnd(trailers);
     },
   };
 }
@@ -109,8 +109,8 @@ export class Apiserver {
       const startRevision = BigInt(revision + 1);
       const value = { ...rangeOf(resource), startRevision, prevKv: true, progressNotify: true };
       const create = WatchRequest.create({ requestUnion: { $case: 'createRequest', value } });
-      const receiver = receiverOf(new FieldCutter(log), () => {
-        throw new Error(`the server ended the stream of ${name}`);
+      const receiver = receiverOf(new FieldCutter(log), (trailers) => {
+        throw new Error(`the server ended the stream of ${name}: ${errorTextOf(trailers)}`);
       });
       this.logs.push(log);
       this.#watchStreams.push(
@@ -152,7 +152,10 @@ export class Apiserver {
         revision: BigInt(listing.revision),
       });
       await new Promise<void>((resolve) => {
-        const receiver = receiverOf(new FieldCutter(listing, isStream), resolve);
+        const receiver = receiverOf(new FieldCutter(listing, isStream), (trailers) => {
+          if (!listing.hasHeader) throw new Error(`${name} got an error: ${errorTextOf(trailers)}`);
+          resolve();
+        });
         this.connection.call(path, request.encode(page), receiver);
       });
     } while (listing.endPage(limit));
@@ -208,8 +211,9 @@ export class Apiserver {
       lease,
     };
     const latestBefore = ledger.latest;
+    const sentMs = performance.now();
     const response = new TxnResponseSink();
-    const receiver = receiverOf(new FieldCutter(response), () => {
+    const receiver = receiverOf(new FieldCutter(response), (trailers) => {
       if (response.succeeded) {
         ledger.acknowledge(sent, response.revision, latestBefore);
         onDone(response.revision);
@@ -218,7 +222,12 @@ export class Apiserver {
       } else if (performance.now() >= leaseExpiresMs) {
         // The server stalled until the lease had expired. If it applied the write anyway, the ledger finds the extra revision.
         this.write(write, onDone);
-      } else throw new Error(`the server responded to the write of ${key} with an error`);
+      } else {
+        const seconds = ((performance.now() - sentMs) / 1000).toFixed(1);
+        throw new Error(
+          `the write of ${key} got an error after ${seconds} s: ${errorTextOf(trailers)}`,
+        );
+      }
     });
     // Each request of an apiserver carries what is left of its minute, so the header differs every time.
     const timeout = `${59_999_999 - (this.#writes++ % 100_000)}u`;
@@ -255,11 +264,13 @@ export class Apiserver {
     await new Promise<void>((resolve) => {
       this.connection.call(method.path, method.request.encode(request), {
         take: (bytes, start, end) => pieces.push(Buffer.from(bytes.subarray(start, end))),
-        end: resolve,
+        end: (trailers) => {
+          if (pieces.length === 0)
+            throw new Error(`${method.path} got an error: ${errorTextOf(trailers)}`);
+          resolve();
+        },
       });
     });
-    const bytes = Buffer.concat(pieces);
-    if (bytes.length === 0) throw new Error(`the server responded to ${method.path} with an error`);
-    return method.response.decode(bytes.subarray(MESSAGE_HEAD_BYTES));
+    return method.response.decode(Buffer.concat(pieces).subarray(MESSAGE_HEAD_BYTES));
   }
 }

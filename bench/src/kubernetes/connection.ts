@@ -18,7 +18,8 @@ import type { HeaderField } from './header-encoder.js';
 export interface Receiver {
   /** Receives a piece of the stream of messages. The bytes are only valid during the call. */
   take(bytes: Buffer, start: number, end: number): void;
-  end(): void;
+  /** `trailers` is the encoded header block, which is only valid during the call. */
+  end(trailers: Buffer): void;
 }
 
 interface Call {
@@ -69,6 +70,12 @@ function preface(): Buffer[] {
     frame(FrameType.settings, 0, 0, settings),
     windowUpdate(0, WINDOW_BYTES - INITIAL_WINDOW_BYTES),
   ];
+}
+
+/** Returns the `grpc-message` of a failed call. It is unreadable if the server has Huffman-coded it, as etcd does. */
+export function errorTextOf(trailers: Buffer): string {
+  const text = /grpc-message.([ -~]+)/s.exec(trailers.toString('latin1'))?.[1];
+  return text ?? 'its text is compressed';
 }
 
 export class Connection implements FrameSink {
@@ -161,7 +168,7 @@ export class Connection implements FrameSink {
     if (type === FrameType.headers && (flags & END_STREAM) !== 0) {
       const { receiver } = this.#callOf(stream);
       this.#calls.delete(stream);
-      receiver.end();
+      receiver.end(payload);
     } else if (type === FrameType.window && stream === 0) {
       this.#sendWindow += payload.readUInt32BE(0);
       if (this.#requests.length > 0) this.#scheduleFlush();

@@ -15,7 +15,7 @@ export class Listing implements FieldSink {
   readonly #revisionMin: number;
   /** The number of keys that the first page announced. */
   #total: number | undefined;
-  #page = { first: 0, count: 0, more: false };
+  #page = { first: 0, count: 0, more: false, hasHeader: false };
 
   /** `revisionMin` was acknowledged before the list began, so the list must include it. */
   constructor(name: string, resource: Resource, revisionMin: number) {
@@ -24,13 +24,21 @@ export class Listing implements FieldSink {
     this.#revisionMin = revisionMin;
   }
 
+  /** Whether the current page has had its header. A call that fails ends without one. */
+  get hasHeader(): boolean {
+    return this.#page.hasHeader;
+  }
+
   onNumber(field: number, value: number): void {
     if (field === RESPONSE.more) this.#page.more = value !== 0;
     if (field === RESPONSE.count) this.#page.count = value;
   }
 
   onBytes(field: number, bytes: Buffer, start: number, end: number): void {
-    if (field === RESPONSE.header) this.revision ||= readRevision(bytes, start, end);
+    if (field === RESPONSE.header) {
+      this.#page.hasHeader = true;
+      this.revision ||= readRevision(bytes, start, end);
+    }
     if (field !== RESPONSE.kvs) return;
     const record = readKeyRecord(bytes, start, end);
     const before = this.records.at(-1)?.key ?? '';
@@ -45,7 +53,7 @@ export class Listing implements FieldSink {
   /** Checks the page whose call has ended, and returns whether another follows. A `limit` of 0 means none. */
   endPage(limit: number): boolean {
     const { first, count, more } = this.#page;
-    this.#page = { first: this.records.length, count: 0, more: false };
+    this.#page = { first: this.records.length, count: 0, more: false, hasHeader: false };
     if (this.revision < this.#revisionMin) {
       throw new Error(
         `${this.name} is at revision ${this.revision}, but ${this.#revisionMin} was acknowledged before it began`,

@@ -20,13 +20,14 @@ import { p99Within, runRound } from './round.js';
 const PODS = 510;
 const TIMEOUT_MS = 600_000;
 
-const openSide = (access: Access): Side =>
+const openSide = (access: Access, flags: readonly string[] = []): Side =>
   new Side({
     name: 'ours',
     executable: join(root, 'bin', 'etcd'),
     members: 1,
     firstPort: 25_480,
     access,
+    flags,
   });
 
 test('a p99 counts the writes that overlap the interval, from the time when they were due', () => {
@@ -55,6 +56,14 @@ test(
     expect(checked.listed).toBeGreaterThanOrEqual(3 * (PODS - 5) + 600);
   },
 );
+
+test('a write that the member refuses fails with its reason', { timeout: TIMEOUT_MS }, async () => {
+  await using side = openSide('plain', ['--max-request-bytes=2000']);
+  const plan = { pods: PODS, saturationWrites: 1, steadyPerSecond: 1, steadySeconds: 1 };
+  await expect(runRound(side, plan, 1)).rejects.toThrow(
+    /got an error .*: etcdserver: request is too large$/,
+  );
+});
 
 /** Returns the message to send instead, or undefined to leave it alone. Only the first change takes effect. */
 type Tamper = (path: string, message: Buffer) => Uint8Array | undefined;
