@@ -18,7 +18,12 @@ export type { PeerQuestion, PeerReply } from './peer-api/peer-reply.js';
 export type { MemoryGauge, MemoryUse } from './ports/memory.js';
 export type { AuditedKey, AuditedKeys, AuditLog, AuditRecord } from './ports/audit.js';
 export type { AppliedPosition, BackedUpHash, BackupSource } from './ports/backup-source.js';
-export type { BootstrapNetwork, LookupAnswer, LookupQuestion } from './ports/bootstrap-network.js';
+export type {
+  BootstrapNetwork,
+  Joining,
+  LookupAnswer,
+  LookupQuestion,
+} from './ports/bootstrap-network.js';
 export { bufferOver, textOf, utf8 } from './ports/buffer.js';
 export { systemClock } from './ports/clock.js';
 export type { Clock, Timer } from './ports/clock.js';
@@ -81,6 +86,8 @@ export type { StoreHasher } from './services/maintenance/store-hash.js';
 export { decodeSnapshotBody, encodeSnapshotBody } from './snapshots/snapshot-body.js';
 export { findExportObstacle } from './startup/export-obstacle.js';
 export { foundingMemberId } from './startup/identity.js';
+export { askCluster } from './startup/remote-cluster.js';
+export { isCompatible as isCompatibleCluster } from './startup/version-window.js';
 export { findDifference } from './startup/same-urls.js';
 export type { ResolvingPorts } from './startup/same-urls.js';
 export { Replay } from './startup/replay.js';

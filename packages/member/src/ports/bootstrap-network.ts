@@ -2,7 +2,8 @@
  * The network access that a member needs before it takes part in a cluster: HTTP requests to peer URLs, and DNS
  * lookups. The Raft connections (`ports/peer-transport.ts`) are opened later.
  */
-import type { ClusterId } from './ids.js';
+import type { ClusterId, MemberId } from './ids.js';
+import type { MemberRecord } from './member-record.js';
 
 export interface LookupAnswer {
   readonly status: number;
@@ -18,11 +19,27 @@ export interface LookupQuestion {
   readonly body: Uint8Array;
 }
 
+/** The identity that a running cluster has given to a new member. */
+export interface Joining {
+  readonly memberId: MemberId;
+  readonly clusterId: ClusterId;
+  /**
+   * The other members of the cluster. The joining member accepts messages from them until it has learned the membership
+   * from the log.
+   */
+  readonly others: readonly MemberRecord[];
+}
+
 export interface BootstrapNetwork {
   /** Sends a GET request to a URL. Rejects if no response arrives within the timeout. */
   get(url: string, timeoutMs: number, question?: LookupQuestion): Promise<LookupAnswer>;
   /** Resolves a host name to its first IP address. Rejects if it has none. */
   resolve(host: string): Promise<string>;
+  /**
+   * If present, a member without a WAL gets its identity from this function, and ignores the initial cluster of its configuration. It is
+   * called while the data directory is locked. The identity must be one that has never voted or acknowledged an entry.
+   */
+  readonly join?: () => Promise<Joining>;
 }
 
 /** A network on which every request and every DNS lookup fails. */

@@ -9,9 +9,9 @@ import { hexOf } from '../ports/int64.js';
 import type { Logger } from '../ports/logger.js';
 import type { MemberId } from '../ports/ids.js';
 import type { MemberConfig } from '../ports/member-config.js';
-import type { BootstrapNetwork } from '../ports/bootstrap-network.js';
+import type { BootstrapNetwork, Joining } from '../ports/bootstrap-network.js';
 import { foundingOf, type Founding } from './founding.js';
-import { joinCluster, type Joining } from './joining.js';
+import { joinCluster } from './joining.js';
 import { askCluster, type RemoteCluster } from './remote-cluster.js';
 import { findDifference } from './same-urls.js';
 
@@ -36,6 +36,8 @@ const PROBE_MS_MAX = 1000;
  * with the reason if the member cannot start.
  */
 export async function bootstrap(config: MemberConfig, ports: BootstrapPorts): Promise<Bootstrap> {
+  const { join } = ports.network;
+  if (join !== undefined) return { type: 'joining', joining: await join() };
   if (config.initialClusterState === 'existing') {
     return { type: 'joining', joining: await joinCluster(config, ports) };
   }

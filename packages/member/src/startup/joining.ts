@@ -7,7 +7,7 @@ import { MemberError } from '../ports/errors.js';
 import { hexOf } from '../ports/int64.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import type { BootstrapPorts } from './bootstrap.js';
-import type { Identity } from './founding.js';
+import type { Joining } from '../ports/bootstrap-network.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import { describeCluster, findCluster, type RemoteCluster } from './remote-cluster.js';
 import { findDifference } from './same-urls.js';
@@ -15,14 +15,6 @@ import { isCompatible } from './version-window.js';
 
 /** The timeout for requesting the member list from one peer URL. etcd uses the same value. */
 const ASK_MS_MAX = 10_000;
-
-export interface Joining extends Identity {
-  /**
-   * The other members of the cluster. The joining member accepts messages from them until it has learned the membership
-   * from the log.
-   */
-  readonly others: readonly MemberRecord[];
-}
 
 /**
  * Asks the running cluster for this member's identity. Throws MemberError `bootstrap_failed` with the reason if the
