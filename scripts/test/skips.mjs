@@ -86,6 +86,7 @@ export const SKIP_REASONS = [
     'apps/etcd/e2e/{auth,cluster,discovery,etcd-directory,feature-switches}.test.ts',
     'apps/etcd/e2e/{leader-removal,membership,metrics,mixed-snapshot,promotion-token}.test.ts',
     'apps/etcd/e2e/{starting-state,tls,migration/*}.test.ts',
+    ['apps/etcd/e2e/join/releases.test.ts', /^joins etcd/],
     ['apps/etcd/e2e/doctor/*.test.ts', /with etcd/],
     'apps/etcdctl/{conformance/golden,e2e/commands}.test.ts',
     'packages/{auth,mvcc}/conformance/**',
@@ -99,9 +100,16 @@ export const SKIP_REASONS = [
     'apps/etcd/e2e/migration/*.test.ts',
     'packages/server/src/config/former-settings.test.ts',
   ),
+  ...['3.5.17', '3.5.37', '3.6.18'].map((release) =>
+    missing(`etcd ${release} as a cluster to join`, () => hasReference(`v${release}/etcd`), [
+      'apps/etcd/e2e/join/releases.test.ts',
+      new RegExp(`^joins etcd ${release}`),
+    ]),
+  ),
   missing(
     'a build of the earlier releases',
     hasReleases,
+    ['apps/etcd/e2e/join/releases.test.ts', /^joins release/],
     guidesNeeding('previous'),
     'apps/etcd/e2e/{backup-histories,feature-switches,features,formats}.test.ts',
     'apps/etcd/e2e/{promotion-token,starting-state,upgrade}.test.ts',

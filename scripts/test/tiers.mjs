@@ -12,6 +12,7 @@ export const TIERS = [
   ['apps/etcd/e2e/doctor/extended.test.ts', 'release', 20],
   ['apps/etcd/e2e/feature-switches.test.ts', 'release', 100],
   ['apps/etcd/e2e/fixed-faults/*.test.ts', 'release', 40],
+  ['apps/etcd/e2e/join/releases.test.ts', 'release', 90],
   ['apps/etcd/e2e/joining.test.ts', 'release', 100],
   ['apps/etcd/e2e/leader-removal.test.ts', 'release', 50],
   ['apps/etcd/e2e/limits.test.ts', 'release', 100],
@@ -37,7 +38,7 @@ export const TIERS = [
   ['apps/etcd/e2e/{auth,ending,formats,chaos/chaos}.test.ts', 'slow', 65],
   ['apps/etcd/e2e/{cluster,corruption,data-at-risk,storage-engines}.test.ts', 'slow', 40],
   ['apps/etcd/e2e/{misbehaving/misbehaving,promotion-token}.test.ts', 'slow', 35],
-  ['apps/etcd/e2e/doctor/problems.test.ts', 'slow', 35],
+  ['apps/etcd/e2e/{doctor/problems,join/join}.test.ts', 'slow', 35],
   ['apps/etcd/{conformance,e2e}/**', 'slow', 15],
 
   ['apps/etcdctl/conformance/golden.test.ts', 'slow', 110],

@@ -176,6 +176,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
       'logging',
       'tls',
       'discovery',
+      'join',
       'config',
       'http',
       'gateway',

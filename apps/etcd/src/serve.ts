@@ -26,6 +26,26 @@ function exitWith(code: number, text: string): never {
   process.exit(code);
 }
 
+/**
+ * Exits at once on a signal, until the returned function is called. `--join` may wait for its cluster without a limit, and the kernel
+ * ignores a signal without a handler for PID 1, as in a container. A join resumes from any point, so there is nothing to finish first.
+ */
+function exitOnSignals(logger: Logger): () => void {
+  const exit = (signal: 'SIGINT' | 'SIGTERM'): void => {
+    logSignal(logger, signal);
+    exitBySignal(signal);
+  };
+  process.on('SIGINT', exit).on('SIGTERM', exit);
+  return () => {
+    process.off('SIGINT', exit).off('SIGTERM', exit);
+  };
+}
+
+function logSignal(logger: Logger, signal: 'SIGINT' | 'SIGTERM'): void {
+  const word = signal === 'SIGTERM' ? 'terminated' : 'interrupt';
+  logger.log('info', 'received signal; shutting down', { signal: word });
+}
+
 function stopOnSignals(daemon: Daemon, logger: Logger): void {
   let stopping = false;
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
@@ -33,8 +53,7 @@ function stopOnSignals(daemon: Daemon, logger: Logger): void {
       // A second signal is ignored, because the stop finishes in bounded time anyway.
       if (stopping) return;
       stopping = true;
-      const word = signal === 'SIGTERM' ? 'terminated' : 'interrupt';
-      logger.log('info', 'received signal; shutting down', { signal: word });
+      logSignal(logger, signal);
       daemon.stop().then(
         () => {
           exitBySignal(signal);
@@ -68,6 +87,7 @@ async function run({
   warnOfLowMemory(processMemoryLimit(), logger);
   prepareCompiler();
   const transport = env['KV_TRANSPORT'] === 'grpc-js' ? 'grpc-js' : 'http2';
+  const endEarlyExit = config.join === undefined ? undefined : exitOnSignals(logger);
   const daemon = await Daemon.start({
     member,
     daemon: config,
@@ -86,6 +106,7 @@ async function run({
     },
     beforeReady: (started) => {
       stopOnSignals(started, logger);
+      endEarlyExit?.();
     },
   }).catch((error: unknown) => fail(logger, error));
   optimizeEarly();

@@ -42,6 +42,7 @@ export type { DiscoverPorts, Discovery } from './discovery/discover.js';
 export type { TokenDiscovery } from './discovery/discovery-client.js';
 export type { DiscoveryTls } from './discovery/discovery-credentials.js';
 export type { Resolver, SrvDiscovery, SrvRecord } from './discovery/srv-discovery.js';
+export type { JoinSettings } from './join/credentials.js';
 export type { PasswordHasher, SignedTokens, TokenClaims, VerifiedClaims } from '@kv/member';
 export type { Random } from '@kv/member';
 export type { Alarm, AlarmType } from '@kv/member';

@@ -10,6 +10,7 @@ import type { DaemonConfig } from './daemon-config.js';
 import type { Derived } from './derived.js';
 import { effectiveGates } from './feature-gates.js';
 import type { ConfigFields } from './fields.js';
+import { joinSettings } from './join.js';
 import type { Settings } from './settings.js';
 import { startFields } from './start-fields.js';
 import { clientAutoTls, peerAutoTls } from './tls.js';
@@ -27,6 +28,7 @@ export function memberConfig(
     dataDir: derived.dataDir,
     advertiseClientUrls: derived.advertiseClientUrls.map((url) => url.text),
     initialCluster: members.ok ? members.value : [],
+    ...(settings.given('join') && { initialClusterState: 'existing' }),
     requestTimeoutMs: 5000 + 2 * fields.member.electionTimeoutMs,
     watchRestMsMax: defaultMemberConfig.watchRestMsMax,
     leaseCheckpoint: gates.get('LeaseCheckpoint') === true,
@@ -49,6 +51,7 @@ export function daemonConfig(
   parsed: Pick<DaemonConfig, 'logging' | 'authTokens'>,
 ): DaemonConfig {
   const address = settings.text('backup-dir');
+  const join = joinSettings(settings);
   const config: DaemonConfig = {
     ...fields.daemon,
     ...parsed,
@@ -62,6 +65,7 @@ export function daemonConfig(
     enableConsole: servesConsole(settings),
     effectiveGates: effectiveGates(settings.gates),
     discovery: discovery(fields),
+    ...(join && { join }),
     startFields: startFields(settings),
     initialClusterText: derived.initialCluster,
     dataDirDefaulted: settings.text('data-dir') === '',

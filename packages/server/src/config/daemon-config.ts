@@ -5,6 +5,7 @@
 import type { LogFields, MemberConfig } from '@kv/member';
 import type { TokenOptions } from '../auth/token-options.js';
 import type { Discovery } from '../discovery/discover.js';
+import type { JoinSettings } from '../join/credentials.js';
 import type { LoggingConfig } from '../logging/logging-settings.js';
 import type { AutoTls, TlsSettings } from '../tls/tls-settings.js';
 import type { TracingSettings } from '../tracing/tracing.js';
@@ -63,6 +64,8 @@ export interface DaemonConfig
   readonly effectiveGates: ReadonlyMap<string, boolean>;
   /** How a new member finds the initial members if `--initial-cluster` does not list them. */
   readonly discovery: Discovery;
+  /** Present if a member without data must add itself to a running cluster. */
+  readonly join?: JoinSettings;
   /** Additional fields for the log line `starting an etcd server`. Nothing else uses them. */
   readonly startFields?: LogFields;
   /** The effective value of `--initial-cluster`, for the log. */

@@ -6,7 +6,7 @@ export interface Derived {
   readonly dataDir: string;
   /** Empty if a flag or variable sets `--listen-client-urls` but none sets `--advertise-client-urls`. Validation rejects that. */
   readonly advertiseClientUrls: readonly EtcdUrl[];
-  /** The effective value of `--initial-cluster`. Empty if discovery will supply it. */
+  /** The effective value of `--initial-cluster`. Empty if discovery will supply it, or with `--join`. */
   readonly initialCluster: string;
   /** True if the operator did not set `--initial-cluster`. */
   readonly initialClusterDefaulted: boolean;
@@ -31,7 +31,7 @@ function initialCluster(settings: Settings, isFile: boolean): string {
     settings.text('discovery-srv') !== '' ||
     settings.list('discovery-endpoints').length > 0 ||
     (!isFile && settings.text('discovery-srv-name') !== '');
-  if (usesDiscovery) return '';
+  if (usesDiscovery || settings.given('join')) return '';
   // etcd recomputes the default only if the name was changed. With the default name it keeps the default, even if the peer URLs differ.
   const name = settings.text('name');
   if (name === 'default') return settings.text('initial-cluster');

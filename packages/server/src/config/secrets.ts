@@ -8,8 +8,9 @@ const HIDDEN = '***';
 /** Returns the value of a flag with its secrets replaced by `***`. */
 export function shown(flag: FlagSpec, value: string): string {
   if (flag.isSecret === true && value !== '') return HIDDEN;
-  // etcd documents this flag as `name[:password]`.
-  return flag.name === 'discovery-user' ? value.replace(/:.*/s, `:${HIDDEN}`) : redactUrls(value);
+  // These flags take `name[:password]`.
+  const isUser = flag.name === 'discovery-user' || flag.name === 'join-user';
+  return isUser ? value.replace(/:.*/s, `:${HIDDEN}`) : redactUrls(value);
 }
 
 /**

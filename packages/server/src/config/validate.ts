@@ -18,6 +18,7 @@ import type { Derived } from './derived.js';
 import { effectiveGates } from './feature-gates.js';
 import type { FlagSpec } from './flags/flag-spec.js';
 import { ALL_FLAGS } from './flags/table.js';
+import { checkJoin } from './join.js';
 import { invalid } from './report.js';
 import type { Note, Problem } from './report.js';
 import type { Settings } from './settings.js';
@@ -50,6 +51,7 @@ export function validate(settings: Settings, derived: Derived, findings: Finding
   checkConsole(settings, findings.problems);
   checkName(settings, findings);
   checkTls(settings, findings.problems);
+  checkJoin(settings, findings.problems);
 }
 
 /** Applies the `min` and the `check` of each flag's declaration. */

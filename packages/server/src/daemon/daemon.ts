@@ -19,6 +19,7 @@ import { grpcMetrics } from '../http/grpc-metrics.js';
 import { peerRoutes } from '../http/node-routes.js';
 import { processMetrics } from '../http/process-metrics.js';
 import { PrometheusMetrics } from '../http/prometheus.js';
+import { recordFile } from '../join/record-file.js';
 import { openAuditFile } from '../logging/audit-file.js';
 import { clusterRoutes } from '../peers/cluster-routes.js';
 import { HttpTransport } from '../peers/http-transport.js';
@@ -37,6 +38,7 @@ import {
   removeHolder,
   writeHolder,
 } from './data-dir.js';
+import type { Joiner } from './joiner.js';
 import { LateRoutes } from './late-routes.js';
 import { resumeLeaseTimes, saveLeaseTimes } from './lease-times.js';
 import { adoptEtcd } from './adopt-etcd.js';
@@ -155,10 +157,13 @@ export class Daemon {
       const ports = { clock: systemClock, logger, metrics, ...(tls === undefined ? {} : { tls }) };
       const peers = new HttpTransport(ports);
       const peerHttp = new LateRoutes();
-      for (const listener of listeners.peer) listener.serve({ http: peerHttp.listener });
+      const joiner = await openJoiner(options, peers);
+      const http = joiner?.observe(peerHttp.listener) ?? peerHttp.listener;
+      for (const listener of listeners.peer) listener.serve({ http });
       const bootstrap = {
         get: peers.get.bind(peers),
         resolve: (host: string) => systemResolver.resolve(host),
+        ...(joiner && { join: joiner.join }),
       };
       const found = await discoverCluster(config, daemon, state, logger);
       const serverName = expectedServerName(daemon.discovery, found, daemon.peerTls);
@@ -185,8 +190,11 @@ export class Daemon {
       const started = new Daemon(options, listeners, { member, metrics, tracing, backup, clients });
       try {
         writeHolder(config.dataDir, config.advertiseClientUrls);
+        // The WAL now holds the member's identity. If the record of a join outlived the first acknowledgement, a member that lost its WAL
+        // could take the same ID again. It is removed without --join too, because the flags may have changed since it was written.
+        await recordFile(config.dataDir).remove();
         await member.start();
-        await started.#serve();
+        await started.#serve(joiner);
         return started;
       } catch (error) {
         await started.#abort();
@@ -229,7 +237,7 @@ export class Daemon {
     await this.#stopped;
   }
 
-  async #serve(): Promise<void> {
+  async #serve(joiner: Joiner | undefined): Promise<void> {
     const { member: config, daemon, logger, isStandalone = false, findConsole } = this.#options;
     const member = this.#member;
     const { maxRequestBytes } = config;
@@ -274,7 +282,9 @@ export class Daemon {
     const ready = isStandalone
       ? readyAlone(member, config.dataDir).then(() => resumeLeaseTimes(member, config.dataDir))
       : member.ready;
-    const failure = await Promise.race([ready, member.failed]);
+    // A learner refuses most requests, so a member that is joining serves clients only once it is a voter.
+    await joiner?.promote(member);
+    const failure = await Promise.race([member.failed, ready]);
     if (failure !== undefined) throw failure;
     isReady = true;
     await warm;
@@ -388,6 +398,16 @@ function discoverCluster(
     );
   }
   return Promise.resolve(config);
+}
+
+/** The code for `--join` is loaded only if the flag is set. */
+async function openJoiner(
+  { member, daemon, logger }: DaemonOptions,
+  peers: HttpTransport,
+): Promise<Joiner | undefined> {
+  if (daemon.join === undefined) return undefined;
+  const { Joiner } = await import('./joiner.js');
+  return new Joiner(daemon.join, member, peers, logger);
 }
 
 /** Creates the password hasher and, for JWT, the token signer. This reads the key files that `--auth-token` names. */

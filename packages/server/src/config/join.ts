@@ -1,0 +1,112 @@
+/** Validates the `--join` flags, and builds their settings. */
+import { quote } from '@kv/member';
+import { isWildcard, urlOf } from '../join/addresses.js';
+import type { JoinSettings } from '../join/credentials.js';
+import { JOIN_FLAGS } from './flags/join.js';
+import { invalid } from './report.js';
+import type { Problem } from './report.js';
+import type { Settings } from './settings.js';
+
+const addressesOf = (settings: Settings): readonly string[] =>
+  settings.list('join').map((text) => text.trim());
+
+/** Splits `--join-user` as kvctl splits `--user`: at the first colon, unless another flag gives the password. */
+function loginOf(settings: Settings): Pick<JoinSettings, 'user' | 'password' | 'passwordFile'> {
+  const user = settings.text('join-user');
+  const password = settings.text('join-password');
+  const passwordFile = settings.text('join-password-file');
+  const colon = password === '' && passwordFile === '' ? user.indexOf(':') : -1;
+  if (colon < 0) return { user, password, passwordFile };
+  return { user: user.slice(0, colon), password: user.slice(colon + 1), passwordFile };
+}
+
+/** Returns undefined if `--join` is not set. The settings must have passed validation. */
+export function joinSettings(settings: Settings): JoinSettings | undefined {
+  if (!settings.given('join')) return undefined;
+  const hasOwnPair = settings.text('join-cert') !== '';
+  return {
+    addresses: addressesOf(settings).map((text) => urlOf(text)?.text ?? text),
+    ...loginOf(settings),
+    caFile: settings.text('join-cacert') || settings.text('trusted-ca-file'),
+    certFile: settings.text(hasOwnPair ? 'join-cert' : 'cert-file'),
+    keyFile: settings.text(hasOwnPair ? 'join-key' : 'key-file'),
+  };
+}
+
+export function checkJoin(settings: Settings, problems: Problem[]): void {
+  const errors = settings.given('join')
+    ? [
+        ...addressErrors(settings),
+        ...conflictErrors(settings),
+        ...peerUrlErrors(settings),
+        ...credentialErrors(settings),
+      ]
+    : strayErrors(settings);
+  problems.push(...errors.map((error) => invalid(error)));
+}
+
+/** Without `--join` the member would found a cluster, which whoever set its credentials cannot have meant. */
+const strayErrors = (settings: Settings): readonly string[] =>
+  JOIN_FLAGS.filter(({ name }) => (settings.written(name) ?? '') !== '').map(
+    ({ name }) => `--${name} needs --join`,
+  );
+
+function* addressErrors(settings: Settings): Iterable<string> {
+  const addresses = addressesOf(settings);
+  // An unset shell variable must not turn a member that was meant to join into a founder.
+  if (addresses.length === 0) yield '--join must not be empty';
+  for (const text of addresses) {
+    const url = urlOf(text);
+    if (text.includes('@')) {
+      yield '--join must not contain a user or password: use --join-user and --join-password-file';
+    } else if (url === undefined || !isPort(url.port) || url.host + url.socketPath === '') {
+      yield `--join needs client URLs such as https://10.0.0.1:2379, not ${quote(text)}`;
+    }
+  }
+}
+
+const isPort = (port: number | undefined): boolean =>
+  port === undefined || (port > 0 && port < 65_536);
+
+function* conflictErrors(settings: Settings): Iterable<string> {
+  const others = ['initial-cluster', 'discovery', 'discovery-srv', 'discovery-token'].filter(
+    (name) => (settings.written(name) ?? '') !== '',
+  );
+  if (settings.list('discovery-endpoints').length > 0) others.push('discovery-endpoints');
+  for (const name of others) {
+    yield `--join cannot be combined with --${name}: a member that joins gets the member list from the cluster`;
+  }
+  if (settings.isOn('force-new-cluster')) {
+    yield '--join cannot be combined with --force-new-cluster: leave out --join for the one start that recovers a lost quorum';
+  }
+  if (settings.given('initial-cluster-state') && settings.text('initial-cluster-state') === 'new') {
+    yield '--join cannot be combined with --initial-cluster-state=new: a member that joins never founds a cluster';
+  }
+  if (settings.integer('max-learners') === 0n) {
+    yield '--join needs --max-learners of at least 1, because the member joins as a learner';
+  }
+}
+
+function* peerUrlErrors(settings: Settings): Iterable<string> {
+  if ((settings.written('initial-advertise-peer-urls') ?? '') === '') {
+    yield '--join needs --initial-advertise-peer-urls, the URL at which the other members reach this one: the default, localhost, leads each of them to its own machine';
+  }
+  for (const url of settings.urls('initial-advertise-peer-urls')) {
+    if (!isWildcard(url) && isPort(url.port)) continue;
+    yield `the other members cannot connect to --initial-advertise-peer-urls ${url.text}: give the address and port at which they reach this member`;
+  }
+}
+
+function* credentialErrors(settings: Settings): Iterable<string> {
+  const { user, password, passwordFile } = loginOf(settings);
+  const hasPassword = password !== '' || passwordFile !== '';
+  if (password !== '' && passwordFile !== '') {
+    yield 'set only one of --join-password and --join-password-file';
+  }
+  if (user === '' && hasPassword) yield 'a password for --join needs --join-user';
+  if (user !== '' && !hasPassword)
+    yield '--join-user needs --join-password-file or --join-password';
+  if ((settings.text('join-cert') === '') !== (settings.text('join-key') === '')) {
+    yield '--join-cert and --join-key must be set together';
+  }
+}

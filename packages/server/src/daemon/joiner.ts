@@ -1,0 +1,116 @@
+/** Connects the join procedure (`--join`) to the daemon: to its peer listeners, its data directory and its running member. */
+import { randomUUID } from 'node:crypto';
+import type { RequestListener } from 'node:http';
+import { systemClock } from '@kv/member';
+import type {
+  BootstrapNetwork,
+  ClusterId,
+  Joining,
+  Logger,
+  Member,
+  MemberConfig,
+  MemberId,
+} from '@kv/member';
+import { ClusterClient } from '../join/cluster-client.js';
+import type { JoinSettings } from '../join/credentials.js';
+import { PROBE_PATH, askAsPeer, peerChecks } from '../join/peer-checks.js';
+import { JoinError } from '../join/ports.js';
+import { joinAsLearner } from '../join/procedure.js';
+import { becomeVoter } from '../join/promotion.js';
+import { recordFile } from '../join/record-file.js';
+import { StartError } from './start-error.js';
+
+export class Joiner {
+  readonly #config: MemberConfig;
+  readonly #network: Pick<BootstrapNetwork, 'get'>;
+  readonly #logger: Logger;
+  readonly #cluster: ClusterClient;
+  /** The addresses of `--join` without this member's own, so that all members can be given the same list. */
+  readonly #addresses: readonly string[];
+  readonly #probeText: string = randomUUID();
+  #wasDialled = false;
+
+  constructor(
+    settings: JoinSettings,
+    config: MemberConfig,
+    network: Pick<BootstrapNetwork, 'get'>,
+    logger: Logger,
+  ) {
+    this.#config = config;
+    this.#network = network;
+    this.#logger = logger;
+    this.#addresses = settings.addresses.filter((url) => !config.advertiseClientUrls.includes(url));
+    this.#cluster = new ClusterClient({
+      settings,
+      requestTimeoutMs: config.requestTimeoutMs,
+      askAsPeer: (url) => askAsPeer(url, { network }),
+    });
+  }
+
+  /** Wraps the handler of the peer listeners, to respond to this member's own probe and to notice connections of other members. */
+  observe(next: RequestListener): RequestListener {
+    return (request, response) => {
+      if (request.url === PROBE_PATH) {
+        response.end(this.#probeText);
+        return;
+      }
+      this.#wasDialled ||= request.url?.startsWith('/raft/stream/') === true;
+      next(request, response);
+    };
+  }
+
+  /** See `BootstrapNetwork.join`. */
+  readonly join = async (): Promise<Joining> => {
+    const { name, initialAdvertisePeerUrls: peerUrls, maxLearners, dataDir } = this.#config;
+    const logger = this.#logger;
+    try {
+      return await joinAsLearner(
+        { name, peerUrls, maxLearners, addresses: this.#addresses },
+        {
+          cluster: this.#cluster,
+          peers: peerChecks({ network: this.#network, logger, probeText: this.#probeText }),
+          records: recordFile(dataDir),
+          clock: systemClock,
+          logger,
+        },
+      );
+    } catch (error) {
+      if (!(error instanceof JoinError)) throw error;
+      const { message, hint } = error;
+      throw new StartError(
+        'failed to join the cluster',
+        message,
+        hint === undefined ? {} : { hint },
+      );
+    } finally {
+      this.#cluster.close();
+    }
+  };
+
+  /** Resolves when the started member is a voter, or has failed. */
+  async promote(member: Member): Promise<void> {
+    const { memberId, clusterId } = member.view();
+    let hasCaughtUp = false;
+    let hasFailed = false;
+    // Neither promise ever rejects.
+    void member.ready.then(() => (hasCaughtUp = true));
+    void member.failed.then(() => (hasFailed = true));
+    try {
+      await becomeVoter(this.#addresses, {
+        cluster: this.#cluster,
+        clock: systemClock,
+        logger: this.#logger,
+        learner: {
+          memberId: memberId as MemberId,
+          clusterId: clusterId as ClusterId,
+          members: () => member.peerApi.members(),
+          hasCaughtUp: () => hasCaughtUp,
+          wasDialled: () => this.#wasDialled,
+          hasFailed: () => hasFailed,
+        },
+      });
+    } finally {
+      this.#cluster.close();
+    }
+  }
+}

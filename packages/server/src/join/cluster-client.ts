@@ -1,0 +1,211 @@
+/**
+ * Sends the membership requests of a joining member over gRPC. It uses the transport of `@kv/rpc` directly, because the package order does
+ * not allow this package to import `@kv/client`.
+ */
+import { errorOf, isSecure } from '@kv/member';
+import type { ClusterId, MemberId } from '@kv/member';
+import {
+  AuthenticateRequest,
+  MemberAddRequest,
+  MemberListRequest,
+  authService,
+  clusterService,
+  type UnaryMethod,
+} from '@kv/proto';
+import { ConnectionError, explainFailure, wireTransport } from '@kv/rpc/client';
+import type { Channel, Endpoint } from '@kv/rpc/client';
+import { invariant } from '@kv/wire';
+import { urlOf } from './addresses.js';
+import { connectError, peerUrlError, requestError, wireKeyOf } from './call-errors.js';
+import { readCredentials, type Credentials, type JoinSettings } from './credentials.js';
+import { CallError, type ClusterApi, type MemberList } from './ports.js';
+
+/** A member that is still starting accepts connections and does not respond, so this also limits the time that is lost on one. */
+const CONNECT_MS_MAX = 2000;
+const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
+/** A member that is stopping may close one connection without a word. One that does so this often in a row refuses our certificate. */
+const HANG_UPS_MAX = 3;
+
+export interface ClusterClientOptions {
+  readonly settings: JoinSettings;
+  readonly requestTimeoutMs: number;
+  /** If `url` is the peer URL of a member, resolves with the client URLs of its cluster. Otherwise resolves with undefined. */
+  readonly askAsPeer: (url: string) => Promise<readonly string[] | undefined>;
+}
+
+interface Connection {
+  readonly channel: Channel;
+  readonly login: Credentials['login'];
+  /** Undefined before the login, and empty if none is needed. */
+  token: string | undefined;
+}
+
+export class ClusterClient implements ClusterApi {
+  readonly #options: ClusterClientOptions;
+  readonly #connections = new Map<string, Connection>();
+  readonly #hangUps = new Map<string, number>();
+
+  constructor(options: ClusterClientOptions) {
+    this.#options = options;
+  }
+
+  async list(url: string): Promise<MemberList> {
+    const request = MemberListRequest.create({ linearizable: true });
+    const { header, members } = await this.#call(url, clusterService.memberList, request);
+    // etcd 3.5 serves gRPC on its peer port too. Relying on that would break with its next upgrade.
+    if (members.some(({ peerURLs }) => peerURLs.includes(url))) {
+      throw peerUrlError(
+        url,
+        members.flatMap(({ clientURLs }) => clientURLs),
+      );
+    }
+    return {
+      clusterId: (header?.clusterId ?? 0n) as ClusterId,
+      members: members.map(({ ID, name, peerURLs, clientURLs, isLearner }) => ({
+        id: ID as MemberId,
+        name,
+        peerUrls: peerURLs,
+        clientUrls: clientURLs,
+        isLearner,
+      })),
+    };
+  }
+
+  async addLearner(url: string, peerUrls: readonly string[]): Promise<MemberId> {
+    const request = MemberAddRequest.create({ peerURLs: [...peerUrls], isLearner: true });
+    const { member } = await this.#call(url, clusterService.memberAdd, request);
+    if (member === undefined) throw new CallError('unknown', `${url}: the response has no member`);
+    return member.ID as MemberId;
+  }
+
+  async remove(url: string, id: MemberId): Promise<void> {
+    await this.#call(url, clusterService.memberRemove, { ID: id });
+  }
+
+  async promote(url: string, id: MemberId): Promise<void> {
+    await this.#call(url, clusterService.memberPromote, { ID: id });
+  }
+
+  /** Closes all connections. A later request opens a new one. */
+  close(): void {
+    for (const url of [...this.#connections.keys()]) this.#disconnect(url);
+  }
+
+  #disconnect(url: string): void {
+    this.#connections.get(url)?.channel.close();
+    this.#connections.delete(url);
+  }
+
+  async #call<Q, R>(url: string, method: UnaryMethod<Q, R>, request: Q): Promise<R> {
+    const connection = await this.#connect(url);
+    try {
+      connection.token ??= await this.#logIn(connection);
+      return await this.#unary(connection, method, request);
+    } catch (error) {
+      const key = wireKeyOf(error);
+      // Authentication was enabled since the login found it disabled.
+      const needsLogin =
+        key === 'userEmpty' && connection.login !== undefined && connection.token === '';
+      if (needsLogin || key === 'invalidAuthToken' || key === 'authOldRevision') {
+        connection.token = undefined;
+        throw new CallError('refused', `${url}: ${errorOf(error).message}`);
+      }
+      const failure = requestError(url, error);
+      // The next connection reads the credentials again, so that a corrected file takes effect without a restart.
+      if (failure.outcome !== 'refused') this.#disconnect(url);
+      throw failure;
+    }
+  }
+
+  async #logIn(connection: Connection): Promise<string> {
+    if (connection.login === undefined) return '';
+    try {
+      const request = AuthenticateRequest.create(connection.login);
+      return (await this.#unary(connection, authService.authenticate, request)).token;
+    } catch (error) {
+      if (wireKeyOf(error) === 'authNotEnabled') return '';
+      throw error;
+    }
+  }
+
+  async #unary<Q, R>(
+    { channel, token = '' }: Connection,
+    method: UnaryMethod<Q, R>,
+    request: Q,
+  ): Promise<R> {
+    const { requestTimeoutMs: timeoutMs } = this.#options;
+    const response = await channel.unary(
+      `/${method.service}/${method.name}`,
+      method.request.encode(request),
+      {
+        // A member without a leader then refuses at once, and the next address gets its turn.
+        metadata: [['hasleader', 'true'], ...(token === '' ? [] : [['token', token] as const])],
+        signal: AbortSignal.timeout(timeoutMs),
+        timeoutMs,
+      },
+    );
+    return method.response.decode(response);
+  }
+
+  async #connect(url: string): Promise<Connection> {
+    const known = this.#connections.get(url);
+    if (known?.channel.isReady === true) return known;
+    this.#disconnect(url);
+    const { tls, login } = await readCredentials(this.#options.settings);
+    const endpoint = endpointOf(url);
+    const failed = new AbortController();
+    const channel = wireTransport.channel(endpoint, {
+      tls,
+      keepAliveMs: 30_000,
+      keepAliveTimeoutMs: 10_000,
+      receiveBytesMax: RESPONSE_BYTES_MAX,
+      onState: (state) => {
+        if (state.kind === 'failed') failed.abort(state.error);
+      },
+    });
+    const timeout = AbortSignal.timeout(CONNECT_MS_MAX);
+    try {
+      await channel.whenReady(AbortSignal.any([failed.signal, timeout]));
+    } catch (error) {
+      channel.close();
+      if (!timeout.aborted) throw await this.#explain(endpoint, tls, errorOf(error));
+      throw new CallError('refused', `${url}: no response within ${CONNECT_MS_MAX} ms`);
+    }
+    const connection = { channel, login, token: undefined };
+    this.#connections.set(url, connection);
+    this.#hangUps.delete(url);
+    return connection;
+  }
+
+  /** Finds out whether a failed connection is the result of a wrong flag. */
+  async #explain(endpoint: Endpoint, tls: Credentials['tls'], error: Error): Promise<CallError> {
+    const url = endpoint.text;
+    const earlierHangUps = this.#hangUps.get(url) ?? 0;
+    this.#hangUps.delete(url);
+    const code = error instanceof ConnectionError ? error.code : undefined;
+    if (code === 'connectionRefused' || code === 'hostNotFound') return connectError(url, error);
+    const clientUrls = await this.#options.askAsPeer(url);
+    if (clientUrls !== undefined) return peerUrlError(url, clientUrls);
+    const cause = code === undefined ? ((await explainFailure(endpoint, tls)) ?? error) : error;
+    // Our members cannot send the TLS alert for a refused certificate. They close the connection after the handshake.
+    if (!endpoint.secure || cause.message !== 'connection closed by the server') {
+      return connectError(url, cause);
+    }
+    this.#hangUps.set(url, earlierHangUps + 1);
+    if (earlierHangUps + 1 < HANG_UPS_MAX) return connectError(url, cause);
+    const text = 'that member closes the connection after the TLS handshake';
+    return connectError(url, new ConnectionError('clientCertificateRefused', text));
+  }
+}
+
+function endpointOf(text: string): Endpoint {
+  const url = urlOf(text);
+  invariant(url !== undefined, 'only valid URLs are dialled');
+  const { host, port, socketPath: path } = url;
+  const common = { text, secure: isSecure(url) };
+  if (port === undefined) {
+    return { ...common, address: { kind: 'unix', path }, authority: 'localhost' };
+  }
+  const authority = `${host.includes(':') ? `[${host}]` : host}:${port}`;
+  return { ...common, address: { kind: 'tcp', host, port }, authority };
+}

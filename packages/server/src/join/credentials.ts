@@ -1,0 +1,58 @@
+/** The settings of `--join`, and the reading of the files that they name. */
+import { readFileSync } from 'node:fs';
+import { tlsProblem, type TlsOptions } from '@kv/rpc/client';
+import { systemText } from '../logging/sink.js';
+import { CallError } from './ports.js';
+
+/** The values of the `--join` flags. A text is empty if its flag is not set. */
+export interface JoinSettings {
+  /** Client URLs of members of the cluster. There is at least one. */
+  readonly addresses: readonly string[];
+  readonly user: string;
+  readonly password: string;
+  readonly passwordFile: string;
+  readonly caFile: string;
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
+export interface Credentials {
+  readonly tls: TlsOptions;
+  readonly login: { readonly name: string; readonly password: string } | undefined;
+}
+
+const FILES_HINT =
+  '--join-password-file, --join-cacert, --join-cert and --join-key must name files that this user can read, the last three in PEM format';
+
+/** Reads the files. They are needed only while a join is in progress, so an operator may delete them afterwards. */
+export async function readCredentials(settings: JoinSettings): Promise<Credentials> {
+  const { user, passwordFile, caFile, certFile, keyFile } = settings;
+  const tls = {
+    ...(caFile !== '' && { ca: read(caFile) }),
+    ...(certFile !== '' && { cert: read(certFile), key: read(keyFile) }),
+  };
+  const problem = await tlsProblem(tls);
+  if (problem !== undefined) {
+    const paths: Readonly<Record<string, string>> = { ca: caFile, cert: certFile, key: keyFile };
+    const text = problem
+      .replace(/: give the text of the file.*/, '')
+      .replaceAll(/`tls\.(\w+)`/g, (_, option: string) => paths[option] ?? option);
+    throw new CallError('misconfigured', text, FILES_HINT);
+  }
+  if (user === '') return { tls, login: undefined };
+  const password =
+    passwordFile === ''
+      ? settings.password
+      : read(passwordFile)
+          .toString('utf8')
+          .replace(/\r?\n$/, '');
+  return { tls, login: { name: user, password } };
+}
+
+function read(path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    throw new CallError('misconfigured', systemText('open', path, error), FILES_HINT);
+  }
+}

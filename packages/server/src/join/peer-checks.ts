@@ -1,0 +1,92 @@
+/** Checks the peer network in both directions, as far as that is possible before the cluster is changed. */
+import { FEATURE_VERSION, askCluster, errorOf, hexOf, isCompatibleCluster } from '@kv/member';
+import type { BootstrapNetwork, Logger, MemberRecord } from '@kv/member';
+import { CallError, type MemberList, type PeerChecks } from './ports.js';
+
+/** The path at which a member that is joining responds with a text that no other process has. */
+export const PROBE_PATH = '/_kv/join-probe';
+const ASK_MS_MAX = 3000;
+
+const SELF_HINT =
+  '--initial-advertise-peer-urls must lead to --listen-peer-urls of this member, also from its own machine. With TLS, the peer ' +
+  'certificate must be valid for that host, as a server and as a client';
+
+export interface PeerCheckPorts {
+  readonly network: Pick<BootstrapNetwork, 'get'>;
+  readonly logger: Logger;
+  /** What this process responds at {@link PROBE_PATH}. */
+  readonly probeText: string;
+}
+
+export function peerChecks(ports: PeerCheckPorts): PeerChecks {
+  return {
+    reachSelf: (url) => reachSelf(url, ports),
+    reachCluster: (cluster) => reachCluster(cluster, ports),
+  };
+}
+
+/** If `url` is the peer URL of a running member, resolves with the client URLs of its cluster. */
+export function askAsPeer(
+  url: string,
+  { network }: Pick<PeerCheckPorts, 'network'>,
+): Promise<readonly string[] | undefined> {
+  return askCluster(network, url, ASK_MS_MAX).then(
+    ({ members }) => members.flatMap(({ clientUrls }) => clientUrls),
+    () => undefined,
+  );
+}
+
+async function reachSelf(url: string, { network, probeText }: PeerCheckPorts): Promise<void> {
+  const { body } = await network.get(url + PROBE_PATH, ASK_MS_MAX).catch((error: unknown) => {
+    const { message } = errorOf(errorOf(error).cause ?? error);
+    const outcome = /ECONNREFUSED|ENOENT|tls:|x509:|SSL/.test(message)
+      ? 'misconfigured'
+      : 'unknown';
+    const text = `this member cannot be reached at its peer URL ${url}: ${message}`;
+    throw new CallError(outcome, text, SELF_HINT);
+  });
+  if (body.toString('utf8') === probeText) return;
+  throw new CallError(
+    'misconfigured',
+    `another process responds at this member's peer URL ${url}`,
+    'if this member is already running, leave it at that. Otherwise give each member its own --initial-advertise-peer-urls',
+  );
+}
+
+async function reachCluster(cluster: MemberList, ports: PeerCheckPorts): Promise<void> {
+  const { network, logger } = ports;
+  const voters = cluster.members.filter(({ isLearner }) => !isLearner);
+  const attempts = voters.flatMap((member) =>
+    member.peerUrls.map(async (url): Promise<MemberRecord> => {
+      const { clusterId } = await askCluster(network, url, ASK_MS_MAX);
+      if (clusterId === cluster.clusterId) return { ...member, peerUrls: [url] };
+      throw new Error(`${url} belongs to another cluster, ${hexOf(clusterId)}`);
+    }),
+  );
+  const reached = await Promise.any(attempts).catch((error: unknown) => {
+    const causes: readonly unknown[] = error instanceof AggregateError ? error.errors : [error];
+    throw new CallError(
+      'unknown',
+      `no member of the cluster responds at its peer URL: ${causes.map((cause) => errorOf(cause).message).join('; ')}`,
+      'check firewalls, and the --peer-* certificates of this member. If a member advertises a wrong URL, such as localhost, correct it with "kvctl member update"',
+    );
+  });
+  const url = `${reached.peerUrls.join()}/version`;
+  const readVersion = (): Promise<string | undefined> =>
+    network.get(url, ASK_MS_MAX).then(
+      ({ body }) => /"etcdcluster":\s*"(\d+\.\d+)/.exec(body.toString('utf8'))?.[1],
+      () => undefined,
+    );
+  const version = await readVersion();
+  if (version === undefined) {
+    throw new CallError('refused', 'the cluster has not decided its version yet');
+  }
+  if (await isCompatibleCluster([reached], ASK_MS_MAX, { network, logger })) return;
+  // The check also fails if that member has just stopped, which must not be reported as a wrong version.
+  if ((await readVersion()) !== version) throw new CallError('refused', `${url} does not respond`);
+  throw new CallError(
+    'misconfigured',
+    `incompatible with current running cluster: its version is ${version}, and this member's is ${FEATURE_VERSION}`,
+    'a member cannot join a cluster of a newer version, or one that is being downgraded to an older version than its own',
+  );
+}

@@ -1,0 +1,97 @@
+/** Stores the record of a join in `member/join.json`. It lies in `member`, so that it is moved or deleted together with the data. */
+import { open, readFile, rename, unlink } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { hexOf } from '@kv/member';
+import type { ClusterId, MemberId } from '@kv/member';
+import { JoinError, type JoinRecord, type RecordStore } from './ports.js';
+
+const isMissing = (error: unknown): boolean =>
+  error instanceof Error && 'code' in error && error.code === 'ENOENT';
+
+/** The caller must hold the lock on the data directory. */
+export function recordFile(dataDir: string): RecordStore {
+  const path = join(dataDir, 'member', 'join.json');
+  return {
+    path,
+    async read() {
+      let text: string;
+      try {
+        text = await readFile(path, 'utf8');
+      } catch (error) {
+        if (isMissing(error)) return undefined;
+        throw error;
+      }
+      const record = decode(text);
+      if (record !== undefined) return record;
+      throw new JoinError(
+        `${path} is damaged`,
+        'delete that file and start this member again. It holds no data, only the progress of an interrupted join',
+      );
+    },
+    async write(record) {
+      const file = await open(`${path}.tmp`, 'w', 0o600);
+      try {
+        await file.writeFile(encode(record));
+        await file.sync();
+      } finally {
+        await file.close();
+      }
+      await rename(`${path}.tmp`, path);
+      await syncDirectory(dirname(path));
+    },
+    async remove() {
+      try {
+        await unlink(path);
+      } catch (error) {
+        if (isMissing(error)) return;
+        throw error;
+      }
+      await syncDirectory(dirname(path));
+    },
+  };
+}
+
+/** Windows can sync only files. */
+async function syncDirectory(path: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  const directory = await open(path, 'r');
+  try {
+    await directory.sync();
+  } finally {
+    await directory.close();
+  }
+}
+
+function encode({ clusterId, memberId, peerUrls, clientUrls }: JoinRecord): string {
+  const ids = {
+    clusterId: hexOf(clusterId),
+    ...(memberId !== undefined && { memberId: hexOf(memberId) }),
+  };
+  return `${JSON.stringify({ ...ids, peerUrls, clientUrls })}\n`;
+}
+
+const isId = (value: unknown): value is string =>
+  typeof value === 'string' && /^[\da-f]{1,16}$/.test(value);
+
+const isTexts = (value: unknown): value is readonly string[] =>
+  Array.isArray(value) && value.every((item) => typeof item === 'string');
+
+function decode(text: string): JoinRecord | undefined {
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+  if (typeof parsed !== 'object' || parsed === null) return undefined;
+  const fields: Readonly<Record<string, unknown>> = { ...parsed };
+  const { clusterId, memberId, peerUrls, clientUrls } = fields;
+  if (!isId(clusterId) || !isTexts(peerUrls) || !isTexts(clientUrls)) return undefined;
+  if (memberId !== undefined && !isId(memberId)) return undefined;
+  return {
+    clusterId: BigInt(`0x${clusterId}`) as ClusterId,
+    memberId: memberId === undefined ? undefined : (BigInt(`0x${memberId}`) as MemberId),
+    peerUrls,
+    clientUrls,
+  };
+}
