@@ -118,6 +118,7 @@ export class Member implements MemberHandle, RevisionSource {
       promotionAccess: promotionAccess(this.#parts.auth.access, membership, ports),
       hasher: this.#parts.maintenance.hasher,
       members: () => membership.members(),
+      isRemoved: (id) => membership.isRemoved(id),
       purgeReport: () => this.#parts.features.logPurge.report(),
       downgradeEnabled: async () => {
         await this.linearizableRead(signal);

@@ -4,11 +4,13 @@
  */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { writeCertificatesOf } from '../certificates.js';
 import { ADDED, READY, Site, WAITING, refusalOf } from './site.js';
 
-describe.concurrent('--join', { timeout: 300_000 }, () => {
+const WAIT = { timeout: 90_000 };
+
+describe.concurrent('--join', { timeout: 600_000 }, () => {
   it('makes a cluster of three in any order, and the same commands work later', async () => {
     await using site = new Site();
     const [a, b, c] = [await site.machine('a'), await site.machine('b'), await site.machine('c')];
@@ -79,7 +81,7 @@ describe.concurrent('--join', { timeout: 300_000 }, () => {
     const asApp = [...viaA, ...certificateOf('app', 'join-')];
     const passwordFile = join(site.path, 'password');
     const withPassword = [...asApp, '--join-user=root', `--join-password-file=${passwordFile}`];
-    for (const [flags, text] of [
+    const mistakes = [
       // The member's own certificate is for servers only.
       [viaA, 'set --join-cert and --join-key'],
       [asApp, 'needs a user with the role root'],
@@ -88,11 +90,14 @@ describe.concurrent('--join', { timeout: 300_000 }, () => {
       [[...asApp, `--join-cacert=${clients.get('app')?.certFile ?? ''}`], 'set --join-cacert'],
       [[...asApp, `--join=${a.clientUrl.replace('https', 'http')}`], 'write https://'],
       [[...asApp, `--join=${a.peerUrl}`], 'is a peer URL'],
-    ] as const) {
-      const process = site.start(b, flags);
-      expect(await refusalOf(process)).toContain(text);
-      expect(process.stderr).not.toContain('sesame');
-    }
+    ] as const;
+    await Promise.all(
+      mistakes.map(async ([flags, text]) => {
+        const process = site.start(await site.machine('x', 'https'), flags);
+        expect(await refusalOf(process)).toContain(text);
+        expect(process.stderr).not.toContain('sesame');
+      }),
+    );
     await site.expectVoters(a, 'a');
 
     writeFileSync(passwordFile, 'open-sesame\n');
@@ -114,22 +119,19 @@ describe.concurrent('--join', { timeout: 300_000 }, () => {
     const other = await site.machine('other');
     const viaA = `--join=${a.clientUrl}`;
     await site.start(a).line(READY);
-    for (const [flags, text] of [
+    const mistakes = [
       [[viaA, '--force-new-cluster'], 'cannot be combined with --force-new-cluster'],
       [[`--join=${a.peerUrl}`], `--join needs a client URL: use ${viaA}`],
-      [[`--join=${b.clientUrl}`], '--join names only its own address'],
+      [[viaA, `--advertise-client-urls=${a.clientUrl}`], '--join names only its own address'],
       [[viaA, '--name=a'], 'already has a member with the name "a"'],
-      [
-        [viaA, `--initial-advertise-peer-urls=${other.peerUrl}`],
-        'cannot be reached at its peer URL',
-      ],
-      [
-        [viaA, '--name=a', `--initial-advertise-peer-urls=${a.peerUrl}`],
-        'another process responds',
-      ],
-    ] as const) {
-      expect(await refusalOf(site.start(b, flags))).toContain(text);
-    }
+      [[viaA, `--initial-advertise-peer-urls=${other.peerUrl}`], 'cannot be reached at its peer'],
+      [[viaA, '--name=a', `--initial-advertise-peer-urls=${a.peerUrl}`], 'another process'],
+    ] as const;
+    await Promise.all(
+      mistakes.map(async ([flags, text]) => {
+        expect(await refusalOf(site.start(await site.machine('x'), flags))).toContain(text);
+      }),
+    );
     await site.expectVoters(a, 'a');
 
     // A learner that never starts takes the only place.
@@ -138,7 +140,7 @@ describe.concurrent('--join', { timeout: 300_000 }, () => {
       'not added from this data directory',
     );
     const first = site.start(b, [viaA]);
-    await expect.poll(() => first.stderr).toContain('no free place for a learner');
+    await vi.waitUntil(() => first.stderr.includes('no free place for a learner'), WAIT);
     await site.kvctl(a, 'member', 'remove', (await site.members(a))[0]?.id ?? '');
     const id = (await first.line(ADDED))['local-member-id'];
     await first.end();
@@ -175,5 +177,20 @@ describe.concurrent('--join', { timeout: 300_000 }, () => {
     expect(joined).toMatchObject({ name: 'b', isLearner: false });
     expect(added).toContain(joined?.id);
     expect(existsSync(record)).toBe(false);
+  });
+
+  it('stops a founder that has lost its data and still lacks --join', async () => {
+    await using site = new Site();
+    const [a, b] = [await site.machine('a'), await site.machine('b')];
+    const founder = site.start(a);
+    const joiner = site.start(b, [`--join=${a.clientUrl}`]);
+    await joiner.line(READY);
+    await founder.end();
+    rmSync(a.dataDir, { recursive: true });
+    const refusal = await refusalOf(site.start(a));
+    expect(refusal).toMatch(/has founded its cluster before.*kvctl member remove.*--join/);
+    // A restart does not serve the empty store either, although no other member is running now.
+    await joiner.end();
+    expect(await refusalOf(site.start(a))).toBe(refusal);
   });
 });

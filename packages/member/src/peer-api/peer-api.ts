@@ -6,7 +6,7 @@ import type { MemberRecord } from '../ports/member-record.js';
 import type { Promotion } from '../services/cluster/promotion.js';
 import type { PurgeReport } from '../services/features/purge-report.js';
 import type { StoreHasher } from '../services/maintenance/store-hash.js';
-import type { ClusterId } from '../ports/ids.js';
+import type { ClusterId, MemberId } from '../ports/ids.js';
 import type { PrimaryAnswers } from '../services/lease/primary-answers.js';
 import type { PromotionAccess } from './promotion-access.js';
 
@@ -27,6 +27,8 @@ export interface PeerApi {
   readonly hasher: StoreHasher;
   /** Returns all members in ascending order of id. */
   members(): readonly MemberRecord[];
+  /** Returns whether the cluster has removed the member with this id. */
+  isRemoved?(id: MemberId): boolean;
   /** Resolves to whether a downgrade is enabled, using a linearizable read. Rejects if that read fails. */
   downgradeEnabled(): Promise<boolean>;
   /** Reports up to which index this member has discarded its Raft log since a feature was disabled. */

@@ -46,6 +46,7 @@ import { backupPort } from './backup.js';
 import { allOf, hasConnectedClients, openListeners } from './listeners.js';
 import type { Listeners } from './listeners.js';
 import { systemResolver } from './names.js';
+import { guardFounding, refuseMarkedDataDir } from './second-founding.js';
 import { readyAlone, refuseCluster, refuseEtcdData, withoutNewMembers } from './standalone.js';
 import { StartError, codesOf } from './start-error.js';
 import { describeStart } from './start-log.js';
@@ -91,6 +92,8 @@ interface Running {
   readonly tracing: Tracing | undefined;
   readonly backup: ContinuousBackup | undefined;
   readonly clients: ClientBudget;
+  /** See `Daemon.failed`. */
+  readonly failed: Promise<Error>;
 }
 
 type ClientTransport = ReturnType<typeof clientTransport>;
@@ -120,7 +123,7 @@ export class Daemon {
     this.#tracing = tracing;
     this.#backup = backup;
     this.#clients = running.clients;
-    this.failed = member.failed;
+    this.failed = running.failed;
   }
 
   /** Resolves once clients are served. If the start fails, closes everything that it opened and rejects. */
@@ -149,6 +152,7 @@ export class Daemon {
       // mistake in the flags stops the start while that directory is still unchanged.
       const users = userPorts(daemon, logger);
       refuseHeldDataDir(config.dataDir);
+      refuseMarkedDataDir(config.dataDir);
       if (isStandalone) refuseEtcdData(config.dataDir);
       const state = await adoptEtcd(options, before);
       prepareDataDir(config.dataDir, config.walDir, logger);
@@ -183,11 +187,18 @@ export class Daemon {
         openBackend: (path) => openStore(path, { engine: daemon.storageEngine }),
       });
       if (isStandalone) await refuseCluster(member, config.dataDir);
-      peerHttp.set(
-        peerRoutes({ member, raft: peers.routes, cluster: clusterRoutes(member.peerApi) }),
-      );
+      const cluster = clusterRoutes(member.peerApi);
+      const routes = peerRoutes({ member, raft: peers.routes, cluster });
+      const foundsAlone =
+        !state.hasLog && found.initialClusterState === 'new' && found.initialCluster.length === 1;
+      const guard = foundsAlone
+        ? guardFounding(config.dataDir, member.view().memberId, member.peerApi, routes)
+        : undefined;
+      peerHttp.set(guard?.listener ?? routes);
+      const failed = guard ? Promise.race([member.failed, guard.failed]) : member.failed;
       const backup = await backupPort(options, member, metrics);
-      const started = new Daemon(options, listeners, { member, metrics, tracing, backup, clients });
+      const running = { member, metrics, tracing, backup, clients, failed };
+      const started = new Daemon(options, listeners, running);
       try {
         writeHolder(config.dataDir, config.advertiseClientUrls);
         // The WAL now holds the member's identity. If the record of a join outlived the first acknowledgement, a member that lost its WAL
@@ -284,10 +295,11 @@ export class Daemon {
       : member.ready;
     // A learner refuses most requests, so a member that is joining serves clients only once it is a voter.
     await joiner?.promote(member);
-    const failure = await Promise.race([member.failed, ready]);
+    const failure = await Promise.race([this.failed, ready]);
     if (failure !== undefined) throw failure;
     isReady = true;
-    await warm;
+    const lateFailure = await Promise.race([this.failed, warm]);
+    if (lateFailure instanceof Error) throw lateFailure;
     this.#options.beforeReady?.(this);
     logger.log('info', 'ready to serve client requests');
     this.#serveClients(services, handlers);

@@ -1,0 +1,79 @@
+/**
+ * Stops a member that has founded its cluster for the second time, because it has lost its data.
+ *
+ * A founder that lists other members asks them before it starts. One that founded the cluster alone, and was then joined by others, knows
+ * of no member to ask, and derives the same member ID and cluster ID from its flags again. But the others keep connecting to it, and a
+ * cluster that has only ever had one member cannot get a request from a second one.
+ */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import type { IncomingMessage, RequestListener } from 'node:http';
+import { join } from 'node:path';
+import { CLUSTER_ID_HEADER, hexOf } from '@kv/member';
+import type { PeerApi } from '@kv/member';
+import { memberIdOf } from '../peers/headers.js';
+import { refuse } from '../peers/refusal.js';
+import { StartError } from './start-error.js';
+
+/** The file that keeps a restart from serving the empty store. It holds the member's ID. */
+const markPath = (dataDir: string): string => join(dataDir, 'member', 'founded-twice');
+
+function secondFounding(dataDir: string, id: string): StartError {
+  return new StartError(
+    'discovery failed',
+    `member ${id} has founded its cluster before, and other members of that cluster are running, but ${dataDir} has none of its data`,
+    {
+      hint:
+        `check --data-dir, and that its disk is mounted. If the data is lost, run "kvctl member remove ${id}" against the other members, move ` +
+        `${join(dataDir, 'member')} away, and start this member with --join. To found a new cluster instead, move that folder away and use another --initial-cluster-token`,
+    },
+  );
+}
+
+/** Throws if an earlier start on this data directory turned out to be a second founding. */
+export function refuseMarkedDataDir(dataDir: string): void {
+  const path = markPath(dataDir);
+  if (existsSync(path)) throw secondFounding(dataDir, readFileSync(path, 'utf8').trim());
+}
+
+export interface FoundingGuard {
+  /** Serves the peer listeners. From the first request of a former peer on, it lets no request reach the member. */
+  readonly listener: RequestListener;
+  /** Resolves with the error for the operator at that request. Never rejects. */
+  readonly failed: Promise<Error>;
+}
+
+/** Guards a member that has founded a cluster of one at this start, until that cluster gets another member. */
+export function guardFounding(
+  dataDir: string,
+  memberId: bigint,
+  api: Pick<PeerApi, 'clusterId' | 'members' | 'isRemoved'>,
+  next: RequestListener,
+): FoundingGuard {
+  const id = hexOf(memberId);
+  let state: 'alone' | 'grown' | 'refused' = 'alone';
+  let fail: (error: Error) => void = () => undefined;
+  const failed = new Promise<Error>((resolve) => {
+    fail = resolve;
+  });
+  const isFromFormerPeer = ({ url = '', headers }: IncomingMessage): boolean => {
+    const from = memberIdOf(headers['x-server-from']?.toString() ?? '');
+    if (from === undefined || from === memberId || !url.startsWith('/raft')) return false;
+    return headers[CLUSTER_ID_HEADER] === hexOf(api.clusterId) && api.isRemoved?.(from) !== true;
+  };
+  const listener: RequestListener = (request, response) => {
+    // A sole member applies an addition before anyone can learn the new ID. In a larger cluster it may lag, and then unknown senders are normal.
+    if (state === 'alone' && api.members().length > 1) state = 'grown';
+    if (state === 'alone' && isFromFormerPeer(request)) {
+      state = 'refused';
+      try {
+        writeFileSync(markPath(dataDir), `${id}\n`, { mode: 0o600, flush: true });
+      } catch {
+        // The operator needs the error below more than that of the disk.
+      }
+      fail(secondFounding(dataDir, id));
+    }
+    if (state === 'refused') refuse(response, 503, 'this member is not ready');
+    else next(request, response);
+  };
+  return { listener, failed };
+}
