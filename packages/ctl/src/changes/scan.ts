@@ -7,7 +7,7 @@ const PAGE_BYTES = 4 * 1024 * 1024;
 
 /** Yields the pairs in key order. Range limits only the number of keys, so each page is sized by the bytes of the one before. */
 export async function* scan(
-  store: Store,
+  store: Pick<Store, 'page'>,
   span: Span,
   revision: bigint,
   keysOnly = false,

@@ -3,14 +3,10 @@ import { toText, type FlagSet } from '@kv/cli';
 import { variableOf } from '../connect/environment.js';
 import type { Environment } from '../connect/session.js';
 import type { Step } from './judge/finding.js';
-import { printable } from './judge/text.js';
+import { printable, shellWord } from './judge/text.js';
 
 const PATH_FLAGS = ['cacert', 'cert', 'key', 'password-file'];
 const SWITCHES = ['insecure-transport', 'insecure-skip-tls-verify'];
-
-function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
-}
 
 /** `flags` has the values of the environment too. */
 export function commandLine(

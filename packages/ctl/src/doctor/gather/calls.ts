@@ -3,9 +3,10 @@ import { toBytes } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { MemberListRequest, clusterService } from '@kv/proto/cluster';
 import { RangeRequest, kvService } from '@kv/proto/kv';
-import { maintenanceService, type StatusResponse } from '@kv/proto/maintenance';
-import type { Alarm, Failed, Member, Observed, Status } from '../judge/facts.js';
-import { failed, NO_RESPONSE } from './target.js';
+import { maintenanceService } from '@kv/proto/maintenance';
+import type { Failed, Member, Observed, Status } from '../judge/facts.js';
+import { failed, membersIn, statusOf } from './responses.js';
+import { NO_RESPONSE } from './target.js';
 
 const REFUSALS: ReadonlySet<KvError['code']> = new Set([
   'userEmpty',
@@ -46,44 +47,10 @@ export async function getStatus(client: RawClient): Promise<Status> {
   return statusOf(await client.call(maintenanceService.status, {}));
 }
 
-function statusOf(response: StatusResponse): Status {
-  const { header, leader, downgradeInfo } = response;
-  return {
-    id: (header?.memberId ?? 0n).toString(16),
-    clusterId: (header?.clusterId ?? 0n).toString(16),
-    version: response.version,
-    hasLeader: leader !== 0n,
-    isLeader: leader !== 0n && leader === header?.memberId,
-    isLearner: response.isLearner,
-    committedIndex: Number(response.raftIndex),
-    appliedIndex: Number(response.raftAppliedIndex),
-    revision: Number(header?.revision ?? 0n),
-    sizeBytes: Number(response.dbSize),
-    inUseBytes: Number(response.dbSizeInUse),
-    quotaBytes: response.dbSizeQuota === 0n ? undefined : Number(response.dbSizeQuota),
-    alarms: response.errors.flatMap(alarmsIn),
-    ...(downgradeInfo?.enabled === true && { downgradeTo: downgradeInfo.targetVersion }),
-  };
-}
-
-/** The status lists an alarm as `memberID:123 alarm:NOSPACE`. The Alarm RPC is not used, because it needs a quorum. */
-function alarmsIn(error: string): readonly Alarm[] {
-  const type = /alarm:\s*(\w+)/.exec(error)?.[1];
-  const id = /memberID:\s*(\d+)/.exec(error)?.[1] ?? '0';
-  return type === undefined ? [] : [{ type, memberId: BigInt(id).toString(16) }];
-}
-
 /** Asks for the member's own copy of the list, which it has without a quorum. */
 export async function getMembers(client: RawClient): Promise<readonly Member[]> {
   const request = MemberListRequest.create({ linearizable: false });
-  const { members } = await client.call(clusterService.memberList, request);
-  return members.map(({ ID, name, isLearner, peerURLs, clientURLs }) => ({
-    id: ID.toString(16),
-    name,
-    isLearner,
-    peerUrls: peerURLs,
-    clientUrls: clientURLs,
-  }));
+  return membersIn(await client.call(clusterService.memberList, request));
 }
 
 /** Reads the key that `endpoint health` reads. */

@@ -4,7 +4,8 @@ import { once } from 'node:events';
 import * as tls from 'node:tls';
 import type { TlsOptions } from '@kv/client/raw';
 import type { Certificate, LocalCertificate, Observed } from '../judge/facts.js';
-import { failed, socketFailure, tlsOptionsOf, type Target } from './target.js';
+import { failed } from './responses.js';
+import { socketFailure, tlsOptionsOf, type Target } from './target.js';
 
 export interface Handshake {
   readonly certificate: X509Certificate;

@@ -12,7 +12,8 @@ import type {
 } from '../judge/facts.js';
 import { addressOf, hostOf, isSocket, isTlsUrl } from '../judge/urls.js';
 import { covers, describe, localCertificates, shakeHands, type Handshake } from './certificates.js';
-import { failed, targetOf } from './target.js';
+import { failed } from './responses.js';
+import { targetOf } from './target.js';
 import { revisit, visit, type Access, type Place, type Visit } from './visit.js';
 
 /** Bounds the sockets that a member list can make this process open. */

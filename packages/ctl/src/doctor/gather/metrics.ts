@@ -3,12 +3,15 @@ import type { Metrics, Observed, Usage } from '../judge/facts.js';
 
 const SYNCS = 'etcd_disk_wal_fsync_duration_seconds';
 
-interface Series {
+export interface Series {
   readonly labels: string;
   readonly value: number;
 }
 
-function parse(text: string): ReadonlyMap<string, readonly Series[]> {
+/** The series of each metric, by its name. */
+export type Families = ReadonlyMap<string, readonly Series[]>;
+
+export function parseMetrics(text: string): Families {
   const families = new Map<string, Series[]>();
   for (const line of text.split('\n')) {
     const [, name, labels = '', number] = /^(\w+)(?:\{([^}]*)\})? (\S+)/.exec(line) ?? [];
@@ -21,15 +24,14 @@ function parse(text: string): ReadonlyMap<string, readonly Series[]> {
   return families;
 }
 
-const labelOf = (series: Series | undefined, name: string): string | undefined =>
+export const labelOf = (series: Series | undefined, name: string): string | undefined =>
   new RegExp(`(?:^|,)${name}="([^"]*)"`).exec(series?.labels ?? '')?.[1];
 
 function usageOf(usedBytes: number | undefined, limitBytes = 0): Usage | undefined {
   return usedBytes === undefined || limitBytes <= 0 ? undefined : { usedBytes, limitBytes };
 }
 
-export function metricsOf(text: string): Observed<Metrics> {
-  const families = parse(text);
+export function metricsOf(families: Families): Observed<Metrics> {
   const all = (name: string): readonly Series[] => families.get(name) ?? [];
   const one = (name: string): number | undefined => all(name)[0]?.value;
   const ms = (name: string): number | undefined => {

@@ -2,17 +2,12 @@
 import { once } from 'node:events';
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
-import type { Backup, ClockOffset, Observed } from '../judge/facts.js';
-import { failed, NO_RESPONSE, socketFailure, tlsOptionsOf, type Target } from './target.js';
+import type { Backup, Observed } from '../judge/facts.js';
+import { backupOf, failed, fieldOf, offsetOf, type Page } from './responses.js';
+import { NO_RESPONSE, socketFailure, tlsOptionsOf, type Target } from './target.js';
 
 /** A page of metrics has some hundred kilobytes. */
 const PAGE_CHARACTERS_MAX: number = 16 * 1024 * 1024;
-
-export interface Page {
-  readonly status: number;
-  readonly text: string;
-  readonly clock: Observed<ClockOffset>;
-}
 
 export async function getPage(
   target: Target,
@@ -44,53 +39,9 @@ export async function getPage(
   }
 }
 
-/** The server read its clock at some point during the request, and the header drops the fraction of a second. */
-function offsetOf(
-  date: string | undefined,
-  sentMs: number,
-  receivedMs: number,
-): Observed<ClockOffset> {
-  const dateMs = Date.parse(date ?? '');
-  if (Number.isNaN(dateMs)) return failed('absent', 'its responses have no Date header');
-  return { value: { minMs: dateMs - receivedMs, maxMs: dateMs + 1000 - sentMs } };
-}
-
-/** Returns the text of a page that was served with status 200. */
-export function textOf(page: Observed<Page>, path: string): Observed<string> {
-  if (page.failure !== undefined) return page;
-  const { status, text } = page.value;
-  if (status === 200) return { value: text };
-  return failed(status === 404 ? 'absent' : 'other', `${path} responded with status ${status}`);
-}
-
-/** Returns undefined for anything that is not there, because the text comes from a server that may be any program. */
-function fieldOf(json: string, ...path: readonly string[]): unknown {
-  try {
-    return path.reduce<unknown>(
-      (value, name) => (value as Record<string, unknown> | null | undefined)?.[name],
-      JSON.parse(json),
-    );
-  } catch {
-    return undefined;
-  }
-}
-
 /** Uses `/backup` rather than `/_kv/backup`, which older releases lack. */
 export async function getBackup(target: Target, signal: AbortSignal): Promise<Observed<Backup>> {
-  const page = textOf(await getPage(target, '/backup', signal), '/backup');
-  if (page.failure !== undefined) return page;
-  const [where, error] = [fieldOf(page.value, 'target'), fieldOf(page.value, 'error')];
-  if (typeof where !== 'string' || typeof error !== 'string') {
-    return failed('other', '/backup did not respond with a backup status');
-  }
-  const timeOf = (name: string): number | undefined => {
-    const time = fieldOf(page.value, name, 'time');
-    const ms = typeof time === 'string' ? Date.parse(time) : NaN;
-    return Number.isNaN(ms) ? undefined : ms;
-  };
-  const isWriter = fieldOf(page.value, 'isWriter') === true;
-  const times = { upToDateAtMs: timeOf('backup'), verifiedAtMs: timeOf('trial') };
-  return { value: { target: where, isWriter, error, ...times } };
+  return backupOf(await getPage(target, '/backup', signal));
 }
 
 /** etcd shows its heartbeat interval nowhere but on its command line. Nothing else is kept of that line, which may hold secrets. */

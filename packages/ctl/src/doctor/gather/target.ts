@@ -2,7 +2,8 @@
 import { isIP } from 'node:net';
 import * as tls from 'node:tls';
 import { parseEndpoint, type TlsOptions } from '@kv/client/raw';
-import type { Failed, Failure } from '../judge/facts.js';
+import type { Failed } from '../judge/facts.js';
+import { failed } from './responses.js';
 
 export interface Target {
   readonly where: { readonly path: string } | { readonly host: string; readonly port: number };
@@ -44,10 +45,6 @@ function systemAuthorities(): tls.SecureContextOptions {
 }
 
 export const NO_RESPONSE = 'no response in time';
-
-export const failed = (kind: Failure['kind'], reason: string): Failed => ({
-  failure: { kind, reason },
-});
 
 /** Describes an error of a socket or of an HTTP request. */
 export function socketFailure(error: unknown): Failed {

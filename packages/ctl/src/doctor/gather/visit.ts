@@ -5,9 +5,10 @@ import type { EndpointFacts, Failed, Observed, Sample } from '../judge/facts.js'
 import { addressOf } from '../judge/urls.js';
 import { getMembers, getStatus, observe, readLinearizably } from './calls.js';
 import { covers, shakeHands, type Handshake } from './certificates.js';
-import { metricsOf } from './metrics.js';
-import { getBackup, getHealth, getHeartbeatFlagMs, getPage, textOf } from './pages.js';
-import { failed, NO_RESPONSE, targetOf, type Target } from './target.js';
+import { metricsOf, parseMetrics } from './metrics.js';
+import { getBackup, getHealth, getHeartbeatFlagMs, getPage } from './pages.js';
+import { failed, textOf } from './responses.js';
+import { NO_RESPONSE, targetOf, type Target } from './target.js';
 
 export type Place = Pick<EndpointFacts, 'url' | 'isGiven' | 'isTls'>;
 
@@ -146,7 +147,7 @@ async function sample(
   const text = textOf(page, '/metrics');
   return {
     status,
-    metrics: text.failure === undefined ? metricsOf(text.value) : text,
+    metrics: text.failure === undefined ? metricsOf(parseMetrics(text.value)) : text,
     clock: page.failure === undefined ? page.value.clock : page,
   };
 }

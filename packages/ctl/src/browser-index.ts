@@ -1,0 +1,29 @@
+/** The parts of kvctl that the web console shares: the plans of `undo` and the checks of `doctor`. This is not a stable API. */
+export { applyAtomically, applyInBatches } from './changes/apply.js';
+export { planLines } from './changes/plan-format.js';
+export { detached, goneLeases, stepsBetween, stepsToRevert } from './changes/plan.js';
+export { parsePoint, POINT_FORMS } from './changes/point.js';
+export { scan } from './changes/scan.js';
+export { isSame, keyAfter, spanOfPrefix } from './changes/store.js';
+export { labelOf, metricsOf, parseMetrics } from './doctor/gather/metrics.js';
+export {
+  backupOf,
+  failed,
+  fieldOf,
+  membersIn,
+  offsetOf,
+  statusOf,
+  textOf,
+} from './doctor/gather/responses.js';
+export { diagnose } from './doctor/judge/diagnose.js';
+export { durationText, printable, shellWord } from './doctor/judge/text.js';
+export { hasCode, RpcStore } from './rpc-store.js';
+
+export type { AtomicResult, LeftStep } from './changes/apply.js';
+export type { SavedPlan } from './changes/plan-format.js';
+export type { PlannedStep } from './changes/plan.js';
+export type { Bytes, Content, Pair, Span, Step } from './changes/store.js';
+export type { Families } from './doctor/gather/metrics.js';
+export type { Page } from './doctor/gather/responses.js';
+export type { CheckResult, Diagnosis, ReportedFinding } from './doctor/judge/diagnose.js';
+export type { Backup, Member, Observed, Sample, Status } from './doctor/judge/facts.js';
