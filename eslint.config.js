@@ -45,7 +45,7 @@ export default tseslint.config(
   },
   eslint.configs.recommended,
   {
-    files: ['**/*.ts'],
+    files: ['**/*.{ts,tsx}'],
     extends: [...tseslint.configs.strictTypeChecked],
     rules: {
       '@typescript-eslint/switch-exhaustiveness-check': [
@@ -77,11 +77,11 @@ export default tseslint.config(
     },
   },
   ...PROJECTS.map((project) => ({
-    files: [`${dirname(project)}/**/*.ts`],
+    files: [`${dirname(project)}/**/*.{ts,tsx}`],
     languageOptions: { parserOptions: { project, tsconfigRootDir: import.meta.dirname } },
   })),
   {
-    files: ['**/*.ts'],
+    files: ['**/*.{ts,tsx}'],
     ignores: ['**/*.test.ts'],
     rules: { 'no-restricted-syntax': ['error', PRIVATE_MEMBERS, CONSTANTS] },
   },

@@ -10,6 +10,8 @@ export default defineConfig({
     emptyOutDir: true,
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
+    // The client imports a few modules lazily. In one file they cannot go missing when the member is upgraded under an open page.
+    rolldownOptions: { output: { codeSplitting: false } },
     // The bundle contains other projects' code, so their licenses ship with it.
     license: { fileName: 'assets/licenses.txt' },
   },

@@ -169,6 +169,7 @@ export const SKIP_REASONS = [
     'Chromium',
     () => env['CHROMIUM'] !== undefined || isOnPath('chromium') || isOnPath('chromium-browser'),
     ['packages/client/test/browser/*.test.ts', /^in Chromium/],
+    'packages/console/test/*.test.ts',
   ),
   missing('prlimit', () => succeeds('prlimit', '--version'), 'apps/etcd/e2e/ending.test.ts'),
   missing(

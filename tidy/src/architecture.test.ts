@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { importsOf, readPackages, readSources, root } from './workspace.js';
+import { BUNDLED, importsOf, readPackages, readSources, root } from './workspace.js';
 
 /** Below everything: each package may import it, and it imports none. */
 const bottom = '@kv/wire';
@@ -61,7 +61,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/client': ['@kv/rpc/client', '@kv/rpc/port', '@kv/proto'],
   '@kv/cli': [],
   '@kv/ctl': ['@kv/cli', '@kv/client', '@kv/proto', '@kv/auth'],
-  '@kv/console': [],
+  '@kv/console': ['@kv/client/browser', '@kv/client/browser-admin', '@kv/ctl/browser', '@kv/proto'],
   '@kv/proxy': [
     '@kv/cli',
     '@kv/client',
@@ -195,6 +195,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   '@kv/ctl': [
     'changes',
     'top',
+    'rpc-store.ts',
     'exit.ts',
     'input-text.ts',
     'go',
@@ -210,12 +211,14 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'remedy.ts',
     'waiting.ts',
     'run.ts',
+    'browser-index.ts',
     'index.ts',
   ],
   '@kv/proxy': [
     ...['errors.ts', 'ports.ts', 'addresses.ts', 'discovery.ts', 'resolver.ts', 'commands.ts'],
     ...['tcp', 'relay.ts', 'upstream.ts', 'watch', 'grpc', 'run.ts', 'index.ts'],
   ],
+  '@kv/console': ['data', 'member', 'ui', 'views', 'styles', 'symbols.ts', 'app.ts', 'main.ts'],
   '@kv/embedded': ['shared', 'host', 'store', 'index.ts'],
   '@kv/testing': ['errors.ts', 'clock', 'network', 'transport', '*', 'index.ts'],
 };
@@ -262,7 +265,9 @@ describe.each(readPackages())('$manifest.name', ({ dir, manifest }) => {
         .filter((name) => name !== manifest.name);
     const undeclared = sources.flatMap((file) =>
       external(file)
-        .filter((name) => !(file.isTest ? known : declared).has(name))
+        .filter(
+          (name) => !(file.isTest || BUNDLED.includes(manifest.name) ? known : declared).has(name),
+        )
         .filter((name) => !(file.path.includes('/src/gen/') || (file.isTest && name === 'vitest')))
         .map((name) => `${file.path} imports ${name}`),
     );
@@ -300,7 +305,11 @@ describe.each(Object.entries(folderOrders))('the folders of %s', (name, order) =
     const found = readPackages().find(({ manifest }) => manifest.name === name);
     expect(found, name).toBeDefined();
     const src = `${found?.dir ?? ''}/src/`;
-    const folderOf = (path: string): string => path.slice(src.length).split('/')[0] ?? '';
+    const folderOf = (path: string): string =>
+      path
+        .slice(src.length)
+        .replace(/\.tsx$/, '.ts')
+        .split('/')[0] ?? '';
     const wrong = readSources(src)
       .filter((file) => !/\.test\.ts$/.test(file.path))
       .flatMap((file) =>

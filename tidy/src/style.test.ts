@@ -83,7 +83,8 @@ describe('tidy', () => {
             .map((s) => posix.join(posix.dirname(file.path), s).replace(/\.js$/, '.ts')),
         ),
       );
-      for (const { path } of files) {
+      for (const file of files) {
+        const path = file.path.replace(/\.tsx$/, '.ts');
         const built = path.slice(dir.length + 1).replace(/^src\/(.*)\.ts$/, 'dist/$1.js');
         if (!imported.has(path) && !entries.test(path) && !named.includes(built)) dead.push(path);
       }
@@ -94,7 +95,7 @@ describe('tidy', () => {
   it('writes relative imports with their .js ending; tests that Node runs by itself name the source', () => {
     const wrong = sources.flatMap((file) =>
       importsOf(file)
-        .filter((s) => s.startsWith('.') && !/\.(js|json|mjs)$/.test(s))
+        .filter((s) => s.startsWith('.') && !/\.(js|json|mjs|css)$/.test(s))
         .filter((s) => !(file.isTest && s.endsWith('.ts')))
         .map((s) => `${file.path} imports ${s}`),
     );

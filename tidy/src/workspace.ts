@@ -23,6 +23,9 @@ export interface WorkspacePackage {
   readonly manifest: Manifest;
 }
 
+/** The packages that ship only a bundle. What their source imports is in that bundle, so they have only development dependencies. */
+export const BUNDLED: readonly string[] = ['@kv/console'];
+
 export interface SourceFile {
   /** Relative to the root, with forward slashes. */
   readonly path: string;
@@ -67,7 +70,7 @@ export function readSources(dir: string): readonly SourceFile[] {
 
 function parseSources(dir: string): readonly SourceFile[] {
   return [...pathsBelow(join(root, dir))]
-    .filter((path) => path.endsWith('.ts') && !path.endsWith('.d.ts'))
+    .filter((path) => /\.tsx?$/.test(path) && !path.endsWith('.d.ts'))
     .sort()
     .map((path) => {
       const text = readFileSync(path, 'utf8');

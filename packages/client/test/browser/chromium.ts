@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { delimiter, join } from 'node:path';
-import { launch, type Page } from 'puppeteer-core';
+import { launch, type Browser, type Page } from 'puppeteer-core';
 
 /** The program in the variable `CHROMIUM`, or else on the PATH. */
 export const chromiumPath: string | undefined =
@@ -34,12 +34,8 @@ export interface OpenPage extends AsyncDisposable {
   readonly problems: string[];
 }
 
-/** Opens a page that runs `script` as a module. `prepare` is called before the page loads. */
-export async function openPage(
-  script: string,
-  prepare: (page: Page) => Promise<unknown> = () => Promise.resolve(),
-): Promise<OpenPage> {
-  const browser = await launch({
+export function launchChromium(): Promise<Browser> {
+  return launch({
     executablePath: chromiumPath ?? 'chromium',
     // Chromium cannot start its sandbox as root.
     args: process.getuid?.() === 0 ? [...FLAGS, '--no-sandbox'] : FLAGS,
@@ -47,6 +43,14 @@ export async function openPage(
     // Otherwise every request and WebSocket message is copied to Node, which takes most of the tests' time.
     networkEnabled: false,
   });
+}
+
+/** Opens a page that runs `script` as a module. `prepare` is called before the page loads. */
+export async function openPage(
+  script: string,
+  prepare: (page: Page) => Promise<unknown> = () => Promise.resolve(),
+): Promise<OpenPage> {
+  const browser = await launchChromium();
   const server = createServer(({ url }, response) => {
     const isScript = url === '/main.js';
     response.writeHead(200, {

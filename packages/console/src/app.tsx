@@ -1,0 +1,73 @@
+/** Opens a session, and shows the login form, the console, or why neither is possible. */
+import type { JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { repeat } from './data/clock.js';
+import { needsLogin } from './member/problems.js';
+import { Session } from './member/session.js';
+import { Loading, Problem } from './ui/notices.js';
+import { Gate, Login } from './views/login.js';
+import { Shell } from './views/shell.js';
+
+const RETRY_MS = 2000;
+
+type State =
+  | { readonly type: 'connecting'; readonly error?: unknown }
+  | { readonly type: 'login'; readonly wasRefused: boolean }
+  | { readonly type: 'open'; readonly session: Session };
+
+export function App(): JSX.Element {
+  const [state, setState] = useState<State>({ type: 'connecting' });
+  const session = state.type === 'open' ? state.session : undefined;
+  const open = (opened: Session): void => {
+    setState({ type: 'open', session: opened });
+  };
+
+  useEffect(() => {
+    if (state.type !== 'connecting') return undefined;
+    const stop = new AbortController();
+    const connect = (): Promise<void> =>
+      Session.open().then(open, (error: unknown) => {
+        setState(
+          needsLogin(error) ? { type: 'login', wasRefused: false } : { type: 'connecting', error },
+        );
+      });
+    void repeat(connect, RETRY_MS, stop.signal);
+    return () => {
+      stop.abort();
+    };
+  }, [state.type]);
+
+  useEffect(() => {
+    const unsubscribe = session?.link.subscribe(() => {
+      if (session.link.value === 'loggedOut') setState({ type: 'login', wasRefused: true });
+    });
+    return () => {
+      unsubscribe?.();
+      void session?.close();
+    };
+  }, [session]);
+
+  switch (state.type) {
+    case 'open':
+      return (
+        <Shell
+          session={state.session}
+          onLogOut={() => {
+            setState({ type: 'connecting' });
+          }}
+        />
+      );
+    case 'login':
+      return <Login wasRefused={state.wasRefused} onOpen={open} />;
+    case 'connecting':
+      return (
+        <Gate title="Connecting">
+          {state.error === undefined ? (
+            <Loading />
+          ) : (
+            <Problem error={state.error}>The console keeps trying.</Problem>
+          )}
+        </Gate>
+      );
+  }
+}

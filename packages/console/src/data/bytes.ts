@@ -1,0 +1,98 @@
+/** Keys and values are strings with one character per byte. This file converts them to and from text without losing a byte. */
+import type { Bytes } from '@kv/ctl/browser';
+
+/** The number of arguments that one call of `fromCharCode` gets. Many more would overflow the stack. */
+const CHUNK_BYTES = 8192;
+
+/** Control characters, invisible formatting such as bidirectional overrides, and line separators. */
+const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
+
+/** One UTF-8 sequence by its first byte, or else a single byte. `textOf` decides whether it is valid. */
+const SEQUENCE =
+  /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -[\]-~]/g;
+
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+export function toBytes(bytes: Bytes): Uint8Array<ArrayBuffer> {
+  const array = new Uint8Array(bytes.length);
+  for (let at = 0; at < bytes.length; at++) array[at] = bytes.charCodeAt(at);
+  return array;
+}
+
+export function fromBytes(array: Uint8Array): Bytes {
+  let bytes = '';
+  for (let at = 0; at < array.length; at += CHUNK_BYTES) {
+    const codes = array.subarray(at, at + CHUNK_BYTES);
+    bytes += Reflect.apply(String.fromCharCode, undefined, codes) as string;
+  }
+  return bytes;
+}
+
+export const fromText = (text: string): Bytes => fromBytes(new TextEncoder().encode(text));
+
+/** Returns undefined if the bytes are not UTF-8. */
+export function textOf(bytes: Bytes): string | undefined {
+  try {
+    return decoder.decode(toBytes(bytes));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Like `textOf`, but also undefined for a value with control characters other than tabs and line ends. */
+export function plainTextOf(bytes: Bytes): string | undefined {
+  const text = textOf(bytes);
+  return text === undefined || /[^\P{Cc}\t\n\r]/u.test(text) ? undefined : text;
+}
+
+export const hexOfByte = (byte: string): string => byte.charCodeAt(0).toString(16).padStart(2, '0');
+
+const byteOfHex = (hex: string): Bytes => String.fromCharCode(parseInt(hex, 16));
+
+/** Writes bytes as one line of visible text. Invisible characters and invalid UTF-8 become `\xNN`, and a backslash is doubled. */
+export function escaped(bytes: Bytes): string {
+  return bytes.replace(SEQUENCE, (sequence) => {
+    if (sequence === '\\') return '\\\\';
+    const text = textOf(sequence);
+    if (text !== undefined && !INVISIBLE.test(text)) return text;
+    return sequence.replace(/[^]/g, (byte) => `\\x${hexOfByte(byte)}`);
+  });
+}
+
+/** The inverse of `escaped`. A backslash that starts no escape stands for itself. */
+export function unescaped(text: string): Bytes {
+  return fromText(text).replace(/\\(?:\\|x([0-9a-f]{2}))/gi, (_, hex?: string) =>
+    hex === undefined ? '\\' : byteOfHex(hex),
+  );
+}
+
+/** Unlike `encodeURIComponent`, this encodes any bytes, and keeps slashes readable. */
+export const percentEncoded = (bytes: Bytes): string =>
+  bytes.replace(/[^\w./:~-]/g, (byte) => `%${hexOfByte(byte)}`);
+
+export const percentDecoded = (text: string): Bytes =>
+  fromText(text).replace(/%([0-9a-f]{2})/gi, (_, hex: string) => byteOfHex(hex));
+
+/** Writes 16 bytes in each line, for editing. */
+export const toHex = (bytes: Bytes): string =>
+  bytes
+    .replace(/[^]/g, (byte, at: number) => hexOfByte(byte) + (at % 16 === 15 ? '\n' : ' '))
+    .trim();
+
+/** Returns undefined unless the text consists of pairs of hexadecimal digits and white space. */
+export function fromHex(text: string): Bytes | undefined {
+  const digits = text.replace(/\s+/g, '');
+  if (digits.length % 2 === 1 || /[^0-9a-f]/i.test(digits)) return undefined;
+  return digits.replace(/../g, byteOfHex);
+}
+
+/** Writes the offset, the bytes and their ASCII characters, as `hexdump -C` does. */
+export function hexDump(bytes: Bytes): string[] {
+  const lines: string[] = [];
+  for (let at = 0; at < bytes.length; at += 16) {
+    const row = bytes.slice(at, at + 16);
+    const offset = at.toString(16).padStart(6, '0');
+    lines.push(`${offset}  ${toHex(row).padEnd(47)}  ${row.replace(/[^ -~]/g, '.')}`);
+  }
+  return lines;
+}

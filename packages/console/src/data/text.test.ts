@@ -1,0 +1,110 @@
+/** Goal: no conversion for display or editing loses or confuses a byte. Method: round trips of random input, and other parsers as oracles. */
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { escaped, fromText, percentDecoded, percentEncoded, unescaped } from './bytes.js';
+import { diffLines, diffValues, folded } from './diff.js';
+import { bytesOf, draftOf } from './draft.js';
+import { parseJson, toJson, toYaml } from './tree.js';
+import { inspect, linesOf } from './value.js';
+
+const pieces = [
+  '\\',
+  'x',
+  '41',
+  '%',
+  '\r',
+  '\n',
+  '\r\n',
+  '\xff',
+  '\xc3',
+  '\0',
+  ...['é', '\u202e', '\ufeff', '😀'].map(fromText),
+];
+const anyBytes = fc.oneof(
+  fc.string({ unit: fc.constantFrom(...pieces) }),
+  fc.uint8Array().map((array) => String.fromCharCode(...array)),
+);
+
+it('shows any key as visible text that leads back to it', () => {
+  fc.assert(
+    fc.property(anyBytes, (key) => {
+      expect(escaped(key)).not.toMatch(/\p{C}(?<!\p{Cn}|\p{Co})/u);
+      expect(unescaped(escaped(key))).toBe(key);
+      expect(percentDecoded(percentEncoded(key))).toBe(key);
+    }),
+  );
+  expect(escaped(`${fromText('grün')}\xff\\`)).toBe(String.raw`grün\xff\\`);
+});
+
+it('saves an untouched value unchanged, although a text area rewrites line ends', () => {
+  fc.assert(
+    fc.property(anyBytes, (value) => {
+      const draft = draftOf(value);
+      expect(bytesOf({ ...draft, text: draft.text.replace(/\r\n?/g, '\n') })).toBe(value);
+    }),
+    { numRuns: 500 },
+  );
+  expect(draftOf('a\r\nb')).toEqual({ text: 'a\nb', encoding: 'crlf' });
+  expect(bytesOf({ text: 'abc', encoding: 'hex' })).toBeUndefined();
+});
+
+it('writes JSON and YAML that other parsers read as the same value', () => {
+  const words = fc.string({
+    unit: fc.constantFrom('a', 'no', ': ', ' #', '\n', ' ', '-', '1', '"', ',', '/', ':', '_'),
+  });
+  const { value } = fc.letrec((tie) => ({
+    value: fc.oneof(
+      { maxDepth: 3 },
+      words,
+      fc.jsonValue({ maxDepth: 1 }),
+      fc.array(tie('value')),
+      fc.dictionary(words, tie('value')),
+    ),
+  }));
+  fc.assert(
+    fc.property(value, (made) => {
+      const text = JSON.stringify([made]);
+      const tree = parseJson(text) ?? '';
+      expect(toJson(tree)).toBe(JSON.stringify([made], undefined, 2));
+      expect(JSON.stringify(parse(`${toYaml(tree)}\n`))).toBe(text);
+    }),
+    { numRuns: 300 },
+  );
+});
+
+it('keeps the digits of numbers, and takes JSON that is broken or nested too deeply for text', () => {
+  expect(linesOf(inspect('[9007199254740993,1.50]'), 'YAML')).toEqual([
+    '- 9007199254740993',
+    '- 1.50',
+  ]);
+  expect(inspect('{"a":').type).toBe('Text');
+  expect(inspect('['.repeat(50_000) + ']'.repeat(50_000)).type).toBe('Text');
+});
+
+it('has both texts in a difference', () => {
+  const lines = fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 20 });
+  fc.assert(
+    fc.property(lines, lines, (before, after) => {
+      const without = (left: string): string[] =>
+        diffLines(before, after)
+          .filter(({ mark }) => mark !== left)
+          .map(({ text }) => text);
+      expect([without('+'), without('-')]).toEqual([before, after]);
+    }),
+  );
+  const marks = folded(diffLines('xabcdefghy'.split(''), 'abcdefgh'.split(''))).map((line) =>
+    typeof line === 'number' ? line : line.mark,
+  );
+  expect(marks.join('')).toBe('-   2   -');
+});
+
+it('shows a difference for any two values that differ', () => {
+  fc.assert(
+    fc.property(anyBytes, anyBytes, (before, after) => {
+      expect(diffValues(before, after).lines.length > 0).toBe(before !== after);
+    }),
+  );
+  expect(diffValues('{"a":1}', '{"a": 1}').format).toBe('Text');
+  expect(diffValues('a', 'a\n').format).toBe('Hex');
+});

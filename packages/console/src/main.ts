@@ -1,2 +1,0 @@
-/** Starts the console. */
-document.body.append('kv console');

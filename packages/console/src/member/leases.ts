@@ -1,0 +1,68 @@
+/** Reads leases and their keys. */
+import { scan, type Bytes } from '@kv/ctl/browser';
+import { fromBytes } from '../data/bytes.js';
+import { ALL_KEYS } from '../data/spans.js';
+import { inTurns } from './in-turns.js';
+import { isDenied } from './problems.js';
+import { pagerOf } from './reads.js';
+import type { Session } from './session.js';
+
+export const SCANNED_KEYS_MAX = 10_000;
+
+export interface LeaseList {
+  readonly ids: readonly bigint[];
+  /** Set if the leases were found through the user's keys: the keys of each lease, and whether all keys were read. */
+  readonly scanned?: {
+    readonly keys: ReadonlyMap<bigint, readonly Bytes[]>;
+    readonly isWhole: boolean;
+  };
+}
+
+export interface Lease {
+  readonly id: bigint;
+  readonly remainingSeconds: number;
+  readonly grantedSeconds: number;
+  readonly keys: readonly Bytes[];
+}
+
+const ascending = (a: bigint, b: bigint): number => Number(a > b) - Number(a < b);
+
+/** The member refuses the list if any lease has a key that the user may not read. The user's own keys then name the leases. */
+export async function listLeases(session: Session, signal: AbortSignal): Promise<LeaseList> {
+  try {
+    return { ids: (await session.client.lease.list({ signal })).toSorted(ascending) };
+  } catch (error) {
+    if (!isDenied(error)) throw error;
+  }
+  const keys = new Map<bigint, Bytes[]>();
+  const result = (isWhole: boolean): LeaseList => ({
+    ids: [...keys.keys()].sort(ascending),
+    scanned: { keys, isWhole },
+  });
+  let count = 0;
+  for (const span of session.readable(ALL_KEYS)) {
+    // A read without values does not report leases.
+    for await (const { key, lease } of scan(pagerOf(session, signal), span, 0n)) {
+      if (++count > SCANNED_KEYS_MAX) return result(false);
+      if (lease === 0n) continue;
+      if (!keys.has(lease)) keys.set(lease, []);
+      keys.get(lease)?.push(key);
+    }
+  }
+  return result(true);
+}
+
+/** Leaves out the leases that have ended since they were listed. */
+export async function readLeases(
+  session: Session,
+  { scanned }: LeaseList,
+  ids: readonly bigint[],
+  signal: AbortSignal,
+): Promise<Lease[]> {
+  const leases = await inTurns(ids, async (id): Promise<Lease[]> => {
+    const state = await session.client.lease.find(id, { keys: scanned === undefined, signal });
+    if (state === undefined) return [];
+    return [{ ...state, keys: scanned?.keys.get(id) ?? state.keys.map(fromBytes).sort() }];
+  });
+  return leases.flat();
+}

@@ -1,0 +1,74 @@
+/** Observes the member for as long as a session lasts, so that the charts have a past when the user returns to them. */
+import type { Diagnosis } from '@kv/ctl/browser';
+import { Cell } from '../data/cell.js';
+import { nowMs, repeat } from '../data/clock.js';
+import { diagnosisOf } from './diagnosis.js';
+import { observe, type Observation } from './observe.js';
+import type { Session } from './session.js';
+import { gapAt, pointOf, readingOf, type Point, type Reading } from './traffic.js';
+
+const INTERVAL_MS = 2000;
+/** While no view shows the observations, they are made this much less often. */
+const BACKGROUND_INTERVAL_MS = 10_000;
+export const CHART_MS = 600_000;
+
+export interface Report {
+  readonly observation: Observation;
+  readonly diagnosis: Diagnosis;
+  readonly points: readonly Point[];
+}
+
+export class Monitor {
+  readonly report = new Cell<Report | undefined>(undefined);
+  /** Set while a view shows the observations. */
+  isShown = false;
+  readonly #session: Session;
+  #previous: Observation | undefined;
+  #reading: Reading | undefined;
+  #points: readonly Point[] = [];
+  #authRevision: number | undefined;
+
+  constructor(session: Session) {
+    this.#session = session;
+    void repeat(() => this.#tick(), INTERVAL_MS, session.closed);
+  }
+
+  async #tick(): Promise<void> {
+    if (this.#session.link.value !== 'connected') {
+      if (this.#previous !== undefined) this.#addPoint(gapAt(nowMs()));
+      // The member may come back with other flags.
+      this.#previous = undefined;
+      return;
+    }
+    if (!this.isShown && nowMs() - (this.#previous?.timeMs ?? 0) < BACKGROUND_INTERVAL_MS) return;
+    const observation = await observe(this.#session, this.#previous);
+    const { families, timeMs, sample } = observation;
+    const reading = sample.metrics.value && readingOf(families, timeMs);
+    // A member that has just gone would otherwise be reported as a cluster without a quorum.
+    if (sample.metrics.failure?.kind === 'unreachable' && observation.members.failure) return;
+    const hasRestarted = reading?.startedAt !== (this.#reading ?? reading)?.startedAt;
+    this.#addPoint(reading === undefined ? gapAt(timeMs) : pointOf(this.#reading, reading));
+    const diagnosis = diagnosisOf(location.origin, this.#previous ?? observation, observation);
+    this.#reading = reading;
+    this.#previous = hasRestarted ? undefined : observation;
+    this.report.set({ observation, diagnosis, points: this.#points });
+    await this.#followGrants(families.get('etcd_debugging_auth_revision')?.[0]?.value);
+  }
+
+  #addPoint(point: Point): void {
+    const isKept = ({ timeMs }: Point): boolean =>
+      timeMs > point.timeMs - CHART_MS && timeMs < point.timeMs;
+    this.#points = [...this.#points.filter(isKept), point];
+  }
+
+  /** Reading roles goes through the Raft log, so they are read again only after users or roles have changed. */
+  async #followGrants(authRevision: number | undefined): Promise<void> {
+    if (authRevision === this.#authRevision) return;
+    try {
+      await this.#session.reloadGrants();
+      this.#authRevision = authRevision;
+    } catch {
+      // The next observation tries again.
+    }
+  }
+}

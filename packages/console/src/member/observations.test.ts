@@ -1,0 +1,129 @@
+/** Tests what the console concludes from a member's responses: rates, the state of other members, and the holders of locks. */
+import { failed, metricsOf, parseMetrics, type Status } from '@kv/ctl/browser';
+import { expect, it } from 'vitest';
+import { diagnosisOf } from './diagnosis.js';
+import { callersOf, lockNameOf } from './locks.js';
+import type { Observation } from './observe.js';
+import { rosterOf } from './roster.js';
+import { pointOf, readingOf } from './traffic.js';
+
+it('computes rates and means, but not across a restart', () => {
+  const reading = (started: number, puts: number, timeMs: number): ReturnType<typeof readingOf> =>
+    readingOf(
+      parseMetrics(`process_start_time_seconds ${started}
+etcd_server_request_duration_seconds_count{success="true",type="Put"} ${puts}
+etcd_server_request_duration_seconds_sum{success="true",type="Put"} ${puts / 4}
+etcd_server_request_duration_seconds_count{success="true",type="Authenticate"} ${puts}`),
+      timeMs,
+    );
+  expect(pointOf(reading(1, 10, 0), reading(1, 50, 2000))).toMatchObject({
+    writes: 20,
+    writeMs: 250,
+    reads: 0,
+    readMs: null,
+  });
+  expect(pointOf(reading(1, 10, 0), reading(2, 50, 2000))).toMatchObject({
+    writes: null,
+    writeMs: null,
+  });
+});
+
+/** Member a of three is asked, and has no connection to c. */
+function observation(leaderId: string): Observation {
+  const isLeader = leaderId === 'a';
+  const families = parseMetrics(
+    'etcd_server_id{server_id="a"} 1\netcd_network_active_peers{Local="a",Remote="b"} 1',
+  );
+  const status: Status = {
+    id: 'a',
+    clusterId: '1',
+    version: '3.7.1',
+    hasLeader: true,
+    isLeader,
+    isLearner: false,
+    committedIndex: 90,
+    appliedIndex: 88,
+    revision: 5,
+    sizeBytes: 1,
+    inUseBytes: 1,
+    quotaBytes: 1e9,
+    alarms: [],
+  };
+  const members = ['a', 'b', 'c'].map((id) => ({
+    id,
+    name: id,
+    isLearner: false,
+    peerUrls: [],
+    clientUrls: [],
+  }));
+  return {
+    timeMs: 0,
+    families,
+    sample: {
+      status: { value: status },
+      metrics: metricsOf(families),
+      clock: failed('absent', ''),
+    },
+    members: { value: members },
+    raft: {
+      leaderId,
+      term: 2,
+      committedIndex: 90,
+      matches: isLeader ? { b: { match: 90 }, c: { match: 40 } } : {},
+    },
+    read: { value: true },
+    backup: failed('absent', ''),
+  };
+}
+
+it('knows the lag of others only on the leader', () => {
+  const seats = (leaderId: string): unknown[] =>
+    rosterOf(observation(leaderId)).map(({ role, isConnected, lag }) => [role, isConnected, lag]);
+  expect(seats('a')).toEqual([
+    ['Leader', true, 2],
+    ['Follower', true, 0],
+    ['Follower', false, 50],
+  ]);
+  expect(seats('b')).toEqual([
+    ['Follower', true, 2],
+    ['Leader', true, undefined],
+    ['Follower', false, undefined],
+  ]);
+});
+
+it('blames a member that the leader misses, but none that was merely not asked', () => {
+  const of = (leaderId: string): ReturnType<typeof diagnosisOf> =>
+    diagnosisOf('https://a:2379', observation(leaderId), observation(leaderId));
+  expect(of('a').findings.filter(({ check }) => check === 'members')).toMatchObject([
+    { id: 'member-down', summary: 'Member c (c) is down.' },
+  ]);
+  expect(of('b').findings.filter(({ check }) => check === 'members')).toEqual([]);
+  const statuses = of('b').checks.filter(({ name }) => ['members', 'certificates'].includes(name));
+  expect(statuses.map(({ status }) => status)).toEqual(['incomplete', 'incomplete']);
+});
+
+it('recognises the keys of locks, and lets the leading readers share one', () => {
+  expect(
+    ['a/b/ff', 'a/b/ff-2', 'a/b/read/ff', 'a/b/fe', 'ff'].map((key) => lockNameOf(key, 255n)),
+  ).toEqual(['a/b', 'a/b', 'a/b', undefined, undefined]);
+  const holders = (...keys: string[]): boolean[] =>
+    callersOf(
+      'l',
+      keys.map((key) => ({
+        key,
+        value: '',
+        lease: 1n,
+        version: 1n,
+        modRevision: 1n,
+        createRevision: 1n,
+      })),
+    ).map(({ holds }) => holds);
+  expect(holders('l/read/1', 'l/read/2', 'l/write/3', 'l/read/4')).toEqual([
+    true,
+    true,
+    false,
+    false,
+  ]);
+  expect(holders('l/write/1', 'l/read/2')).toEqual([true, false]);
+  expect(holders('l/1', 'l/2')).toEqual([true, false]);
+});

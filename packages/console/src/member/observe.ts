@@ -1,0 +1,119 @@
+/** Gathers the facts of `kvctl doctor` from the one member that a page may ask. */
+import { services } from '@kv/client/browser-admin';
+import {
+  backupOf,
+  failed,
+  fieldOf,
+  membersIn,
+  metricsOf,
+  offsetOf,
+  parseMetrics,
+  textOf,
+  type Backup,
+  type Families,
+  type Member,
+  type Observed,
+  type Page,
+  type Sample,
+} from '@kv/ctl/browser';
+import { nowMs } from '../data/clock.js';
+import { spanOfKey } from '../data/spans.js';
+import { isDenied, problemText } from './problems.js';
+import { readPage } from './reads.js';
+import type { Session } from './session.js';
+
+const TIMEOUT_MS = 4000;
+
+export interface Raft {
+  readonly leaderId: string;
+  readonly term: number;
+  readonly committedIndex: number;
+  /** The last log entry that each member is known to have. Only the leader knows them. */
+  readonly matches: Readonly<Record<string, { readonly match: number } | undefined>>;
+}
+
+export interface Observation {
+  readonly timeMs: number;
+  readonly sample: Sample;
+  readonly families: Families;
+  readonly members: Observed<readonly Member[]>;
+  readonly raft: Raft | undefined;
+  readonly read: Observed<true>;
+  readonly backup: Observed<Backup>;
+}
+
+async function getPage(path: string): Promise<Observed<Page>> {
+  const sentMs = nowMs();
+  try {
+    const response = await fetch(path, {
+      cache: 'no-store',
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    });
+    const clock = offsetOf(response.headers.get('date') ?? undefined, sentMs, nowMs());
+    return { value: { status: response.status, text: await response.text(), clock } };
+  } catch {
+    return failed('unreachable', `${path} did not respond`);
+  }
+}
+
+const observed = <T>(work: Promise<T>): Promise<Observed<T>> =>
+  work.then(
+    (value) => ({ value }),
+    (error: unknown) => failed('other', problemText(error)),
+  );
+
+async function confirmQuorum(session: Session): Promise<Observed<true>> {
+  const { hasLeader, isLearner } = session.status.value;
+  if (!hasLeader) return failed('other', 'it knows no leader');
+  if (isLearner) return failed('absent', 'a learner serves no linearizable reads');
+  try {
+    const options = { serializable: false, countOnly: true };
+    await readPage(session, spanOfKey('health'), options, AbortSignal.timeout(TIMEOUT_MS));
+  } catch (error) {
+    // A member checks the permission only after it has confirmed the quorum.
+    if (!isDenied(error)) return failed('other', 'a linearizable read did not complete');
+  }
+  return { value: true };
+}
+
+function raftOf(page: Observed<Page>): Raft | undefined {
+  const status = fieldOf(page.value?.text ?? '', 'raft.status') as
+    { lead: string; term: number; commit: number; progress: Raft['matches'] } | undefined;
+  return (
+    status && {
+      leaderId: status.lead,
+      term: status.term,
+      committedIndex: status.commit,
+      matches: status.progress,
+    }
+  );
+}
+
+/** Never rejects. A member that had no backup at the `previous` observation is not asked for one again. */
+export async function observe(
+  session: Session,
+  previous: Observation | undefined,
+): Promise<Observation> {
+  const list = { linearizable: false };
+  const [page, members, variables, read, backup] = await Promise.all([
+    getPage('/metrics').then((result) => ({ result, timeMs: nowMs() })),
+    observed(
+      session.client.raw
+        .call(services.cluster.memberList, list, { timeoutMs: TIMEOUT_MS })
+        .then(membersIn),
+    ),
+    getPage('/debug/vars'),
+    confirmQuorum(session),
+    previous?.backup.failure?.kind === 'absent'
+      ? previous.backup
+      : getPage('/_kv/backup').then(backupOf),
+  ]);
+  const text = textOf(page.result, '/metrics');
+  const families = parseMetrics(text.value ?? '');
+  const sample: Sample = {
+    status: { value: session.status.value },
+    metrics: text.failure === undefined ? metricsOf(families) : text,
+    clock: page.result.failure === undefined ? page.result.value.clock : page.result,
+  };
+  return { timeMs: page.timeMs, sample, families, members, raft: raftOf(variables), read, backup };
+}

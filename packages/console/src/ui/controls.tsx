@@ -1,0 +1,242 @@
+/** Buttons, fields and the frames of views. */
+import type { ComponentChildren, JSX } from 'preact';
+import { useId } from 'preact/hooks';
+import { Icon, type IconName } from './icons.js';
+
+interface ButtonProps {
+  readonly children?: ComponentChildren;
+  readonly icon?: IconName;
+  /** The accessible name, if the text alone does not say what the button acts on, or if there is none. */
+  readonly label?: string;
+  readonly kind?: 'primary' | 'danger' | 'quiet';
+  /** The button keeps the focus while it is disabled, which the attribute `disabled` would drop. */
+  readonly isDisabled?: boolean;
+  /** Without it, the button submits its form. */
+  readonly onClick?: () => void;
+}
+
+export function Button({
+  children,
+  icon,
+  label,
+  kind,
+  isDisabled = false,
+  onClick,
+}: ButtonProps): JSX.Element {
+  return (
+    <button
+      type={onClick ? 'button' : 'submit'}
+      class={`button ${kind ?? ''}`}
+      aria-label={label}
+      title={label}
+      aria-disabled={isDisabled}
+      onClick={(event) => {
+        if (isDisabled) event.preventDefault();
+        else onClick?.();
+      }}
+    >
+      {icon && <Icon name={icon} />}
+      {children}
+    </button>
+  );
+}
+
+export function Choice<T extends string>(props: {
+  readonly label: string;
+  readonly options: readonly T[];
+  readonly value: T;
+  readonly disabled?: readonly T[];
+  readonly onChange: (value: T) => void;
+}): JSX.Element {
+  const name = useId();
+  return (
+    <div class="choice" role="radiogroup" aria-label={props.label}>
+      {props.options.map((option) => (
+        <label key={option}>
+          <input
+            type="radio"
+            name={name}
+            checked={option === props.value}
+            disabled={props.disabled?.includes(option)}
+            onChange={() => {
+              props.onChange(option);
+            }}
+          />
+          <span>{option}</span>
+        </label>
+      ))}
+    </div>
+  );
+}
+
+export function Checkbox(props: {
+  readonly isChecked: boolean;
+  readonly onChange: (isChecked: boolean) => void;
+  readonly children: ComponentChildren;
+}): JSX.Element {
+  return (
+    <label class="checkbox">
+      <input
+        type="checkbox"
+        checked={props.isChecked}
+        onChange={(event) => {
+          props.onChange(event.currentTarget.checked);
+        }}
+      />
+      {props.children}
+    </label>
+  );
+}
+
+interface FieldProps {
+  readonly label: string;
+  readonly value: string;
+  readonly onInput: (value: string) => void;
+}
+
+export function Filter({ label, value, onInput }: FieldProps): JSX.Element {
+  return (
+    <div class="filter">
+      <Icon name="search" />
+      <input
+        type="search"
+        aria-label={label}
+        placeholder={label}
+        spellcheck={false}
+        autocapitalize="off"
+        value={value}
+        onInput={(event) => {
+          onInput(event.currentTarget.value);
+        }}
+      />
+    </div>
+  );
+}
+
+export function Field({
+  label,
+  value,
+  onInput,
+  hint,
+}: FieldProps & { readonly hint: string }): JSX.Element {
+  const id = useId();
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <input
+        id={id}
+        class="mono"
+        aria-describedby={`${id}-hint`}
+        spellcheck={false}
+        autocapitalize="off"
+        autocomplete="off"
+        autofocus
+        value={value}
+        onInput={(event) => {
+          onInput(event.currentTarget.value);
+        }}
+      />
+      <p id={`${id}-hint`} class="hint">
+        {hint}
+      </p>
+    </div>
+  );
+}
+
+/** The content security policy forbids submitting a form, so every form is handled by a script. */
+export function Form(props: {
+  readonly onSubmit: () => void;
+  readonly children: ComponentChildren;
+}): JSX.Element {
+  return (
+    <form
+      class="stack"
+      onSubmit={(event) => {
+        event.preventDefault();
+        props.onSubmit();
+      }}
+    >
+      {props.children}
+    </form>
+  );
+}
+
+interface HeadingProps {
+  readonly title: string;
+  readonly about?: ComponentChildren;
+  readonly children?: ComponentChildren;
+}
+
+export function PageHeading({ title, about, children }: HeadingProps): JSX.Element {
+  return (
+    <div class="page-heading">
+      <div>
+        <h1>{title}</h1>
+        {about !== undefined && <p class="muted">{about}</p>}
+      </div>
+      <div class="actions">{children}</div>
+    </div>
+  );
+}
+
+export function Card({ title, about, children }: HeadingProps): JSX.Element {
+  return (
+    <section class="card">
+      <div class="card-heading">
+        <h2>{title}</h2>
+        {about !== undefined && <div class="card-about">{about}</div>}
+      </div>
+      {children}
+    </section>
+  );
+}
+
+/** A table that scrolls sideways in a narrow window, also by keyboard. A heading that starts with `#` is that of a column of numbers. */
+export function Table(props: {
+  readonly label: string;
+  readonly headings: readonly string[];
+  readonly children: ComponentChildren;
+}): JSX.Element {
+  return (
+    <div class="table" role="group" aria-label={props.label} tabIndex={0}>
+      <table>
+        <thead>
+          <tr>
+            {props.headings.map((heading) => (
+              <th key={heading} scope="col" class={heading.startsWith('#') ? 'number' : undefined}>
+                {heading.replace(/^#/, '')}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>{props.children}</tbody>
+      </table>
+    </div>
+  );
+}
+
+/** A bar for a share from 0 to 1. It repeats a number that stands beside it. */
+export function Meter({ share }: { readonly share: number }): JSX.Element {
+  return (
+    <span class="meter" aria-hidden="true">
+      <span style={{ width: `${100 * Math.min(1, Math.max(0, share))}%` }} />
+    </span>
+  );
+}
+
+export function Facts({
+  facts,
+}: {
+  readonly facts: Readonly<Record<string, ComponentChildren>>;
+}): JSX.Element {
+  return (
+    <dl class="facts">
+      {Object.entries(facts).map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}

@@ -1,0 +1,67 @@
+/** A modal dialog. The browser keeps the focus inside it and closes it on Escape. */
+import type { ComponentChildren, JSX } from 'preact';
+import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { Button } from './controls.js';
+import { useAction } from './hooks.js';
+import { Problem } from './notices.js';
+
+interface DialogProps {
+  readonly title: string;
+  readonly onClose: () => void;
+  readonly children: ComponentChildren;
+}
+
+export function Dialog({ title, onClose, children }: DialogProps): JSX.Element {
+  const element = useRef<HTMLDialogElement>(null);
+  const id = useId();
+  useLayoutEffect(() => {
+    const opener = document.activeElement as HTMLElement | null;
+    const dialog = element.current;
+    dialog?.showModal();
+    return () => {
+      dialog?.close();
+      (opener?.isConnected === true ? opener : document.querySelector('main'))?.focus();
+    };
+  }, []);
+  return (
+    <dialog
+      ref={element}
+      aria-labelledby={id}
+      onCancel={(event) => {
+        event.preventDefault();
+        onClose();
+      }}
+    >
+      <div class="dialog-heading">
+        <h2 id={id}>{title}</h2>
+        <Button kind="quiet" icon="close" label="Close" onClick={onClose} />
+      </div>
+      <div class="stack">{children}</div>
+    </dialog>
+  );
+}
+
+/** Asks before a destructive action, and stays open to show its error. */
+export function Confirm(
+  props: DialogProps & { readonly verb: string; readonly action: () => Promise<void> },
+): JSX.Element {
+  const { isBusy, error, run } = useAction();
+  return (
+    <Dialog title={props.title} onClose={props.onClose}>
+      {props.children}
+      <Problem error={error} />
+      <div class="actions end">
+        <Button onClick={props.onClose}>Cancel</Button>
+        <Button
+          kind="danger"
+          isDisabled={isBusy}
+          onClick={() => {
+            run(() => props.action().then(props.onClose));
+          }}
+        >
+          {props.verb}
+        </Button>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,151 @@
+/** Connects components to the session, and to work that ends when they leave the page. */
+import { createContext } from 'preact';
+import {
+  useContext,
+  useEffect,
+  useLayoutEffect,
+  useMemo,
+  useRef,
+  useState,
+  type Inputs,
+} from 'preact/hooks';
+import type { Cell } from '../data/cell.js';
+import { repeat } from '../data/clock.js';
+import type { Grants } from '../member/grants.js';
+import type { Session } from '../member/session.js';
+
+export const SessionContext = createContext<Session | undefined>(undefined);
+
+export function useSession(): Session {
+  const session = useContext(SessionContext);
+  if (session === undefined) throw new Error('a view was rendered without a session');
+  return session;
+}
+
+export function useCell<T>(cell: Cell<T>): T {
+  const [, setSeen] = useState({ value: cell.value });
+  const { value } = cell;
+  useLayoutEffect(() => {
+    const update = (): void => {
+      setSeen({ value: cell.value });
+    };
+    if (cell.value !== value) update();
+    return cell.subscribe(update);
+  }, [cell]);
+  return value;
+}
+
+export const useGrants = (): Grants => useCell(useSession().grants);
+
+/** Runs work whose signal aborts when the inputs change or the component leaves. `work` must not reject. */
+export function useTask(work: (signal: AbortSignal) => Promise<unknown>, inputs: Inputs): void {
+  useEffect(() => {
+    const stop = new AbortController();
+    void work(stop.signal);
+    return () => {
+      stop.abort();
+    };
+  }, inputs);
+}
+
+export interface Query<T> {
+  /** Undefined until the first read has succeeded. A later failure keeps it. */
+  readonly result: { readonly value: T } | undefined;
+  readonly error: unknown;
+}
+
+export interface QueryOptions {
+  readonly everyMs?: number;
+  /** When these change, the data are read again while the old result stays on the screen. */
+  readonly refreshOn?: Inputs;
+  /** Set to keep the result after a write or a lost connection. */
+  readonly isFixed?: boolean;
+}
+
+/** Reads data for the inputs. A result is never shown for other inputs or permissions than those that it was read with. */
+export function useQuery<T>(
+  read: (signal: AbortSignal) => Promise<T>,
+  inputs: Inputs,
+  { everyMs, refreshOn = [], isFixed = false }: QueryOptions = {},
+): Query<T> {
+  const epoch = useCell(useSession().epoch);
+  const identity = useMemo(() => ({}), [useGrants(), ...inputs]);
+  const [state, setState] = useState<Query<T> & { readonly identity: object }>();
+  useTask(
+    async (signal) => {
+      const once = async (): Promise<void> => {
+        try {
+          const value = await read(signal);
+          if (!signal.aborted) setState({ identity, result: { value }, error: undefined });
+        } catch (error) {
+          if (signal.aborted) return;
+          setState((old) => ({
+            identity,
+            result: old?.identity === identity ? old.result : undefined,
+            error,
+          }));
+        }
+      };
+      await (everyMs === undefined ? once() : repeat(once, everyMs, signal));
+    },
+    [identity, isFixed || epoch, ...refreshOn],
+  );
+  return state?.identity === identity ? state : { result: undefined, error: undefined };
+}
+
+export interface Action {
+  readonly isBusy: boolean;
+  readonly error: unknown;
+  /** Does nothing while earlier work is running, so that a double click writes once. */
+  readonly run: (work: () => Promise<unknown>) => void;
+}
+
+export function useAction(): Action {
+  const [state, setState] = useState<Omit<Action, 'run'>>({ isBusy: false, error: undefined });
+  const isRunning = useRef(false);
+  const run: Action['run'] = (work) => {
+    if (isRunning.current) return;
+    isRunning.current = true;
+    setState({ isBusy: true, error: undefined });
+    const end = (error: unknown): void => {
+      isRunning.current = false;
+      setState({ isBusy: false, error });
+    };
+    work().then(() => {
+      end(undefined);
+    }, end);
+  };
+  return { ...state, run };
+}
+
+/** Returns the value once it has stayed the same for a moment. */
+export function useSettled<T>(value: T): T {
+  const [settled, setSettled] = useState(value);
+  useEffect(() => {
+    const timer = setTimeout(() => {
+      setSettled(value);
+    }, 200);
+    return () => {
+      clearTimeout(timer);
+    };
+  }, [value]);
+  return settled;
+}
+
+/** Makes the browser ask before the page is closed or reloaded. */
+export function useLeaveWarning(isWanted: boolean): void {
+  useTask(
+    (signal) => {
+      if (isWanted)
+        addEventListener(
+          'beforeunload',
+          (event) => {
+            event.preventDefault();
+          },
+          { signal },
+        );
+      return Promise.resolve();
+    },
+    [isWanted],
+  );
+}

@@ -1,0 +1,217 @@
+/** Shows the plan of an undo, asks what the user has to decide, and writes it. */
+import { applyInBatches, planLines, type LeftStep } from '@kv/ctl/browser';
+import type { JSX } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { counted, countText } from '../../data/format.js';
+import { hasGoneLease, planUndo, stepsOf, type Plan, type Undo } from '../../member/undo.js';
+import { writeSteps } from '../../member/writes.js';
+import { Key } from '../../ui/code.js';
+import { Button, Checkbox, Meter } from '../../ui/controls.js';
+import { Dialog } from '../../ui/dialog.js';
+import { download } from '../../ui/download.js';
+import { useAction, useLeaveWarning, useQuery, useSession } from '../../ui/hooks.js';
+import { Loading, Notice, Problem, toast } from '../../ui/notices.js';
+import { PlanSteps, summaryOf } from './plan-steps.js';
+
+const LEFT_KEYS_SHOWN = 20;
+
+const REASONS: Readonly<Record<LeftStep['reason'], string>> = {
+  changed: 'changed after the plan was made',
+  leaseGone: 'has lost its lease',
+  tooLarge: 'is too large for one request',
+};
+
+export function UndoDialog(props: {
+  readonly undo: Undo;
+  readonly title: string;
+  readonly note?: string | undefined;
+  readonly onClose: () => void;
+}): JSX.Element {
+  const session = useSession();
+  const [attempt, setAttempt] = useState(0);
+  const [isWriting, setWriting] = useState(false);
+  // The plan must not change while the user reads it.
+  const { result, error } = useQuery((signal) => planUndo(session, props.undo, signal), [attempt], {
+    isFixed: true,
+  });
+  const planAgain = (): void => {
+    setAttempt(attempt + 1);
+  };
+  useLeaveWarning(isWriting);
+  return (
+    <Dialog
+      title={props.title}
+      onClose={() => {
+        if (!isWriting) props.onClose();
+      }}
+    >
+      {props.note !== undefined && <Notice tone="info">{props.note}</Notice>}
+      <Problem error={error} />
+      {result === undefined && error === undefined && <Loading>Making the plan…</Loading>}
+      {result?.value.steps.length === 0 && (
+        <p>Nothing to change: the keys are in that state already.</p>
+      )}
+      {result && result.value.steps.length > 0 && (
+        <Review
+          plan={result.value}
+          onWriting={setWriting}
+          onPlanAgain={planAgain}
+          onClose={props.onClose}
+        />
+      )}
+    </Dialog>
+  );
+}
+
+function Review(props: {
+  readonly plan: Plan;
+  readonly onWriting: (isWriting: boolean) => void;
+  readonly onPlanAgain: () => void;
+  readonly onClose: () => void;
+}): JSX.Element {
+  const { plan, onClose } = props;
+  const session = useSession();
+  const [detaches, setDetaches] = useState(false);
+  const [overwrites, setOverwrites] = useState(false);
+  const [isSaved, setSaved] = useState(false);
+  const [settled, setSettled] = useState(0);
+  const [left, setLeft] = useState<readonly LeftStep[]>([]);
+  const { isBusy, error, run } = useAction();
+  const policy = detaches ? 'detach' : 'skip';
+  const { steps, summary, orphans, later } = useMemo(() => {
+    const made = stepsOf(plan, policy);
+    return {
+      steps: made,
+      summary: summaryOf(made),
+      orphans: plan.steps.filter((step) => hasGoneLease(plan, step)).length,
+      later: made.filter((step) => step.losesLaterChange === true).length,
+    };
+  }, [plan, policy]);
+  const fileName = `kvctl-${plan.revision}.plan`;
+
+  const writeInBatches = async (): Promise<void> => {
+    const missed: LeftStep[] = [];
+    try {
+      for await (const batch of applyInBatches(session.store, steps, policy)) {
+        missed.push(...batch.left);
+        setSettled((count) => count + batch.settled.length);
+      }
+    } finally {
+      setLeft(missed.slice(0, LEFT_KEYS_SHOWN));
+      session.refresh();
+    }
+    if (missed.length > 0)
+      throw new Error(
+        `Only ${countText(steps.length - missed.length)} of ${counted(steps.length, 'key')} were written.`,
+      );
+  };
+  const write = async (): Promise<void> => {
+    props.onWriting(true);
+    try {
+      if (!plan.isAtomic) await writeInBatches();
+      else if (!(await writeSteps(session, steps)))
+        throw new Error('A key changed after the plan was made. Nothing was written.');
+    } finally {
+      props.onWriting(false);
+    }
+    toast(`Done: ${counted(steps.length, 'key')}.`);
+    onClose();
+  };
+
+  const isReady =
+    steps.length > 0 &&
+    plan.forbidden === undefined &&
+    (later === 0 || overwrites) &&
+    (plan.isAtomic || isSaved);
+  return (
+    <>
+      <p>
+        <strong>{summary}</strong> {plan.isAtomic && 'It is written in one transaction. '}
+        Keys that change after revision {String(plan.revision)} are never overwritten.
+      </p>
+      <PlanSteps plan={plan} />
+      {plan.forbidden !== undefined && (
+        <Notice tone="critical">
+          Permission denied: you may not write <Key bytes={plan.forbidden} />.
+        </Notice>
+      )}
+      {orphans > 0 && (
+        <Notice tone="warning">
+          The plan leaves out {counted(orphans, 'key')} whose lease is gone.
+          <Checkbox
+            isChecked={detaches}
+            onChange={(isChecked) => {
+              setDetaches(isChecked);
+              setSaved(false);
+            }}
+          >
+            Write such keys without a lease, so that they never expire
+          </Checkbox>
+        </Notice>
+      )}
+      {later > 0 && (
+        <Notice tone="warning">
+          {counted(later, 'key')} changed again after that revision.
+          <Checkbox isChecked={overwrites} onChange={setOverwrites}>
+            Take those later changes back too
+          </Checkbox>
+        </Notice>
+      )}
+      {!plan.isAtomic && (
+        <Notice tone="warning">
+          <strong>This plan is not atomic.</strong> It is too large for one request, so clients will
+          see it partly written. Download it first: it holds the old values, and{' '}
+          <code>kvctl undo --resume {fileName}</code> finishes it after an interruption.
+        </Notice>
+      )}
+      {!plan.isAtomic && (isBusy || settled > 0) && (
+        <p class="with-meter">
+          {countText(settled)} of {counted(steps.length, 'key')}
+          <Meter share={settled / steps.length} />
+        </p>
+      )}
+      <Problem error={error}>
+        {left.length > 0 && (
+          <ul>
+            {left.map(({ step, reason }) => (
+              <li>
+                <Key bytes={step.key} /> {REASONS[reason]}.
+              </li>
+            ))}
+          </ul>
+        )}
+      </Problem>
+      <div class="actions end">
+        <Button isDisabled={isBusy} onClick={onClose}>
+          Cancel
+        </Button>
+        {!plan.isAtomic && (
+          <Button
+            icon="download"
+            onClick={() => {
+              download(fileName, [[...planLines({ ...plan, policy, steps })].join('')]);
+              setSaved(true);
+            }}
+          >
+            Download plan
+          </Button>
+        )}
+        {error === undefined ? (
+          <Button
+            kind="primary"
+            isDisabled={!isReady || isBusy}
+            onClick={() => {
+              run(write);
+            }}
+          >
+            Write {counted(steps.length, 'key')}
+          </Button>
+        ) : (
+          <Button kind="primary" onClick={props.onPlanAgain}>
+            Plan again
+          </Button>
+        )}
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,65 @@
+/** The dialog that creates a key. It never replaces one that exists. */
+import type { Bytes } from '@kv/ctl/browser';
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { escaped, unescaped } from '../../data/bytes.js';
+import { bytesOf, draftOf } from '../../data/draft.js';
+import { writeSteps } from '../../member/writes.js';
+import { Button, Field, Form } from '../../ui/controls.js';
+import { Dialog } from '../../ui/dialog.js';
+import { useAction, useSession } from '../../ui/hooks.js';
+import { Problem, toast } from '../../ui/notices.js';
+import { keyHref, navigate } from '../../ui/route.js';
+import { DraftField, INVALID_HEX } from './draft-field.js';
+
+export function NewKey({
+  prefix,
+  onClose,
+}: {
+  readonly prefix: Bytes;
+  readonly onClose: () => void;
+}): JSX.Element {
+  const session = useSession();
+  const [name, setName] = useState(escaped(prefix));
+  const [draft, setDraft] = useState(draftOf(''));
+  const { isBusy, error, run } = useAction();
+  const create = async (): Promise<void> => {
+    const [key, value] = [unescaped(name), bytesOf(draft)];
+    if (key === '') throw new Error('A key cannot be empty.');
+    if (value === undefined) throw new Error(INVALID_HEX);
+    if (
+      !(await writeSteps(session, [
+        { key, guard: 0n, before: undefined, after: { value, lease: 0n } },
+      ]))
+    ) {
+      throw new Error('This key exists already. Nothing was written.');
+    }
+    toast('Created the key.');
+    onClose();
+    navigate(keyHref(key));
+  };
+  return (
+    <Dialog title="New key" onClose={onClose}>
+      <Form
+        onSubmit={() => {
+          run(create);
+        }}
+      >
+        <Field
+          label="Key"
+          value={name}
+          onInput={setName}
+          hint={String.raw`Slashes form folders. Write any byte as \xNN, and a backslash as \\.`}
+        />
+        <DraftField draft={draft} onChange={setDraft} />
+        <Problem error={error} />
+        <div class="actions end">
+          <Button onClick={onClose}>Cancel</Button>
+          <Button kind="primary" isDisabled={isBusy}>
+            Create key
+          </Button>
+        </div>
+      </Form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,82 @@
+/** The headline figures of the overview. */
+import type { ComponentChildren, JSX } from 'preact';
+import { counted, countText, sizeText } from '../../data/format.js';
+import { ALL_KEYS } from '../../data/spans.js';
+import type { Report } from '../../member/monitor.js';
+import { countKeys } from '../../member/reads.js';
+import type { Seat } from '../../member/roster.js';
+import { Meter } from '../../ui/controls.js';
+import { useCell, useGrants, useQuery, useSession } from '../../ui/hooks.js';
+import { Icon } from '../../ui/icons.js';
+import type { Tone } from '../../ui/notices.js';
+
+function Tile(props: {
+  readonly name: string;
+  readonly value: ComponentChildren;
+  readonly children: ComponentChildren;
+}): JSX.Element {
+  return (
+    <div class="card tile">
+      <dt>{props.name}</dt>
+      <dd class="figure">{props.value}</dd>
+      <dd class="muted">{props.children}</dd>
+    </div>
+  );
+}
+
+function healthOf({ diagnosis }: Report, seats: readonly Seat[]): readonly [Tone, string] {
+  if (diagnosis.status === 'critical') return ['critical', 'Critical'];
+  if (seats.some(({ isConnected }) => isConnected === false)) return ['warning', 'Degraded'];
+  return diagnosis.status === 'ok' ? ['ok', 'Healthy'] : ['warning', 'Warnings'];
+}
+
+export function Tiles({
+  report,
+  seats,
+}: {
+  readonly report: Report;
+  readonly seats: readonly Seat[];
+}): JSX.Element {
+  const session = useSession();
+  const status = useCell(session.status);
+  const isLost = useCell(session.link) === 'lost';
+  const { isRoot } = useGrants();
+  // The metrics also have a number of keys, but it includes those that the user may not read.
+  const keys = useQuery((signal) => countKeys(session, ALL_KEYS, signal), [], {
+    everyMs: 5000,
+  }).result;
+  const [tone, health] = isLost ? (['unknown', 'Unknown'] as const) : healthOf(report, seats);
+  const { watchers, compactRevision = 0 } = report.observation.sample.metrics.value ?? {};
+  const { sizeBytes, quotaBytes = 0, alarms } = status;
+  return (
+    <dl class="tiles">
+      <Tile
+        name="Health"
+        value={
+          <span class={`toned ${tone}`}>
+            <Icon name={tone} />
+            {health}
+          </span>
+        }
+      >
+        {alarms.length === 0 ? 'No alarms' : counted(alarms.length, 'alarm')}
+      </Tile>
+      <Tile name={isRoot ? 'Keys' : 'Keys you may read'} value={keys ? countText(keys.value) : '–'}>
+        {watchers === undefined ? '' : counted(watchers, 'watcher')}
+      </Tile>
+      <Tile name="Revision" value={countText(status.revision)}>
+        {compactRevision > 0 ? `History from ${countText(compactRevision)}` : 'Never compacted'}
+      </Tile>
+      <Tile name="Store" value={sizeText(sizeBytes)}>
+        {quotaBytes > 0 ? (
+          <span class="with-meter">
+            {Math.floor((100 * sizeBytes) / quotaBytes)} % of {sizeText(quotaBytes)}
+            <Meter share={sizeBytes / quotaBytes} />
+          </span>
+        ) : (
+          'No quota'
+        )}
+      </Tile>
+    </dl>
+  );
+}

@@ -1,0 +1,140 @@
+/** Starts a member and Chromium for one test file, and drives the console that the member serves. */
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
+import { Client } from '@kv/client';
+import type axe from 'axe-core';
+import type { Browser, Page } from 'puppeteer-core';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
+import { chromiumPath, launchChromium } from '../../client/test/browser/chromium.js';
+import { TestServer } from '../../client/test/reference.js';
+
+export const lacksChromium = chromiumPath === undefined;
+
+const DAEMON = fileURLToPath(new URL('../../../apps/etcd/dist/main.js', import.meta.url));
+const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
+
+export interface Bench {
+  server: TestServer;
+  /** Logs in as root with the password `root` once authentication is on. */
+  client: Client;
+  /** Opens a tab, which is closed after the test. The test fails if the page has thrown an error or violated its policy. */
+  open(fragment: string): Promise<Tab>;
+}
+
+export function useBench(flags: readonly string[] = []): Bench {
+  const stack = new AsyncDisposableStack();
+  let browser: Browser;
+  const bench = {
+    async open(fragment: string): Promise<Tab> {
+      const page = await browser.newPage();
+      const problems: string[] = [];
+      page.on('pageerror', (error) => problems.push(String(error)));
+      page.on('console', (message) => {
+        if (message.text().includes('Content Security Policy')) problems.push(message.text());
+      });
+      onTestFinished(async () => {
+        await page.close();
+        expect(problems).toEqual([]);
+      });
+      await page.setViewport({ width: 1400, height: 900 });
+      await page.goto(`http://${bench.server.endpoint}/console/#/${fragment}`);
+      return new Tab(page);
+    },
+  } as Bench;
+  beforeAll(async () => {
+    bench.server = stack.use(
+      await TestServer.start({ name: 'ours', path: DAEMON }, ['--bcrypt-cost=4', ...flags]),
+    );
+    const auth = { user: 'root', password: 'root' };
+    const limits = { timeoutMs: 60_000, dialTimeoutMs: 60_000 };
+    bench.client = stack.use(
+      await Client.open({ endpoints: [bench.server.endpoint], auth, ...limits }),
+    );
+    browser = stack.use(await launchChromium());
+  });
+  afterAll(() => stack.disposeAsync());
+  return bench;
+}
+
+export class Tab {
+  readonly page: Page;
+
+  constructor(page: Page) {
+    this.page = page;
+  }
+
+  async go(fragment: string): Promise<void> {
+    await this.page.evaluate((hash) => (location.hash = hash), `#/${fragment}`);
+  }
+
+  /** The texts of the matching elements, with each run of white space as one blank. */
+  texts(selector: string): Promise<string[]> {
+    return this.page.$$eval(selector, (all) =>
+      all.map((each) => (each as HTMLElement).innerText.replace(/\s+/g, ' ').trim()),
+    );
+  }
+
+  async text(selector = 'body'): Promise<string> {
+    return (await this.texts(selector)).join('\n');
+  }
+
+  async sees(text: string | RegExp, selector = 'body'): Promise<void> {
+    await expect.poll(() => this.text(selector)).toMatch(text);
+  }
+
+  async lists(selector: string, texts: readonly string[]): Promise<void> {
+    await expect.poll(() => this.texts(selector)).toEqual(texts);
+  }
+
+  /** Waits for an enabled control whose name starts with the text, and activates it. An open dialog hides all others. */
+  async press(name: string): Promise<void> {
+    const tryOnce = (start: string): boolean => {
+      const scope = document.querySelector('dialog') ?? document;
+      const control = [
+        ...scope.querySelectorAll<HTMLElement>('button, a, label, summary, [role=treeitem]'),
+      ].find(
+        (each) =>
+          (each.ariaLabel ?? each.innerText).trim().startsWith(start) &&
+          each.ariaDisabled !== 'true',
+      );
+      control?.click();
+      return control !== undefined;
+    };
+    await expect
+      .poll(() => this.page.evaluate(tryOnce, name), { message: `the control "${name}"` })
+      .toBe(true);
+  }
+
+  async fill(selector: string, text: string): Promise<void> {
+    await expect.poll(() => this.texts(selector)).not.toEqual([]);
+    await this.page.$eval(
+      selector,
+      (field, value) => {
+        (field as HTMLInputElement).value = value;
+        field.dispatchEvent(new Event('input', { bubbles: true }));
+      },
+      text,
+    );
+  }
+
+  async logIn(user: string, password = user): Promise<void> {
+    await this.fill('[name=username]', user);
+    await this.fill('[name=password]', password);
+    await this.press('Log in');
+  }
+
+  /** Returns what axe-core finds, with all of its default rules. */
+  async violations(): Promise<string[]> {
+    if (!(await this.page.evaluate(() => 'axe' in globalThis)))
+      await this.page.evaluate(readFileSync(AXE, 'utf8'));
+    return this.page.evaluate(async () => {
+      const checker = (globalThis as unknown as { axe: typeof axe }).axe;
+      // Preloading would fetch the style sheet again, for rules about media and orientation.
+      const { violations } = await checker.run({ resultTypes: ['violations'], preload: false });
+      return violations.flatMap(({ id, nodes }) =>
+        nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary ?? ''}`),
+      );
+    });
+  }
+}

@@ -1,0 +1,82 @@
+/** Goal: the console shows the state of a cluster, also while it fails. Method: Chromium on a member that is killed, filled and cut off. */
+import { AlarmRequest_AlarmAction, AlarmType, maintenanceService } from '@kv/proto/maintenance';
+import { freePorts } from '@kv/rpc/testing';
+import { describe, expect, it } from 'vitest';
+import { lacksChromium, useBench } from './bench.js';
+
+describe.skipIf(lacksChromium)('the cluster in the console', () => {
+  const bench = useBench(['--strict-reconfig-check=false']);
+
+  it('has its members, findings and traffic in the overview', async () => {
+    const tab = await bench.open('');
+    await tab.sees(/s0 [0-9a-f]+ Leader This member 0 3\.7\.1/, '[aria-label=Members]');
+    await tab.sees('The cluster has one voter');
+    await expect
+      .poll(async () => {
+        await bench.client.kv.put('/busy/prefix/key', 'x');
+        return tab.text('.charts');
+      })
+      .toMatch(/Writes [1-9].* Latency .*Writes [\d.]+ m?s .* On disk [\d.]+ [kM]B/);
+  });
+
+  it('has the holders and waiters of its locks, and leases that can be revoked', async () => {
+    const holder = await bench.client.lock('job');
+    const waiting = bench.client.lock('job');
+    const tab = await bench.open('locks');
+    const id = holder.key.slice('job/'.length).padStart(16, '0');
+    await tab.sees(new RegExp(`job 1 holder, 1 waiter .*Holder ${id} \\d+ Waiter 1`), '.queue');
+    await tab.press(id);
+    await tab.lists('.lease-keys', [holder.key]);
+    await tab.press('Revoke');
+    await tab.press('Revoke lease');
+    await (await waiting).release();
+    await tab.sees('No lease has this ID');
+  });
+
+  it('is reported as lost, and is followed again when the member is back', async () => {
+    await bench.client.kv.put('survivor', 'before');
+    const tab = await bench.open('keys?key=survivor');
+    await tab.sees('before', '.code');
+    await tab.press('Edit');
+    await tab.fill('textarea', 'typed before the crash');
+    await bench.server.kill();
+    await tab.sees('The member does not respond.');
+    await bench.server.start();
+    await tab.lists('[role=alert]', []);
+    await tab.press('Save');
+    await tab.sees('typed before the crash', '.code');
+    await bench.client.kv.put('survivor', 'after');
+    await tab.sees('after', '.code');
+  });
+
+  it('shows an alarm with its remedy, and why a write is refused', async () => {
+    const { memberId } = await bench.client.maintenance.status();
+    const alarm = {
+      action: AlarmRequest_AlarmAction.ACTIVATE,
+      memberID: memberId,
+      alarm: AlarmType.NOSPACE,
+    };
+    await bench.client.raw.call(maintenanceService.alarm, alarm);
+    const tab = await bench.open('');
+    await tab.sees(/Alarm NOSPACE.*Critical 1 alarm.*kvctl --endpoints=\S+ .*alarm disarm/);
+    await tab.go('keys?key=refused');
+    await tab.press('Create');
+    await tab.press('Save');
+    await tab.sees('The store is full');
+    await bench.client.raw.call(maintenanceService.alarm, {
+      ...alarm,
+      action: AlarmRequest_AlarmAction.DEACTIVATE,
+    });
+  });
+
+  it('can still be opened and browsed without a quorum', async () => {
+    await bench.client.kv.put('local', 'copy');
+    const [port = 0] = await freePorts(1);
+    await bench.client.cluster.add([`http://127.0.0.1:${port}`]);
+    const tab = await bench.open('');
+    await tab.sees(/This member knows no leader.*Critical.*Not started.*can reach a quorum/);
+    await tab.go('keys?key=local');
+    await tab.page.reload();
+    await tab.sees('copy', '.code');
+  });
+});
