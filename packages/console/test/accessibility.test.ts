@@ -13,6 +13,7 @@ const VIEWS: readonly (readonly [string, readonly string[], string])[] = [
   ['keys?key=/app/config', ['Edit'], 'textarea'],
   ['keys', ['New key'], 'dialog textarea'],
   ['changes?prefix=/app/', ['Undo revision'], '.plan .diff'],
+  ['top', [], 'main:has(.ranked):not(:has(.loading))'],
   ['leases', [], '.leases'],
   ['locks', [], '.queue'],
   ['users', [], '.permissions'],

@@ -19,6 +19,21 @@ describe.skipIf(lacksChromium)('the cluster in the console', () => {
       .toMatch(/Writes [1-9].* Latency .*Writes [\d.]+ m?s .* On disk [\d.]+ [kM]B/);
   });
 
+  it('has its busiest prefixes, its clients and its space in top', async () => {
+    const tab = await bench.open('');
+    const whileWriting = (selector: string): Promise<string> =>
+      bench.client.kv.put('/hot/spot/deep/key', 'x').then(() => tab.text(selector));
+    await expect
+      .poll(() => whileWriting('[aria-label="Traffic by prefix"]'))
+      .toMatch(/\/hot\/spot\/ – [\d.]+/);
+    await tab.press('/hot/spot/');
+    await expect
+      .poll(() => whileWriting('main'))
+      .toMatch(
+        /\/hot\/spot\/deep\/ – [\d.]+ .*127\.0\.0\.1 – [\d.]+ .*Space .*\/hot\/spot\/deep\/ 1 \d+ B/,
+      );
+  });
+
   it('has the holders and waiters of its locks, and leases that can be revoked', async () => {
     const holder = await bench.client.lock('job');
     const waiting = bench.client.lock('job');

@@ -240,6 +240,7 @@ describe.skipIf(lacksChromium)('the keys in the console', () => {
       [link, '.code'],
       [`${link}&tab=history`, '.diff'],
       ['changes', '.feed'],
+      [`top?prefix=${encodeURIComponent(shown)}`, '.ranked'],
       ['leases', '.leases'],
       ['locks', '.queues'],
       ['users', '.named'],

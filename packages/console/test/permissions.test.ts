@@ -67,6 +67,9 @@ describe.skipIf(lacksChromium)('a user of the console', () => {
     await tab.fill('[type=search]', 'OLD');
     await tab.press('Values too');
     await tab.lists('.matches a', ['/app/a', '/app/b', '/docs/a', '/mixed/open']);
+    await tab.go('top');
+    await tab.sees(/Only the keys that you may read are counted.*Space .*\/app\/ 3 /);
+    expect(await tab.text()).not.toContain('secret');
     await tab.go('leases');
     await tab.lists('.lease-keys', ['/app/leased']);
   });

@@ -1,4 +1,4 @@
-/** The parts of kvctl that the web console shares: the plans of `undo` and the checks of `doctor`. This is not a stable API. */
+/** The parts of kvctl that the web console shares: the plans of `undo`, the checks of `doctor` and the rows of `top`. This is not a stable API. */
 export { applyAtomically, applyInBatches } from './changes/apply.js';
 export { planLines } from './changes/plan-format.js';
 export { detached, goneLeases, stepsBetween, stepsToRevert } from './changes/plan.js';
@@ -18,6 +18,7 @@ export {
 export { diagnose } from './doctor/judge/diagnose.js';
 export { durationText, printable, shellWord } from './doctor/judge/text.js';
 export { hasCode, RpcStore } from './rpc-store.js';
+export { remainder, spaceView, trafficView } from './top/rates.js';
 
 export type { AtomicResult, LeftStep } from './changes/apply.js';
 export type { SavedPlan } from './changes/plan-format.js';
@@ -27,3 +28,4 @@ export type { Families } from './doctor/gather/metrics.js';
 export type { Page } from './doctor/gather/responses.js';
 export type { CheckResult, Diagnosis, ReportedFinding } from './doctor/judge/diagnose.js';
 export type { Backup, Member, Observed, Sample, Status } from './doctor/judge/facts.js';
+export type { Order, Rates, Sizes, SpaceView, TrafficView } from './top/rates.js';

@@ -31,7 +31,11 @@ const TEXTS: Readonly<Record<string, string>> = {
 };
 
 export function problemText(error: unknown): string {
-  const isUnknown = error instanceof KvError && error.outcome === 'unknown';
+  // The client does not know that the methods for history and top only read.
+  const isUnknown =
+    error instanceof KvError &&
+    error.outcome === 'unknown' &&
+    error.methodPath?.startsWith('/kv.admin.') !== true;
   return reasonText(error) + (isUnknown ? ' The change may have been written all the same.' : '');
 }
 

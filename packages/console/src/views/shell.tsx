@@ -15,6 +15,7 @@ import { Keys } from './keys/keys.js';
 import { Leases } from './leases.js';
 import { Locks } from './locks.js';
 import { Overview } from './overview/overview.js';
+import { Top } from './top/top.js';
 import { Users } from './users.js';
 
 interface ViewProps {
@@ -33,6 +34,7 @@ const VIEWS: readonly View[] = [
   { path: '', title: 'Overview', icon: 'overview', Content: Overview },
   { path: 'keys', title: 'Keys', icon: 'key', Content: Keys },
   { path: 'changes', title: 'Changes', icon: 'changes', Content: Changes },
+  { path: 'top', title: 'Top', icon: 'top', Content: Top },
   { path: 'leases', title: 'Leases', icon: 'lease', Content: Leases },
   { path: 'locks', title: 'Locks', icon: 'lock', Content: Locks },
   { path: 'users', title: 'Users', icon: 'user', Content: Users },

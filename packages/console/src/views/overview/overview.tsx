@@ -9,6 +9,7 @@ import { PageHeading } from '../../ui/controls.js';
 import { useCell } from '../../ui/hooks.js';
 import { Loading, Notice } from '../../ui/notices.js';
 import { Backup } from './backup.js';
+import { Busiest } from './busiest.js';
 import { Findings } from './findings.js';
 import { Members } from './members.js';
 import { Tiles } from './tiles.js';
@@ -85,6 +86,7 @@ export function Overview({ monitor }: { readonly monitor: Monitor }): JSX.Elemen
       <div class="columns">
         <div class="stack">
           <Members seats={seats} observation={observation} />
+          <Busiest />
         </div>
         <div class="stack">
           <Findings diagnosis={diagnosis} />

@@ -1,0 +1,27 @@
+/** The first rows of `top`, for the overview. */
+import type { JSX } from 'preact';
+import { Card } from '../../ui/controls.js';
+import { Loaded } from '../../ui/notices.js';
+import { hrefOf } from '../../ui/route.js';
+import { PrefixLink, TrafficTable, useTraffic } from '../top/traffic.js';
+
+const GROUPING = { prefix: '', byKey: false };
+
+export function Busiest(): JSX.Element {
+  return (
+    <Card title="Busiest prefixes" about={<a href={hrefOf('top')}>Clients and space</a>}>
+      <Loaded query={useTraffic(GROUPING, 'operations')}>
+        {({ total, prefixes }) => (
+          <TrafficTable
+            heading="Prefix"
+            total={total}
+            rows={prefixes}
+            limit={4}
+            idOf={(row) => row.prefix}
+            nameOf={(row) => <PrefixLink row={row.prefix} grouping={GROUPING} />}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
