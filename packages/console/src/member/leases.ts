@@ -2,6 +2,7 @@
 import { scan, type Bytes } from '@kv/ctl/browser';
 import { fromBytes } from '../data/bytes.js';
 import { ALL_KEYS } from '../data/spans.js';
+import type { Grants } from './grants.js';
 import { inTurns } from './in-turns.js';
 import { isDenied } from './problems.js';
 import { pagerOf } from './reads.js';
@@ -25,14 +26,23 @@ export interface Lease {
   readonly keys: readonly Bytes[];
 }
 
+/** The grants with which the list was refused. Asking again and again would fill the audit log. */
+const refused = new WeakSet<Grants>();
+
+/** How often a view reads the leases. Without the role root that may take a scan of keys. */
+export const leaseIntervalMs = ({ isRoot }: Grants): number => (isRoot ? 2000 : 10_000);
+
 const ascending = (a: bigint, b: bigint): number => Number(a > b) - Number(a < b);
 
 /** The member refuses the list if any lease has a key that the user may not read. The user's own keys then name the leases. */
 export async function listLeases(session: Session, signal: AbortSignal): Promise<LeaseList> {
+  const grants = session.grants.value;
   try {
-    return { ids: (await session.client.lease.list({ signal })).toSorted(ascending) };
+    if (!refused.has(grants))
+      return { ids: (await session.client.lease.list({ signal })).toSorted(ascending) };
   } catch (error) {
     if (!isDenied(error)) throw error;
+    refused.add(grants);
   }
   const keys = new Map<bigint, Bytes[]>();
   const result = (isWhole: boolean): LeaseList => ({

@@ -17,9 +17,7 @@ import {
   type Sample,
 } from '@kv/ctl/browser';
 import { nowMs } from '../data/clock.js';
-import { spanOfKey } from '../data/spans.js';
-import { isDenied, problemText } from './problems.js';
-import { readPage } from './reads.js';
+import { problemText } from './problems.js';
 import type { Session } from './session.js';
 
 const TIMEOUT_MS = 4000;
@@ -66,14 +64,14 @@ async function confirmQuorum(session: Session): Promise<Observed<true>> {
   const { hasLeader, isLearner } = session.status.value;
   if (!hasLeader) return failed('other', 'it knows no leader');
   if (isLearner) return failed('absent', 'a learner serves no linearizable reads');
-  try {
-    const options = { serializable: false, countOnly: true };
-    await readPage(session, spanOfKey('health'), options, AbortSignal.timeout(TIMEOUT_MS));
-  } catch (error) {
-    // A member checks the permission only after it has confirmed the quorum.
-    if (!isDenied(error)) return failed('other', 'a linearizable read did not complete');
-  }
-  return { value: true };
+  // Unlike the read of a key, this needs no permission, so it adds no refusals to the audit log.
+  const settings = { timeoutMs: TIMEOUT_MS };
+  return session.client.raw
+    .call(services.cluster.memberList, { linearizable: true }, settings)
+    .then(
+      () => ({ value: true }),
+      () => failed('other', 'a linearizable read did not complete'),
+    );
 }
 
 function raftOf(page: Observed<Page>): Raft | undefined {

@@ -163,7 +163,7 @@ export function Diff({
 export const keyText = (key: Bytes): string =>
   escaped(key.slice(0, KEY_BYTES_MAX)) + (key.length > KEY_BYTES_MAX ? '…' : '');
 
-/** `bdi` keeps a key in a right-to-left script from reordering the text around it. */
+/** `bdi` keeps a key in a right-to-left script from reordering the text around it. A long key wraps after a slash. */
 export function Key({
   bytes,
   href,
@@ -171,6 +171,12 @@ export function Key({
   readonly bytes: Bytes;
   readonly href?: string;
 }): JSX.Element {
-  const text = <bdi class="key">{keyText(bytes)}</bdi>;
+  const text = (
+    <bdi class="key">
+      {keyText(bytes)
+        .split(/(?<=\/)/)
+        .map((segment) => [segment, <wbr />])}
+    </bdi>
+  );
   return href === undefined ? text : <a href={href}>{text}</a>;
 }

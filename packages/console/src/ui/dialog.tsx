@@ -27,6 +27,10 @@ export function Dialog({ title, onClose, children }: DialogProps): JSX.Element {
     <dialog
       ref={element}
       aria-labelledby={id}
+      // A browser closes the dialog at the second Escape even if the first was refused. The owner decides when it goes.
+      onClose={({ currentTarget }) => {
+        if (currentTarget.isConnected) currentTarget.showModal();
+      }}
       onCancel={(event) => {
         event.preventDefault();
         onClose();

@@ -3,7 +3,13 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { counted, countText, leaseText, secondsText } from '../data/format.js';
 import { contains } from '../data/spans.js';
-import { listLeases, readLeases, SCANNED_KEYS_MAX, type Lease } from '../member/leases.js';
+import {
+  leaseIntervalMs,
+  listLeases,
+  readLeases,
+  SCANNED_KEYS_MAX,
+  type Lease,
+} from '../member/leases.js';
 import { Key } from '../ui/code.js';
 import { Button, Filter, Meter, PageHeading } from '../ui/controls.js';
 import { Confirm } from '../ui/dialog.js';
@@ -35,7 +41,7 @@ export function Leases({ parameters }: { readonly parameters: Route['parameters'
       };
     },
     [filter],
-    { everyMs: 2000, refreshOn: [wanted] },
+    { everyMs: leaseIntervalMs(useGrants()), refreshOn: [wanted] },
   );
   return (
     <>

@@ -4,10 +4,11 @@ import { useState } from 'preact/hooks';
 import { unescaped } from '../data/bytes.js';
 import { counted, leaseText } from '../data/format.js';
 import { previewOf } from '../data/value.js';
+import { leaseIntervalMs } from '../member/leases.js';
 import { findLocks, readLock, type Lock } from '../member/locks.js';
 import { Key } from '../ui/code.js';
 import { Filter, PageHeading, Table } from '../ui/controls.js';
-import { useQuery, useSession, useSettled } from '../ui/hooks.js';
+import { useGrants, useQuery, useSession, useSettled } from '../ui/hooks.js';
 import { Badge, Empty, Loaded, Notice } from '../ui/notices.js';
 import { hrefOf, keyHref } from '../ui/route.js';
 
@@ -28,7 +29,7 @@ export function Locks(): JSX.Element {
       };
     },
     [name],
-    { everyMs: 2000 },
+    { everyMs: leaseIntervalMs(useGrants()) },
   );
   return (
     <>

@@ -37,6 +37,8 @@ export function useLiveKey(key: Bytes): Query<Stored | undefined> {
           await watch.next().finally(() => watch.close());
         } catch (error) {
           show(({ result }) => ({ result: isDenied(error) ? undefined : result, error }));
+          // Only a change of the roles can lift a refusal, and that starts this task again.
+          if (isDenied(error)) return;
           await pause(RETRY_MS, signal);
         }
       }

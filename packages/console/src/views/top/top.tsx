@@ -3,14 +3,13 @@ import type { Order } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { Key } from '../../ui/code.js';
-import { Card, Checkbox, Choice, PageHeading } from '../../ui/controls.js';
+import { Button, Card, Checkbox, Choice, PageHeading } from '../../ui/controls.js';
 import { Loaded, Notice } from '../../ui/notices.js';
 import { hrefOf, type Route } from '../../ui/route.js';
 import { Space } from './space.js';
 import { clientName, PrefixLink, TrafficTable, useTraffic } from './traffic.js';
 
-const PREFIXES_MAX = 8;
-const CLIENTS_MAX = 5;
+const PAGE_ROWS = 8;
 
 const ORDERS = {
   Requests: 'operations',
@@ -26,6 +25,7 @@ export function Top({ parameters }: { readonly parameters: Route['parameters'] }
   const prefix = parameters.get('prefix') ?? '';
   const [byKey, setByKey] = useState(false);
   const [order, setOrder] = useState<OrderName>('Requests');
+  const [limit, setLimit] = useState(PAGE_ROWS);
   const grouping = { prefix, byKey };
   const traffic = useTraffic(grouping, ORDERS[order]);
   const about =
@@ -42,6 +42,9 @@ export function Top({ parameters }: { readonly parameters: Route['parameters'] }
         <Checkbox isChecked={byKey} onChange={setByKey}>
           Single keys
         </Checkbox>
+        <span class="muted sort-label wide-only" aria-hidden="true">
+          Sort by
+        </span>
         <Choice
           label="Sort by"
           options={Object.keys(ORDERS) as OrderName[]}
@@ -65,17 +68,28 @@ export function Top({ parameters }: { readonly parameters: Route['parameters'] }
                 heading={byKey ? 'Key' : 'Prefix'}
                 total={total}
                 rows={prefixes}
-                limit={PREFIXES_MAX}
+                limit={limit}
                 idOf={(row) => row.prefix}
                 nameOf={(row) => <PrefixLink row={row.prefix} grouping={grouping} />}
               />
+              {Math.max(prefixes.length, clients.length) > limit && (
+                <div class="more">
+                  <Button
+                    onClick={() => {
+                      setLimit(4 * limit);
+                    }}
+                  >
+                    Show more rows
+                  </Button>
+                </div>
+              )}
             </Card>
             <Card title="Traffic by client">
               <TrafficTable
                 heading="Client"
                 total={total}
                 rows={clients}
-                limit={CLIENTS_MAX}
+                limit={limit}
                 idOf={({ host, user }) => `${host} ${user}`}
                 nameOf={clientName}
               />
