@@ -39,6 +39,7 @@ export const TIERS = [
   ['apps/etcd/e2e/{cluster,corruption,data-at-risk,storage-engines}.test.ts', 'slow', 40],
   ['apps/etcd/e2e/{misbehaving/misbehaving,promotion-token}.test.ts', 'slow', 35],
   ['apps/etcd/e2e/{doctor/problems,join/join}.test.ts', 'slow', 35],
+  ['apps/etcd/e2e/space.test.ts', 'slow', 35],
   ['apps/etcd/{conformance,e2e}/**', 'slow', 15],
 
   ['apps/etcdctl/conformance/golden.test.ts', 'slow', 110],

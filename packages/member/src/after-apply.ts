@@ -118,7 +118,7 @@ export class AfterApply {
         logClusterVersion(this.#parts.ports.logger, this.#parts.storage.identity, effect);
         return;
       case 'overQuota':
-        if (!state.alarms.inForce('nospace')) spaceAlarm.raise();
+        if (!state.alarms.inForce('nospace') && !this.#isMakingRoom()) spaceAlarm.raise();
         return;
       case 'formatRaised':
         features.logPurge.requireFeatures();
@@ -157,6 +157,16 @@ export class AfterApply {
       default:
         assertNever(effect, 'an effect has a known type');
     }
+  }
+
+  /**
+   * A member that catches up applies puts faster than it removes what the compactions among them have freed. With `--autopilot`, it
+   * does not stop the whole cluster for that. It still refuses the writes of its own clients.
+   */
+  #isMakingRoom(): boolean {
+    const { config, storage } = this.#parts;
+    const { finishedCompactRevision, compactRevision } = storage.store;
+    return config.autopilot === true && finishedCompactRevision < compactRevision;
   }
 
   #membershipChanged(effect: MembershipChanged): void {

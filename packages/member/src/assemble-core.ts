@@ -18,7 +18,10 @@ export function assembleCore(environment: MemberEnvironment, deposed: () => void
   const { clusterId, memberId } = storage.identity;
   // The seed has no influence on any outcome, and clients must not be able to guess it, so it does not come from the port.
   const state = loadReplicatedState(store, config, randomInt(2 ** 32));
-  const quota = new Quota(config.quotaBackendBytes, () => store.size().bytes, ports.memory);
+  const isAutopilot = config.autopilot === true;
+  // etcd counts free pages too, so that a compaction alone never makes room. Writes reuse them before the file grows.
+  const measureSize = (): number => (isAutopilot ? store.size().inUseBytes : store.size().bytes);
+  const quota = new Quota(config.quotaBackendBytes, measureSize, ports.memory);
   const observer = new ApplyMetrics(clock, logger, metrics, config.warningApplyDurationMs);
   const slowMs = config.warningUnaryRequestDurationMs;
   const requestMetrics = new RequestMetrics(clock, logger, metrics, slowMs, observer.operations);
@@ -39,7 +42,7 @@ export function assembleCore(environment: MemberEnvironment, deposed: () => void
     quota,
     replica,
     snapshotter,
-    spaceAlarm: new SpaceAlarm(memberId, replica.proposer, logger, quota),
+    spaceAlarm: new SpaceAlarm(memberId, replica.proposer, logger, quota, isAutopilot),
     headers: new ResponseHeaders(clusterId, memberId, replica.appliedIndex),
     requestMetrics,
   };

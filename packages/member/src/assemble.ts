@@ -14,6 +14,7 @@ import { assembleFeatures, type FeatureParts } from './services/features/assembl
 import { assembleIdempotency, type IdempotencyParts } from './services/idempotency/assemble.js';
 import { assembleLeases, type LeaseParts } from './services/lease/assemble.js';
 import { assembleMaintenance, type MaintenanceTasks } from './services/maintenance/assemble.js';
+import { assembleSpace, type SpaceTasks } from './services/space/assemble.js';
 import { Traffic } from './services/top/traffic.js';
 import { assembleWatch } from './services/watch/assemble.js';
 import { WatchAccess } from './services/watch/watch-access.js';
@@ -31,6 +32,7 @@ export interface MemberParts extends MemberContext {
   readonly watchAccess: WatchAccess;
   readonly traffic: Traffic;
   readonly fairness: FairnessParts;
+  readonly space: SpaceTasks;
   readonly admission: Admission;
   readonly metrics: MemberMetrics;
 }
@@ -50,6 +52,7 @@ export function assemble(environment: MemberEnvironment, published: () => void):
   const watchAccess = new WatchAccess(context.state, auth.access);
   const traffic = new Traffic(context.ports.clock, context.ports.random);
   const fairness = assembleFairness(context, auth.access);
+  const space = assembleSpace(context, fairness.scheduler);
   const admission = assembleAdmission(context, auth.access, fairness.scheduler);
   const metrics = assembleMetrics(context, watch);
   return {
@@ -64,6 +67,7 @@ export function assemble(environment: MemberEnvironment, published: () => void):
     watchAccess,
     traffic,
     fairness,
+    space,
     admission,
     metrics,
   };

@@ -15,6 +15,7 @@ import { withDefaults, type MemberPorts, type ResolvedPorts } from './member-por
 import { AfterApply } from './after-apply.js';
 import { assemble, lifecyclesOf, type Lifecycle, type MemberParts } from './assemble.js';
 import type { LeaseTimes } from './services/lease/lease-engine.js';
+import { spaceReport } from './services/space/space-report.js';
 import { rpcErrorOf } from './services/status.js';
 import { linearizableRead } from './services/linearizable-read.js';
 import { memberServices } from './member-services.js';
@@ -120,6 +121,7 @@ export class Member implements MemberHandle, RevisionSource {
       members: () => membership.members(),
       isRemoved: (id) => membership.isRemoved(id),
       purgeReport: () => this.#parts.features.logPurge.report(),
+      spaceReport: () => spaceReport(this.#parts.quota),
       downgradeEnabled: async () => {
         await this.linearizableRead(signal);
         return membership.downgrade.enabled;
@@ -302,6 +304,7 @@ export class Member implements MemberHandle, RevisionSource {
     this.#parts.metrics.late(Math.max(0, nowMs - this.#expectedTickMs));
     this.#expectedTickMs = nowMs + periodMs;
     this.#parts.quota.tick();
+    this.#parts.space.tick(nowMs);
     this.#parts.snapshotter.tick();
     this.#parts.replica.tick();
   }

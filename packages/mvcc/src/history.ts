@@ -14,7 +14,7 @@ const BATCH_RECORDS_MAX = 1000;
  * Returns the sequence number from which on all records have a main revision of at least `revision`. It is a binary
  * search over sequence numbers, which have gaps after a compaction, and takes about 20 lookups among a million records.
  */
-function firstSeqOf(core: StoreCore, revision: number): number {
+export function firstSeqOf(core: StoreCore, revision: number): number {
   let low = 1;
   let high = core.state.nextSeq;
   while (low < high) {

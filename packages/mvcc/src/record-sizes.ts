@@ -1,4 +1,5 @@
 /** Visits the size of every stored version of some keys, without reading any value. */
+import { firstSeqOf } from './history.js';
 import type { Key } from './model.js';
 import { keyOf, type StoreCore } from './store-core.js';
 import type { Steps } from './work-meter.js';
@@ -10,11 +11,16 @@ const STEP_BYTES_MAX = 64 * 1024;
 /** `bytes` is the size of the encoded KeyValue. `isCurrent` is false for a deletion, and for a version that was replaced or deleted. */
 export type SizeVisitor = (key: Key, bytes: number, isCurrent: boolean) => void;
 
-export function* visitRecordSizes(core: StoreCore, prefix: Key, visit: SizeVisitor): Steps<void> {
+export function* visitRecordSizes(
+  core: StoreCore,
+  prefix: Key,
+  visit: SizeVisitor,
+  afterRevision: number,
+): Steps<void> {
   // Records that are written later are left out, so that the scan ends under any load and counts no key twice.
   const endSeq = core.state.nextSeq;
-  for (let after = 0; ;) {
-    core.guard();
+  core.guard();
+  for (let after = afterRevision === 0 ? 0 : firstSeqOf(core, afterRevision + 1) - 1; ;) {
     const bytes = core.backend.scanHeads(after + 1, STEP_RECORDS_MAX, STEP_BYTES_MAX);
     if (bytes.length === 0) return;
     const run = core.heads(bytes, after);
@@ -29,5 +35,6 @@ export function* visitRecordSizes(core: StoreCore, prefix: Key, visit: SizeVisit
     }
     after = run.seq;
     yield;
+    core.guard();
   }
 }

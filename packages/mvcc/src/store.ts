@@ -294,9 +294,10 @@ export class MvccStore {
   /**
    * Visits every stored version of the keys with this prefix, oldest first, in steps of about half a millisecond. It shows the store as
    * of its first step, but pins nothing, so it misses versions that a compaction removes meanwhile. `visit` must not use the store.
+   * Versions up to `afterRevision` are skipped without being read.
    */
-  visitSizes(prefix: Key, visit: SizeVisitor): Steps<void> {
-    return visitRecordSizes(this.#core, prefix, visit);
+  visitSizes(prefix: Key, visit: SizeVisitor, afterRevision = 0): Steps<void> {
+    return visitRecordSizes(this.#core, prefix, visit, afterRevision);
   }
 
   /**

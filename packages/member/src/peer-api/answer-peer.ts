@@ -3,7 +3,7 @@
  * is a plain function from request to response, so the HTTP server, the tests and the simulator all use the same code.
  *
  * The routes are `GET /members`, `/members/hashkv` and `/downgrade/enabled`, and `POST /members/promote/<decimal id>`,
- * `/leases` and `/leases/internal`. `GET /kv/log-purge` is our own addition.
+ * `/leases` and `/leases/internal`. `GET /kv/log-purge` and `/kv/space` are our own additions.
  */
 import { bufferOver, utf8 } from '../ports/buffer.js';
 import { errorOf } from '../ports/errors.js';
@@ -22,6 +22,7 @@ import {
 } from '../services/cluster/promotion.js';
 import { PURGE_PATH } from '../services/features/purge-report.js';
 import { HASH_PATH, HASH_REFUSALS, hashToJson } from '../services/maintenance/peer-hash.js';
+import { SPACE_PATH } from '../services/space/space-report.js';
 import { rpcErrorOf } from '../services/status.js';
 import { answerLeaseQuestion, isLeasePath } from './lease-answers.js';
 import type { PeerApi } from './peer-api.js';
@@ -52,6 +53,9 @@ export async function answerPeer(
   }
   if (path === PURGE_PATH && method === 'GET' && api.purgeReport !== undefined) {
     return reply('application/json', utf8(JSON.stringify(api.purgeReport())));
+  }
+  if (path === SPACE_PATH && method === 'GET' && api.spaceReport !== undefined) {
+    return reply('application/json', utf8(JSON.stringify(api.spaceReport())));
   }
   const expected = path.startsWith(PROMOTE_PATH) ? 'POST' : 'GET';
   if (expected === 'GET' && ![HASH_PATH, MEMBERS_PATH, DOWNGRADE_PATH].includes(path)) {

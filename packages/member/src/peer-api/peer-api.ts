@@ -7,6 +7,7 @@ import type { Promotion } from '../services/cluster/promotion.js';
 import type { PurgeReport } from '../services/features/purge-report.js';
 import type { StoreHasher } from '../services/maintenance/store-hash.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
+import type { SpaceReport } from '../services/space/space-report.js';
 import type { PrimaryAnswers } from '../services/lease/primary-answers.js';
 import type { PromotionAccess } from './promotion-access.js';
 
@@ -33,4 +34,6 @@ export interface PeerApi {
   downgradeEnabled(): Promise<boolean>;
   /** Reports up to which index this member has discarded its Raft log since a feature was disabled. */
   purgeReport?(): PurgeReport;
+  /** Reports how full this member's store and memory are. */
+  spaceReport?(): SpaceReport;
 }

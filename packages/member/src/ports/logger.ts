@@ -4,7 +4,7 @@
  * The levels follow etcd (Documentation/contributor-guide/logging.md): `debug` is for developers, `info` for
  * milestones, `warn` for conditions that may need attention, `error` for a requested operation that failed, and `panic`
  * and `fatal` for errors just before the process exits. Above `debug`, keys appear only in the warnings about slow
- * requests, and values never appear. Credentials are never logged.
+ * requests and, as prefixes, about the quota, and values never appear. Credentials are never logged.
  */
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'panic' | 'fatal';

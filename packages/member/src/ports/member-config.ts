@@ -131,6 +131,8 @@ export interface MemberConfig {
 
   /** Whether the member may, without an operator, take actions that remove history or change the membership. The default is false. */
   readonly autopilot?: boolean;
+  /** The age up to which `autopilot` never compacts history. The default is 5 minutes. */
+  readonly autopilotProtectedHistoryMs?: number;
 
   /** The time after which an unused auth token expires. The default is 300 s. */
   readonly authTokenTtlMs?: number;

@@ -156,6 +156,14 @@ export function encodeAlarmActivation(memberId: MemberId, type: StoredAlarmType)
   }).finish();
 }
 
+export function encodeAlarmDeactivation(memberId: MemberId, type: StoredAlarmType): Uint8Array {
+  return AlarmRequest.encode({
+    action: AlarmRequest_AlarmAction.DEACTIVATE,
+    memberID: memberId,
+    alarm: wireAlarmOf(type),
+  }).finish();
+}
+
 export function encodeClusterVersionSet(version: string): Uint8Array {
   return ClusterVersionSetRequest.encode({ ver: version }).finish();
 }

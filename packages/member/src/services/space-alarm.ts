@@ -7,21 +7,26 @@ import { encodeAlarmActivation } from '../requests/state-codec.js';
 import type { MemberId } from '../ports/ids.js';
 import type { Logger } from '../ports/logger.js';
 import type { Proposer } from '../replication/proposer.js';
+import { automaticAlarmId } from '../state/alarms.js';
 import type { Quota } from '../state/quota.js';
 
 export class SpaceAlarm {
   readonly #memberId: MemberId;
+  readonly #alarmId: MemberId;
   readonly #proposer: Proposer;
   readonly #logger: Logger;
   readonly #quota: Pick<Quota, 'fullMemory'>;
   #waiting: (() => void)[] | undefined;
 
+  /** Set `isAutomatic` if the alarm may be cleared without an operator. */
   constructor(
     memberId: MemberId,
     proposer: Proposer,
     logger: Logger,
     quota: Pick<Quota, 'fullMemory'>,
+    isAutomatic: boolean,
   ) {
+    this.#alarmId = isAutomatic ? automaticAlarmId(memberId) : memberId;
     this.#memberId = memberId;
     this.#proposer = proposer;
     this.#logger = logger;
@@ -44,7 +49,7 @@ export class SpaceAlarm {
       this.#waiting = undefined;
       for (const callback of waiting) callback();
     };
-    const request = encodeAlarmActivation(this.#memberId, 'nospace');
+    const request = encodeAlarmActivation(this.#alarmId, 'nospace');
     this.#proposer.propose(this.#proposer.draft(RequestField.alarm, request), {
       applied: ended,
       failed: ended,

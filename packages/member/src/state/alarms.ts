@@ -1,6 +1,10 @@
 /**
  * Tracks the active alarms. An alarm is a pair of a member id and a type. Alarms are replicated state, and stay in the
  * `alarm` bucket until they are deactivated.
+ *
+ * A member with `--autopilot` raises NOSPACE under an id that is derived from its own. That alarm and one that an operator raises for
+ * the member are then two rows, and clearing the first never clears the second. etcd and older releases store any id, so they apply the
+ * same entries to the same rows. Only the lists for clients translate the id back.
  */
 import { AlarmMember } from '@kv/proto';
 import type { BucketReader, BucketWriter } from '@kv/mvcc';
@@ -16,6 +20,14 @@ import { alarmOfWire, wireAlarmOf } from '../requests/state-codec.js';
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
+/** An arbitrary constant, which is part of the stored data and must not change. */
+const AUTOMATIC_MASK = 0x5ace_a070_c1ea_12edn;
+
+/** Maps a member's id to the id of its automatic NOSPACE alarm, and back. */
+export function automaticAlarmId(id: MemberId): MemberId {
+  return (id ^ AUTOMATIC_MASK) as MemberId;
+}
+
 export class Alarms {
   /**
    * Whether a NOSPACE or CORRUPT alarm is active. This is cached in a field because the applier checks it for every
@@ -27,6 +39,12 @@ export class Alarms {
    * any member.
    */
   readonly #members = new Map<StoredAlarmType, Set<MemberId>>();
+  readonly #isMember: (id: MemberId) => boolean;
+
+  /** `isMember` returns whether the id is that of a current or a removed member. */
+  constructor(isMember: (id: MemberId) => boolean) {
+    this.#isMember = isMember;
+  }
 
   /**
    * Replaces the alarms in memory with the stored ones. Each row has an encoded `AlarmMember` as its key and an empty
@@ -46,10 +64,15 @@ export class Alarms {
     return (this.#members.get(type)?.size ?? 0) > 0;
   }
 
+  /** Returns the members that have an automatic NOSPACE alarm. */
+  automatic(): readonly MemberId[] {
+    return Array.from(this.#members.get('nospace') ?? [], automaticAlarmId).filter(this.#isMember);
+  }
+
   list(type: StoredAlarmType | 'none' = 'none'): readonly StoredAlarm[] {
     const types = type === 'none' ? [...this.#members.keys()] : [type];
     return types.flatMap((each) =>
-      Array.from(this.#members.get(each) ?? [], (memberId) => ({ memberId, type: each })),
+      Array.from(this.#shownIds(each), (memberId) => ({ memberId, type: each })),
     );
   }
 
@@ -59,7 +82,7 @@ export class Alarms {
   known(): readonly Alarm[] {
     const types: readonly AlarmType[] = ['nospace', 'corrupt'];
     return types.flatMap((type) =>
-      Array.from(this.#members.get(type) ?? [], (memberId) => ({ memberId, type })),
+      Array.from(this.#shownIds(type), (memberId) => ({ memberId, type })),
     );
   }
 
@@ -84,6 +107,14 @@ export class Alarms {
     this.#changed();
     bucket().delete(rowKey(concerned));
     return [concerned];
+  }
+
+  #shownIds(type: StoredAlarmType): ReadonlySet<MemberId> {
+    const ids = this.#members.get(type) ?? new Set();
+    if (type !== 'nospace') return ids;
+    const shown = (id: MemberId): MemberId =>
+      this.#isMember(automaticAlarmId(id)) ? automaticAlarmId(id) : id;
+    return new Set(Array.from(ids, shown));
   }
 
   #of(type: StoredAlarmType): Set<MemberId> {

@@ -28,6 +28,10 @@ export class Quota {
    * The quota as the Status RPC reports it: a number of bytes, or the configured negative number if there is no quota.
    */
   readonly configuredBytes: number;
+  /** How far the store may exceed its quota, because `--autopilot` is about to remove that much history. */
+  allowanceBytes = 0;
+  /** Set by `--autopilot` while writes will soon be refused unless a compaction finishes. Reads must then not hold it back. */
+  needsCompaction = false;
   readonly #measureSize: () => number;
   readonly #measureMemory: MemoryGauge | undefined;
   #sizeBytes: number;
@@ -36,7 +40,7 @@ export class Quota {
 
   /**
    * `configuredBytes` is the quota, with 0 for the default and a negative number for no quota. `measureSize` returns the
-   * allocated size of the database in bytes.
+   * bytes that count towards the quota.
    */
   constructor(configuredBytes: number, measureSize: () => number, measureMemory?: MemoryGauge) {
     if (configuredBytes === 0) this.limitBytes = DEFAULT_QUOTA_BYTES;
@@ -45,6 +49,22 @@ export class Quota {
     this.#measureSize = measureSize;
     this.#measureMemory = measureMemory;
     this.#sizeBytes = measureSize();
+  }
+
+  /** The size of the store when it was last measured. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  /** The size of the store as a part of its quota. */
+  get diskPart(): number {
+    return this.#sizeBytes / this.limitBytes;
+  }
+
+  /** The memory usage at the last tick, as a part of the level at which new data are refused. */
+  get memoryPart(): number {
+    const use = this.#memory;
+    return use === undefined ? 0 : use.usedBytes / (MEMORY_PART_MAX * use.limitBytes);
   }
 
   /** The memory usage at the last tick. Undefined before the first tick, and without a memory gauge. */
@@ -77,7 +97,7 @@ export class Quota {
     // Fast path: the store is so far below the quota that no single request could exceed it.
     if (this.#sizeBytes + NEAR_BYTES < this.limitBytes) return true;
     const cost = costBytesOf(command);
-    return cost === 0 || this.#sizeBytes + cost < this.limitBytes;
+    return cost === 0 || this.#sizeBytes + cost < this.limitBytes + this.allowanceBytes;
   }
 
   #updateSize(): void {

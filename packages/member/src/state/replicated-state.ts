@@ -31,7 +31,8 @@ export function loadReplicatedState(
   });
   const membership = new Membership(config.maxLearners);
   const results = new KeptResults(store, hashSeed);
-  const state = { store, lessor, membership, results, alarms: new Alarms(), auth: new AuthState() };
+  const alarms = new Alarms((id) => membership.find(id) !== undefined || membership.isRemoved(id));
+  const state = { store, lessor, membership, results, alarms, auth: new AuthState() };
   reloadReplicatedState(state);
   return state;
 }

@@ -13,7 +13,7 @@ export interface LongReadPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly collectYoungGarbage: () => void;
-  /** Returns whether the NOSPACE alarm is active. */
+  /** Returns whether the NOSPACE alarm is active, or only a compaction can still prevent it. */
   readonly isOutOfSpace: () => boolean;
   /** Reports that reading the store failed, which stops the member. */
   readonly onError: (error: unknown) => void;

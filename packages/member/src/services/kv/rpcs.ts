@@ -51,7 +51,7 @@ function create(parts: Dependencies): KvService {
     maxTxnOps: config.maxTxnOps,
     maxRequestBytes: config.maxRequestBytes,
     isLearner: () => state.membership.hasLearners && state.membership.isLearner(headers.memberId),
-    isOutOfSpace: () => state.alarms.inForce('nospace'),
+    isOutOfSpace: () => state.alarms.inForce('nospace') || parts.quota.needsCompaction,
     onError: parts.fail,
     raiseNoSpace: () => {
       parts.spaceAlarm.raise();

@@ -7,6 +7,7 @@ import {
   AlarmRequest,
   AlarmRequest_AlarmAction,
   AlarmResponse,
+  AlarmType,
   DefragmentRequest,
   DefragmentResponse,
   DowngradeRequest,
@@ -22,10 +23,10 @@ import {
 } from '@kv/proto';
 import { RpcCode, RpcError, type StreamCall, type UnaryCall } from '@kv/rpc';
 import { unreachable } from '@kv/wire';
-import type { Alarms } from '../../state/alarms.js';
+import { automaticAlarmId, type Alarms } from '../../state/alarms.js';
 import type { StoredAlarm } from '../../requests/command.js';
 import { RequestField } from '../../requests/entry-codec.js';
-import { wireAlarmOf } from '../../requests/state-codec.js';
+import { encodeAlarmDeactivation, wireAlarmOf } from '../../requests/state-codec.js';
 import type { Quota } from '../../state/quota.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Membership } from '../../state/membership.js';
@@ -109,9 +110,33 @@ export class MaintenanceService {
       return;
     }
     const draft = draftRequest(call, this.#parts.proposer, RequestField.alarm);
-    if (draft !== undefined)
-      this.#parts.proposer.propose(draft, new CallWaiter(call, this.#respond));
+    if (draft === undefined) return;
+    const isDisarming =
+      request.action === AlarmRequest_AlarmAction.DEACTIVATE && request.alarm === AlarmType.NOSPACE;
+    const respond = isDisarming
+      ? this.#disarmAutomatic(request.memberID as MemberId)
+      : this.#respond;
+    this.#parts.proposer.propose(draft, new CallWaiter(call, respond));
   };
+
+  /**
+   * Clients see a member's automatic alarm under the member's id, so disarming that id must remove it too. That takes a second entry,
+   * because etcd and older releases apply the first one only to the id that it names.
+   */
+  #disarmAutomatic(memberId: MemberId): AnswerOutcome {
+    const { alarms, proposer } = this.#parts;
+    return (call, outcome) => {
+      if (outcome.type !== 'alarm' || !alarms.automatic().includes(memberId)) {
+        this.#respond(call, outcome);
+        return;
+      }
+      const request = encodeAlarmDeactivation(automaticAlarmId(memberId), 'nospace');
+      const waiter = new CallWaiter(call, () => {
+        this.#respond(call, { ...outcome, alarms: [{ memberId, type: 'nospace' }] });
+      });
+      proposer.propose(proposer.draft(RequestField.alarm, request), waiter);
+    };
+  }
 
   readonly #respond: AnswerOutcome = (call, outcome) => {
     if (outcome.type !== 'alarm') {

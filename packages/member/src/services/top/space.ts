@@ -1,5 +1,5 @@
 /** Adds up the stored versions of keys by prefix. */
-import type { MvccStore, Steps } from '@kv/mvcc';
+import type { Key, MvccStore, Steps } from '@kv/mvcc';
 import type { SpaceCounts } from '@kv/proto/top';
 import { rowLength, type Grouping } from './grouping.js';
 import { TopTable } from './top-table.js';
@@ -16,18 +16,21 @@ function newSizes(): Sizes {
   return { keys: 0, bytes: 0, historyVersions: 0, historyBytes: 0 };
 }
 
+/** Counts only the versions that were written after `afterRevision`. */
 export function* measureSpace(
   store: MvccStore,
   grouping: Grouping,
   viewer: Pick<Viewer, 'seesKeys'>,
+  afterRevision = 0,
 ): Steps<Space> {
   const total = newSizes();
   const prefixes = new TopTable(newSizes);
-  yield* store.visitSizes(grouping.prefix, (key, bytes, isCurrent) => {
+  const visit = (key: Key, bytes: number, isCurrent: boolean): void => {
     if (!viewer.seesKeys({ type: 'single', key })) return;
     addTo(total, bytes, isCurrent);
     addTo(prefixes.add(key, rowLength(grouping, key, key.length), '', bytes), bytes, isCurrent);
-  });
+  };
+  yield* store.visitSizes(grouping.prefix, visit, afterRevision);
   return { total, prefixes };
 }
 

@@ -198,6 +198,15 @@ export const FEATURE_FLAGS = [
     fields: { member: 'autopilot' },
   },
   {
+    name: 'autopilot-protected-history',
+    type: 'duration',
+    default: '5m0s',
+    text: 'With --autopilot, history older than this is compacted when the store is near its quota. Kubernetes needs at least 5m. Set the same value on all members.',
+    isOwn: true,
+    fields: { member: 'autopilotProtectedHistoryMs' },
+    min: '1s',
+  },
+  {
     name: 'warning-apply-duration',
     type: 'duration',
     default: '100ms',

@@ -1,0 +1,23 @@
+/** Builds the tasks that look after the store's space. They have no timers, and run on the member's tick. */
+import type { MemberContext } from '../context.js';
+import type { Scheduler } from '../fairness/scheduler.js';
+import { AlarmClearer } from './alarm-clearer.js';
+import { SpaceKeeper } from './space-keeper.js';
+import { SpaceWarning } from './space-warning.js';
+
+export interface SpaceTasks {
+  /** Call it after the quota has measured the store. */
+  tick(nowMs: number): void;
+}
+
+export function assembleSpace(context: MemberContext, scheduler: Scheduler): SpaceTasks {
+  const warning = new SpaceWarning(context, scheduler);
+  const keeper = new SpaceKeeper(context);
+  const clearer = new AlarmClearer(context);
+  const tasks = context.config.autopilot === true ? [warning, keeper, clearer] : [warning];
+  return {
+    tick: (nowMs) => {
+      for (const task of tasks) task.tick(nowMs);
+    },
+  };
+}
