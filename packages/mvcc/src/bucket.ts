@@ -7,6 +7,7 @@ import type { BucketName, BucketReader, BucketWriter } from './api.js';
 import type { Backend } from './backend/backend.js';
 import { crc32c } from '@kv/wire/crc32c';
 import { readUint32, writeUint32 } from './codec/fixed-integers.js';
+import type { ContentDigest } from './content-digest.js';
 import { corruptError } from './errors.js';
 import type { StoreState } from './store-state.js';
 import type { RowReplacer, RowStamp, TableName } from './tables.js';
@@ -24,6 +25,8 @@ export interface BucketOwner {
 export interface WritableOwner extends BucketOwner {
   readonly backend: Backend;
   readonly state: StoreState;
+  /** Absent while a store is built. The digest is then computed when that store is opened. */
+  readonly content?: ContentDigest;
 }
 
 /** Each batch makes its own `Bucket` objects, and the names are few. */
@@ -148,16 +151,19 @@ export class WritableBucket extends Bucket implements BucketWriter, RowReplacer 
   replace(key: Uint8Array, value: Uint8Array | undefined, before: RowStamp | undefined): RowStamp {
     try {
       this.owner.guard();
-      const { backend, state } = this.owner;
+      const { backend, state, content } = this.owner;
       const old = before === undefined ? this.#readStamp(key) : before;
       if (old !== null) state.rows.remove(old);
       if (value === undefined) {
-        if (old !== null) backend.deleteRow(this.name, key);
+        if (old === null) return null;
+        backend.deleteRow(this.name, key);
+        content?.removeRow(this.name, key);
         return null;
       }
       const { stored, checksum } = this.seal(key, value);
       backend.writeRow(this.name, key, stored);
       state.rows.add(checksum);
+      if (old === null) content?.addRow(this.name, key);
       return checksum;
     } catch (error) {
       return this.#fatal(error);

@@ -129,6 +129,8 @@ export class Compactor {
         continue;
       }
       core.state.records.remove(head.checksum);
+      core.content.removeRecord(head, bytes);
+      for (const listener of core.removalListeners) listener(run.seq, head.checksum);
       core.large.delete(run.seq);
       core.work.removedRecords++;
       if (dropFirst === 0) dropFirst = run.seq;

@@ -78,6 +78,8 @@ export { LockFile } from './backend/sqlite/lock-file.js';
 export { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
 export type { SqliteBackendOptions } from './backend/sqlite/sqlite-backend.js';
 export type { CompactProgress } from './compaction.js';
+export type { ContentSummary } from './content-digest.js';
+export type { ScrubPass } from './scrub.js';
 export { StoreContents } from './store-contents.js';
 export type { StoredRecords, StorePosition } from './store-contents.js';
 export { MvccStore } from './store.js';

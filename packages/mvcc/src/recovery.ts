@@ -41,7 +41,9 @@ export async function recover(core: StoreCore): Promise<Map<Key, LeaseId>> {
     return new Map();
   }
   core.state = StoreState.decode(stored, core.backend.name);
-  verifyBuckets(core.backend, core.state);
+  verifyBuckets(core.backend, core.state, (bucket, key) => {
+    core.content.addRow(bucket, key);
+  });
   await runWithYields(core.times.load());
   return restoreIndex(core);
 }
@@ -120,6 +122,7 @@ function restoreRun(
   const { head } = run;
   while (run.next()) {
     found.add(head.checksum);
+    core.content.addRecord(head, bytes);
     if (head.main < position.main || head.main > core.state.revision) {
       throw core.corruptRecord(run.seq, `revision ${head.main} cannot follow what precedes it`);
     }

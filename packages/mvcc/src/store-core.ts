@@ -9,6 +9,7 @@ import type { Backend } from './backend/backend.js';
 import { HeadReader, RecordEncoder } from './codec/record.js';
 import type { EncodedRecord } from './codec/record.js';
 import { CommitGroup } from './commit-group.js';
+import { ContentDigest } from './content-digest.js';
 import { corruptError, MvccError } from './errors.js';
 import { firstFormat } from './formats/formats.js';
 import { KeyIndex } from './index/key-index.js';
@@ -40,6 +41,9 @@ export class StoreCore {
   readonly encoder: RecordEncoder = new RecordEncoder();
   readonly headReader: HeadReader = new HeadReader();
   state: StoreState = new StoreState();
+  readonly content: ContentDigest = new ContentDigest();
+  /** Called for each record that a compaction removes. A pass of the scrub listens while it reads records. */
+  readonly removalListeners: Set<(seq: number, checksum: number) => void> = new Set();
   readonly times: RevisionTimeTable = new RevisionTimeTable(this);
   /** The open transaction of the backend, which several batches share. */
   readonly group: CommitGroup;

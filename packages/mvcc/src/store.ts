@@ -22,6 +22,7 @@ import type { ImageForm } from './backend/image-form.js';
 import { Bucket } from './bucket.js';
 import { Compactor } from './compaction.js';
 import type { CompactProgress } from './compaction.js';
+import type { ContentSummary } from './content-digest.js';
 import { MvccError } from './errors.js';
 import { FixedView } from './fixed-view.js';
 import { hashAllTask, hashKvTask } from './hash.js';
@@ -45,6 +46,7 @@ import { NewestView, PastView, RevisionPin } from './read-view.js';
 import { raiseFormat } from './raise-format.js';
 import { visitRecordSizes, type SizeVisitor } from './record-sizes.js';
 import { runWithYields, recover } from './recovery.js';
+import { StoreScrub, type ScrubPass } from './scrub.js';
 import { confStateKey, StoreCore } from './store-core.js';
 import { exportStoreImage } from './store-image.js';
 import type { TableName, TableReader } from './tables.js';
@@ -346,6 +348,21 @@ export class MvccStore {
   hash(): SlicedTask<number> {
     this.#core.guard();
     return hashAllTask(this.#core);
+  }
+
+  /**
+   * Summarizes the store's contents as of its consistent index, in constant time. Returns undefined inside a batch, while a compaction is
+   * removing records, and after a failure.
+   */
+  summarize(): ContentSummary | undefined {
+    const core = this.#core;
+    if (core.inTransaction || core.failure !== undefined) return undefined;
+    return core.content.summarize(core.state, core.index.liveKeys);
+  }
+
+  /** Begins a pass that verifies everything that the store holds, while the store stays in use. */
+  scrub(): ScrubPass {
+    return new StoreScrub(this.#core);
   }
 
   /**

@@ -46,15 +46,20 @@ export function readState(source: StoreSource): StoreState {
 
 /**
  * Verifies the rows of all buckets, including buckets that this release does not know. Returns the digest (row count
- * and sum of checksums) of each bucket.
+ * and sum of checksums) of each bucket. `visit` is called for each verified row.
  */
-export function verifyBuckets(source: StoreSource, state: StoreState): ReadonlyMap<string, Digest> {
+export function verifyBuckets(
+  source: StoreSource,
+  state: StoreState,
+  visit?: (bucket: string, key: Uint8Array) => void,
+): ReadonlyMap<string, Digest> {
   const digests = new Map<string, Digest>();
   const found = new Digest();
   for (const name of source.bucketNames()) {
     if (name === STATE_BUCKET) continue;
     const digest = new Digest();
-    for (const { checksum } of verifiedRows(source, name)) {
+    for (const { key, checksum } of verifiedRows(source, name)) {
+      visit?.(name, key);
       digest.add(checksum);
       found.add(checksum);
     }
@@ -167,14 +172,14 @@ export function* verifyRecords(
       seqs.push(run.seq);
       bytes += head.tailBytes + head.keyEnd - head.keyStart;
       if (seqs.length < RECORDS_PER_STEP && bytes < BYTES_PER_STEP) continue;
-      lookUp(source, seqs, found);
+      lookUpRecords(source, seqs, found);
       seqs = [];
       bytes = 0;
       yield undefined;
     }
     after = run.seq;
   }
-  if (seqs.length > 0) lookUp(source, seqs, found);
+  if (seqs.length > 0) lookUpRecords(source, seqs, found);
   compareRecords(found, state.records, source.name);
 }
 
@@ -182,7 +187,11 @@ export function* verifyRecords(
  * Reads and verifies the records with these sequence numbers, and adds them to the count and the sum of checksums in
  * `found`.
  */
-function lookUp(source: VerifiableSource, seqs: readonly number[], found: Digest): void {
+export function lookUpRecords(
+  source: VerifiableSource,
+  seqs: readonly number[],
+  found: Digest,
+): void {
   const head = new HeadReader();
   const after = (seqs[0] ?? 1) - 1;
   const run = new JoinedRun(head, source.readRecords(seqs), true, after, source.name);

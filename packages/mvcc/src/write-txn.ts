@@ -99,6 +99,7 @@ export class BatchTxn implements PausableTxn {
       const version = core.index.version(entry);
       const record = core.encoder.put(seq, key, value, main, sub, created, version, lease);
       core.append(seq, record);
+      core.content.addPut(record);
       core.index.setNewestBytes(entry, record.keyValue.length);
       core.work.putBytes += key.length + value.length;
       const kv: StoredKeyValue = {
@@ -218,8 +219,8 @@ export class BatchTxn implements PausableTxn {
     this.#expectOpen();
     const known = this.#buckets.get(name);
     if (known !== undefined) return known;
-    const { backend, state } = this.#core;
-    const owner = { backend, state, guard: this.#expectOpen.bind(this) };
+    const { backend, state, content } = this.#core;
+    const owner = { backend, state, content, guard: this.#expectOpen.bind(this) };
     const made = new WritableBucket(owner, name, (error) => this.#fatal(error));
     this.#buckets.set(name, made);
     return made;

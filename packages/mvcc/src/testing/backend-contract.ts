@@ -6,6 +6,7 @@ import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import { append, bytes, inTransaction, text } from './backend-harness.js';
 import type { ContractCase } from './backend-harness.js';
 import { imageContract } from './image-contract.js';
+import { scrubContract } from './scrub-contract.js';
 
 const records: readonly ContractCase[] = [
   {
@@ -324,5 +325,6 @@ export const backendContract: readonly ContractCase[] = [
   ...transactions,
   ...durability,
   ...imageContract,
+  ...scrubContract,
   ...space,
 ];

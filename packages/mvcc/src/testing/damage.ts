@@ -5,12 +5,14 @@
 import { Buffer } from 'node:buffer';
 import { invariant } from '@kv/wire';
 import type { Backend } from '../backend/backend.js';
-import { HeadReader } from '../codec/record.js';
+import { HeadReader, RecordEncoder } from '../codec/record.js';
 import { usersFormat } from '../formats/formats.js';
 import type { Key, LeaseId } from '../model.js';
 import { RecordRun } from '../record-run.js';
+import { keyOf } from '../store-core.js';
 import { STATE_BUCKET, stateKey } from '../store-state.js';
 import type { MvccStore } from '../store.js';
+import { readState } from '../verification.js';
 import { applyEntries } from './workload.js';
 
 /** Returns a whole number in `[0, bound)`. */
@@ -173,4 +175,35 @@ export function damageStore(backend: Backend, kind: DamageKind, random: RandomBe
   backend.begin();
   damages[kind](backend, random);
   backend.commit();
+}
+
+/**
+ * Changes the value of a random put and renews all checksums, as a bug in the program would. Only a comparison with another store reveals
+ * that. No store may be open on the backend. Returns the record's sequence number, or undefined if there is no put.
+ */
+export function alterStore(backend: Backend, random: RandomBelow): number | undefined {
+  const state = readState(backend);
+  if (state.records.count === 0) return undefined;
+  const head = new HeadReader();
+  let altered: number | undefined;
+  backend.begin();
+  rewriteRecords(backend, (records) => {
+    const puts = records.filter(
+      (each) => head.read(each.head, 0, each.head.length) && !head.isTombstone,
+    );
+    if (puts.length === 0) return;
+    const old = pick(puts, random);
+    head.read(old.head, 0, old.head.length);
+    const { seq, main, sub, created, version, lease } = head;
+    const key = keyOf(head, old.head);
+    const value = text(`altered-${random(1_000_000)}`);
+    const made = new RecordEncoder().put(seq, key, value, main, sub, created, version, lease);
+    records[records.indexOf(old)] = { seq, head: made.head, tail: made.tail };
+    state.records.remove(head.checksum);
+    state.records.add(made.checksum);
+    altered = seq;
+  });
+  backend.writeRow(STATE_BUCKET, stateKey, state.encode());
+  backend.commit();
+  return altered;
 }

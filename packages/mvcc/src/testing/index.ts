@@ -4,7 +4,7 @@
  */
 export { backendContract } from './backend-contract.js';
 export type { BackendHarness, ContractCase } from './backend-harness.js';
-export { damageKinds, damageStore, fillStore } from './damage.js';
+export { alterStore, damageKinds, damageStore, fillStore } from './damage.js';
 export type { DamageKind } from './damage.js';
 export { formatContract } from './format-contract.js';
 export { surviveKills, writeForEver } from './killed-store.js';
