@@ -63,6 +63,11 @@ export interface MsgSnap extends Addressed {
 export interface MsgHeartbeat extends Addressed {
   readonly type: 'MsgHeartbeat';
   readonly commit: LogIndex;
+  /**
+   * The sender's word that its term, and its log up to this index, are durable. The application may add it; Raft neither sets nor reads
+   * it. It travels in the field `index`, which etcd-io/raft leaves 0 and ignores in a heartbeat.
+   */
+  readonly durableIndex?: LogIndex;
   readonly context: Uint8Array;
 }
 

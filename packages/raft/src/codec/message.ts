@@ -130,6 +130,7 @@ function writeTail(message: Message, sink: Sink): void {
       if (message.reject) sink.bool(0x50, true);
       return;
     case 'MsgHeartbeat':
+      if (message.durableIndex !== undefined) sink.counter(0x30, message.durableIndex);
       sink.counter(0x40, message.commit);
       if (message.context.length !== 0) sink.data(0x62, message.context);
       return;
@@ -266,7 +267,8 @@ function toMessage(fields: Fields): Message {
       if (fields.snapshot === undefined) throw missing('a MsgSnap without a snapshot');
       return { type, from, to, term, snapshot: fields.snapshot };
     case 'MsgHeartbeat':
-      return { type, from, to, term, commit, context };
+      if (index === 0) return { type, from, to, term, commit, context };
+      return { type, from, to, term, commit, context, durableIndex: index };
     case 'MsgHeartbeatResp':
       return { type, from, to, term, context };
     case 'MsgTransferLeader':
