@@ -38,6 +38,7 @@ export class AfterApply {
     const { quota, replica, spaceAlarm, watch, snapshotter } = this.#parts;
     const { wal } = this.#parts.storage;
     this.#parts.ports.witness?.applied(entries, batch.changes);
+    this.#parts.integrity.marks.applied(batch.last.index);
     quota.batchApplied();
     for (const effect of batch.effects) this.#follow(effect);
     for (const { proposal, outcome } of batch.overQuota) {
@@ -58,13 +59,15 @@ export class AfterApply {
    * in-memory state has been reloaded.
    */
   restored(): void {
-    const { replica, quota, watch, leases, maintenance, auth } = this.#parts;
+    const { replica, quota, watch, leases, maintenance, auth, integrity } = this.#parts;
     const { store } = this.#parts.storage;
     this.#parts.ports.logger.log('info', 'applied snapshot', {
       'applied-index': store.consistentIndex.index,
       revision: store.revision,
     });
     replica.startingState.storeReplaced();
+    integrity.marks.clear();
+    integrity.monitor.storeReplaced();
     this.#featuresChanged(storedFeatures(store)?.purgeIndex);
     replica.membershipChanged();
     quota.batchApplied();

@@ -12,6 +12,7 @@ import type { MemberContext, MemberEnvironment } from './services/context.js';
 import { assembleFairness, type FairnessParts } from './services/fairness/assemble.js';
 import { assembleFeatures, type FeatureParts } from './services/features/assemble.js';
 import { assembleIdempotency, type IdempotencyParts } from './services/idempotency/assemble.js';
+import { assembleIntegrity, type IntegrityParts } from './services/integrity/assemble.js';
 import { assembleLeases, type LeaseParts } from './services/lease/assemble.js';
 import { assembleMaintenance, type MaintenanceTasks } from './services/maintenance/assemble.js';
 import { assembleSpace, type SpaceTasks } from './services/space/assemble.js';
@@ -25,6 +26,7 @@ export interface MemberParts extends MemberContext {
   readonly leases: LeaseParts;
   readonly watch: WatchEngine;
   readonly maintenance: MaintenanceTasks;
+  readonly integrity: IntegrityParts;
   readonly features: FeatureParts;
   readonly idempotency: IdempotencyParts;
   readonly cluster: ClusterParts;
@@ -45,6 +47,7 @@ export function assemble(environment: MemberEnvironment, published: () => void):
   const leases: LeaseParts = assembleLeases(context);
   const watch = assembleWatch(context);
   const maintenance = assembleMaintenance(context);
+  const integrity = assembleIntegrity(context);
   const features = assembleFeatures(context);
   const idempotency = assembleIdempotency(context);
   const cluster = assembleCluster(context, published);
@@ -60,6 +63,7 @@ export function assemble(environment: MemberEnvironment, published: () => void):
     leases,
     watch,
     maintenance,
+    integrity,
     features,
     idempotency,
     cluster,
@@ -91,6 +95,8 @@ export function lifecyclesOf(parts: MemberParts, follower: StateFollower): reado
     },
     storage.wal,
     parts.snapshotter,
+    // The monitor closes after the replica, because it may have to wait for the disk, and the member must be silent by then.
+    parts.integrity.monitor,
     // The log purge, which removes a disabled feature's entries from the Raft log, starts before the replica, because
     // it decides which peers the member accepts.
     features.logPurge,
@@ -111,6 +117,7 @@ export function lifecyclesOf(parts: MemberParts, follower: StateFollower): reado
     features.revisionMarks,
     parts.idempotency.ticks,
     maintenance.corruption,
+    parts.integrity.scrubber,
     cluster.publisher,
     cluster.reconfiguration,
   ];

@@ -23,15 +23,12 @@ import { promotionAccess } from './peer-api/promotion-access.js';
 import type { PeerApi } from './peer-api/peer-api.js';
 import type { BackupSource } from './ports/backup-source.js';
 import type { RevisionAnswer, RevisionSource } from './ports/revision-source.js';
-import { findSuccessor, transferLeadership } from './replication/leader-transfer.js';
+import { handOver } from './replication/leader-transfer.js';
 import { isDisabledIn, isReadyFor, revisionTimes } from './requests/features.js';
 import { openStorage, type Storage } from './startup/storage.js';
 
 export type { MemberHandle, MemberView } from './member-handle.js';
 export type { MemberPorts } from './member-ports.js';
-
-/** How often `handOver` checks whether the other member has become the leader. */
-const HAND_OVER_POLL_MS = 10;
 
 export class Member implements MemberHandle, RevisionSource {
   readonly services: readonly Service[];
@@ -122,6 +119,7 @@ export class Member implements MemberHandle, RevisionSource {
       isRemoved: (id) => membership.isRemoved(id),
       purgeReport: () => this.#parts.features.logPurge.report(),
       spaceReport: () => spaceReport(this.#parts.quota),
+      integrityReport: (report) => this.#parts.integrity.comparison.answer(report),
       downgradeEnabled: async () => {
         await this.linearizableRead(signal);
         return membership.downgrade.enabled;
@@ -220,29 +218,10 @@ export class Member implements MemberHandle, RevisionSource {
   }
 
   handOver(timeoutMs: number): Promise<void> {
-    const { clock, logger, peers } = this.#ports;
     const { replica, state } = this.#parts;
     const { memberId } = this.#storage.identity;
     const voters = state.membership.others(memberId).filter((member) => !member.isLearner);
-    const target = findSuccessor(voters, (id) => peers.connectedSinceMs(id));
-    if (!replica.leadership.isLeader || target === undefined) return Promise.resolve();
-    return new Promise((resolve) => {
-      const ended = (outcome: string): void => {
-        timer.cancel();
-        stop();
-        logger.log('info', outcome, {
-          'local-member-id': memberId,
-          'transferee-member-id': target,
-        });
-        resolve();
-      };
-      const timer = clock.after(timeoutMs, () => {
-        ended('leadership transfer took too long');
-      });
-      const stop = transferLeadership(replica, target, clock, HAND_OVER_POLL_MS, () => {
-        ended('leadership transferred');
-      });
-    });
+    return handOver(memberId, replica, voters, this.#ports, timeoutMs);
   }
 
   close(): Promise<void> {
@@ -255,12 +234,14 @@ export class Member implements MemberHandle, RevisionSource {
   }
 
   /**
-   * Runs the initial corruption check, if it is enabled, and throws if this member must not join the cluster. A store
-   * with no applied entries has nothing to compare, so it skips the check.
+   * Throws if this member must not join the cluster: because it has stopped for a finding before, or because it fails the initial
+   * corruption check. A store with no applied entries has nothing to compare, so it skips that check.
    */
   async #check(): Promise<void> {
     const { identity, store } = this.#storage;
-    const { state, maintenance } = this.#parts;
+    const { state, maintenance, integrity } = this.#parts;
+    if (this.#config.forceNewCluster) await integrity.file.overrule(this.#ports.logger);
+    else integrity.file.refuseStart();
     if (!this.#config.initialCorruptCheck || store.consistentIndex.index === 0) return;
     await initialCheck({
       self: identity.memberId,

@@ -3,7 +3,7 @@
  * is a plain function from request to response, so the HTTP server, the tests and the simulator all use the same code.
  *
  * The routes are `GET /members`, `/members/hashkv` and `/downgrade/enabled`, and `POST /members/promote/<decimal id>`,
- * `/leases` and `/leases/internal`. `GET /kv/log-purge` and `/kv/space` are our own additions.
+ * `/leases` and `/leases/internal`. `GET /kv/log-purge`, `GET /kv/space` and `POST /kv/integrity` are our own additions.
  */
 import { bufferOver, utf8 } from '../ports/buffer.js';
 import { errorOf } from '../ports/errors.js';
@@ -21,6 +21,7 @@ import {
   type PromotionListener,
 } from '../services/cluster/promotion.js';
 import { PURGE_PATH } from '../services/features/purge-report.js';
+import { decodeReport, encodeReport, INTEGRITY_PATH } from '../services/integrity/report.js';
 import { HASH_PATH, HASH_REFUSALS, hashToJson } from '../services/maintenance/peer-hash.js';
 import { SPACE_PATH } from '../services/space/space-report.js';
 import { rpcErrorOf } from '../services/status.js';
@@ -57,6 +58,7 @@ export async function answerPeer(
   if (path === SPACE_PATH && method === 'GET' && api.spaceReport !== undefined) {
     return reply('application/json', utf8(JSON.stringify(api.spaceReport())));
   }
+  if (path === INTEGRITY_PATH && method === 'POST') return answerIntegrity(api, question);
   const expected = path.startsWith(PROMOTE_PATH) ? 'POST' : 'GET';
   if (expected === 'GET' && ![HASH_PATH, MEMBERS_PATH, DOWNGRADE_PATH].includes(path)) {
     return refusal(404, '404 page not found');
@@ -98,9 +100,22 @@ async function answerDowngrade(api: PeerApi): Promise<PeerReply> {
   }
 }
 
-async function answerHash(api: PeerApi, { headers, body }: PeerQuestion): Promise<PeerReply> {
+function isOfAnotherCluster(api: PeerApi, headers: PeerQuestion['headers']): boolean {
   const asked = headers[CLUSTER_ID_HEADER] ?? '';
-  if (asked !== '' && asked !== hexOf(api.clusterId)) return refusal(412, 'cluster ID mismatch');
+  return asked !== '' && asked !== hexOf(api.clusterId);
+}
+
+function answerIntegrity(api: PeerApi, { headers, body }: PeerQuestion): PeerReply {
+  if (isOfAnotherCluster(api, headers)) return refusal(412, 'cluster ID mismatch');
+  const report = decodeReport(body);
+  if (report === undefined) return refusal(400, 'error unmarshalling request');
+  const own = api.integrityReport?.(report);
+  if (own === undefined) return refusal(412, 'the sender is not a member of this cluster');
+  return reply('application/json', encodeReport(own));
+}
+
+async function answerHash(api: PeerApi, { headers, body }: PeerQuestion): Promise<PeerReply> {
+  if (isOfAnotherCluster(api, headers)) return refusal(412, 'cluster ID mismatch');
   const revision = revisionIn(body);
   if (revision === undefined) return refusal(400, 'error unmarshalling request');
   try {

@@ -5,6 +5,7 @@
 import type { MemberRecord } from '../ports/member-record.js';
 import type { Promotion } from '../services/cluster/promotion.js';
 import type { PurgeReport } from '../services/features/purge-report.js';
+import type { Report } from '../services/integrity/report.js';
 import type { StoreHasher } from '../services/maintenance/store-hash.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
 import type { SpaceReport } from '../services/space/space-report.js';
@@ -36,4 +37,6 @@ export interface PeerApi {
   purgeReport?(): PurgeReport;
   /** Reports how full this member's store and memory are. */
   spaceReport?(): SpaceReport;
+  /** Responds to a peer that compares its store with this member's. Returns undefined if the peer is not a member. */
+  integrityReport?(report: Report): Report | undefined;
 }

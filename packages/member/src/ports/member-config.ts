@@ -113,6 +113,8 @@ export interface MemberConfig {
    * check.
    */
   readonly compactHashCheckIntervalMs: number;
+  /** The interval at which the member reads and verifies its whole store in the background. The default is a day, and 0 disables it. */
+  readonly scrubIntervalMs?: number;
 
   /**
    * *Cluster-wide.* The minimum interval between two records of the time at which a revision was written. If absent or

@@ -20,6 +20,11 @@ export interface LocalMember {
    * none, or a restored backup), or undefined if it has no fingerprint. The transport sends it on every connection.
    */
   readonly fingerprint?: () => string | undefined;
+  /**
+   * Returns the latest durable state of a peer that this member has seen, as opaque text. The transport sends it on every connection
+   * with that peer, which can then tell whether its disk was rolled back.
+   */
+  readonly seenOf?: (id: MemberId) => string;
 }
 
 /** Receives messages and events from the transport. The methods are called asynchronously, never from inside `send`. */
@@ -50,9 +55,9 @@ export interface PeerReceiver {
   /**
    * Returns whether Raft messages may be exchanged with a peer that has sent this fingerprint of its starting state, or
    * none. The transport calls it for every connection, before it acts on anything else from that peer. If the method is
-   * absent, every peer is admitted.
+   * absent, every peer is admitted. `seen` is the result of the peer's `LocalMember.seenOf`, if it sent one.
    */
-  admits?(id: MemberId, fingerprint: string | undefined): boolean;
+  admits?(id: MemberId, fingerprint: string | undefined, seen?: string): boolean;
   /**
    * Returns whether the given peer has been removed from the cluster. The transport accepts nothing from a removed
    * peer.

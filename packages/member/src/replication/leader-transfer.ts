@@ -1,7 +1,9 @@
 /** Transfers leadership to another member, and waits until this member sees the target as the leader. */
 import type { Clock } from '../ports/clock.js';
 import type { MemberId } from '../ports/ids.js';
+import type { Logger } from '../ports/logger.js';
 import type { MemberRecord } from '../ports/member-record.js';
+import type { PeerTransport } from '../ports/peer-transport.js';
 import type { Replica } from './replica.js';
 
 export type TransferringReplica = Pick<Replica, 'transferLeader' | 'leadership'>;
@@ -26,6 +28,44 @@ export function transferLeadership(
   return () => {
     timer.cancel();
   };
+}
+
+/** How often `handOver` checks whether the other member has become the leader. */
+const HAND_OVER_POLL_MS = 10;
+
+export interface HandOverPorts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly peers: Pick<PeerTransport, 'connectedSinceMs'>;
+}
+
+/**
+ * If this member is the leader, transfers leadership to one of the given voters. Resolves when the transfer is complete or after
+ * `timeoutMs`.
+ */
+export function handOver(
+  self: MemberId,
+  replica: TransferringReplica,
+  voters: readonly MemberRecord[],
+  { clock, logger, peers }: HandOverPorts,
+  timeoutMs: number,
+): Promise<void> {
+  const target = findSuccessor(voters, (id) => peers.connectedSinceMs(id));
+  if (!replica.leadership.isLeader || target === undefined) return Promise.resolve();
+  return new Promise((resolve) => {
+    const ended = (outcome: string): void => {
+      timer.cancel();
+      stop();
+      logger.log('info', outcome, { 'local-member-id': self, 'transferee-member-id': target });
+      resolve();
+    };
+    const timer = clock.after(timeoutMs, () => {
+      ended('leadership transfer took too long');
+    });
+    const stop = transferLeadership(replica, target, clock, HAND_OVER_POLL_MS, () => {
+      ended('leadership transferred');
+    });
+  });
 }
 
 /** Returns the voter that has been connected for the longest time, or undefined if no voter is connected. */

@@ -42,6 +42,8 @@ import { FastFailover } from './fast-failover.js';
 import { raftConfigOf } from './raft-config.js';
 import { Connectivity } from './connectivity.js';
 import { ReplicaMetrics } from './replica-metrics.js';
+import { PeerStates } from './rollback/peer-states.js';
+import { RollbackGuard } from './rollback/rollback-guard.js';
 import { StartingState } from './starting-state.js';
 import { SnapshotExchange } from '../snapshots/snapshot-exchange.js';
 import { snapshotMetrics } from '../snapshots/snapshot-metrics.js';
@@ -54,6 +56,9 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
  * before the restart could confirm a new read.
  */
 const START_SHIFT_MS: number = 2 ** 20;
+
+/** How often the states of the peers are saved while they change. A member that is killed forgets what it has seen since. */
+const SAVE_PEER_STATES_MS = 1000;
 
 export interface ReplicaPorts {
   readonly clock: Clock;
@@ -85,6 +90,8 @@ export class Replica {
   readonly proposer: Proposer;
   readonly readIndex: ReadIndexRounds;
   readonly startingState: StartingState;
+  readonly rollback: RollbackGuard;
+  readonly #peerStates: PeerStates;
   readonly #node: RawNode;
   readonly #loop: ReplicaLoop;
   readonly retention: LogRetention;
@@ -100,6 +107,7 @@ export class Replica {
   readonly #peers: PeerTransport;
   readonly #clock: Clock;
   #lastTickMs: number;
+  #peerStatesSavedMs = -Infinity;
 
   constructor(
     config: MemberConfig,
@@ -121,9 +129,25 @@ export class Replica {
       logger,
       reconnect: (isStale) => ports.peers.reconnect?.(isStale),
     });
+    this.#peerStates = new PeerStates({
+      fileSystem: ports.fileSystem,
+      memberDir: storage.dirs.memberDir,
+      logger,
+      owner: `${storage.identity.clusterId} ${memberId}`,
+      isRemoved: (id) => state.membership.isRemoved(id),
+    });
+    this.rollback = new RollbackGuard({
+      self: memberId,
+      log: storage.log,
+      lastIndex: () => this.#node.lastIndex,
+      peerStates: this.#peerStates,
+      isEnabled: !config.unsafeNoFsync && !config.forceNewCluster,
+      isWitness: (id) => !state.membership.isRemoved(id) && this.startingState.isSharedWith(id),
+    });
     this.#local = {
       ...localMemberOf(storage, config),
       fingerprint: () => this.startingState.fingerprint,
+      seenOf: (id) => this.rollback.seenOf(id),
     };
     this.#fail = listener.failed;
     this.#membership = state.membership;
@@ -166,7 +190,7 @@ export class Replica {
         applier: this.#makeApplier(state, quota, ports),
         appliedIndex: this.appliedIndex,
         retention: this.retention,
-        peers: heartbeats.wrap(this.#snapshots),
+        peers: this.rollback.wrap(heartbeats.wrap(this.#snapshots)),
         fastFailover: this.#fastFailover,
         snapshots: this.#snapshots,
         clock,
@@ -255,7 +279,8 @@ export class Replica {
       prepare: async (path) => store.prepare(path, await ports.openImage(path)),
       assertRoom: (bytes) => store.assertRoom(bytes),
       deliver: (message) => {
-        this.#loop.receive(message);
+        if (this.rollback.receiving(message)) this.#loop.receive(message);
+        else this.#snapshots.inbox.settle();
       },
     });
   }
@@ -361,11 +386,15 @@ export class Replica {
       receive: (message) => {
         // Ignore a MsgSnap that arrives as an ordinary message. A snapshot is usable only with its copy of the store,
         // which comes through `receiveSnapshot`.
-        if (message.type === 'MsgSnap') return;
+        if (message.type === 'MsgSnap' || !this.rollback.receiving(message)) return;
         this.startingState.receiving(message);
         this.#loop.receive(message);
       },
-      admits: (id, fingerprint) => this.startingState.admits(id, fingerprint),
+      admits: (id, fingerprint, seen) => {
+        if (!this.startingState.admits(id, fingerprint)) return false;
+        this.rollback.met(id, seen);
+        return true;
+      },
       receiveSnapshot: (message, ...rest) => {
         this.startingState.receiving(message);
         return this.#snapshots.inbox.receive(message, ...rest);
@@ -397,6 +426,10 @@ export class Replica {
     this.#loop.tick();
     this.proposer.tick(nowMs);
     this.readIndex.tick(nowMs);
+    if (nowMs - this.#peerStatesSavedMs >= SAVE_PEER_STATES_MS) {
+      this.#peerStatesSavedMs = nowMs;
+      this.#peerStates.save();
+    }
     const outvoted = this.startingState.findOutvoted();
     if (outvoted !== undefined) this.#fail(outvoted);
   }
@@ -445,6 +478,7 @@ export class Replica {
     this.readIndex.stop();
     this.#fastFailover.close();
     await this.#loop.close();
+    this.#peerStates.save();
     const sending = this.#snapshots.close();
     await this.#peers.close();
     await sending;

@@ -95,6 +95,16 @@ export class StartingState {
   }
 
   /**
+   * Whether the peer is known to have started from this member's state, so that its data and its memory of this member can serve as
+   * evidence. That is stricter than `admits`: a restore reuses the member ids, so a peer without a fingerprint may be left over from
+   * the cluster that the restore has replaced.
+   */
+  isSharedWith(id: MemberId): boolean {
+    const ofPeer = this.#peerFingerprints.get(id) ?? emptyFingerprint;
+    return this.#isBlank || ofPeer === (this.#fingerprint ?? emptyFingerprint);
+  }
+
+  /**
    * Called before Raft sees a message. A newly added member adopts a fingerprint as soon as a leader begins to send it
    * entries or a snapshot. If it waited until that data is stored, a leader with another fingerprint could append its
    * own entries on top of the data in the meantime.

@@ -5,27 +5,16 @@
  */
 import { join, resolve } from 'node:path';
 import { logExists, type FileSystem } from '@kv/wal';
-import { textOf, utf8 } from '../ports/buffer.js';
+import { readSmallFile, replaceSmallFile } from '../ports/small-file.js';
 import type { DataDir } from './data-dir.js';
 
 const RECORD_NAME = 'wal-dir';
-/**
- * The most bytes that are read from the `wal-dir` file. This is longer than any path that an operating system accepts.
- */
-const RECORD_BYTES_MAX = 65_536;
 
 const usualPlace = ({ memberDir }: DataDir): string => resolve(memberDir, 'wal');
 
 /** Returns the WAL directory that the last start used, or undefined if it used the default one. */
 export function recordedPlace(fileSystem: FileSystem, { memberDir }: DataDir): string | undefined {
-  if (!fileSystem.list(memberDir).includes(RECORD_NAME)) return undefined;
-  const file = fileSystem.open(join(memberDir, RECORD_NAME), 'read');
-  try {
-    const bytes = new Uint8Array(Math.min(file.size(), RECORD_BYTES_MAX));
-    return textOf(bytes.subarray(0, file.read(bytes, 0))).trimEnd();
-  } finally {
-    file.close();
-  }
+  return readSmallFile(fileSystem, join(memberDir, RECORD_NAME))?.trimEnd();
 }
 
 /**
@@ -46,16 +35,6 @@ export async function recordPlace(fileSystem: FileSystem, dirs: DataDir): Promis
   const path = join(dirs.memberDir, RECORD_NAME);
   if (place === usualPlace(dirs)) {
     fileSystem.remove(path);
-  } else {
-    const bytes = utf8(`${place}\n`);
-    const file = fileSystem.open(`${path}.tmp`, 'create');
-    try {
-      for (let at = 0; at < bytes.length;) at += file.write(bytes.subarray(at), at);
-      await file.sync();
-    } finally {
-      file.close();
-    }
-    fileSystem.rename(`${path}.tmp`, path);
-  }
-  await fileSystem.syncDirectory(dirs.memberDir);
+    await fileSystem.syncDirectory(dirs.memberDir);
+  } else await replaceSmallFile(fileSystem, path, `${place}\n`);
 }

@@ -153,6 +153,9 @@ export type Effect =
 
 export type MembershipChange = 'added' | 'promoted' | 'removed' | 'updated';
 
+/** `applySome` ends a batch at each multiple of this index, so that all members pass through the same states and can compare them. */
+export const MARK_ENTRIES = 256;
+
 /** A work meter (a time budget for one step) without a limit. It never runs out, so all callers can share it. */
 const UNLIMITED = new WorkMeter();
 
@@ -215,8 +218,8 @@ export class Applier {
   }
 
   /**
-   * Applies entries like `apply`, starting at array position `from`. It stops early when the work meter runs out, or
-   * before an entry that may take long.
+   * Applies entries like `apply`, starting at array position `from`. It stops early when the work meter runs out, after
+   * each multiple of `MARK_ENTRIES`, or before an entry that may take long.
    */
   applySome(entries: readonly Entry[], from: number, meter: WorkMeter): AppliedPart {
     let txn: PausableTxn | undefined;
@@ -226,7 +229,7 @@ export class Applier {
     try {
       for (let entry = entries[next]; entry !== undefined; entry = entries[++next]) {
         if (entry.index <= this.#applied) continue;
-        if (last !== undefined && meter.isSpent) break;
+        if (last !== undefined && (meter.isSpent || last.index % MARK_ENTRIES === 0)) break;
         if (entry.type !== 'normal' || entry.data.length === 0) {
           this.#applyEntry((txn ??= this.#beginBatch()), entry, meter);
         } else {

@@ -38,6 +38,11 @@ export const HEADER_FEATURES = 'x-kv-features';
  * cluster started (an empty store or a restored snapshot). etcd and our older releases neither send nor read it.
  */
 const HEADER_FINGERPRINT = 'x-kv-fingerprint';
+/**
+ * The header, in requests and responses, with the latest durable state of the receiver that the sender has seen. The receiver learns from
+ * it whether its disk was rolled back. etcd and our older releases neither send nor read it.
+ */
+const HEADER_SEEN = 'x-kv-seen';
 
 /** The response body that refuses a peer whose cluster started from different data, so that its fingerprint differs. */
 export const FINGERPRINT_MISMATCH = 'starting state mismatch';
@@ -55,8 +60,19 @@ export function headersOf(local: LocalMember, to?: MemberId): Readonly<Record<st
     [HEADER_SNAPSHOT]: FIRST_SNAPSHOT_FORM,
     ...featureHeaders(local),
     ...fingerprintHeaders(local),
-    ...(to === undefined ? {} : { [HEADER_TO]: hexOf(to) }),
+    ...(to === undefined ? {} : { [HEADER_TO]: hexOf(to), ...seenHeaders(local, to) }),
   };
+}
+
+/** Returns the headers that tell a peer what this member has seen of it. Every request and response that `isAdmitted` reads needs them. */
+export function seenHeaders(local: LocalMember, peer: MemberId): Readonly<Record<string, string>> {
+  const seen = local.seenOf?.(peer);
+  return seen === undefined ? {} : { [HEADER_FROM]: hexOf(local.memberId), [HEADER_SEEN]: seen };
+}
+
+/** Returns the ID of the member that sent these headers, or undefined if they have none. */
+export function senderOf(headers: ReceivedHeaders): MemberId | undefined {
+  return memberIdOf(textOf(headers, HEADER_FROM));
 }
 
 /** Returns the header that tells a peer which features this member supports. */
@@ -79,10 +95,13 @@ export function fingerprintHeaders(local: LocalMember): Readonly<Record<string, 
  * are accepted: they are the response of a peer that has no fingerprint.
  */
 export function isAdmitted(receiver: PeerReceiver, headers: ReceivedHeaders): boolean {
-  const from = memberIdOf(textOf(headers, HEADER_FROM));
-  const fingerprint = textOf(headers, HEADER_FINGERPRINT);
+  const from = senderOf(headers);
   if (from === undefined) return true;
-  return receiver.admits?.(from, fingerprint === '' ? undefined : fingerprint) ?? true;
+  const [fingerprint, seen] = [HEADER_FINGERPRINT, HEADER_SEEN].map((name) => {
+    const text = textOf(headers, name);
+    return text === '' ? undefined : text;
+  });
+  return receiver.admits?.(from, fingerprint, seen) ?? true;
 }
 
 /**

@@ -253,7 +253,7 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
         receiver.peerRefused(id);
       },
       receiveSnapshot: (...snapshot) => receiver.receiveSnapshot(...snapshot),
-      admits: (id, fingerprint) => receiver.admits?.(id, fingerprint) ?? true,
+      admits: (...greeting) => receiver.admits?.(...greeting) ?? true,
       isRemoved: (id) => receiver.isRemoved(id),
       removed: () => {
         if (this.#hasReportedRemoval) return;

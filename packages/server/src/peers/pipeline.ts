@@ -6,7 +6,7 @@ import type { Message } from '@kv/raft';
 import { encodeMessage } from '@kv/raft/codec';
 import { PeerError, errorOf } from '@kv/member';
 import type { LocalMember } from '@kv/member';
-import { headersOf, namedFeaturesIn } from './headers.js';
+import { headersOf, namedFeaturesIn, seenHeaders } from './headers.js';
 import type { HttpClient } from './http-client.js';
 import { PIPELINE_POSTS_MAX, PIPELINE_QUEUE_MAX, REQUEST_TIMEOUT_MS } from './limits.js';
 import type { LinkStatus } from './link-status.js';
@@ -60,7 +60,11 @@ export class Pipeline {
       .send({
         method: 'POST',
         url: `${url}/raft`,
-        headers: { ...headersOf(local), 'content-type': 'application/protobuf' },
+        headers: {
+          ...headersOf(local),
+          ...seenHeaders(local, message.to),
+          'content-type': 'application/protobuf',
+        },
         body,
         timeoutMs: REQUEST_TIMEOUT_MS,
       })

@@ -15,6 +15,8 @@ import {
   fingerprintHeaders,
   HEADER_VERSION,
   isAdmitted,
+  seenHeaders,
+  senderOf,
 } from './headers.js';
 import type { LogThrottle } from './log-throttle.js';
 import { refuse, refuseUpload } from './refusal.js';
@@ -76,9 +78,12 @@ export function hasSameStart(
   request: IncomingMessage,
   response: ServerResponse,
 ): boolean {
-  for (const [name, value] of Object.entries(fingerprintHeaders(local))) {
-    response.setHeader(name, value);
-  }
+  const from = senderOf(request.headers);
+  const headers = {
+    ...fingerprintHeaders(local),
+    ...(from !== undefined && seenHeaders(local, from)),
+  };
+  for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
   if (isAdmitted(receiver, request.headers)) return true;
   refuseUpload(request, response, 412, FINGERPRINT_MISMATCH);
   return false;

@@ -29,9 +29,24 @@ const HELD_MESSAGES_MAX = 1024;
  */
 function admitEachOther<H extends Host>(a: Site<H>, b: Site<H>): boolean {
   if (a.host.actor.hasEnded || b.host.actor.hasEnded) return true;
-  const isAdmittedByA = a.receiver.admits?.(b.local.memberId, b.local.fingerprint?.()) ?? true;
-  const isAdmittedByB = b.receiver.admits?.(a.local.memberId, a.local.fingerprint?.()) ?? true;
+  const isAdmittedByA = admits(a, greetingOf(b, a.local.memberId));
+  const isAdmittedByB = admits(b, greetingOf(a, b.local.memberId));
   return isAdmittedByA && isAdmittedByB;
+}
+
+/** What a member sends in the headers of each connection with a peer. */
+interface Greeting {
+  readonly from: MemberId;
+  readonly fingerprint: string | undefined;
+  readonly seen: string | undefined;
+}
+
+function greetingOf<H extends Host>({ local }: Site<H>, to: MemberId): Greeting {
+  return { from: local.memberId, fingerprint: local.fingerprint?.(), seen: local.seenOf?.(to) };
+}
+
+function admits<H extends Host>(site: Site<H>, { from, fingerprint, seen }: Greeting): boolean {
+  return site.receiver.admits?.(from, fingerprint, seen) ?? true;
 }
 
 /** Whether two members have different starting-state fingerprints. Such members never have an open connection. */
@@ -173,10 +188,10 @@ export class MemberNetwork<H extends Host> {
       return;
     }
     const bytes = encodeMessage(message);
-    const fingerprint = from.local.fingerprint?.();
+    const greeting = greetingOf(from, id);
     const arrive = (): void => {
       to.incoming--;
-      this.#arrive(from, to, bytes, id, fingerprint);
+      this.#arrive(from, to, bytes, id, greeting);
     };
     for (const atMs of policy.arrivals(from, to, message, events.nowMs)) {
       to.incoming++;
@@ -185,19 +200,13 @@ export class MemberNetwork<H extends Host> {
     }
   }
 
-  #arrive(
-    from: Site<H>,
-    to: Site<H>,
-    bytes: Uint8Array,
-    id: MemberId,
-    fingerprint: string | undefined,
-  ): void {
+  #arrive(from: Site<H>, to: Site<H>, bytes: Uint8Array, id: MemberId, greeting: Greeting): void {
     const { policy } = this.#ways;
     if (!policy.passes(from.host, to.host)) {
       this.unreachable(from, id);
       return;
     }
-    if (to.receiver.admits?.(from.local.memberId, fingerprint) === false) {
+    if (!admits(to, greeting)) {
       this.#refuseFingerprint(from, to);
       return;
     }
@@ -215,11 +224,11 @@ export class MemberNetwork<H extends Host> {
    * Notifies the sender that it was refused for having a different starting state. The refusal carries the fingerprint
    * of the receiver's starting state, as it does over HTTP.
    */
-  #refuseFingerprint(from: Site<H>, { local }: Site<H>): void {
-    const fingerprint = local.fingerprint?.();
+  #refuseFingerprint(from: Site<H>, to: Site<H>): void {
+    const greeting = greetingOf(to, from.local.memberId);
     this.#ways.carry(from.host.actor, () => {
-      from.receiver.admits?.(local.memberId, fingerprint);
-      from.receiver.unreachable(local.memberId);
+      admits(from, greeting);
+      from.receiver.unreachable(greeting.from);
     });
   }
 

@@ -155,6 +155,16 @@ export const FEATURE_FLAGS = [
     convert: (ns: bigint, notes: Note[]): number => progressIntervalMs(ns, notes),
   },
   {
+    name: 'scrub-interval',
+    type: 'duration',
+    default: '24h',
+    text: 'Time between two passes in which the member reads and verifies its whole store in the background. The first begins within a minute of the start. With 0, there are no such passes.',
+    isOwn: true,
+    fields: { member: 'scrubIntervalMs' },
+    min: '1s',
+    allowsZero: true,
+  },
+  {
     name: 'revision-times',
     type: 'duration',
     default: '0s',

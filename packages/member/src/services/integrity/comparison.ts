@@ -1,0 +1,96 @@
+/**
+ * Compares this member's store with those of its peers, in rounds. Each member asks for itself and judges only itself, so no request from
+ * outside can make it stop. A round costs one small request to each peer, however large the store is. An idle cluster that has agreed
+ * sends nothing.
+ */
+import type { ContentSummary, MvccStore } from '@kv/mvcc';
+import type { MemberId } from '../../ports/ids.js';
+import type { PeerTransport } from '../../ports/peer-transport.js';
+import type { DigestMarks } from './digest-marks.js';
+import type { Findings } from './findings.js';
+import { exchangeReports, type Report } from './report.js';
+import { judge, type Verdict } from './verdict.js';
+
+export interface ComparisonParts {
+  readonly self: MemberId;
+  readonly store: Pick<MvccStore, 'summarize'>;
+  readonly marks: DigestMarks;
+  readonly findings: Findings;
+  readonly peers: Pick<PeerTransport, 'call' | 'connectedSinceMs'>;
+  readonly voters: () => readonly MemberId[];
+  /** The other members that can be compared with this one: they detect damage too, and started from the same state. */
+  readonly partners: () => readonly MemberId[];
+  /** All peers that detect damage. A member whose data directory was emptied knows them before it knows the membership. */
+  readonly detecting: ReadonlySet<MemberId>;
+  readonly isMember: (id: MemberId) => boolean;
+}
+
+export class Comparison {
+  readonly #parts: ComparisonParts;
+  /** The newest mark at the previous round. A peer that lags by less than a round has reached it by now. */
+  #earlierMark: ContentSummary | undefined;
+  /** Describes this member and its connections at the last round in which all peers agreed with its current state. */
+  #settled: string | undefined;
+
+  constructor(parts: ComparisonParts) {
+    this.#parts = parts;
+  }
+
+  /** Runs one round. Never rejects. */
+  async round(): Promise<Verdict> {
+    const { self, store, marks, findings, peers, voters, partners } = this.#parts;
+    const asked = partners().filter((id) => peers.connectedSinceMs(id) !== undefined);
+    const current = store.summarize();
+    const situation = [
+      JSON.stringify(current),
+      ...asked.map((id) => `${id}@${peers.connectedSinceMs(id) ?? 0}`),
+    ].join();
+    const hasFindings = [self, ...asked].some((id) => findings.of(id) !== undefined);
+    if (asked.length === 0 || (situation === this.#settled && !hasFindings)) {
+      return { type: 'unknown' };
+    }
+    // The earlier mark is looked up again, because a snapshot may have replaced the store that it described.
+    const earlier = this.#earlierMark && marks.at(this.#earlierMark.index);
+    const summaries = [current, marks.newest, earlier].filter((each) => each !== undefined);
+    this.#earlierMark = marks.newest;
+    const own = { from: self, summaries, finding: findings.own };
+    const reports = await Promise.all(asked.map((id) => this.#ask(id, own)));
+    const isUnanimous = reports.every((report) => current !== undefined && has(report, current));
+    this.#settled = isUnanimous ? situation : undefined;
+    return judge(own, [own, ...reports.filter((report) => report !== undefined)], voters());
+  }
+
+  /** Tells all peers of this member's finding. Never rejects. */
+  async announce(): Promise<void> {
+    const { self, findings, peers, detecting } = this.#parts;
+    const own = { from: self, summaries: [], finding: findings.own };
+    await Promise.all(Array.from(detecting, (id) => exchangeReports(peers, id, own)));
+  }
+
+  /** Responds to a peer's report. Returns undefined if the sender is not another member. */
+  answer({ from, summaries, finding }: Report): Report | undefined {
+    const { self, marks, findings, isMember } = this.#parts;
+    if (from === self || !isMember(from)) return undefined;
+    if (finding !== undefined) findings.add(from, finding);
+    const own = summaries.flatMap(({ index }) => marks.at(index) ?? []);
+    return { from: self, summaries: own, finding: findings.own };
+  }
+
+  async #ask(id: MemberId, own: Report): Promise<Report | undefined> {
+    const { findings, peers } = this.#parts;
+    const before = findings.of(id);
+    const report = await exchangeReports(peers, id, own);
+    if (report?.finding !== undefined) findings.add(id, report.finding);
+    // A finding that arrived while this request was in flight may be newer than the response.
+    else if (report !== undefined && findings.of(id) === before) findings.clear(id);
+    return report;
+  }
+}
+
+function has(report: Report | undefined, { index, basis, digest }: ContentSummary): boolean {
+  return (
+    report?.summaries.some(
+      (each) => each.index === index && each.basis === basis && each.digest === digest,
+    ) === true
+  );
+}

@@ -1,0 +1,50 @@
+/** The file `member/finding.json`, which keeps a member that has stopped because of a finding from starting again. */
+import { join } from 'node:path';
+import type { FileSystem } from '@kv/wal';
+import { MemberError } from '../../ports/errors.js';
+import type { Logger } from '../../ports/logger.js';
+import { readSmallFile, replaceSmallFile } from '../../ports/small-file.js';
+import { FINDING_TEXTS, findingIn, parseJson, type Finding } from './finding.js';
+
+export const FINDING_NAME = 'finding.json';
+
+export class FindingFile {
+  readonly #fileSystem: FileSystem;
+  readonly #memberDir: string;
+  readonly #path: string;
+
+  constructor(fileSystem: FileSystem, memberDir: string) {
+    this.#fileSystem = fileSystem;
+    this.#memberDir = memberDir;
+    this.#path = join(memberDir, FINDING_NAME);
+  }
+
+  write(finding: Finding): Promise<void> {
+    return replaceSmallFile(this.#fileSystem, this.#path, `${JSON.stringify(finding)}\n`);
+  }
+
+  /** Throws MemberError `damaged_data` if the file exists, even if it is unreadable. */
+  refuseStart(): void {
+    const text = readSmallFile(this.#fileSystem, this.#path);
+    if (text === undefined) return;
+    const finding = findingIn(parseJson(text));
+    const what = finding === undefined ? 'this member has found damage' : describeFinding(finding);
+    throw new MemberError('damaged_data', `${this.#path} records that ${what}`);
+  }
+
+  /** Removes the file for `--force-new-cluster`, with which the operator declares this member's data to be the right ones. */
+  async overrule(logger: Logger): Promise<void> {
+    const text = readSmallFile(this.#fileSystem, this.#path);
+    if (text === undefined) return;
+    logger.log('warn', '--force-new-cluster overrules a finding about this member', {
+      finding: text.trimEnd(),
+    });
+    this.#fileSystem.remove(this.#path);
+    await this.#fileSystem.syncDirectory(this.#memberDir);
+  }
+}
+
+export function describeFinding({ kind, evidence }: Finding): string {
+  const { problem, remedy } = FINDING_TEXTS[kind];
+  return `this member ${problem}: ${evidence}. ${remedy}`;
+}

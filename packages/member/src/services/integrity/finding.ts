@@ -1,0 +1,67 @@
+/** The kinds of damage that a member can find in itself, with what is logged about each. */
+
+/**
+ * - `damaged`: the scrub has found a checksum that does not match, or a record is missing.
+ * - `differs`: the store is intact, but a majority of the voters agree on other contents.
+ * - `rolled-back`: the member has lost a term, a vote or entries that a peer has seen it vouch for.
+ * - `disputed`: the store differs from that of a voter, and no majority says which is right.
+ */
+export type FindingKind = 'damaged' | 'differs' | 'rolled-back' | 'disputed';
+
+export interface Finding {
+  readonly kind: FindingKind;
+  readonly evidence: string;
+}
+
+/** The longest evidence that is accepted from a peer or a file. */
+const EVIDENCE_LENGTH_MAX = 1000;
+
+const REPLACE: string =
+  'Replace the member: run "kvctl member remove" and "kvctl member add" for it, and start it with an empty data directory and ' +
+  '--initial-cluster-state=existing';
+
+/** `problem` continues a sentence whose subject is the member. */
+export const FINDING_TEXTS: Readonly<
+  Record<FindingKind, { readonly problem: string; readonly remedy: string }>
+> = {
+  damaged: {
+    problem: 'has a damaged store',
+    remedy: `Check its disk. ${REPLACE}. If it is the only member, restore a backup`,
+  },
+  differs: {
+    problem: 'has other data than the majority of the voters',
+    remedy: `Keep a copy of its data directory. ${REPLACE}`,
+  },
+  'rolled-back': {
+    problem: 'has a data directory that was rolled back or emptied',
+    remedy: `Do not start it on a copy of its data directory. ${REPLACE}`,
+  },
+  disputed: {
+    problem: 'has other data than another voter, and no majority decides between them',
+    remedy:
+      'Start the voters that are down, so that a majority can decide. Otherwise compare the members with ' +
+      '"kvctl endpoint hashkv --cluster", keep copies of their data directories, and replace the one that is wrong',
+  },
+};
+
+/** Returns the finding in a parsed JSON value, or undefined if it holds none of a kind that this release knows. */
+export function findingIn(value: unknown): Finding | undefined {
+  const { kind, evidence } = fieldsOf(value);
+  if (typeof kind !== 'string' || !Object.hasOwn(FINDING_TEXTS, kind)) return undefined;
+  const text = typeof evidence === 'string' ? evidence.slice(0, EVIDENCE_LENGTH_MAX) : '';
+  return { kind: kind as FindingKind, evidence: text };
+}
+
+/** Returns the fields of a parsed JSON object, and none for any other value. */
+export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null ? { ...value } : {};
+}
+
+/** Returns undefined if the text is not JSON. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

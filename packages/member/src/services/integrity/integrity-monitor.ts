@@ -1,0 +1,158 @@
+/**
+ * Acts on what the comparison, the scrub and the rollback guard find: it reports each finding, and takes the member out of service when
+ * that is called for. DESIGN.md ("Detecting damage") has the rules and the reasons.
+ */
+import type { Clock, Timer } from '../../ports/clock.js';
+import { errorOf, MemberError } from '../../ports/errors.js';
+import type { MemberId } from '../../ports/ids.js';
+import type { Logger } from '../../ports/logger.js';
+import type { Gauge, Metrics } from '../../ports/metrics.js';
+import type { Comparison } from './comparison.js';
+import { describeFinding, type FindingFile } from './finding-file.js';
+import type { Finding } from './finding.js';
+import type { Findings } from './findings.js';
+import type { Verdict } from './verdict.js';
+
+const ROUND_MS = 2000;
+/** A difference counts once this many rounds have found it, with no agreement in between. */
+const ROUNDS_TO_CONFIRM = 2;
+/** The longest time that a member keeps running after it has decided to stop. Only a disk that hangs makes it wait that long. */
+const STOP_MS_MAX = 5000;
+
+export interface IntegrityMonitorParts {
+  readonly self: MemberId;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly findings: Findings;
+  readonly file: FindingFile;
+  readonly comparison: Comparison;
+  readonly voters: () => readonly MemberId[];
+  readonly isMember: (id: MemberId) => boolean;
+  readonly isConnected: (id: MemberId) => boolean;
+  readonly hasCorruptAlarm: () => boolean;
+  /** Transfers leadership to one of these members, if this member is the leader. It resolves within a bounded time. */
+  readonly handOver: (successors: readonly MemberId[]) => Promise<void>;
+  readonly fail: (error: Error) => void;
+}
+
+export class IntegrityMonitor {
+  readonly #parts: IntegrityMonitorParts;
+  readonly #agreedIndex: Gauge;
+  #timer: Timer | undefined;
+  #state: 'watching' | 'stopping' | 'closed' = 'watching';
+  /** The numbers of rounds with each verdict since this member last agreed with a majority. */
+  #rounds = { differs: 0, disputed: 0 };
+  /** Changes when a snapshot replaces the store, so that a round in progress does not blame the new store for the old one. */
+  #generation = 0;
+  #recording: Promise<void> | undefined;
+
+  constructor(parts: IntegrityMonitorParts) {
+    this.#parts = parts;
+    this.#agreedIndex = parts.metrics.gauge(
+      'kv_integrity_agreed_index',
+      'The last log index at which a comparison showed that this member has the data of a majority, or 0 if there was none.',
+    );
+    this.#agreedIndex.set(0);
+  }
+
+  start(): void {
+    if (this.#state !== 'watching') return;
+    this.#timer = this.#parts.clock.after(ROUND_MS, () => {
+      this.#round().then(() => {
+        this.start();
+      }, this.#parts.fail);
+    });
+  }
+
+  /** Returns a promise only if a finding is being written to disk. */
+  close(): Promise<void> | undefined {
+    this.#state = 'closed';
+    this.#timer?.cancel();
+    return this.#recording;
+  }
+
+  rolledBack(evidence: string): void {
+    this.#stop({ kind: 'rolled-back', evidence }, []);
+  }
+
+  damaged(evidence: string): void {
+    if (this.#state !== 'watching') return;
+    this.#parts.findings.add(this.#parts.self, { kind: 'damaged', evidence });
+    this.#stopIfDamagedAndSpare();
+  }
+
+  /** Called when the scrub has found the store intact, as it does when an earlier error came from a read and not from the disk. */
+  intact(): void {
+    const { findings, self } = this.#parts;
+    if (this.#state === 'watching' && findings.own?.kind === 'damaged') findings.clear(self);
+  }
+
+  storeReplaced(): void {
+    this.#generation++;
+    this.#rounds = { differs: 0, disputed: 0 };
+    if (this.#state === 'watching') this.#parts.findings.clear(this.#parts.self);
+  }
+
+  async #round(): Promise<void> {
+    const { comparison, findings, isMember } = this.#parts;
+    const generation = this.#generation;
+    const verdict = await comparison.round();
+    if (this.#state !== 'watching') return;
+    findings.keepOnly(isMember);
+    if (generation === this.#generation) this.#follow(verdict);
+    this.#stopIfDamagedAndSpare();
+  }
+
+  #follow(verdict: Verdict): void {
+    const { self, findings, hasCorruptAlarm } = this.#parts;
+    if (verdict.type === 'unknown') return;
+    if (verdict.type === 'agrees') {
+      this.#rounds = { differs: 0, disputed: 0 };
+      this.#agreedIndex.set(verdict.index);
+      if (findings.own?.kind !== 'damaged') findings.clear(self);
+      return;
+    }
+    if (++this.#rounds[verdict.type] < ROUNDS_TO_CONFIRM) return;
+    const finding = { kind: verdict.type, evidence: verdict.evidence };
+    // With the CORRUPT alarm, etcd's procedure is under way: the cluster refuses writes, and the operator compares the running members.
+    if (verdict.type === 'differs' && !hasCorruptAlarm()) this.#stop(finding, verdict.majority);
+    else if ((findings.own?.kind ?? 'disputed') === 'disputed') findings.add(self, finding);
+  }
+
+  /**
+   * Checksums keep damaged data from being served, so the member keeps running while the cluster needs it for a quorum. Otherwise one
+   * flipped bit in an old revision would stop a cluster that works.
+   */
+  #stopIfDamagedAndSpare(): void {
+    const { self, findings, voters, isConnected } = this.#parts;
+    const finding = findings.own;
+    if (finding?.kind !== 'damaged') return;
+    const all = voters();
+    const healthy = all.filter(
+      (id) => id !== self && isConnected(id) && findings.of(id) === undefined,
+    );
+    if (2 * healthy.length > all.length) this.#stop(finding, healthy);
+  }
+
+  #stop(finding: Finding, successors: readonly MemberId[]): void {
+    const { self, clock, logger, findings, file, comparison, handOver, fail } = this.#parts;
+    if (this.#state !== 'watching') return;
+    this.#state = 'stopping';
+    findings.add(self, finding);
+    const exit = (): void => {
+      if (this.#state === 'stopping')
+        fail(new MemberError('damaged_data', describeFinding(finding)));
+    };
+    this.#timer?.cancel();
+    this.#timer = clock.after(STOP_MS_MAX, exit);
+    this.#recording = file.write(finding).catch((error: unknown) => {
+      logger.log('error', 'failed to record the finding', {
+        error: errorOf(error).message,
+        hint: 'do not start this member again on its data directory',
+      });
+    });
+    const announcing = this.#recording.then(() => comparison.announce());
+    Promise.all([handOver(successors), announcing]).then(exit, exit);
+  }
+}

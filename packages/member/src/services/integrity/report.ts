@@ -1,0 +1,66 @@
+/**
+ * The exchange by which members compare their stores and report findings: `POST /kv/integrity` on the peer port, with JSON in both
+ * directions. It is sent only to peers that are known to have this path.
+ */
+import type { ContentSummary } from '@kv/mvcc';
+import { textOf, utf8 } from '../../ports/buffer.js';
+import type { MemberId } from '../../ports/ids.js';
+import { hexOf } from '../../ports/int64.js';
+import type { PeerTransport } from '../../ports/peer-transport.js';
+import { fieldsOf, findingIn, parseJson, type Finding } from './finding.js';
+
+export const INTEGRITY_PATH = '/kv/integrity';
+
+const TIMEOUT_MS = 1000;
+const SUMMARIES_MAX = 8;
+const TEXT_LENGTH_MAX = 200;
+
+/** Both the request and the response. The response has summaries at those indexes of the request for which the responder has one. */
+export interface Report {
+  readonly from: MemberId;
+  readonly summaries: readonly ContentSummary[];
+  /** The sender's finding about itself. */
+  readonly finding: Finding | undefined;
+}
+
+export function encodeReport(report: Report): Uint8Array {
+  return utf8(JSON.stringify({ ...report, from: hexOf(report.from) }));
+}
+
+/** Returns undefined if the bytes are not a report. */
+export function decodeReport(bytes: Uint8Array): Report | undefined {
+  const { from, summaries, finding } = fieldsOf(parseJson(textOf(bytes)));
+  if (typeof from !== 'string' || !/^[0-9a-f]{1,16}$/.test(from)) return undefined;
+  if (!Array.isArray(summaries) || summaries.length > SUMMARIES_MAX) return undefined;
+  if (!summaries.every(isSummary)) return undefined;
+  return { from: BigInt(`0x${from}`) as MemberId, summaries, finding: findingIn(finding) };
+}
+
+function isSummary(value: unknown): value is ContentSummary {
+  const { index, basis, digest } = fieldsOf(value);
+  const isText = (text: unknown): boolean =>
+    typeof text === 'string' && text.length <= TEXT_LENGTH_MAX;
+  return Number.isSafeInteger(index) && isText(basis) && isText(digest);
+}
+
+/** Sends a report to a peer, and returns that of the peer, or undefined if it does not send a valid one in time. Never rejects. */
+export async function exchangeReports(
+  peers: Pick<PeerTransport, 'call'>,
+  id: MemberId,
+  own: Report,
+): Promise<Report | undefined> {
+  try {
+    const { status, body } = await peers.call(id, {
+      method: 'POST',
+      path: INTEGRITY_PATH,
+      body: encodeReport(own),
+      timeoutMs: TIMEOUT_MS,
+    });
+    const report = status === 200 ? decodeReport(body) : undefined;
+    // Another member may have taken over the peer's address, and must not be counted twice.
+    return report?.from === id ? report : undefined;
+  } catch {
+    // A peer that does not respond has no part in this round.
+    return undefined;
+  }
+}
