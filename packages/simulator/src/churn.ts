@@ -103,6 +103,11 @@ export class Churn {
     this.#open.clear();
   }
 
+  /** Whether the cluster keeps a quorum without this member's disk, whichever of the changes in doubt take effect. */
+  canLose(id: MemberId): boolean {
+    return this.#parts.model.hasVersion && this.#open.isSafeWith([], [id]);
+  }
+
   /** Performs the operator's next action. */
   act(): void {
     const { chance, fleet, model } = this.#parts;

@@ -16,6 +16,14 @@ import { LeaseEngine, Proposer } from '@kv/member/internals';
 import { CALM_NETWORK } from './network.js';
 import type { FaultKind, SimulationOptions } from './options.js';
 import { forgottenRole, openReads, rememberedPermissions } from './planted-access.js';
+import {
+  forgottenAcknowledgements,
+  forgottenFindings,
+  ignoredWitnesses,
+  noComparison,
+  noScrub,
+  outvotedByOne,
+} from './planted-detection.js';
 import { eagerSync } from './planted-disk.js';
 import { cutsInMemoryOnly, featuresForAll } from './planted-feature.js';
 import { oneLine, waitingForOneOnly } from './planted-lock.js';
@@ -248,6 +256,11 @@ const manyUsers: Partial<SimulationOptions> = {
   users: { everyMs: 50 },
 };
 
+/** Options under which one of three members is soon damaged in the given way, while the given other faults occur. */
+function damagedBy(...kinds: readonly FaultKind[]): Partial<SimulationOptions> {
+  return { machines: 3, safetyMs: 8000, faultEveryMs: often(...kinds) };
+}
+
 export const defects: readonly Defect[] = [
   {
     name: 'ack-before-sync',
@@ -450,6 +463,54 @@ export const defects: readonly Defect[] = [
     seedsMax: 20,
     overrides: { ...partitions, faultEveryMs: often('clientCut', 'pause') },
     install: () => ({ resends: true }),
+  },
+  {
+    name: 'witnesses-ignored',
+    row: '+',
+    caughtBy: ['undetected'],
+    seedsMax: 10,
+    overrides: damagedBy('rollback'),
+    install: () => ({ remove: ignoredWitnesses() }),
+  },
+  {
+    name: 'acknowledgements-forgotten',
+    row: '+',
+    caughtBy: ['false-finding'],
+    seedsMax: 5,
+    overrides: damagedBy(),
+    install: () => ({ remove: forgottenAcknowledgements() }),
+  },
+  {
+    name: 'finding-forgotten-at-start',
+    row: '+',
+    caughtBy: ['undetected'],
+    seedsMax: 10,
+    overrides: damagedBy('rollback'),
+    install: () => ({ remove: forgottenFindings() }),
+  },
+  {
+    name: 'store-never-scrubbed',
+    row: '+',
+    caughtBy: ['undetected'],
+    seedsMax: 60,
+    overrides: damagedBy('bitFlip'),
+    install: () => ({ remove: noScrub() }),
+  },
+  {
+    name: 'stores-never-compared',
+    row: '+',
+    caughtBy: ['undetected'],
+    seedsMax: 40,
+    overrides: damagedBy('alteration'),
+    install: () => ({ remove: noComparison() }),
+  },
+  {
+    name: 'outvoted-by-one',
+    row: '+',
+    caughtBy: ['false-finding'],
+    seedsMax: 60,
+    overrides: damagedBy('alteration', 'isolation', 'kill'),
+    install: () => ({ remove: outvotedByOne() }),
   },
 ];
 

@@ -15,6 +15,7 @@ import { assertNever } from '@kv/wire';
 import type { Chance } from './chance.js';
 import { CLIENT_SITE, type Connections } from './connection.js';
 import type { Churn } from './churn.js';
+import type { DiskDamage } from './disk-damage.js';
 import type { Fleet } from './fleet.js';
 import { machineIndexOf, type Machine } from './machine.js';
 import type { Network } from './network.js';
@@ -30,6 +31,7 @@ export interface FaultParts {
   readonly connections: Connections;
   readonly fleet: Fleet;
   readonly churn: Pick<Churn, 'act'>;
+  readonly damage: Pick<DiskDamage, 'inject'>;
   readonly options: SimulationOptions;
   readonly hashes: HashChecker;
   readonly note: (text: string) => void;
@@ -123,6 +125,11 @@ export class Faults {
         return;
       case 'churn':
         this.#parts.churn.act();
+        return;
+      case 'rollback':
+      case 'bitFlip':
+      case 'alteration':
+        this.#parts.damage.inject(kind, this.#victim());
         return;
       case 'voteCut':
         this.#votesAwaited += 1;

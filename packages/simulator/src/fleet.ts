@@ -46,6 +46,11 @@ export class Fleet {
     return this.#machines.filter(({ standing }) => standing === 'lost');
   }
 
+  /** The machines with damaged data that have not been given up yet. */
+  get damaged(): readonly Machine[] {
+    return this.members.filter(({ damage }) => damage !== undefined);
+  }
+
   get removed(): readonly Machine[] {
     return this.#machines.filter(({ standing }) => standing === 'removed');
   }

@@ -2,6 +2,7 @@
 export { Chance } from './chance.js';
 export { defects, findDefect } from './defects.js';
 export type { Defect } from './defects.js';
+export { findingIn } from './findings.js';
 export { faultKinds } from './options.js';
 export type { FaultKind, SimulationOptions } from './options.js';
 export { sumOfCounts } from './retries/counts.js';

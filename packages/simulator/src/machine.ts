@@ -25,6 +25,7 @@ import {
 import { restoreOn } from '@kv/member/internals';
 import { Actor, MachineClock, ProcessClock } from '@kv/member/testing';
 import type { Chance } from './chance.js';
+import type { Damage } from './disk-damage.js';
 import { Links } from './links.js';
 import type { Sabotage } from './sabotage.js';
 import { ProcessBackend, ProcessDisk, type PowerListener } from './process-disk.js';
@@ -34,6 +35,9 @@ import type { Timeline } from './timeline.js';
 
 /** The size of a WAL segment. It is small, so that segments are often created and deleted. */
 const WAL_SEGMENT_BYTES: number = 16 * 1024;
+
+/** The scrub runs often, so that it meets the other faults. */
+const SCRUB_INTERVAL_MS = 2500;
 
 /** Receives the events of a machine. */
 export interface MachineListener {
@@ -91,6 +95,12 @@ export interface Process {
   member: Member | undefined;
 }
 
+/** A copy of everything that a machine has stored, as `kill -9` would leave it. */
+export interface MachineImage {
+  readonly disk: FaultyDisk;
+  readonly memory: MemoryBackend;
+}
+
 interface StoreOpening {
   readonly path: string;
   readonly fileSystem: FileSystem;
@@ -121,6 +131,8 @@ export class Machine {
   isOlder: boolean;
   /** Whether a disk fault has been injected. The process is then allowed to exit with an error. */
   diskIsFaulty = false;
+  /** The damage that was done to the stored data. The member counts as failed while there is one. */
+  damage: Damage | undefined;
   /** The range of a sync's duration in milliseconds, with both ends inclusive. */
   syncMs: readonly [number, number] = [1, 3];
   readonly #parts: MachineParts;
@@ -164,6 +176,7 @@ export class Machine {
       ...defaultMemberConfig,
       dataDir: '/data',
       name: this.name,
+      scrubIntervalMs: SCRUB_INTERVAL_MS,
       initialAdvertisePeerUrls: [peerUrlOf(this.index)],
       ...this.#parts.config,
       ...(this.joins
@@ -234,10 +247,23 @@ export class Machine {
     this.disk = new FaultyDisk(this.#parts.chance.below);
     this.#memory = new MemoryBackend(this.#backendOptions());
     this.diskIsFaulty = false;
+    this.damage = undefined;
     this.joins = true;
     this.applied = 0;
     this.appliedMax = 0;
     this.#parts.listener.note(`${this.name} has an empty disk`);
+  }
+
+  takeImage(): MachineImage {
+    const disk = this.disk.copy(this.#parts.chance.below);
+    return { disk, memory: this.#memory.crash(this.#memory.unsyncedCommits) };
+  }
+
+  /** Ends the process, and replaces the disk and the store with an earlier copy of them. */
+  putBack({ disk, memory }: MachineImage): void {
+    this.#end();
+    this.disk = disk;
+    this.#memory = memory;
   }
 
   /** Ends the process, and replaces the disk and the store with a founding member of a new cluster that starts from this backup. */

@@ -4,7 +4,7 @@
  */
 import type { Message } from '@kv/raft';
 import { PowerLoss } from '@kv/wal/testing';
-import type { BootstrapNetwork, PeerTransport } from '@kv/member';
+import type { BootstrapNetwork, MemberId, PeerTransport } from '@kv/member';
 import { MemberNetwork, type Site as MemberSite } from '@kv/member/testing';
 import type { Chance } from './chance.js';
 import { SnapshotDamage } from './damage.js';
@@ -44,6 +44,18 @@ export const CALM_NETWORK: NetworkConditions = {
   damage: 0,
 };
 
+/** Sees the Raft messages of each process, and can keep a machine from others. */
+export interface NetworkObserver {
+  /** Whether the link is cut, whatever the faults are. A machine is undefined for the clients. */
+  blocks(from: Machine | undefined, to: Machine | undefined): boolean;
+  /** Called when a process joins the network. */
+  started(process: Process): void;
+  sent(process: Process, message: Message): void;
+  received(process: Process, message: Message): void;
+  /** Whether a snapshot from this member may arrive intact. */
+  passesSnapshot(from: MemberId): boolean;
+}
+
 type Site = MemberSite<Process>;
 
 export class Network {
@@ -59,7 +71,10 @@ export class Network {
   readonly #lastMs = new Map<string, number>();
   /** The simulated time at which each pair of machines was last reconnected. */
   readonly #joinedMs = new Map<string, number>();
+  /** Every machine that has ever run a process, by index. */
+  readonly #machines = new Map<number, Machine>();
   conditions: NetworkConditions;
+  observer: NetworkObserver | undefined;
   /** Called whenever a machine sends a granted vote. */
   voted: (machine: Machine) => void = () => undefined;
 
@@ -80,7 +95,10 @@ export class Network {
       delayMs: () => this.delayMs(),
       arrivals: (from, to, message) => this.#arrivals(from, to, message),
       snapshotMs: SNAPSHOT_MS,
-      received: (message, body) => this.#damage.receive(message, body, this.conditions.damage),
+      received: (message, body) => {
+        if (this.observer?.passesSnapshot(message.from) === false) return body.subarray(0, -1);
+        return this.#damage.receive(message, body, this.conditions.damage);
+      },
       knows: ({ host }, id) => host.links.urlsOf(id) !== undefined,
       find: ({ host }, id) => this.#siteAt(host.links.urlsOf(id) ?? []),
       setPeers: ({ host, receiver }, peers) => {
@@ -114,7 +132,8 @@ export class Network {
   }
 
   isCut(from: number, to: number): boolean {
-    return this.#cut.has(linkName(from, to));
+    if (this.#cut.has(linkName(from, to))) return true;
+    return this.observer?.blocks(this.#machines.get(from), this.#machines.get(to)) === true;
   }
 
   /** Restores all links that are cut. */
@@ -162,11 +181,24 @@ export class Network {
   transport(process: Process): PeerTransport {
     const { index } = process.machine;
     const transport = this.#members.transport(process);
+    this.#machines.set(index, process.machine);
     let site: Site | undefined;
     return {
       ...transport,
+      send: (messages) => {
+        if (!process.actor.hasEnded)
+          for (const each of messages) this.observer?.sent(process, each);
+        transport.send(messages);
+      },
       start: (local, receiver) => {
-        transport.start(local, receiver);
+        if (!process.actor.hasEnded) this.observer?.started(process);
+        transport.start(local, {
+          ...receiver,
+          receive: (message) => {
+            this.observer?.received(process, message);
+            receiver.receive(message);
+          },
+        });
         site = this.#members.siteOf(local.memberId);
         if (site === undefined) return;
         this.#sites.set(index, site);

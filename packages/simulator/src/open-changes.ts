@@ -52,7 +52,8 @@ export class OpenChanges {
    * succeed.
    */
   isSafeWith(removals: readonly MemberId[], losses: readonly MemberId[]): boolean {
-    const lost = new Set([...this.#fleet.lost.map(({ memberId }) => memberId), ...losses]);
+    const failed = [...this.#fleet.lost, ...this.#fleet.damaged];
+    const lost = new Set([...failed.map(({ memberId }) => memberId), ...losses]);
     const open = [...this.#changes].flatMap((change) =>
       change.kind === 'remove' ? change.id : [],
     );

@@ -47,6 +47,12 @@ export const faultKinds = [
   'voteCut',
   /** The links of a machine are cut, and senders get "connection refused", as from a firewall that rejects packets. */
   'reject',
+  /** A member is restarted on an earlier copy of its disk. Like the next two, this hits only a minority of the members. */
+  'rollback',
+  /** A bit flips in a member's store or WAL. */
+  'bitFlip',
+  /** A value in a member's store changes together with its checksums, as through a bug. */
+  'alteration',
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
@@ -112,10 +118,21 @@ const USERS_EVERY_MS: readonly [number, number] = [50, 500];
 const FEATURE_SWITCH_EVERY_MS: readonly [number, number] = [300, 4000];
 const CLOCK_RATES: readonly number[] = [0.8, 0.9, 1, 1, 1.1, 1.2];
 
+const DAMAGE_KINDS: readonly FaultKind[] = ['rollback', 'bitFlip', 'alteration'];
+
 export function drawOptions(seed: number, chance: Chance): SimulationOptions {
+  const drawn = drawUndamaged(seed, chance);
+  // Damage is drawn last, so that it does not change the seed's other options.
+  if (!chance.happens(0.25)) return drawn;
+  const faultEveryMs = new Map(drawn.faultEveryMs);
+  faultEveryMs.set(chance.pick(DAMAGE_KINDS), chance.between(...FAULT_EVERY_MS));
+  return { ...drawn, faultEveryMs };
+}
+
+function drawUndamaged(seed: number, chance: Chance): SimulationOptions {
   const cluster = drawCluster(seed, chance);
   const drawn = chance.happens(0.3) ? { ...cluster, lockers: chance.between(2, 4) } : cluster;
-  // This is drawn last, so that it does not change the seed's other options.
+  // This is drawn after the rest, so that it does not change the seed's other options.
   if (!chance.happens(drawn.upgrades === undefined ? 0.25 : 0.6)) return drawn;
   return { ...drawn, featureSwitchEveryMs: chance.between(...FEATURE_SWITCH_EVERY_MS) };
 }
@@ -176,7 +193,12 @@ function drawNetwork(chance: Chance): NetworkConditions {
 }
 
 /** The kinds of faults that `drawCluster` draws separately, so that they do not change the seed's other choices. */
-const DRAWN_LATER: ReadonlySet<FaultKind> = new Set(['churn', 'voteCut', 'reject']);
+const DRAWN_LATER: ReadonlySet<FaultKind> = new Set([
+  'churn',
+  'voteCut',
+  'reject',
+  ...DAMAGE_KINDS,
+]);
 
 function drawFaults(chance: Chance): ReadonlyMap<FaultKind, number> {
   // One seed in ten has none of these faults, and one in five has all of them.

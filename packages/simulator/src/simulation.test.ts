@@ -1,7 +1,7 @@
 /**
  * Goal: whole clusters keep every promise under faults. Method: many seeds, each a cluster of its own;
  * a seed that fails is shown with its number, and `npm run sim -- --seed N` repeats it; `--count 1000` tries more.
- * Promises: linearizable, committed, atomic, consistent, ordered, unique, reliable, bookmarkable, exclusive, identical, available, authorized
+ * Promises: linearizable, committed, atomic, consistent, ordered, unique, reliable, bookmarkable, exclusive, identical, available, authorized, checked
  */
 import { describe, expect, it } from 'vitest';
 import { simulate, Statistics, type FaultKind } from './index.js';
@@ -147,6 +147,31 @@ describe('permissions come and go', () => {
     expect(total.transfers).toBeGreaterThan(0);
     expect(total.membersAdded).toBeGreaterThan(0);
   }, 120_000);
+});
+
+/**
+ * Goal: damage to a minority of the disks is found, and no guarantee is violated meanwhile. Method: each kind of damage is added to the
+ * faults that the seeds draw. All other seeds in this file check that nothing is reported without damage.
+ */
+describe('disks are damaged', () => {
+  const seeds = Number(process.env['KV_DAMAGE_SEEDS'] ?? 4);
+
+  it.each<FaultKind>(['rollback', 'bitFlip', 'alteration'])(
+    `finds each %s, and keeps every promise in ${seeds} seeds`,
+    async (kind) => {
+      const total = new Statistics();
+      for (let seed = 80_001; seed <= 80_000 + seeds; seed++) {
+        const { violation, lines, statistics } = await simulate(seed, {
+          overrides: { machines: seed % 4 === 0 ? 5 : 3, safetyMs: 8000 },
+          always: new Map([[kind, 1000]]),
+        });
+        expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+        total.add(statistics);
+      }
+      expect(total.damageFound).toBeGreaterThan(0);
+    },
+    3_600_000,
+  );
 });
 
 describe('violations that were found, and must not come back', () => {

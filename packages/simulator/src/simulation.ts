@@ -26,6 +26,7 @@ import { checkWatches } from './checkers/watch-checker.js';
 import { Client } from './client.js';
 import { Connections } from './connection.js';
 import type { Defect } from './defects.js';
+import { DiskDamage } from './disk-damage.js';
 import { Faults } from './faults.js';
 import { FeatureOperator } from './feature-operator.js';
 import { Fleet } from './fleet.js';
@@ -34,18 +35,21 @@ import { Locker } from './locker.js';
 import { Machine, machineName, peerUrlOf, type Process } from './machine.js';
 import { CALM_NETWORK, Network } from './network.js';
 import { drawOptions, type FaultKind, type SimulationOptions } from './options.js';
+import { noDetection } from './planted-detection.js';
 import { Recovery, type RecoveryEnd } from './recovery.js';
 import type { Sabotage } from './sabotage.js';
 import { Statistics } from './statistics.js';
 import type { OpenSimulatedStore } from './stores.js';
 import { Timeline } from './timeline.js';
 import { Trace } from './trace.js';
-import { Violation } from './violation.js';
+import { Violation, type Check } from './violation.js';
 import { Watcher } from './watcher.js';
 import { LINE, Workload } from './workload.js';
 
 /** The mean time until a process that has exited by itself is restarted. */
 const RESTART_MS = 300;
+
+const DETECTION_CHECKS: readonly Check[] = ['false-finding', 'undetected'];
 
 export interface SimulationSettings {
   /** Options that replace the ones drawn from the seed. */
@@ -91,6 +95,7 @@ class Simulation {
   readonly #log: LogChecker = new LogChecker();
   readonly #hashes: HashChecker;
   readonly #faults: Faults;
+  readonly #damage: DiskDamage;
   readonly #clients: readonly Client[];
   readonly #watchers: readonly Watcher[];
   readonly #lockers: readonly Locker[];
@@ -102,6 +107,8 @@ class Simulation {
   readonly #statistics: Statistics = new Statistics();
   readonly #observer: Actor = new Actor('observer');
   readonly #sabotage: Sabotage | undefined;
+  /** Switches the members' detection of damage on again, if a planted defect runs without it. */
+  readonly #restoreDetection: (() => void) | undefined;
   readonly #openStore: OpenSimulatedStore | undefined;
   #calm = false;
 
@@ -110,6 +117,8 @@ class Simulation {
     this.#openStore = openStore;
     const sabotage = defect?.install();
     this.#sabotage = sabotage;
+    const isAboutDetection = defect?.caughtBy.some((check) => DETECTION_CHECKS.includes(check));
+    this.#restoreDetection = isAboutDetection === false ? noDetection() : undefined;
     const chance = new Chance(seed);
     this.#chance = chance;
     this.#trace = new Trace(print);
@@ -153,8 +162,15 @@ class Simulation {
         this.#faults.cutPowerSoon(machine);
       },
     });
+    this.#damage = new DiskDamage({
+      ...common,
+      chance: faultsChance,
+      network: this.#network,
+      churn: this.#churn,
+    });
     this.#faults = new Faults({
       ...common,
+      damage: this.#damage,
       chance: faultsChance,
       network: this.#network,
       churn: this.#churn,
@@ -175,6 +191,7 @@ class Simulation {
       if (!(error instanceof Violation)) throw error;
       violation = error;
     } finally {
+      this.#restoreDetection?.();
       this.#sabotage?.remove?.();
     }
     const { counts } = this.#faults;
@@ -184,6 +201,8 @@ class Simulation {
     this.#statistics.transfersDamaged = damaged;
     this.#statistics.changesRejected = this.#churn.refused;
     this.#statistics.disksLost = this.#churn.disksLost;
+    this.#statistics.disksDamaged = this.#damage.counts.injected;
+    this.#statistics.damageFound = this.#damage.counts.found;
     this.#statistics.featureSwitches = this.#log.features.switches;
     this.#statistics.logPurges = this.#log.features.purges;
     this.#statistics.usersChanged = this.#log.auth.changes;
@@ -210,6 +229,7 @@ class Simulation {
     this.#featureOperator?.start();
     await this.#timeline.run(safetyMs);
     this.#calmDown();
+    await this.#damage.settle();
     const end = await this.#recovery().run();
     if (end === 'quorumLost') this.#statistics.quorumsLost += 1;
     this.#judge(end);
@@ -310,7 +330,8 @@ class Simulation {
         note: (text) => {
           this.#note(text);
         },
-        logged: (_, __, message) => {
+        logged: (from, _, message, fields) => {
+          this.#damage.logged(from, message, fields);
           this.#statistics.logged(message);
         },
         gone: () => {
@@ -340,7 +361,9 @@ class Simulation {
     machine.applied = last.index;
     machine.appliedMax = Math.max(machine.appliedMax, last.index);
     try {
-      this.#log.applied(actor.name, entries, changes, this.#timeline.nowMs);
+      // An altered value can change the outcome of a transaction.
+      const compared = machine.damage?.kind === 'alteration' ? [] : changes;
+      this.#log.applied(actor.name, entries, compared, this.#timeline.nowMs);
       this.#log.features.compareFormat(actor.name, machine.backend, last.index);
       this.#log.features.compareStored(actor.name, machine.backend, last.index);
       this.#log.auth.compare(actor.name, machine.backend, last.index);
@@ -355,6 +378,7 @@ class Simulation {
   }
 
   #ended(machine: Machine, error: Error): void {
+    if (this.#damage.ended(machine, error)) return;
     const isJoining = machine.joins && machine.process?.member === undefined;
     const code = error instanceof MemberError ? error.code : undefined;
     // A removed member on the older release may exit at a later entry that it does not know, before it learns of its
@@ -424,7 +448,8 @@ class Simulation {
     };
     features.purged = (index) => {
       const machines = this.#fleet.members.filter(
-        ({ memberId }) => memberId !== undefined && awaited.has(memberId),
+        ({ memberId, damage }) =>
+          memberId !== undefined && awaited.has(memberId) && damage === undefined,
       );
       checkPurged(machines, index);
     };

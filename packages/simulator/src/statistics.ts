@@ -63,6 +63,9 @@ export class Statistics {
   entriesForbidden = 0;
   /** The number of processes that exited because of an injected disk fault. */
   diskFailures = 0;
+  /** The number of disks that were rolled back, altered or had a bit flipped. `damageFound` counts the members that exited for it. */
+  disksDamaged = 0;
+  damageFound = 0;
 
   logged(message: string): void {
     if (message === 'saved snapshot to disk') this.snapshots += 1;
@@ -132,6 +135,8 @@ export class Statistics {
     this.usersChanged += other.usersChanged;
     this.entriesForbidden += other.entriesForbidden;
     this.diskFailures += other.diskFailures;
+    this.disksDamaged += other.disksDamaged;
+    this.damageFound += other.damageFound;
   }
 
   toString(): string {

@@ -44,6 +44,8 @@ export type Check =
   | 'lease-late'
   | 'lease-answer'
   | 'state-hash'
+  | 'false-finding'
+  | 'undetected'
   | 'progress'
   | 'convergence'
   | 'start'

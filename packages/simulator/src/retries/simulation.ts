@@ -9,6 +9,7 @@ import { Actor } from '@kv/member/testing';
 import { featuresService } from '@kv/proto/features';
 import { Chance } from '../chance.js';
 import { Connections } from '../connection.js';
+import { findingIn } from '../findings.js';
 import { Machine, machineName, peerUrlOf } from '../machine.js';
 import { CALM_NETWORK, Network } from '../network.js';
 import { Timeline } from '../timeline.js';
@@ -293,7 +294,11 @@ class RetrySimulation {
         note: (text) => {
           this.#note(text);
         },
-        logged: () => undefined,
+        logged: (_, __, message, fields) => {
+          const finding = findingIn(message, fields);
+          if (finding === undefined) return;
+          this.#timeline.fail(new Violation('correctness', 'false-finding', finding.text));
+        },
         gone: () => {
           this.#network.processGone(index);
         },

@@ -7,6 +7,7 @@ import { errorOf, hexOf, Member, noMetrics } from '@kv/member';
 import type { Logger, MemberConfig, Witness } from '@kv/member';
 import { Actor, ProcessClock } from '@kv/member/testing';
 import type { Host, MachineClock, MemberNetwork } from '@kv/member/testing';
+import { findingIn } from '@kv/simulator';
 import type { Author } from '../model/backup-history.js';
 import type { Timeline } from '../model/timeline.js';
 import { immediateFileSystem, repeatable } from './disk.js';
@@ -189,7 +190,11 @@ export class MemberProcess implements Host {
       !this.isKilled && level !== 'debug' && level !== 'info';
     return {
       enabled,
-      log: (level, message, { error } = {}) => {
+      log: (level, message, fields = {}) => {
+        const { error } = fields;
+        // No step leaves damage that only the background checks could find, so any finding is a false alarm.
+        const finding = findingIn(message, fields);
+        if (finding !== undefined) this.failure ??= new Error(finding.text);
         const cause = error === undefined ? '' : `: ${errorOf(error).message}`;
         if (enabled(level)) world.comment(`    ${config.name} logs: ${message}${cause}`);
       },

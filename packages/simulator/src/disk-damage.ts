@@ -1,0 +1,305 @@
+/**
+ * Damages the disks of a minority of the members, and checks that each damage is found and that nothing else is reported.
+ *
+ * ```
+ *   intact ──▶ damaged ──▶ the member exits ──▶ it must refuse to start again ──▶ its disk is lost, and the operator may replace it
+ *                 └──▶ a snapshot or a compaction removes the damage first
+ * ```
+ *
+ * Two kinds of damage can break promises until they are found, which `docs/guarantees.md` states. The simulation leaves that window out.
+ * A member with a rolled-back disk reaches only the peers that have seen a later state of it, and no client. A member with an altered
+ * store reaches no client, and counts as lost if it sends a snapshot.
+ */
+import { MvccError } from '@kv/mvcc';
+import type { Message } from '@kv/raft';
+import { WalError } from '@kv/wal';
+import { MemberError, type LogFields, type MemberId } from '@kv/member';
+import { Actor } from '@kv/member/testing';
+import type { Chance } from './chance.js';
+import type { Churn } from './churn.js';
+import {
+  alterValue,
+  flipInLog,
+  flipInRecord,
+  flipInRow,
+  recoverablePosition,
+  type Change,
+  type LogPosition,
+} from './damaged-files.js';
+import { findingIn } from './findings.js';
+import type { Fleet } from './fleet.js';
+import type { Machine, MachineImage, Process } from './machine.js';
+import type { Network, NetworkObserver } from './network.js';
+import type { Timeline } from './timeline.js';
+import { Violation, type Check } from './violation.js';
+
+export type DamageFault = 'rollback' | 'bitFlip' | 'alteration';
+
+export interface Damage extends Change {
+  readonly kind: 'rollback' | 'storeFlip' | 'logFlip' | 'alteration';
+  /** For a rollback, the processes that have seen a later state than the disk holds. */
+  readonly witnesses: readonly Process[];
+  /** When the running process logged its finding. */
+  foundMs?: number | undefined;
+  /** Set once the member has exited with its finding on disk. */
+  isRecorded?: boolean;
+}
+
+/** The finding that each kind of damage justifies. A log that is refused at the start gives none. */
+const FINDINGS: Readonly<Record<Damage['kind'], string | undefined>> = {
+  rollback: 'rolled-back',
+  storeFlip: 'damaged',
+  logFlip: undefined,
+  alteration: 'differs',
+};
+
+/** The errors of the WAL that other faults cause. */
+const DISK_FAILURES: readonly string[] = ['io', 'no-space', 'sync-failed', 'dead'];
+
+/** The time within which damage must be found once faults have stopped. */
+const FIND_MS = 30_000;
+/** A member that exits later than this after its finding has given up waiting for a slow disk. */
+const RECORD_MS = 3000;
+
+export interface DiskDamageParts {
+  readonly timeline: Timeline;
+  readonly chance: Chance;
+  readonly fleet: Fleet;
+  readonly network: Network;
+  readonly churn: Pick<Churn, 'canLose'>;
+  readonly note: (text: string) => void;
+}
+
+export class DiskDamage implements NetworkObserver {
+  readonly counts = { injected: 0, found: 0 };
+  readonly #parts: DiskDamageParts;
+  readonly #actor = new Actor('damage');
+  /** The latest position that each process has seen each peer vouch for. */
+  readonly #seen = new WeakMap<Process, Map<MemberId, LogPosition>>();
+  /** The findings that are true, each as a member's id and the kind. */
+  readonly #justified = new Set<string>();
+  #hasAltered = false;
+  #isStopped = false;
+
+  constructor(parts: DiskDamageParts) {
+    this.#parts = parts;
+    parts.network.observer = this;
+  }
+
+  inject(fault: DamageFault, machine: Machine): void {
+    const { chance } = this.#parts;
+    if (!this.#mayDamage(machine)) return;
+    if (fault === 'rollback') this.#copyAndRollBack(machine);
+    else if (fault === 'alteration') this.#whileDown(machine, 'alteration', alterValue);
+    else if (chance.happens(0.25)) this.#whileDown(machine, 'logFlip', flipInLog);
+    else if (chance.happens(0.2)) this.#whileDown(machine, 'storeFlip', flipInRow);
+    else this.#begin(machine, 'storeFlip', flipInRecord(machine, chance));
+  }
+
+  /** Call it when faults have stopped. Brings all members back, and waits until every damage is found or gone. */
+  async settle(): Promise<void> {
+    const { fleet, timeline } = this.#parts;
+    this.#isStopped = true;
+    if (fleet.damaged.length === 0) return;
+    const endMs = timeline.nowMs + FIND_MS;
+    while (fleet.damaged.length > 0 && timeline.nowMs < endMs) {
+      for (const machine of fleet.members) {
+        machine.forgive();
+        machine.syncMs = [1, 3];
+        machine.resume();
+        machine.start();
+      }
+      await timeline.run(timeline.nowMs + 1000);
+      for (const machine of fleet.damaged) {
+        const isWaiting = machine.member !== undefined && machine.damage?.isGone() === true;
+        if (isWaiting) this.#discard(machine, 'its damage cannot be found any more');
+      }
+    }
+    for (const machine of fleet.damaged) this.#judgeUnfound(machine);
+  }
+
+  /** Checks a line of a member's log. Any finding that no injected damage explains is a false alarm. */
+  logged(machine: Machine, message: string, fields: LogFields): void {
+    const { damage } = machine;
+    if (damage !== undefined && message === 'failed to record the finding')
+      damage.foundMs = -Infinity;
+    const finding = findingIn(message, fields);
+    if (finding === undefined) return;
+    const { id, kind } = finding;
+    if (kind === 'disputed' && this.#hasAltered) return;
+    if (!this.#justified.has(`${id} ${kind}`)) this.#fail('false-finding', finding.text);
+    else if (damage !== undefined && id === machine.memberId) {
+      damage.foundMs = this.#parts.timeline.nowMs;
+    }
+  }
+
+  /** Handles the exit of a member, and returns true if its damage explains it. */
+  ended(machine: Machine, error: Error): boolean {
+    const { timeline } = this.#parts;
+    const { damage } = machine;
+    if (damage === undefined || !isAboutDamage(error)) return false;
+    const hasFinding = error instanceof MemberError && damage.isRecorded !== true;
+    if (!hasFinding || timeline.nowMs - (damage.foundMs ?? -Infinity) > RECORD_MS) {
+      this.counts.found += 1;
+      this.#discard(machine, error.message);
+      return true;
+    }
+    damage.isRecorded = true;
+    machine.cutPower('none', 0);
+    machine.start();
+    return true;
+  }
+
+  blocks(from: Machine | undefined, to: Machine | undefined): boolean {
+    return isKeptFrom(from, to) || isKeptFrom(to, from);
+  }
+
+  started({ machine }: Process): void {
+    const { damage, name } = machine;
+    if (damage === undefined) return;
+    damage.foundMs = undefined;
+    if (damage.isRecorded === true) this.#fail('undetected', `${name} starts despite its finding`);
+    // The bit was in a part of the file that holds no record.
+    else if (damage.kind === 'logFlip') machine.damage = undefined;
+  }
+
+  sent({ machine }: Process, message: Message): void {
+    const { damage, name } = machine;
+    const vouches = message.type === 'MsgAppResp' || message.type === 'MsgVoteResp';
+    if (damage?.kind === 'rollback' && vouches && !message.reject) {
+      this.#fail('undetected', `${name} sends ${message.type} from a rolled-back disk`);
+    }
+  }
+
+  received(process: Process, message: Message): void {
+    if (message.to !== process.machine.memberId) return;
+    let index: number | undefined;
+    if (message.type === 'MsgAppResp' && !message.reject) index = message.index;
+    else if (message.type === 'MsgHeartbeat') index = message.durableIndex;
+    if (index === undefined || index === 0) return;
+    const seen = this.#seen.get(process) ?? new Map<MemberId, LogPosition>();
+    this.#seen.set(process, seen);
+    const position = { term: message.term, index };
+    if (isLater(position, seen.get(message.from))) seen.set(message.from, position);
+  }
+
+  passesSnapshot(from: MemberId): boolean {
+    const { fleet, timeline } = this.#parts;
+    const machine = fleet.find(from);
+    if (machine?.damage?.kind !== 'alteration') return !this.#justified.has(`${from} differs`);
+    timeline.after(0, this.#actor, () => {
+      if (machine.damage !== undefined) this.#discard(machine, 'it spreads its altered store');
+    });
+    return false;
+  }
+
+  #mayDamage(machine: Machine): boolean {
+    const { memberId, member, damage, standing } = machine;
+    if (this.#isStopped || memberId === undefined || member === undefined) return false;
+    return standing === 'member' && damage === undefined && this.#parts.churn.canLose(memberId);
+  }
+
+  #begin(
+    machine: Machine,
+    kind: Damage['kind'],
+    change: Change | undefined,
+    witnesses: readonly Process[] = [],
+  ): void {
+    if (change === undefined) return;
+    this.#parts.note(`${machine.name} is damaged: ${kind}`);
+    this.counts.injected += 1;
+    this.#hasAltered ||= kind === 'alteration';
+    this.#justified.add(`${machine.memberId ?? 0n} ${FINDINGS[kind] ?? 'none'}`);
+    machine.damage = { ...change, kind, witnesses };
+  }
+
+  #whileDown(
+    machine: Machine,
+    kind: Damage['kind'],
+    change: (machine: Machine, chance: Chance) => Change | undefined,
+  ): void {
+    machine.kill('it is to be damaged');
+    this.#begin(machine, kind, change(machine, this.#parts.chance));
+    machine.start();
+  }
+
+  #copyAndRollBack(machine: Machine): void {
+    const { timeline, chance } = this.#parts;
+    const { memberId, member } = machine;
+    // A member that is, or may soon be, its cluster's only voter needs no peer, so none can stop it.
+    if ((member?.raftStatus().config.voters.length ?? 0) < 3) return;
+    const image = machine.takeImage();
+    const delayMs = chance.pick([20, 300, 3000]);
+    void recoverablePosition(image).then((position) => {
+      timeline.after(delayMs, this.#actor, () => {
+        if (position === undefined || machine.memberId !== memberId) return;
+        if (this.#mayDamage(machine)) this.#rollBack(machine, image, position);
+      });
+    });
+  }
+
+  #rollBack(machine: Machine, image: MachineImage, position: LogPosition): void {
+    const witnesses = this.#parts.fleet.members
+      .flatMap(({ process }) => process ?? [])
+      .filter((process) => {
+        const seen = machine.memberId && this.#seen.get(process)?.get(machine.memberId);
+        return typeof seen === 'object' && isLater(seen, position);
+      });
+    if (witnesses.length === 0) return;
+    machine.kill('it is to be rolled back');
+    machine.putBack(image);
+    // No peer can recognize the rollback once the witnesses are gone, unless they have saved what they saw.
+    this.#begin(machine, 'rollback', { isGone: () => !witnesses.some(isServing) }, witnesses);
+    machine.start();
+  }
+
+  #judgeUnfound(machine: Machine): void {
+    const { fleet } = this.#parts;
+    const { damage, name } = machine;
+    const following = fleet.voters.filter(
+      (each) => each.damage === undefined && (each.member?.view().leaderId ?? 0n) !== 0n,
+    );
+    const voters = following[0]?.member?.raftStatus().config.voters.length ?? Infinity;
+    // Without a working majority no member can be outvoted, and none with a damaged store may stop.
+    if (damage?.kind !== 'rollback' && 2 * following.length <= voters) {
+      this.#discard(machine, 'no majority is left');
+      return;
+    }
+    const text = `${name} keeps running despite its ${damage?.kind ?? 'damage'}`;
+    throw new Violation('correctness', 'undetected', text);
+  }
+
+  #discard(machine: Machine, why: string): void {
+    const { fleet } = this.#parts;
+    machine.kill(why);
+    if (machine.standing === 'removed') fleet.clear(machine);
+    else fleet.lose(machine);
+  }
+
+  #fail(check: Check, text: string): void {
+    this.#parts.timeline.fail(new Violation('correctness', check, text));
+  }
+}
+
+function isLater(a: LogPosition, b: LogPosition | undefined): boolean {
+  return b === undefined || a.term > b.term || (a.term === b.term && a.index > b.index);
+}
+
+function isServing(process: Process): boolean {
+  return !process.actor.hasEnded && process.machine.standing === 'member';
+}
+
+/** `other` is undefined for the clients. */
+function isKeptFrom(machine: Machine | undefined, other: Machine | undefined): boolean {
+  const damage = machine?.damage;
+  if (damage?.kind === 'alteration') return other === undefined;
+  if (damage?.kind !== 'rollback' || damage.isRecorded === true) return false;
+  return !damage.witnesses.some((process) => process === other?.process);
+}
+
+function isAboutDamage(error: unknown): boolean {
+  if (error instanceof MemberError) return error.code === 'damaged_data';
+  if (error instanceof MvccError && error.code === 'corrupt') return true;
+  if (error instanceof WalError && !DISK_FAILURES.includes(error.code)) return true;
+  return error instanceof Error && isAboutDamage(error.cause);
+}
