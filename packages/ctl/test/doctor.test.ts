@@ -56,6 +56,7 @@ function judge(...changes: readonly Change[]): Diagnosis {
       memory: { usedBytes: 1e8, limitBytes: 1e9 },
       clientMemory: undefined,
       otherBackupHistories: 0,
+      damage: [],
       ...changes[at]?.state,
     };
     const sample = {
@@ -97,6 +98,10 @@ const alarms = (...list: readonly (readonly [string, string])[]): Change => ({
   state: { alarms: list.map(([type, memberId]) => ({ type, memberId })) },
 });
 
+const damage = (memberId: string, kind: string): Change => ({
+  state: { damage: [{ memberId, kind }] },
+});
+
 describe('the judgement', () => {
   it('passes every check of a healthy cluster', () => {
     const { status, findings, checks } = judge();
@@ -120,9 +125,24 @@ describe('the judgement', () => {
       'backup-verification-failed',
       { backup: { error: 'the last restore verification failed: x' } },
     ],
+    ['store-damaged', damage('a', 'damaged'), damage('a', 'damaged')],
+    ['store-differs', damage('b', 'differs')],
+    ['stores-disagree', damage('a', 'disputed')],
     ['backup-other-histories', { state: { otherBackupHistories: 1 } }],
   ])('finds %s and nothing else', (id, ...changes) => {
     expect(judge(...changes).findings.map((finding) => finding.id)).toEqual([id]);
+  });
+
+  it('advises removing a member that has exited for damage, and not starting it again', () => {
+    const leader = { state: { ...damage('b', 'rolled-back').state, connectedPeers: ['c'] } };
+    const { findings } = judge(leader, silent);
+    expect(findings.map(({ id }) => id)).not.toContain('member-down');
+    expect(findings[0]).toMatchObject({
+      id: 'disk-rolled-back',
+      steps: [{ args: ['member', 'remove', 'b'] }],
+    });
+    expect(judge(damage('a', 'damaged')).findings[0]?.steps).toEqual([]);
+    expect(judge(damage('f', 'damaged'), damage('a', 'of a newer release')).findings).toEqual([]);
   });
 
   it('counts a member without a leader against the fault tolerance', () => {

@@ -89,7 +89,7 @@ describe.skipIf(reference === undefined)('with etcd', () => {
         const [member] = await startCluster([{ program }]);
         const { checks } = await expectHealthy(kvctlFor(member));
         const incomplete = checks.filter(({ status }) => status !== 'passed');
-        expect(incomplete.map(({ name }) => name)).toEqual(['memory', 'backup']);
+        expect(incomplete.map(({ name }) => name)).toEqual(['integrity', 'memory', 'backup']);
       }),
     );
   });

@@ -111,6 +111,11 @@ describe.skipIf(reference === undefined)('with etcd', () => {
       expect([code, findings]).toEqual([0, []]);
       expect(checks.filter(({ status }) => status !== 'passed')).toEqual([
         {
+          name: 'integrity',
+          status: 'incomplete',
+          notChecked: ['etcd does not check its data continuously'],
+        },
+        {
           name: 'memory',
           status: 'incomplete',
           notChecked: ['etcd does not report a memory limit'],

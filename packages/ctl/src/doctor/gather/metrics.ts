@@ -2,6 +2,7 @@
 import type { Metrics, Observed, Usage } from '../judge/facts.js';
 
 const SYNCS = 'etcd_disk_wal_fsync_duration_seconds';
+const FINDINGS = 'kv_integrity_finding';
 
 export interface Series {
   readonly labels: string;
@@ -81,6 +82,14 @@ export function metricsOf(families: Families): Observed<Metrics> {
       (one('kv_client_memory_limit_bytes') ?? 0) / 2,
     ),
     otherBackupHistories: one('kv_backup_other_histories'),
+    ...(families.has(FINDINGS) && {
+      damage: all(FINDINGS)
+        .filter((series) => series.value > 0)
+        .map((series) => ({
+          memberId: labelOf(series, 'server_id') ?? '',
+          kind: labelOf(series, 'kind') ?? '',
+        })),
+    }),
   };
   return { value };
 }

@@ -14,6 +14,7 @@ import {
   type Severity,
   type Step,
 } from './finding.js';
+import { checkIntegrity } from './integrity.js';
 import { checkMembers } from './members.js';
 import { checkMemory } from './memory.js';
 import { checkQuorum } from './quorum.js';
@@ -36,6 +37,7 @@ const CHECKS: Readonly<Record<string, (cluster: Cluster, notes: Notes, limits: L
   encryption: checkEncryption,
   versions: checkVersions,
   alarms: checkAlarms,
+  integrity: checkIntegrity,
   quota: checkQuota,
   compaction: checkCompaction,
   memory: checkMemory,

@@ -133,6 +133,8 @@ export interface Metrics extends MemberState {
   /** The memory that connections, streams and watchers hold, and the part of the budget that they may take. */
   readonly clientMemory: Usage | undefined;
   readonly otherBackupHistories: number | undefined;
+  /** What this member has found in itself, and what its peers have reported to it. Absent if it does not check its data. */
+  readonly damage?: readonly { readonly memberId: string; readonly kind: string }[];
 }
 
 export interface Usage {

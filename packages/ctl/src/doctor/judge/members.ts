@@ -10,6 +10,7 @@ import {
 } from './cluster.js';
 import type { Member } from './facts.js';
 import type { Notes } from './finding.js';
+import { mustBeReplaced } from './integrity.js';
 import { isConnectedToLeader } from './quorum.js';
 import { capitalized } from './text.js';
 
@@ -18,7 +19,9 @@ const LAG_ENTRIES_MAX = 1000;
 
 export function checkMembers(cluster: Cluster, notes: Notes): void {
   listedMembers(cluster, notes);
-  for (const member of cluster.absent) checkAbsent(cluster, member, notes);
+  for (const member of cluster.absent) {
+    if (!mustBeReplaced(cluster, member.id)) checkAbsent(cluster, member, notes);
+  }
   const committed = Math.max(
     ...cluster.responders.map(({ endpoint }) => stateOf(endpoint.before)?.committedIndex ?? 0),
   );

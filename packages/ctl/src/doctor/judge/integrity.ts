@@ -1,0 +1,102 @@
+/** Reports the damage that members have found in themselves. A member that has exited for it is reported through its peers' metrics. */
+import { clusterStep, everyMetrics, labelOf, type Cluster } from './cluster.js';
+import type { FindingId, Notes, Step } from './finding.js';
+import { capitalized } from './text.js';
+
+const REPLACE =
+  'Remove it and add a new member with an empty data directory. A removed member cannot rejoin.';
+
+interface Kind {
+  readonly id: FindingId;
+  /** Continues a sentence whose subject is the member. */
+  readonly problem: string;
+  readonly advice: string;
+}
+
+/** By the label `kind` of the metric `kv_integrity_finding`. */
+const KINDS: ReadonlyMap<string, Kind> = new Map<string, Kind>([
+  [
+    'damaged',
+    {
+      id: 'store-damaged',
+      problem: 'has a damaged store',
+      advice: `Check its disk. ${REPLACE} If the cluster needs it for a quorum, first start or add other voters. If it is the only member, restore a backup.`,
+    },
+  ],
+  [
+    'differs',
+    {
+      id: 'store-differs',
+      problem: 'has other data than the majority of the voters',
+      advice: `Keep a copy of its data directory. ${REPLACE}`,
+    },
+  ],
+  [
+    'rolled-back',
+    {
+      id: 'disk-rolled-back',
+      problem: 'has a data directory that was rolled back or emptied',
+      advice: `It has forgotten votes or writes that it had acknowledged. ${REPLACE}`,
+    },
+  ],
+  [
+    'disputed',
+    {
+      id: 'stores-disagree',
+      problem: 'has other data than another voter, and no majority decides between them',
+      advice:
+        'Start the voters that are down, so that a majority can decide. Otherwise compare the members with `kvctl endpoint hashkv --cluster`, keep copies of their data directories, and replace the one that is wrong.',
+    },
+  ],
+]);
+
+export function checkIntegrity(cluster: Cluster, notes: Notes): void {
+  for (const { label, metrics } of everyMetrics(cluster, notes)) {
+    if (metrics.damage !== undefined) continue;
+    notes.gap(`${metrics.isEtcd ? 'etcd' : label} does not check its data continuously`);
+  }
+  for (const { memberId, kind, reporters } of reportedDamage(cluster)) {
+    const name = cluster.members?.find(({ id }) => id === memberId)?.name ?? '';
+    notes.find({
+      id: kind.id,
+      summary: `${capitalized(labelOf({ id: memberId, name }))} ${kind.problem}.`,
+      evidence: reporters.map((label) => `${label} reports it, and has the details in its log`),
+      advice: kind.advice,
+      steps: kind.id === 'stores-disagree' ? [] : removalSteps(cluster, memberId),
+    });
+  }
+}
+
+/** Whether a finding says that the member must be replaced, so that it is wrong to advise starting it again. */
+export function mustBeReplaced(cluster: Cluster, id: string): boolean {
+  return reportedDamage(cluster).some(
+    ({ memberId, kind }) => memberId === id && kind.id !== 'stores-disagree',
+  );
+}
+
+interface Damage {
+  readonly memberId: string;
+  readonly kind: Kind;
+  readonly reporters: string[];
+}
+
+function reportedDamage({ responders, members }: Cluster): readonly Damage[] {
+  const found = new Map<string, Damage>();
+  for (const { label, endpoint } of responders) {
+    for (const { memberId, kind: name } of endpoint.now.metrics.value?.damage ?? []) {
+      const kind = KINDS.get(name);
+      // A peer keeps a finding for a moment after the member was removed.
+      if (kind === undefined || members?.some(({ id }) => id === memberId) === false) continue;
+      const damage = found.get(`${memberId} ${name}`) ?? { memberId, kind, reporters: [] };
+      damage.reporters.push(label);
+      found.set(`${memberId} ${name}`, damage);
+    }
+  }
+  return [...found.values()];
+}
+
+/** Proposes the removal only of a member that has exited. One that still runs is needed for the quorum, or is about to exit. */
+function removalSteps(cluster: Cluster, id: string): readonly Step[] {
+  const hasExited = cluster.absent.some((member) => member.id === id);
+  return hasExited && cluster.hasQuorum ? [clusterStep(cluster, ['member', 'remove', id])] : [];
+}
