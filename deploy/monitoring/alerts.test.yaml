@@ -122,6 +122,27 @@ tests:
             exp_annotations:
               summary: The data of a member differs from that of the others, and writes are refused.
               runbook_url: docs/reference/alerts.md#etcdcorruptalarm
+  - name: EtcdMemberDamaged is silent
+    interval: 1m
+    input_series:
+      - series: kv_integrity_finding{job="etcd",instance="a",server_id="b",kind="differs"}
+        values: 0+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdMemberDamaged
+  - name: EtcdMemberDamaged fires
+    interval: 1m
+    input_series:
+      - series: kv_integrity_finding{job="etcd",instance="a",server_id="b",kind="differs"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdMemberDamaged
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, server_id: b, kind: differs }
+            exp_annotations:
+              summary: A member has found its data damaged, rolled back, or different from that of the others.
+              runbook_url: docs/reference/alerts.md#etcdmemberdamaged
   - name: EtcdNoSpaceAlarm is silent
     interval: 1m
     input_series:

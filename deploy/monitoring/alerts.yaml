@@ -37,6 +37,12 @@ groups:
         annotations:
           summary: The data of a member differs from that of the others, and writes are refused.
           runbook_url: docs/reference/alerts.md#etcdcorruptalarm
+      - alert: EtcdMemberDamaged
+        expr: max without (instance, pod) (kv_integrity_finding{job=~".*etcd.*"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: A member has found its data damaged, rolled back, or different from that of the others.
+          runbook_url: docs/reference/alerts.md#etcdmemberdamaged
       - alert: EtcdNoSpaceAlarm
         expr: max without (instance, pod) (etcd_debugging_server_alarms{job=~".*etcd.*", alarm_type="NOSPACE"}) > 0
         labels: { severity: critical }
