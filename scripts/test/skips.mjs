@@ -85,8 +85,8 @@ export const SKIP_REASONS = [
     'apps/etcd/conformance/{access,conformance,gateway}.test.ts',
     'apps/etcd/e2e/{auth,cluster,discovery,etcd-directory,feature-switches}.test.ts',
     'apps/etcd/e2e/{leader-removal,membership,metrics,mixed-snapshot,promotion-token}.test.ts',
-    'apps/etcd/e2e/{starting-state,tls,migration/*}.test.ts',
     ['apps/etcd/e2e/join/releases.test.ts', /^joins etcd/],
+    'apps/etcd/e2e/{integrity/mixed,starting-state,tls,migration/*}.test.ts',
     ['apps/etcd/e2e/doctor/*.test.ts', /with etcd/],
     'apps/etcdctl/{conformance/golden,e2e/commands}.test.ts',
     'packages/{auth,mvcc}/conformance/**',
@@ -112,7 +112,7 @@ export const SKIP_REASONS = [
     ['apps/etcd/e2e/join/releases.test.ts', /^joins release/],
     guidesNeeding('previous'),
     'apps/etcd/e2e/{backup-histories,feature-switches,features,formats}.test.ts',
-    'apps/etcd/e2e/{promotion-token,starting-state,upgrade}.test.ts',
+    'apps/etcd/e2e/{integrity/mixed,promotion-token,starting-state,upgrade}.test.ts',
     'packages/client/test/recipes/released.test.ts',
   ),
   missing(

@@ -9,10 +9,12 @@ import { toIndex, toTerm } from '@kv/raft';
 import { StableLog } from '@kv/wal';
 import { describe, expect, it, vi } from 'vitest';
 import { at, openWatched } from '../test/watched-cluster.js';
-import { exceeds, recoveredState, vouchedBy } from './replication/rollback/durable-state.js';
-import { PeerStates } from './replication/rollback/peer-states.js';
+import { utf8 } from './ports/buffer.js';
+import { silentLogger } from './ports/logger.js';
+import { exceeds, durableStateOf, vouchedBy } from './replication/rollback/durable-state.js';
+import { PeerStates, type PeerStatesParts } from './replication/rollback/peer-states.js';
 import { RollbackGuard } from './replication/rollback/rollback-guard.js';
-import { MemoryCluster, put, range, seededRandom, type MemoryMember } from './testing/index.js';
+import { MemoryCluster, MemoryMember, put, range, seededRandom } from './testing/index.js';
 
 const FOLDERS = ['/data/member', '/data/member/wal', '/data/member/snap'];
 const PEER_STATES = '/data/member/peer-states';
@@ -167,28 +169,41 @@ describe('the operator accepts lost writes', () => {
   });
 });
 
-it("ignores a file of the peers' states that is damaged or belongs to another member", async () => {
+it("ignores a file of the peers' states that is damaged, belongs to another member, or is left over from before a restore", async () => {
   const { cluster, leader, followers, write } = await openWatched(3);
   await write(leader, 1);
-  const { clusterId, memberId } = leader.member.view();
+  const identity = { ...leader.member.view(), memberId: MemoryCluster.idOf(leader) };
   const follower = MemoryCluster.idOf(at(followers, 0));
+  const { term, lastIndex } = leader.member.raftStatus();
   await cluster.stop();
-  const load = (owner: string): number =>
+  const load = (changed: Partial<PeerStatesParts> = {}): number =>
     new PeerStates({
       fileSystem: leader.disk,
       memberDir: '/data/member',
-      logger: { enabled: () => false, log: () => undefined },
-      owner,
+      logger: silentLogger,
+      identity,
+      ownState: () => ({ term, index: lastIndex, hasVoted: true }),
       isRemoved: () => false,
+      ...changed,
     }).of(follower).index;
-  const owner = `${clusterId} ${memberId}`;
-  const index = load(owner);
-  expect([index > 0, load(`${clusterId} 1`)]).toEqual([true, 0]);
+  expect(load()).toBe(lastIndex);
+  expect(load({ identity: { ...identity, memberId: follower } })).toBe(0);
+  expect(load({ ownState: () => ({ term: 1, index: 3, hasVoted: false }) })).toBe(0);
   for (let byte = 0; byte < leader.disk.content(PEER_STATES).length; byte++) {
     leader.disk.flipBit(PEER_STATES, byte, 0);
-    expect(load(owner)).toBe(0);
+    expect(load()).toBe(0);
     leader.disk.flipBit(PEER_STATES, byte, 0);
   }
+});
+
+it('starts a new member in a directory in which only the finding of its predecessor is left', async () => {
+  const member = MemoryMember.unopened();
+  member.disk.makeDirectory('/data/member');
+  member.disk.place('/data/member/finding.json', utf8('{"member":"1","kind":"differs"}'));
+  await member.start();
+  await member.stop();
+  member.disk.place('/data/member/finding.json', utf8('{"memb'));
+  await expect(member.start()).rejects.toThrow('records that this member has found damage');
 });
 
 describe('a durable state', () => {
@@ -198,7 +213,7 @@ describe('a durable state', () => {
     const log = StableLog.empty();
     log.setHardState({ term: toTerm(2), vote: addressed.from, commit: toIndex(0) });
     log.append([{ term: toTerm(3), index: toIndex(1), type: 'normal', data: new Uint8Array(0) }]);
-    expect(exceeds({ term: 2, index: 9, hasVoted: true }, recoveredState(log))).toBe(false);
+    expect(exceeds({ term: 2, index: 9, hasVoted: true }, durableStateOf(log))).toBe(false);
   });
 
   it('is exceeded by a forgotten vote, and not vouched for by a message that needs no sync', () => {

@@ -5,7 +5,7 @@
  */
 import { expect, it, vi } from 'vitest';
 import { seededRandom } from '../test/seeded-random.js';
-import type { Key, LeaseId, Revision } from './model.js';
+import type { Key, LeaseId } from './model.js';
 import type { ScrubPass } from './scrub.js';
 import { MvccStore } from './store.js';
 import { damageKinds, damageStore, fillStore } from './testing/damage.js';
@@ -83,7 +83,7 @@ it('does not hold a compaction back', async () => {
   const pass = store.scrub();
   expect(pass.step()).toBe('more');
   const txn = store.begin();
-  txn.compact(store.revision as Revision);
+  txn.compact(store.revision);
   txn.end();
   while (store.compactSlice() === 'more');
   expect(store.finishedCompactRevision).toBe(store.revision);

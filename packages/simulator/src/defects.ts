@@ -256,9 +256,9 @@ const manyUsers: Partial<SimulationOptions> = {
   users: { everyMs: 50 },
 };
 
-/** Options under which one of three members is soon damaged in the given way, while the given other faults occur. */
+/** Options under which one of three members is soon damaged. Clients do little, so that no read or compaction comes upon the damage first. */
 function damagedBy(...kinds: readonly FaultKind[]): Partial<SimulationOptions> {
-  return { machines: 3, safetyMs: 8000, faultEveryMs: often(...kinds) };
+  return { machines: 3, clients: 1, thinkMs: 1500, safetyMs: 8000, faultEveryMs: often(...kinds) };
 }
 
 export const defects: readonly Defect[] = [
@@ -469,6 +469,7 @@ export const defects: readonly Defect[] = [
     row: '+',
     caughtBy: ['undetected'],
     seedsMax: 10,
+    foundBySeed: 2,
     overrides: damagedBy('rollback'),
     install: () => ({ remove: ignoredWitnesses() }),
   },
@@ -485,6 +486,7 @@ export const defects: readonly Defect[] = [
     row: '+',
     caughtBy: ['undetected'],
     seedsMax: 10,
+    foundBySeed: 2,
     overrides: damagedBy('rollback'),
     install: () => ({ remove: forgottenFindings() }),
   },
@@ -492,7 +494,8 @@ export const defects: readonly Defect[] = [
     name: 'store-never-scrubbed',
     row: '+',
     caughtBy: ['undetected'],
-    seedsMax: 60,
+    seedsMax: 40,
+    foundBySeed: 5,
     overrides: damagedBy('bitFlip'),
     install: () => ({ remove: noScrub() }),
   },
@@ -509,7 +512,8 @@ export const defects: readonly Defect[] = [
     row: '+',
     caughtBy: ['false-finding'],
     seedsMax: 60,
-    overrides: damagedBy('alteration', 'isolation', 'kill'),
+    foundBySeed: 8,
+    overrides: { ...damagedBy('alteration', 'pause'), safetyMs: 20_000 },
     install: () => ({ remove: outvotedByOne() }),
   },
 ];

@@ -162,7 +162,12 @@ describe('disks are damaged', () => {
       const total = new Statistics();
       for (let seed = 80_001; seed <= 80_000 + seeds; seed++) {
         const { violation, lines, statistics } = await simulate(seed, {
-          overrides: { machines: seed % 4 === 0 ? 5 : 3, safetyMs: 8000 },
+          // With busy clients, a read or a compaction usually comes upon the damage before the background checks do.
+          overrides: {
+            machines: seed % 4 === 0 ? 5 : 3,
+            safetyMs: 8000,
+            ...(seed % 2 === 1 && { clients: 1, thinkMs: 1000 }),
+          },
           always: new Map([[kind, 1000]]),
         });
         expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();

@@ -312,14 +312,14 @@ describe('a read', () => {
   });
 });
 
-it('a heartbeat that reveals lost data is logged once a minute, however often it arrives', async () => {
+it('a heartbeat that Raft refuses is logged once a minute, however often it arrives', async () => {
   const refusals = async (): Promise<number> => {
     receiver.receive({
       type: 'MsgHeartbeat',
       from: toNodeId(7n),
       to: foundingOf(defaultMemberConfig).memberId,
-      term: toTerm(9),
-      commit: toIndex(153),
+      term: toTerm(0),
+      commit: toIndex(0),
       context: new Uint8Array(0),
     });
     await clock.settle();

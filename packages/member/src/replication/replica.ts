@@ -42,6 +42,7 @@ import { FastFailover } from './fast-failover.js';
 import { raftConfigOf } from './raft-config.js';
 import { Connectivity } from './connectivity.js';
 import { ReplicaMetrics } from './replica-metrics.js';
+import { durableStateOf } from './rollback/durable-state.js';
 import { PeerStates } from './rollback/peer-states.js';
 import { RollbackGuard } from './rollback/rollback-guard.js';
 import { StartingState } from './starting-state.js';
@@ -133,7 +134,8 @@ export class Replica {
       fileSystem: ports.fileSystem,
       memberDir: storage.dirs.memberDir,
       logger,
-      owner: `${storage.identity.clusterId} ${memberId}`,
+      identity: storage.identity,
+      ownState: () => durableStateOf(storage.log),
       isRemoved: (id) => state.membership.isRemoved(id),
     });
     this.rollback = new RollbackGuard({

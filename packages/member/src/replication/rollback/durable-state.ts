@@ -14,8 +14,8 @@ export interface DurableState {
 
 export const NOTHING: DurableState = { term: 0, index: 0, hasVoted: false };
 
-/** Returns the state that a member has recovered from its WAL. */
-export function recoveredState(log: StableLog): DurableState {
+/** Returns the state of a member's own WAL. */
+export function durableStateOf(log: StableLog): DurableState {
   const { term, vote } = log.initialState().hardState;
   const index = log.lastIndex();
   // A torn write can keep the entries of a new leader, which have shortened the log, and lose the new term that follows them in the WAL.

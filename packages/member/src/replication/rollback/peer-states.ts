@@ -4,6 +4,9 @@
  *
  * The file is overwritten in place and never synced, so it does not compete with the WAL for the disk. That is safe, because an old or
  * missing file only makes this member know less, and a checksum reveals a torn one.
+ *
+ * A restore reuses the member ids, and an operator may replace the WAL and the store but leave this file. So the file begins with the
+ * member's own state, and is ignored if the WAL has not reached that state.
  */
 import { join } from 'node:path';
 import type { FileSystem } from '@kv/wal';
@@ -22,7 +25,7 @@ import {
   type DurableState,
 } from './durable-state.js';
 
-export const PEER_STATES_NAME = 'peer-states';
+const PEER_STATES_NAME = 'peer-states';
 
 /** The limit on the number of peers, without which senders with ever new ids could use up the memory. */
 export const PEERS_MAX = 256;
@@ -31,8 +34,9 @@ export interface PeerStatesParts {
   readonly fileSystem: FileSystem;
   readonly memberDir: string;
   readonly logger: Logger;
-  /** Identifies this member and its cluster. The checksum covers it, so a file that was copied from another member is ignored. */
-  readonly owner: string;
+  readonly identity: { readonly clusterId: bigint; readonly memberId: MemberId };
+  /** Returns the durable state of this member's own log. */
+  readonly ownState: () => DurableState;
   readonly isRemoved: (id: MemberId) => boolean;
 }
 
@@ -63,9 +67,10 @@ export class PeerStates {
   /** Writes the file if a state has changed. A failure is logged, and the next call tries again. */
   save(): void {
     if (this.#isSaved) return;
-    const { fileSystem, isRemoved } = this.#parts;
+    const { fileSystem, identity, ownState, isRemoved } = this.#parts;
     for (const id of this.#states.keys()) if (isRemoved(id)) this.#states.delete(id);
-    const line = Array.from(this.#states, ([id, state]) => encodeState(id, state)).join(' ');
+    const states = [[identity.memberId, ownState()] as const, ...this.#states];
+    const line = states.map(([id, state]) => encodeState(id, state)).join(' ');
     try {
       const file = fileSystem.open(
         this.#path,
@@ -90,18 +95,23 @@ export class PeerStates {
       const text = readSmallFile(this.#parts.fileSystem, this.#path) ?? '';
       const [line = '', checksum] = text.split('\n');
       if (checksum !== this.#checksum(line)) return [];
-      return line
-        .split(' ')
-        .map(decodeState)
-        .filter((entry) => entry !== undefined);
+      const [own, ...peers] = line.split(' ').map(decodeState);
+      if (own !== undefined && !exceeds(own[1], this.#parts.ownState())) {
+        return peers.filter((entry) => entry !== undefined);
+      }
+      // Overwrite the file before the new log has come as far as the old one.
+      this.#isSaved = false;
+      return [];
     } catch (error) {
       this.#warn('failed to read the states of the peers', error);
       return [];
     }
   }
 
+  /** The checksum covers the ids, so a file that was copied from another member is ignored. */
   #checksum(line: string): string {
-    return crc32c(utf8(`${this.#parts.owner} ${line}`)).toString(16);
+    const { clusterId, memberId } = this.#parts.identity;
+    return crc32c(utf8(`${clusterId} ${memberId} ${line}`)).toString(16);
   }
 
   #warn(message: string, error: unknown): void {

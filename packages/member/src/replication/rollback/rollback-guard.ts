@@ -15,7 +15,7 @@ import {
   encodeState,
   exceeds,
   merged,
-  recoveredState,
+  durableStateOf,
   vouchedBy,
   type DurableState,
 } from './durable-state.js';
@@ -46,7 +46,7 @@ export class RollbackGuard {
 
   constructor(parts: RollbackGuardParts) {
     this.#parts = parts;
-    this.#recovered = recoveredState(parts.log);
+    this.#recovered = durableStateOf(parts.log);
   }
 
   /** Sets the function that is called, at most once, when a rollback is recognized. */

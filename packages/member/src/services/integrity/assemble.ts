@@ -34,7 +34,7 @@ export function assembleIntegrity(context: MemberContext): IntegrityParts {
       .filter((id) => detecting.has(id) && replica.startingState.isSharedWith(id));
   const marks = new DigestMarks(store);
   const findings = new Findings(self, logger, metrics);
-  const file = new FindingFile(ports.fileSystem, storage.dirs.memberDir);
+  const file = new FindingFile(ports.fileSystem, storage.dirs.memberDir, self);
   const comparison = new Comparison({
     self,
     store,

@@ -2,32 +2,39 @@
 import { join } from 'node:path';
 import type { FileSystem } from '@kv/wal';
 import { MemberError } from '../../ports/errors.js';
+import type { MemberId } from '../../ports/ids.js';
+import { hexOf } from '../../ports/int64.js';
 import type { Logger } from '../../ports/logger.js';
 import { readSmallFile, replaceSmallFile } from '../../ports/small-file.js';
-import { FINDING_TEXTS, findingIn, parseJson, type Finding } from './finding.js';
+import { fieldsOf, FINDING_TEXTS, findingIn, parseJson, type Finding } from './finding.js';
 
-export const FINDING_NAME = 'finding.json';
+const FINDING_NAME = 'finding.json';
 
 export class FindingFile {
   readonly #fileSystem: FileSystem;
   readonly #memberDir: string;
   readonly #path: string;
+  readonly #member: string;
 
-  constructor(fileSystem: FileSystem, memberDir: string) {
+  constructor(fileSystem: FileSystem, memberDir: string, self: MemberId) {
+    this.#member = hexOf(self);
     this.#fileSystem = fileSystem;
     this.#memberDir = memberDir;
     this.#path = join(memberDir, FINDING_NAME);
   }
 
   write(finding: Finding): Promise<void> {
-    return replaceSmallFile(this.#fileSystem, this.#path, `${JSON.stringify(finding)}\n`);
+    const text = JSON.stringify({ member: this.#member, ...finding });
+    return replaceSmallFile(this.#fileSystem, this.#path, `${text}\n`);
   }
 
-  /** Throws MemberError `damaged_data` if the file exists, even if it is unreadable. */
+  /** Throws MemberError `damaged_data` if the file exists, even if it is unreadable, unless it was left by a member that this one has replaced. */
   refuseStart(): void {
     const text = readSmallFile(this.#fileSystem, this.#path);
     if (text === undefined) return;
-    const finding = findingIn(parseJson(text));
+    const fields = fieldsOf(parseJson(text));
+    if ((fields['member'] ?? this.#member) !== this.#member) return;
+    const finding = findingIn(fields);
     const what = finding === undefined ? 'this member has found damage' : describeFinding(finding);
     throw new MemberError('damaged_data', `${this.#path} records that ${what}`);
   }
