@@ -131,7 +131,7 @@ export interface MemberConfig {
   /** *Cluster-wide.* The limit on the total size of those results. Beyond it, the oldest are evicted early. The default is 16 MiB. */
   readonly idempotencyBytesMax?: number;
 
-  /** Whether the member may, without an operator, take actions that remove history or change the membership. The default is false. */
+  /** Whether the member may, without an operator, compact history near the quota and clear NOSPACE. The default is false. */
   readonly autopilot?: boolean;
   /** The age up to which `autopilot` never compacts history. The default is 5 minutes. */
   readonly autopilotProtectedHistoryMs?: number;
