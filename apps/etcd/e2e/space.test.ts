@@ -1,9 +1,9 @@
 /**
  * Goal: with `--autopilot`, real members stay writable without an operator, on every storage engine and beside etcd. Method: a small
- * quota, one second of protected history, and writes at a pace at which that history fits.
+ * quota, one second of protected history, and a writer that waits while the store is 80 % full, which only a compaction
+ * can end. `member.space.test.ts` writes at a fixed pace on a simulated clock.
  */
 import { randomBytes } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, prefix } from '@kv/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Cluster, reference, type ClusterMember } from './cluster-process.js';
@@ -44,9 +44,12 @@ it('ten times the quota is overwritten, and a full store recovers once keys are 
   );
   await using client = await connect(cluster.members[0]);
   const { kv, maintenance } = client;
-  // The live data take an eighth of the quota, and one second of history at most half.
+  const hasRoom = async (): Promise<void> => {
+    expect((await maintenance.status()).dbBytesInUse).toBeLessThan(0.8 * QUOTA_BYTES);
+  };
   for (let n = 0; n * VALUE_BYTES < 10 * QUOTA_BYTES; n++) {
-    await Promise.all([kv.put(`app/${n % 4}`, randomBytes(VALUE_BYTES)), sleep(64)]);
+    await vi.waitFor(hasRoom, PATIENT);
+    await kv.put(`app/${n % 4}`, randomBytes(VALUE_BYTES));
   }
   const warning = await cluster.members[0]?.process.line('the store is approaching its quota');
   expect(warning?.['growing-prefixes']).toEqual([expect.stringMatching(/^app\/ \+/)]);

@@ -16,7 +16,9 @@ const DEFAULT_PROTECTED_MS = 300_000;
 /** The file is defragmented once it has this part of the quota, if that frees at least `FREE_PART` of the quota. */
 const LARGE_FILE_PART = 0.8;
 const FREE_PART = 0.2;
-const DEFRAGMENT_INTERVAL_MS = 60_000;
+/** After a defragmentation, the next one waits this many times as long as it took. After a failed one, it waits a minute. */
+const DEFRAGMENT_PAUSE_FACTOR = 5;
+const DEFRAGMENT_RETRY_MS = 60_000;
 const RETRY_MS = 1000;
 
 export class SpaceKeeper {
@@ -97,8 +99,11 @@ export class SpaceKeeper {
     if (!isLarge || bytes - inUseBytes < FREE_PART * quota.limitBytes) return;
     this.#defragmentFromMs = Infinity;
     const run = async (): Promise<void> => {
+      const startedMs = ports.clock.monotonicMs();
+      let pauseMs = DEFRAGMENT_RETRY_MS;
       try {
         await store.defragment(signal);
+        pauseMs = RETRY_MS + DEFRAGMENT_PAUSE_FACTOR * (ports.clock.monotonicMs() - startedMs);
         ports.logger.log('info', 'autopilot defragmented the store', sizeFields(store.size()));
       } catch (error) {
         if (signal.aborted) return;
@@ -106,7 +111,7 @@ export class SpaceKeeper {
         if (store.failure !== undefined) fail(error);
         else ports.logger.log('warn', 'autopilot could not defragment', { error: errorOf(error) });
       }
-      this.#defragmentFromMs = ports.clock.monotonicMs() + DEFRAGMENT_INTERVAL_MS;
+      this.#defragmentFromMs = ports.clock.monotonicMs() + pauseMs;
     };
     void run();
   }
