@@ -1,7 +1,7 @@
 /** Decides whether the member serves the web console, and at which address. */
 import type { EtcdUrl } from '@kv/member';
-import { isLoopback } from '../http/origins.js';
 import type { DaemonConfig } from './daemon-config.js';
+import { isLoopback } from './loopback.js';
 import { invalid } from './report.js';
 import type { Problem } from './report.js';
 import type { Settings } from './settings.js';

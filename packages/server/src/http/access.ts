@@ -3,9 +3,10 @@
  */
 import { isIP } from 'node:net';
 import type { Logger } from '@kv/member';
+import { isLoopback } from '../config/loopback.js';
 import { replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';
-import { hostOf, isLoopback, normalizedOrigin } from './origins.js';
+import { hostOf, normalizedOrigin } from './origins.js';
 import { ReplyWithFields } from './reply-with-fields.js';
 
 export interface AccessRules {

@@ -1,5 +1,4 @@
-/** Normalizes and classifies the origins of web pages and the names in `Host` headers. */
-import { isIP } from 'node:net';
+/** Normalizes the origins of web pages and the names in `Host` headers. */
 
 /**
  * Normalizes an origin as browsers do: lower case, and no default port. A string that is not an HTTP URL is returned
@@ -13,10 +12,4 @@ export function normalizedOrigin(origin: string): string {
 export function hostOf(header: string): string {
   const bracketed = /^\[([^\]]*)\]/.exec(header)?.[1];
   return bracketed ?? header.replace(/:\d*$/, '');
-}
-
-/** Returns whether a lower-case host name or IP address refers to the loopback interface. */
-export function isLoopback(host: string): boolean {
-  if (isIP(host) === 0) return /(^|\.)localhost\.?$/.test(host);
-  return host === '::1' || host.startsWith('127.') || host.startsWith('::ffff:127.');
 }
