@@ -34,30 +34,31 @@ describe.skipIf(lacksChromium)('axe-core', () => {
     await auth.roles.grantPermission('app', { keys: prefix('/app/'), access: 'readwrite' });
   });
 
-  it('notices a button without a name', async () => {
-    const tab = await bench.open('locks');
-    await tab.sees('Locks', 'h1');
+  // One tab serves all views, because opening one costs more than checking it.
+  it('finds no violation in any view, although it notices a button without a name', async () => {
+    const tab = await bench.open('');
+    for (const [fragment, controls, complete] of VIEWS) {
+      await tab.go(fragment);
+      for (const name of controls) await tab.press(name);
+      await tab.page.waitForSelector(complete, { timeout: 60_000 });
+      for (const [scheme, width] of [
+        ['dark', 390],
+        ['light', 1400],
+      ] as const) {
+        await tab.page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: scheme }]);
+        await tab.page.setViewport({ width, height: 900 });
+        await tab.page.waitForSelector(`[data-theme=${scheme}]`);
+        const where = `#/${fragment}, ${scheme}`;
+        expect.soft(await tab.violations(), where).toEqual([]);
+        const pageWidth = (): Promise<number> =>
+          tab.page.evaluate(() => document.documentElement.scrollWidth);
+        await expect.poll(pageWidth, { message: where }).toBeLessThanOrEqual(width);
+      }
+      await tab.page.keyboard.press('Escape');
+    }
     await tab.page.$eval('main', (main) => {
       main.append(document.createElement('button'));
     });
     expect((await tab.violations()).join()).toContain('button-name');
-  });
-
-  it.each(VIEWS)('finds no violation in #/%s after %j', async (fragment, controls, complete) => {
-    const tab = await bench.open(fragment);
-    for (const name of controls) await tab.press(name);
-    await tab.page.waitForSelector(complete, { timeout: 60_000 });
-    for (const [scheme, width] of [
-      ['light', 1400],
-      ['dark', 390],
-    ] as const) {
-      await tab.page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: scheme }]);
-      await tab.page.setViewport({ width, height: 900 });
-      await tab.page.waitForSelector(`[data-theme=${scheme}]`);
-      expect(await tab.violations(), scheme).toEqual([]);
-      await expect
-        .poll(() => tab.page.evaluate(() => document.documentElement.scrollWidth))
-        .toBeLessThanOrEqual(width);
-    }
-  });
+  }, 600_000);
 });

@@ -61,7 +61,7 @@ describe.skipIf(lacksChromium)('a user of the console', () => {
     const tab = await openAs('alice', '');
     await tab.sees('Keys you may read 5');
     await tab.go('keys');
-    await tab.lists('.row', ['/ 5 keys', 'app/ 3 keys', 'docs/ 1 keys', 'mixed/ 1 keys']);
+    await tab.lists('.row', ['/ 5 keys', 'app/ 3 keys', 'docs/ 1 key', 'mixed/ 1 key']);
     await tab.sees('/mixed/open', '.feed');
     expect(await tab.text()).not.toContain('secret');
     await tab.fill('[type=search]', 'OLD');

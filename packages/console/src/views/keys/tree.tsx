@@ -181,7 +181,7 @@ function Content({ row }: { readonly row: Row }): JSX.Element {
           {row.count !== undefined && (
             <span class="count">
               {countText(row.count)}
-              <span class="unseen"> keys</span>
+              <span class="unseen">{row.count === 1 ? ' key' : ' keys'}</span>
             </span>
           )}
         </>
