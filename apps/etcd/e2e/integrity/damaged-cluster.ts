@@ -4,7 +4,7 @@ import { expect, onTestFinished } from 'vitest';
 import { Cluster, type ClusterMember } from '../cluster-process.js';
 import { folder } from '../doctor/patient.js';
 
-/** A value that no engine compresses, so that the test finds it in the files. */
+/** A value that occurs nowhere else in the files of a store. */
 export const VALUE = 'q7Zr2XkP9wLm4VtB8nYc3HsD6fGj';
 
 export async function open(programs: readonly (string | undefined)[], ...args: readonly string[]) {

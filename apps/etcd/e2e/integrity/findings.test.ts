@@ -12,6 +12,8 @@ import { commandOf, eventually, expectFound, succeed } from '../doctor/patient.j
 import { expectExit, open, rollBack, ROLLED_BACK, stop, VALUE } from './damaged-cluster.js';
 
 const SETTINGS = { timeout: 180_000 };
+/** In a store this small, the other engines notice a flipped bit when they open it. Their contract tests cover the scrub. */
+const ON_SQLITE = '--storage-engine=sqlite';
 
 /** Flips a bit of `VALUE` in every file of the store that holds it. */
 function flipBit({ dataDir }: ClusterMember): void {
@@ -48,7 +50,7 @@ it(
   'a member with a flipped bit in a value that no client reads is found by its scrub',
   SETTINGS,
   async () => {
-    const { victim, other } = await open([]);
+    const { victim, other } = await open([], ON_SQLITE);
     await stop(victim);
     flipBit(victim);
     victim.start('--scrub-interval=1s');
@@ -61,7 +63,7 @@ it(
   'a member with another value and valid checksums is outvoted while clients write',
   SETTINGS,
   async () => {
-    const { victim, other } = await open([], '--storage-engine=sqlite');
+    const { victim, other } = await open([], ON_SQLITE);
     await stop(victim);
     alterValue(victim.dataDir, VALUE, VALUE.toLowerCase(), 'renewed');
     victim.start();
