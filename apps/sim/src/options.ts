@@ -1,15 +1,19 @@
 /** The words after `npm run sim --`, read into one value. */
 import {
   defects,
+  damageKinds,
   faultKinds,
   findDefect,
   retryDefects,
   type Defect,
+  type DamageKind,
   type FaultKind,
 } from '@kv/simulator';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { lifecycleDefects } from './lifecycle/defects.js';
 import { SIMULATED_ENGINES, type SimulatedEngine } from './engine-stores.js';
+
+const FAULTS: readonly (FaultKind | DamageKind)[] = [...faultKinds, ...damageKinds];
 
 export interface Options {
   /** The first seed; absent: a random one. */
@@ -23,7 +27,7 @@ export interface Options {
   /** A defect of the simulation that is run. */
   readonly defect?: Pick<Defect, 'name'>;
   /** Mean milliseconds between two faults of a kind, in every seed. */
-  readonly fault?: ReadonlyMap<FaultKind, number>;
+  readonly fault?: ReadonlyMap<FaultKind | DamageKind, number>;
   /** What members keep their stores on, one after the other; absent: the backend in memory. */
   readonly engine?: readonly SimulatedEngine[];
   /** Goes on after a seed that fails. */
@@ -37,7 +41,7 @@ const namesOf = (all: readonly Pick<Defect, 'name'>[]): string =>
 const EXIT_CODES_HELP = `
 Exit codes: 0 all is well, 1 correctness, 2 liveness, 3 crash, 64 usage.
 
-Faults:  ${faultKinds.join(', ')}
+Faults:  ${FAULTS.join(', ')}
 Defects: ${namesOf(defects)}
 Defects with --lifecycle: ${namesOf(lifecycleDefects)}
 Defects with --retries: ${namesOf(retryDefects)}`;
@@ -142,11 +146,11 @@ function enginesOf(text: string): readonly SimulatedEngine[] {
 /** `churn=500` */
 function faultOf(
   text: string,
-  before: ReadonlyMap<FaultKind, number> = new Map(),
-): ReadonlyMap<FaultKind, number> {
+  before: ReadonlyMap<FaultKind | DamageKind, number> = new Map(),
+): ReadonlyMap<FaultKind | DamageKind, number> {
   const [name, everyMs] = text.split('=');
-  const kind = faultKinds.find((known) => known === name);
+  const kind = FAULTS.find((known) => known === name);
   if (kind !== undefined && Number(everyMs) > 0) return new Map(before).set(kind, Number(everyMs));
-  const known = faultKinds.join(', ');
+  const known = FAULTS.join(', ');
   throw new InvalidArgumentError(`There are ${known}, each as in churn=500.`);
 }

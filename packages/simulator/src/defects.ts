@@ -14,7 +14,7 @@ import {
 import { skipCommitInTermCheck } from '@kv/raft/testing';
 import { LeaseEngine, Proposer } from '@kv/member/internals';
 import { CALM_NETWORK } from './network.js';
-import type { FaultKind, SimulationOptions } from './options.js';
+import type { DamageKind, FaultKind, SimulationOptions } from './options.js';
 import { forgottenRole, openReads, rememberedPermissions } from './planted-access.js';
 import {
   forgottenAcknowledgements,
@@ -47,7 +47,9 @@ export interface Defect {
   readonly install: () => Sabotage;
 }
 
-function often(...kinds: readonly FaultKind[]): ReadonlyMap<FaultKind, number> {
+function often<Kind extends FaultKind | DamageKind = FaultKind>(
+  ...kinds: readonly Kind[]
+): ReadonlyMap<Kind, number> {
   return new Map(kinds.map((kind) => [kind, 1500]));
 }
 
@@ -257,8 +259,15 @@ const manyUsers: Partial<SimulationOptions> = {
 };
 
 /** Options under which one of three members is soon damaged. Clients do little, so that no read or compaction comes upon the damage first. */
-function damagedBy(...kinds: readonly FaultKind[]): Partial<SimulationOptions> {
-  return { machines: 3, clients: 1, thinkMs: 1500, safetyMs: 8000, faultEveryMs: often(...kinds) };
+function damagedBy(...kinds: readonly DamageKind[]): Partial<SimulationOptions> {
+  return {
+    machines: 3,
+    clients: 1,
+    thinkMs: 1500,
+    safetyMs: 8000,
+    faultEveryMs: often(),
+    damageEveryMs: often(...kinds),
+  };
 }
 
 export const defects: readonly Defect[] = [
@@ -467,7 +476,7 @@ export const defects: readonly Defect[] = [
   {
     name: 'witnesses-ignored',
     row: '+',
-    caughtBy: ['undetected'],
+    caughtBy: ['state-hash'],
     seedsMax: 10,
     foundBySeed: 2,
     overrides: damagedBy('rollback'),
@@ -476,7 +485,7 @@ export const defects: readonly Defect[] = [
   {
     name: 'acknowledgements-forgotten',
     row: '+',
-    caughtBy: ['false-finding'],
+    caughtBy: ['member-ended'],
     seedsMax: 5,
     overrides: damagedBy(),
     install: () => ({ remove: forgottenAcknowledgements() }),
@@ -484,7 +493,7 @@ export const defects: readonly Defect[] = [
   {
     name: 'finding-forgotten-at-start',
     row: '+',
-    caughtBy: ['undetected'],
+    caughtBy: ['state-hash'],
     seedsMax: 10,
     foundBySeed: 2,
     overrides: damagedBy('rollback'),
@@ -493,7 +502,7 @@ export const defects: readonly Defect[] = [
   {
     name: 'store-never-scrubbed',
     row: '+',
-    caughtBy: ['undetected'],
+    caughtBy: ['state-hash'],
     seedsMax: 40,
     foundBySeed: 5,
     overrides: damagedBy('bitFlip'),
@@ -502,7 +511,7 @@ export const defects: readonly Defect[] = [
   {
     name: 'stores-never-compared',
     row: '+',
-    caughtBy: ['undetected'],
+    caughtBy: ['state-hash'],
     seedsMax: 40,
     overrides: damagedBy('alteration'),
     install: () => ({ remove: noComparison() }),
@@ -510,10 +519,10 @@ export const defects: readonly Defect[] = [
   {
     name: 'outvoted-by-one',
     row: '+',
-    caughtBy: ['false-finding'],
+    caughtBy: ['member-ended'],
     seedsMax: 60,
     foundBySeed: 8,
-    overrides: { ...damagedBy('alteration', 'pause'), safetyMs: 20_000 },
+    overrides: { ...damagedBy('alteration'), faultEveryMs: often('pause'), safetyMs: 20_000 },
     install: () => ({ remove: outvotedByOne() }),
   },
 ];

@@ -31,9 +31,8 @@ import type { Fleet } from './fleet.js';
 import type { Machine, MachineImage, Process } from './machine.js';
 import type { Network, NetworkObserver } from './network.js';
 import type { Timeline } from './timeline.js';
+import type { DamageKind } from './options.js';
 import { Violation, type Check } from './violation.js';
-
-export type DamageFault = 'rollback' | 'bitFlip' | 'alteration';
 
 export interface Damage extends Change {
   readonly kind: 'rollback' | 'storeFlip' | 'logFlip' | 'alteration';
@@ -86,7 +85,7 @@ export class DiskDamage implements NetworkObserver {
     parts.network.observer = this;
   }
 
-  inject(fault: DamageFault, machine: Machine): void {
+  inject(fault: DamageKind, machine: Machine): void {
     const { chance } = this.#parts;
     if (!this.#mayDamage(machine)) return;
     if (fault === 'rollback') this.#copyAndRollBack(machine);
@@ -127,7 +126,8 @@ export class DiskDamage implements NetworkObserver {
     if (finding === undefined) return;
     const { id, kind } = finding;
     if (kind === 'disputed' && this.#hasAltered) return;
-    if (!this.#justified.has(`${id} ${kind}`)) this.#fail('false-finding', finding.text);
+    if (!this.#justified.has(`${id} ${kind}`))
+      this.#fail('member-ended', `false finding: ${finding.text}`);
     else if (damage !== undefined && id === machine.memberId) {
       damage.foundMs = this.#parts.timeline.nowMs;
     }
@@ -158,7 +158,7 @@ export class DiskDamage implements NetworkObserver {
     const { damage, name } = machine;
     if (damage === undefined) return;
     damage.foundMs = undefined;
-    if (damage.isRecorded === true) this.#fail('undetected', `${name} starts despite its finding`);
+    if (damage.isRecorded === true) this.#fail('state-hash', `${name} starts despite its finding`);
     // The bit was in a part of the file that holds no record.
     else if (damage.kind === 'logFlip') machine.damage = undefined;
   }
@@ -167,7 +167,7 @@ export class DiskDamage implements NetworkObserver {
     const { damage, name } = machine;
     const vouches = message.type === 'MsgAppResp' || message.type === 'MsgVoteResp';
     if (damage?.kind === 'rollback' && vouches && !message.reject) {
-      this.#fail('undetected', `${name} sends ${message.type} from a rolled-back disk`);
+      this.#fail('state-hash', `${name} sends ${message.type} from a rolled-back disk`);
     }
   }
 
@@ -266,7 +266,7 @@ export class DiskDamage implements NetworkObserver {
       return;
     }
     const text = `${name} keeps running despite its ${damage?.kind ?? 'damage'}`;
-    throw new Violation('correctness', 'undetected', text);
+    throw new Violation('correctness', 'state-hash', text);
   }
 
   #discard(machine: Machine, why: string): void {

@@ -19,7 +19,7 @@ import type { DiskDamage } from './disk-damage.js';
 import type { Fleet } from './fleet.js';
 import { machineIndexOf, type Machine } from './machine.js';
 import type { Network } from './network.js';
-import type { FaultKind, SimulationOptions } from './options.js';
+import { isDamage, type DamageKind, type FaultKind, type SimulationOptions } from './options.js';
 import type { HashChecker } from './checkers/hash-checker.js';
 import { Actor } from '@kv/member/testing';
 import type { Timeline } from './timeline.js';
@@ -57,8 +57,8 @@ export class Faults {
   }
 
   start(): void {
-    const { faultEveryMs, upgrades } = this.#parts.options;
-    for (const [kind, everyMs] of faultEveryMs) this.#plan(kind, everyMs);
+    const { faultEveryMs, damageEveryMs = [], upgrades } = this.#parts.options;
+    for (const [kind, everyMs] of [...faultEveryMs, ...damageEveryMs]) this.#plan(kind, everyMs);
     if (upgrades !== undefined) this.#planUpgrade(upgrades.everyMs);
   }
 
@@ -67,12 +67,15 @@ export class Faults {
     this.#stopped = true;
   }
 
-  #plan(kind: FaultKind, everyMs: number): void {
+  #plan(kind: FaultKind | DamageKind, everyMs: number): void {
     const { timeline, chance } = this.#parts;
     timeline.after(chance.waitMs(everyMs), this.#actor, () => {
       if (this.#stopped) return;
-      this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
-      this.#happen(kind);
+      if (isDamage(kind)) this.#parts.damage.inject(kind, this.#victim());
+      else {
+        this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
+        this.#happen(kind);
+      }
       this.#plan(kind, everyMs);
     });
   }
@@ -125,11 +128,6 @@ export class Faults {
         return;
       case 'churn':
         this.#parts.churn.act();
-        return;
-      case 'rollback':
-      case 'bitFlip':
-      case 'alteration':
-        this.#parts.damage.inject(kind, this.#victim());
         return;
       case 'voteCut':
         this.#votesAwaited += 1;

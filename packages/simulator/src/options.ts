@@ -47,7 +47,11 @@ export const faultKinds = [
   'voteCut',
   /** The links of a machine are cut, and senders get "connection refused", as from a firewall that rejects packets. */
   'reject',
-  /** A member is restarted on an earlier copy of its disk. Like the next two, this hits only a minority of the members. */
+] as const;
+
+/** The faults that damage a disk. They hit only a minority of the members. The list above was released, and must not grow. */
+export const damageKinds = [
+  /** A member is restarted on an earlier copy of its disk. */
   'rollback',
   /** A bit flips in a member's store or WAL. */
   'bitFlip',
@@ -55,6 +59,10 @@ export const faultKinds = [
   'alteration',
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
+export type DamageKind = (typeof damageKinds)[number];
+
+export const isDamage = (kind: FaultKind | DamageKind): kind is DamageKind =>
+  damageKinds.some((each) => each === kind);
 
 /**
  * The options for a rolling upgrade: some members start on the older release, and are upgraded one by one, keeping
@@ -99,6 +107,8 @@ export interface SimulationOptions {
   readonly clockRates: readonly number[];
   /** The mean time between two faults of each kind. Kinds that are not in the map never occur. */
   readonly faultEveryMs: ReadonlyMap<FaultKind, number>;
+  /** The same for damage to disks. A caller that overrides `faultEveryMs` gets no damage unless it sets this too. */
+  readonly damageEveryMs?: ReadonlyMap<DamageKind, number>;
   readonly config: Partial<MemberConfig>;
   /**
    * The maximum number of batches that share one commit of the store. It determines how much of the store a killed
@@ -118,15 +128,25 @@ const USERS_EVERY_MS: readonly [number, number] = [50, 500];
 const FEATURE_SWITCH_EVERY_MS: readonly [number, number] = [300, 4000];
 const CLOCK_RATES: readonly number[] = [0.8, 0.9, 1, 1, 1.1, 1.2];
 
-const DAMAGE_KINDS: readonly FaultKind[] = ['rollback', 'bitFlip', 'alteration'];
-
 export function drawOptions(seed: number, chance: Chance): SimulationOptions {
   const drawn = drawUndamaged(seed, chance);
   // Damage is drawn last, so that it does not change the seed's other options.
   if (!chance.happens(0.25)) return drawn;
-  const faultEveryMs = new Map(drawn.faultEveryMs);
-  faultEveryMs.set(chance.pick(DAMAGE_KINDS), chance.between(...FAULT_EVERY_MS));
-  return { ...drawn, faultEveryMs };
+  const damageEveryMs = new Map([[chance.pick(damageKinds), chance.between(...FAULT_EVERY_MS)]]);
+  return { ...drawn, damageEveryMs };
+}
+
+export function withFaults(
+  options: SimulationOptions,
+  added: Iterable<readonly [FaultKind | DamageKind, number]>,
+): SimulationOptions {
+  const faultEveryMs = new Map(options.faultEveryMs);
+  const damageEveryMs = new Map(options.damageEveryMs);
+  for (const [kind, everyMs] of added) {
+    if (isDamage(kind)) damageEveryMs.set(kind, everyMs);
+    else faultEveryMs.set(kind, everyMs);
+  }
+  return { ...options, faultEveryMs, damageEveryMs };
 }
 
 function drawUndamaged(seed: number, chance: Chance): SimulationOptions {
@@ -193,12 +213,7 @@ function drawNetwork(chance: Chance): NetworkConditions {
 }
 
 /** The kinds of faults that `drawCluster` draws separately, so that they do not change the seed's other choices. */
-const DRAWN_LATER: ReadonlySet<FaultKind> = new Set([
-  'churn',
-  'voteCut',
-  'reject',
-  ...DAMAGE_KINDS,
-]);
+const DRAWN_LATER: ReadonlySet<FaultKind> = new Set(['churn', 'voteCut', 'reject']);
 
 function drawFaults(chance: Chance): ReadonlyMap<FaultKind, number> {
   // One seed in ten has none of these faults, and one in five has all of them.

@@ -4,7 +4,7 @@
  * Promises: linearizable, committed, atomic, consistent, ordered, unique, reliable, bookmarkable, exclusive, identical, available, authorized, checked
  */
 import { describe, expect, it } from 'vitest';
-import { simulate, Statistics, type FaultKind } from './index.js';
+import { damageKinds, simulate, Statistics, type FaultKind } from './index.js';
 
 const SEEDS = process.env['KV_LONG'] === '1' ? 100 : 40;
 const CHUNK = 20;
@@ -156,7 +156,7 @@ describe('permissions come and go', () => {
 describe('disks are damaged', () => {
   const seeds = Number(process.env['KV_DAMAGE_SEEDS'] ?? 4);
 
-  it.each<FaultKind>(['rollback', 'bitFlip', 'alteration'])(
+  it.each(damageKinds)(
     `finds each %s, and keeps every promise in ${seeds} seeds`,
     async (kind) => {
       const total = new Statistics();

@@ -34,7 +34,13 @@ import { History } from './history.js';
 import { Locker } from './locker.js';
 import { Machine, machineName, peerUrlOf, type Process } from './machine.js';
 import { CALM_NETWORK, Network } from './network.js';
-import { drawOptions, type FaultKind, type SimulationOptions } from './options.js';
+import {
+  drawOptions,
+  withFaults,
+  type DamageKind,
+  type FaultKind,
+  type SimulationOptions,
+} from './options.js';
 import { noDetection } from './planted-detection.js';
 import { Recovery, type RecoveryEnd } from './recovery.js';
 import type { Sabotage } from './sabotage.js';
@@ -42,21 +48,19 @@ import { Statistics } from './statistics.js';
 import type { OpenSimulatedStore } from './stores.js';
 import { Timeline } from './timeline.js';
 import { Trace } from './trace.js';
-import { Violation, type Check } from './violation.js';
+import { Violation } from './violation.js';
 import { Watcher } from './watcher.js';
 import { LINE, Workload } from './workload.js';
 
 /** The mean time until a process that has exited by itself is restarted. */
 const RESTART_MS = 300;
 
-const DETECTION_CHECKS: readonly Check[] = ['false-finding', 'undetected'];
-
 export interface SimulationSettings {
   /** Options that replace the ones drawn from the seed. */
   readonly overrides?: Partial<SimulationOptions>;
   readonly defect?: Defect;
   /** Faults to add to those drawn from the seed, each with the mean time between two occurrences. */
-  readonly always?: ReadonlyMap<FaultKind, number>;
+  readonly always?: ReadonlyMap<FaultKind | DamageKind, number>;
   /** Opens the store of each member. By default, the in-memory backend is used. */
   readonly openStore?: OpenSimulatedStore | undefined;
   /** Receives each line of the trace as it is produced. */
@@ -117,7 +121,8 @@ class Simulation {
     this.#openStore = openStore;
     const sabotage = defect?.install();
     this.#sabotage = sabotage;
-    const isAboutDetection = defect?.caughtBy.some((check) => DETECTION_CHECKS.includes(check));
+    // Detection would stop a member with any other defect before the check that the defect is meant to prove.
+    const isAboutDetection = defect && defect.overrides.damageEveryMs !== undefined;
     this.#restoreDetection = isAboutDetection === false ? noDetection() : undefined;
     const chance = new Chance(seed);
     this.#chance = chance;
@@ -129,8 +134,9 @@ class Simulation {
       ...defect?.overrides,
       ...overrides,
     };
-    const drawn = { ...drawOptions(seed, chance.fork()), ...asked };
-    this.#options = { ...drawn, faultEveryMs: new Map([...drawn.faultEveryMs, ...always]) };
+    const undamaged = asked.faultEveryMs && { damageEveryMs: new Map<DamageKind, number>() };
+    const drawn = { ...drawOptions(seed, chance.fork()), ...undamaged, ...asked };
+    this.#options = withFaults(drawn, always);
     const { network, machines } = this.#options;
     this.#network = new Network(this.#timeline, chance.fork(), this.#trace, network, sabotage);
     this.#hashes = new HashChecker((violation) => {

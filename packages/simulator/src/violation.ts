@@ -44,8 +44,6 @@ export type Check =
   | 'lease-late'
   | 'lease-answer'
   | 'state-hash'
-  | 'false-finding'
-  | 'undetected'
   | 'progress'
   | 'convergence'
   | 'start'

@@ -297,7 +297,7 @@ class RetrySimulation {
         logged: (_, __, message, fields) => {
           const finding = findingIn(message, fields);
           if (finding === undefined) return;
-          this.#timeline.fail(new Violation('correctness', 'false-finding', finding.text));
+          this.#timeline.fail(new Violation('correctness', 'member-ended', finding.text));
         },
         gone: () => {
           this.#network.processGone(index);
