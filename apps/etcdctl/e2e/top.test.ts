@@ -126,6 +126,20 @@ test('on a terminal, views are drawn until an interruption, and keys stay text',
   expect(frames[1]).not.toContain('\x1b[2J');
 });
 
+test('into a pipe, no signal listener is set, because it could not run while a write blocks', async () => {
+  await using server = await Server.start(ourServer);
+  const signals: unknown[] = [];
+  const io: Partial<Io> = {
+    onStop: (names) => signals.push(names),
+    stderr: () => undefined,
+    stdout: () => {
+      throw new Error('enough');
+    },
+  };
+  await runKvctl(argsOf(server.endpoint, 'top --follow --interval 100ms'), new Map(), io as Io);
+  expect(signals).toEqual([]);
+});
+
 test.each([
   ['a b', 'at most one prefix'],
   ['--interval 1ms', '--interval must be'],

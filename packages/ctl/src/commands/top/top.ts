@@ -61,9 +61,11 @@ export async function top(context: CommandContext): Promise<ExitCode> {
   };
   try {
     if (!isLive) return once(await sampler.next(true), options, print);
-    io.onStop(['SIGINT', 'SIGTERM'], () => {
-      stop.abort();
-    });
+    // A write to a full pipe blocks, and a listener could not run meanwhile. Without one, the signal ends the process at once.
+    if (draws)
+      io.onStop(['SIGINT', 'SIGTERM'], () => {
+        stop.abort();
+      });
     await follow(sampler, options, print, stop.signal);
     return ExitCode.success;
   } finally {
