@@ -99,6 +99,10 @@ export class TestServer implements AsyncDisposable {
     throw new Error(`${this.#binary.name} does not serve at ${url}: ${this.#lastWords}`);
   }
 
+  signal(signal: NodeJS.Signals): void {
+    this.#process?.kill(signal);
+  }
+
   /** As a crash: without a goodbye. Throws if the process had ended of itself, with what it said last. */
   async kill(): Promise<void> {
     const child = this.#process;

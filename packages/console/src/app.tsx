@@ -5,6 +5,7 @@ import { repeat } from './data/clock.js';
 import { needsLogin } from './member/problems.js';
 import { Session } from './member/session.js';
 import { Loading, Problem } from './ui/notices.js';
+import { claimEdits, discardEdits } from './views/keys/edits.js';
 import { Gate, Login } from './views/login.js';
 import { Shell } from './views/shell.js';
 
@@ -19,6 +20,7 @@ export function App(): JSX.Element {
   const [state, setState] = useState<State>({ type: 'connecting' });
   const session = state.type === 'open' ? state.session : undefined;
   const open = (opened: Session): void => {
+    claimEdits(opened);
     setState({ type: 'open', session: opened });
   };
 
@@ -53,6 +55,7 @@ export function App(): JSX.Element {
         <Shell
           session={state.session}
           onLogOut={() => {
+            discardEdits();
             setState({ type: 'connecting' });
           }}
         />

@@ -78,6 +78,48 @@ describe.skipIf(lacksChromium)('the keys in the console', () => {
     expect((await bench.client.kv.find('shared'))?.lease).toBe(lease.id);
   });
 
+  it('are not overwritten by the second click of a double click on Save', async () => {
+    await write('twice', 'base');
+    const tab = await bench.open('keys?key=twice');
+    await tab.press('Edit');
+    await tab.fill('textarea', 'mine');
+    await write('twice', 'theirs');
+    await tab.press('Save');
+    await tab.sees('Overwrite their change');
+    await tab.page.$eval('.editor .danger', (button) =>
+      button.dispatchEvent(new MouseEvent('click', { detail: 2, bubbles: true })),
+    );
+    await tab.press('Discard mine');
+    await tab.sees('theirs', '.code');
+    expect(await read('twice')).toBe('theirs');
+  });
+
+  it('cannot be edited or cancelled while a save is pending, which the editor says', async () => {
+    await write('slow', '1');
+    const tab = await bench.open('keys?key=slow');
+    await tab.press('Edit');
+    await tab.fill('textarea', '2');
+    bench.server.signal('SIGSTOP');
+    try {
+      await tab.press('Save');
+      await tab.sees('It may still be written');
+      await tab.lists('.editor [aria-disabled=true]', ['Save', 'Cancel']);
+      expect(await tab.texts('textarea[readonly]')).toHaveLength(1);
+    } finally {
+      bench.server.signal('SIGCONT');
+    }
+    await tab.sees('2', '.code');
+  });
+
+  it('keep a new value when Escape is pressed', async () => {
+    const tab = await bench.open('keys');
+    await tab.press('New key');
+    await tab.fill('textarea', 'typed');
+    await tab.sees('5 B', 'dialog');
+    await tab.page.keyboard.press('Escape');
+    await tab.sees('To discard your text, choose Cancel.');
+  });
+
   it('keep an unsaved edit while another view is open', async () => {
     const tab = await bench.open('keys?key=unsaved');
     await tab.press('Create');

@@ -99,6 +99,22 @@ describe.skipIf(lacksChromium)('a user of the console', () => {
     await tab.lists('dialog [aria-disabled=true]', ['Write 2 keys']);
   });
 
+  it('gets an unsaved edit back after logging in again, and another user does not', async () => {
+    const tab = await openAs('alice', 'keys?key=/app/b');
+    await tab.press('Edit');
+    await tab.fill('textarea', 'draft');
+    await bench.client.auth.users.changePassword('alice', 'second');
+    await tab.logIn('alice', 'second');
+    await tab.sees('alice', '.account');
+    await tab.page.waitForSelector('textarea');
+    expect(await tab.page.$eval('textarea', ({ value }) => value)).toBe('draft');
+    await bench.client.auth.users.changePassword('alice', 'alice');
+    await tab.logIn('root');
+    await tab.sees('root', '.account');
+    await tab.page.waitForSelector('.code');
+    expect(await tab.texts('textarea')).toEqual([]);
+  });
+
   it('follows changes of the roles, outlasts a restart, and is logged out when the password changes', async () => {
     const tab = await openAs('bob', '');
     await tab.sees('Keys you may read 0');

@@ -47,7 +47,8 @@ function optionsOf(
         size: 26,
         space: 80,
         grid: { show: false },
-        values: (_, ticks) => ticks.map((tick) => clockText(1000 * tick)),
+        values: ({ data }, ticks) =>
+          ticks.map((tick) => (data[0].length === 0 ? '' : clockText(1000 * tick))),
       },
       {
         ...axis,

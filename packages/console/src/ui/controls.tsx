@@ -31,7 +31,8 @@ export function Button({
       title={label}
       aria-disabled={isDisabled}
       onClick={(event) => {
-        if (isDisabled) event.preventDefault();
+        // The first click of a double click can put another button in the same place, such as Overwrite for Save.
+        if (isDisabled || event.detail > 1) event.preventDefault();
         else onClick?.();
       }}
     >

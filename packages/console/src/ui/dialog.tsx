@@ -50,12 +50,16 @@ export function Confirm(
   props: DialogProps & { readonly verb: string; readonly action: () => Promise<void> },
 ): JSX.Element {
   const { isBusy, error, run } = useAction();
+  // A request that was sent cannot be taken back, so closing would only hide its outcome.
+  const close = isBusy ? () => undefined : props.onClose;
   return (
-    <Dialog title={props.title} onClose={props.onClose}>
+    <Dialog title={props.title} onClose={close}>
       {props.children}
       <Problem error={error} />
       <div class="actions end">
-        <Button onClick={props.onClose}>Cancel</Button>
+        <Button isDisabled={isBusy} onClick={close}>
+          Cancel
+        </Button>
         <Button
           kind="danger"
           isDisabled={isBusy}

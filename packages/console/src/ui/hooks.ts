@@ -119,12 +119,12 @@ export function useAction(): Action {
 }
 
 /** Returns the value once it has stayed the same for a moment. */
-export function useSettled<T>(value: T): T {
+export function useSettled<T>(value: T, delayMs = 200): T {
   const [settled, setSettled] = useState(value);
   useEffect(() => {
     const timer = setTimeout(() => {
       setSettled(value);
-    }, 200);
+    }, delayMs);
     return () => {
       clearTimeout(timer);
     };

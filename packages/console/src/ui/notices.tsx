@@ -93,6 +93,13 @@ export function Toasts(): JSX.Element {
       clearTimeout(timer);
     };
   }, [current]);
+  // A confirmation from before a logout would seem to be about something else after the next login.
+  useEffect(
+    () => () => {
+      toasts.set(undefined);
+    },
+    [],
+  );
   return (
     <div class="toasts" role="status">
       {current && (

@@ -168,7 +168,11 @@ function Outages({ session }: { readonly session: Session }): JSX.Element | null
   return (
     <Notice tone="critical">
       <strong>Alarm {[...new Set(alarms.map(({ type }) => type))].join(' and ')}.</strong> The
-      cluster refuses writes. The <a href={hrefOf('')}>overview</a> has the remedy.
+      cluster refuses{' '}
+      {alarms.every(({ type }) => type === 'NOSPACE')
+        ? 'new data, but accepts deletions'
+        : 'writes'}
+      . The <a href={hrefOf('')}>overview</a> has the remedy.
     </Notice>
   );
 }

@@ -15,6 +15,7 @@ import { historyHref } from '../../ui/route.js';
 import { UndoDialog } from './undo-dialog.js';
 
 const RENDER_MS = 250;
+const EMPTY_AFTER_MS = 1000;
 const RETRY_MS = 2000;
 
 const CHANGE_TONES: Readonly<Record<KeyChange['type'], Tone>> = {
@@ -43,10 +44,18 @@ function useFeed(
         const feed = new Feed();
         const failed = new AbortController();
         const running = AbortSignal.any([signal, failed.signal]);
+        const startedMs = performance.now();
         let version = -1;
         const render = (): Promise<void> => {
           if (feed.isStarted) setError(undefined);
-          if (feed.isStarted && feed.version !== version && (version < 0 || !isHeld.current)) {
+          // The recent changes follow the first response, so an empty feed is believed only after a moment.
+          const isKnown = feed.version > 0 || performance.now() - startedMs > EMPTY_AFTER_MS;
+          if (
+            feed.isStarted &&
+            isKnown &&
+            feed.version !== version &&
+            (version < 0 || !isHeld.current)
+          ) {
             version = feed.version;
             setShown({ revisions: feed.revisions, hasSkipped: feed.hasSkipped });
           }

@@ -12,8 +12,11 @@ export function DraftField(props: {
   readonly draft: Draft;
   readonly onChange: (draft: Draft) => void;
   readonly takesFocus?: boolean;
+  /** Set while the draft is being written, because a later change would be lost. */
+  readonly isLocked: boolean;
 }): JSX.Element {
-  const { draft, onChange } = props;
+  const { draft, isLocked } = props;
+  const onChange = isLocked ? () => undefined : props.onChange;
   const field = useRef<HTMLTextAreaElement>(null);
   useEffect(() => {
     if (props.takesFocus !== true) return;
@@ -49,6 +52,7 @@ export function DraftField(props: {
         ref={field}
         aria-label="Value"
         aria-invalid={bytes === undefined}
+        readOnly={isLocked}
         spellcheck={false}
         autocapitalize="off"
         value={draft.text}

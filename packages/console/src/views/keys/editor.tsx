@@ -12,12 +12,14 @@ import { Notice, Problem, toast } from '../../ui/notices.js';
 import { DraftField, INVALID_HEX } from './draft-field.js';
 import type { Edit } from './edits.js';
 
+const SLOW_SAVE_MS = 1500;
+
 interface EditorProps {
   readonly name: Bytes;
   readonly present: Pair | undefined;
   readonly edit: Edit;
   readonly onChange: (edit: Edit) => void;
-  readonly onEnd: () => void;
+  readonly onEnd: (edit: Edit) => void;
 }
 
 export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): JSX.Element {
@@ -27,6 +29,10 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
   /** The version that a save has run into. It stays as it was shown, even if the key changes again. */
   const [conflict, setConflict] = useState<{ readonly theirs: Pair | undefined }>();
   const settled = useSettled(draft);
+  const isSlow = useSettled(isBusy, SLOW_SAVE_MS) && isBusy;
+  const isMoved = present?.modRevision !== base?.modRevision;
+  /** An earlier save whose response was lost has this effect too. */
+  const isStored = isMoved && present !== undefined && present.value === bytesOf(draft);
   const baseType = useMemo(() => inspect(base?.value ?? '').type, [base]);
   const breaksJson = useMemo(
     () => baseType === 'JSON' && inspect(bytesOf(settled) ?? '').type !== 'JSON',
@@ -39,12 +45,13 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
       if (value === undefined) throw new Error(INVALID_HEX);
       const after = { value, lease: seen?.lease ?? 0n };
       if (
-        await writeSteps(session, [
+        isStored ||
+        (await writeSteps(session, [
           { key: name, guard: seen?.modRevision ?? 0n, before: seen, after },
-        ])
+        ]))
       ) {
         toast('Saved.');
-        onEnd();
+        onEnd(edit);
       } else setConflict({ theirs: await session.store.get(name, 0n) });
     });
   };
@@ -61,7 +68,8 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
             Kubernetes does not validate what is written here. Prefer <code>kubectl edit</code>.
           </Notice>
         )}
-        {conflict === undefined && !isBusy && present?.modRevision !== base?.modRevision && (
+        {isStored && !isBusy && <Notice tone="ok">The key now has exactly this value.</Notice>}
+        {conflict === undefined && !isBusy && isMoved && !isStored && (
           <Notice tone="warning">
             Another client has {present ? 'changed' : 'deleted'} this key since you began to edit
             it.
@@ -84,10 +92,17 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
           onChange={(next) => {
             onChange({ base, draft: next });
           }}
+          isLocked={isBusy}
           takesFocus
         />
         {breaksJson && <Notice tone="warning">The value was JSON, but this text is not.</Notice>}
-        <Problem error={error} />
+        {isSlow && (
+          <Notice tone="warning">
+            The cluster has not confirmed the save yet. It may still be written, even if you leave
+            this page.
+          </Notice>
+        )}
+        <Problem error={isStored ? undefined : error} />
         <div class="actions">
           {/* The keys keep the focus from passing from Save to Overwrite, where a second Enter would overwrite unseen. */}
           {conflict ? (
@@ -106,7 +121,13 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
               Save
             </Button>
           )}
-          <Button key="cancel" onClick={onEnd}>
+          <Button
+            key="cancel"
+            isDisabled={isBusy}
+            onClick={() => {
+              onEnd(edit);
+            }}
+          >
             {conflict ? 'Discard mine' : 'Cancel'}
           </Button>
           {base !== undefined && base.lease !== 0n && (

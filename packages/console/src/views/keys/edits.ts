@@ -1,9 +1,9 @@
-/** Keeps unsaved edits while the user looks at other keys or views. They end with the session. */
+/** Keeps unsaved edits while the user looks at other keys or views, or has to log in again. */
 import type { Bytes, Pair } from '@kv/ctl/browser';
-import { useState } from 'preact/hooks';
+import { Cell } from '../../data/cell.js';
 import type { Draft } from '../../data/draft.js';
 import type { Session } from '../../member/session.js';
-import { useSession } from '../../ui/hooks.js';
+import { useCell } from '../../ui/hooks.js';
 
 export interface Edit {
   /** The version that the edit is based on, and that guards the write. Undefined for a new key. */
@@ -11,27 +11,37 @@ export interface Edit {
   readonly draft: Draft;
 }
 
-const editsOfSessions = new WeakMap<Session, Map<Bytes, Edit>>();
+const edits = new Cell<ReadonlyMap<Bytes, Edit>>(new Map());
+/** The user whose edits these are. Undefined while authentication is off. */
+let owner: string | undefined;
 
-function editsOf(session: Session): Map<Bytes, Edit> {
-  const known = editsOfSessions.get(session);
-  if (known !== undefined) return known;
-  const edits = new Map<Bytes, Edit>();
-  editsOfSessions.set(session, edits);
-  const warn = (event: Event): void => {
-    if (edits.size > 0) event.preventDefault();
-  };
-  addEventListener('beforeunload', warn, { signal: session.closed });
-  return edits;
+addEventListener('beforeunload', (event) => {
+  if (edits.value.size > 0) event.preventDefault();
+});
+
+export function discardEdits(): void {
+  edits.set(new Map());
 }
 
-export function useEdit(key: Bytes): readonly [Edit | undefined, (edit: Edit | undefined) => void] {
-  const edits = editsOf(useSession());
-  const [edit, setEdit] = useState(edits.get(key));
-  const change = (next: Edit | undefined): void => {
-    if (next === undefined) edits.delete(key);
-    else edits.set(key, next);
-    setEdit(next);
+/** Called at each login. An edit holds the key's value, so it must not pass from one user to another. */
+export function claimEdits({ user }: Session): void {
+  if (owner !== undefined && owner !== user) discardEdits();
+  owner = user;
+}
+
+export function useEdit(key: Bytes): {
+  readonly edit: Edit | undefined;
+  readonly setEdit: (edit: Edit) => void;
+  readonly endEdit: (edit: Edit) => void;
+} {
+  return {
+    edit: useCell(edits).get(key),
+    setEdit: (edit) => {
+      edits.set(new Map(edits.value).set(key, edit));
+    },
+    // A slow save can finish after the user has left the editor, come back, and typed more.
+    endEdit: (edit) => {
+      edits.set(new Map([...edits.value].filter(([, each]) => each !== edit)));
+    },
   };
-  return [edit, change];
 }

@@ -14,7 +14,7 @@ import { useGrants, useSession } from '../../ui/hooks.js';
 import { Badge, Empty, Loaded, toast } from '../../ui/notices.js';
 import { historyHref, hrefOf, keyHref, navigate } from '../../ui/route.js';
 import { Editor } from './editor.js';
-import { useEdit } from './edits.js';
+import { useEdit, type Edit } from './edits.js';
 import { History } from './history.js';
 import { useLiveKey } from './live-key.js';
 import { PathHeading } from './path.js';
@@ -30,7 +30,7 @@ export function KeyPane({
   const query = useLiveKey(name);
   const pair = query.result?.value;
   const mayWrite = contains(useGrants().writable, name);
-  const [edit, setEdit] = useEdit(name);
+  const { edit, setEdit, endEdit } = useEdit(name);
   const [doomed, setDoomed] = useState<Stored>();
   const valueTab = useRef<HTMLAnchorElement>(null);
   const startEdit = (): void => {
@@ -72,8 +72,8 @@ export function KeyPane({
         {() => {
           if (showsHistory) return <History name={name} present={pair} mayWrite={mayWrite} />;
           if (edit !== undefined) {
-            const end = (): void => {
-              setEdit(undefined);
+            const end = (ended: Edit): void => {
+              endEdit(ended);
               valueTab.current?.focus();
             };
             return <Editor name={name} present={pair} edit={edit} onChange={setEdit} onEnd={end} />;

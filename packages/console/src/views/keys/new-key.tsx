@@ -8,7 +8,7 @@ import { writeSteps } from '../../member/writes.js';
 import { Button, Field, Form } from '../../ui/controls.js';
 import { Dialog } from '../../ui/dialog.js';
 import { useAction, useSession } from '../../ui/hooks.js';
-import { Problem, toast } from '../../ui/notices.js';
+import { Notice, Problem, toast } from '../../ui/notices.js';
 import { keyHref, navigate } from '../../ui/route.js';
 import { DraftField, INVALID_HEX } from './draft-field.js';
 
@@ -22,6 +22,7 @@ export function NewKey({
   const session = useSession();
   const [name, setName] = useState(escaped(prefix));
   const [draft, setDraft] = useState(draftOf(''));
+  const [asksToDiscard, setAsksToDiscard] = useState(false);
   const { isBusy, error, run } = useAction();
   const create = async (): Promise<void> => {
     const [key, value] = [unescaped(name), bytesOf(draft)];
@@ -39,7 +40,13 @@ export function NewKey({
     navigate(keyHref(key));
   };
   return (
-    <Dialog title="New key" onClose={onClose}>
+    <Dialog
+      title="New key"
+      onClose={() => {
+        if (draft.text === '' && !isBusy) onClose();
+        else setAsksToDiscard(true);
+      }}
+    >
       <Form
         onSubmit={() => {
           run(create);
@@ -51,10 +58,17 @@ export function NewKey({
           onInput={setName}
           hint={String.raw`Slashes form folders. Write any byte as \xNN, and a backslash as \\.`}
         />
-        <DraftField draft={draft} onChange={setDraft} />
+        <DraftField draft={draft} onChange={setDraft} isLocked={isBusy} />
+        {asksToDiscard && (
+          <Notice tone="warning">
+            The key is not created yet. To discard your text, choose Cancel.
+          </Notice>
+        )}
         <Problem error={error} />
         <div class="actions end">
-          <Button onClick={onClose}>Cancel</Button>
+          <Button isDisabled={isBusy} onClick={onClose}>
+            Cancel
+          </Button>
           <Button kind="primary" isDisabled={isBusy}>
             Create key
           </Button>
