@@ -58,6 +58,7 @@ export const TIERS = [
   ['packages/client/test/recipes/{election,lock,recipes,shutdown}.test.ts', 'slow', 12],
   ['packages/client/test/recipes/{go-recipes,released}.test.ts', 'slow', 8],
 
+  ['packages/console/test/scale.test.ts', 'slow', 80],
   ['packages/console/test/*.test.ts', 'slow', 35],
 
   ['packages/simulator/src/simulation.test.ts', 'slow', 250],

@@ -2,7 +2,7 @@
  * Goal: a million keys do not stall the page. Method: browse them while Chromium traces the CPU time of each task, which does not depend on
  * how busy the machine is.
  */
-import { put } from '@kv/client';
+import { put, range } from '@kv/client';
 import type { Page } from 'puppeteer-core';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { lacksChromium, useBench } from './bench.js';
@@ -74,6 +74,15 @@ describe.skipIf(lacksChromium)('the console on a million keys', () => {
     });
     expect(longestMs).toBeLessThan(TASK_MS_MAX);
   }, 600_000);
+
+  it('does not send a large plan as one request, even where the member would take it', async () => {
+    const { revision } = await bench.client.kv.delete(range('/flat/000000', '/flat/001001'));
+    // This spares the feed reading the revisions that loaded the store.
+    await bench.client.kv.compact(revision - 1);
+    const tab = await bench.open('changes?prefix=/flat/00');
+    await tab.press(`Undo revision ${revision}`);
+    await tab.sees(/Create 1,001.*This plan is not atomic/);
+  });
 
   it('shows a large value and its difference without a long task', async () => {
     const items = Array.from({ length: 30_000 }, (_, id) => ({ id, name: `item ${id}` }));
