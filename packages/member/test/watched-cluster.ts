@@ -53,7 +53,9 @@ export async function openWatched(
     findings: () => {
       const found = lines.filter((line) => line['evidence'] !== undefined);
       return [
-        ...new Set(found.map((line) => `${names.get(line['member-id']) ?? ''} ${String(line['finding'])}`)),
+        ...new Set(
+          found.map((line) => `${names.get(line['member-id']) ?? ''} ${String(line['finding'])}`),
+        ),
       ].sort();
     },
     start: async (member) => {

@@ -38,7 +38,7 @@ it.each([
 });
 
 it('refuses the console without the gateway', () => {
-  expect(parse(['--enable-console', '--enable-grpc-gateway=false'])).toMatchObject({
-    problems: [{ error: expect.stringContaining('--enable-console needs --enable-grpc-gateway') }],
-  });
+  const parsed = parse(['--enable-console', '--enable-grpc-gateway=false']);
+  expect(parsed.type).toBe('problems');
+  expect(JSON.stringify(parsed)).toContain('--enable-console needs --enable-grpc-gateway');
 });
