@@ -74,6 +74,10 @@ it.each(reference === undefined ? [] : [reference])(
     await using ours = await connect(first);
     await using theirs = await connect(third);
     await fill(ours);
+    // A member refuses the write before its alarm is committed.
+    await vi.waitFor(async () => {
+      expect(await theirs.maintenance.alarms()).not.toEqual([]);
+    }, PATIENT);
     await expect(theirs.kv.put('k', 'v')).rejects.toThrow('database space exceeded');
     await ours.kv.delete(prefix('fill/'));
     await vi.waitFor(async () => {
