@@ -28,17 +28,24 @@ const READS: ReadonlySet<string> = new Set([
   '/etcdserverpb.Auth/UserList',
   '/etcdserverpb.Auth/RoleGet',
   '/etcdserverpb.Auth/RoleList',
+  '/kv.admin.v1.Features/List',
+  '/kv.admin.v1.History/Changes',
+  '/kv.admin.v1.History/RevisionAt',
+  '/kv.admin.v1.Top/Traffic',
+  '/kv.admin.v1.Top/Space',
 ]);
 
 export function isRead(methodPath: string): boolean {
   return READS.has(methodPath);
 }
 
-/** Reads that hash the store or a password: the server should not do that work twice at the same time. */
+/** Reads that hash or scan the store, hash a password, or count traffic: the server should not do that work twice at the same time. */
 const EXPENSIVE_READS: ReadonlySet<string> = new Set([
   '/etcdserverpb.Maintenance/Hash',
   '/etcdserverpb.Maintenance/HashKV',
   '/etcdserverpb.Auth/Authenticate',
+  '/kv.admin.v1.Top/Traffic',
+  '/kv.admin.v1.Top/Space',
 ]);
 
 /** Whether the call may be sent a second time while the first attempt is still open. */

@@ -31,11 +31,7 @@ const TEXTS: Readonly<Record<string, string>> = {
 };
 
 export function problemText(error: unknown): string {
-  // The client does not know that the methods for history and top only read.
-  const isUnknown =
-    error instanceof KvError &&
-    error.outcome === 'unknown' &&
-    error.methodPath?.startsWith('/kv.admin.') !== true;
+  const isUnknown = error instanceof KvError && error.outcome === 'unknown';
   return reasonText(error) + (isUnknown ? ' The change may have been written all the same.' : '');
 }
 
