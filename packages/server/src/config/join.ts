@@ -45,7 +45,7 @@ export function checkJoin(settings: Settings, problems: Problem[]): void {
   problems.push(...errors.map((error) => invalid(error)));
 }
 
-/** Without `--join` the member would found a cluster, which whoever set its credentials cannot have meant. */
+/** Credentials without `--join` are a mistake: the member would found a new cluster instead of joining one. */
 const strayErrors = (settings: Settings): readonly string[] =>
   JOIN_FLAGS.filter(({ name }) => (settings.written(name) ?? '') !== '').map(
     ({ name }) => `--${name} needs --join`,

@@ -113,7 +113,7 @@ export function consoleHandler(findFolder: () => string, logger: Logger): HttpHa
   };
 }
 
-/** Tells a person who opens the console of a member that does not serve it how to turn it on. The status is that of etcd. */
+/** Responds while the console is off. The status is 404, as in etcd, and the text says how to turn the console on. */
 export const consoleIsOff: HttpHandler = (_, reply) => {
   replyText(reply, 404, 'the web console is off: start the member with --enable-console\n');
 };

@@ -8,7 +8,7 @@ export function urlOf(text: string): EtcdUrl | undefined {
   return urls.ok && urls.value.length === 1 ? urls.value[0] : undefined;
 }
 
-/** Whether the URL leads to the machine of whoever connects to it. */
+/** Whether the URL is a Unix socket, a loopback address or a wildcard address, which other machines cannot connect to. */
 export function isLocal(text: string): boolean {
   const url = urlOf(text);
   if (url === undefined) return false;

@@ -7,7 +7,7 @@ import { JoinError, type Candidate, type JoinRecord } from './ports.js';
 export const sameUrls = (a: readonly string[], b: readonly string[]): boolean =>
   a.toSorted().join() === b.toSorted().join();
 
-/** A member publishes its name as soon as it hears from a leader. */
+/** A member publishes its name as soon as it receives a message from a leader. */
 const hasStarted = ({ name }: MemberRecord): boolean => name !== '';
 
 export const describeMember = ({ id, name, peerUrls }: MemberRecord): string =>

@@ -2,7 +2,7 @@
  * Recognizes that this member's disk was rolled back, which means that it has lost a term, a vote or entries that it had vouched for. From
  * that moment, no Raft message enters or leaves the member. DESIGN.md ("Detecting damage") explains why a healthy member is never accused.
  *
- * Every Raft message passes through here. The guard remembers what each peer has vouched for, and tells the peer on every connection.
+ * Every Raft message passes through here. The guard remembers what each peer has vouched for, and sends that to the peer on every connection.
  */
 import type { Message } from '@kv/raft';
 import type { StableLog } from '@kv/wal';
@@ -95,7 +95,7 @@ export class RollbackGuard {
     if (message.to !== self) return !this.#isRolledBack;
     const state = vouchedBy(message);
     if (state !== undefined) peerStates.saw(message.from, state);
-    // A leader tells a follower to commit only what that follower has acknowledged. So etcd and older releases are witnesses too.
+    // The commit index in a heartbeat never exceeds what the follower has acknowledged. So etcd and older releases are witnesses too.
     if (message.type === 'MsgHeartbeat' && message.commit > lastIndex()) {
       const known = `knows that this member has acknowledged entry ${message.commit}`;
       this.#accused(message.from, `${known}, but its log ends at ${lastIndex()}`);

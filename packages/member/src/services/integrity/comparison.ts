@@ -60,7 +60,7 @@ export class Comparison {
     return judge(own, [own, ...reports.filter((report) => report !== undefined)], voters());
   }
 
-  /** Tells all peers of this member's finding. Never rejects. */
+  /** Notifies all peers of this member's finding. Never rejects. */
   async announce(): Promise<void> {
     const { self, findings, peers, detecting } = this.#parts;
     const own = { from: self, summaries: [], finding: findings.own };
