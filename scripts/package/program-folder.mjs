@@ -53,6 +53,17 @@ function isUnused(path, arch) {
   );
 }
 
+/** The packages whose code is in the console's bundle. They are not installed, so npm does not list them. Vite names them with their licences. */
+function bundledInConsole() {
+  const licenses = readFileSync(join(root, 'packages/console/dist/assets/licenses.txt'), 'utf8');
+  return [...licenses.matchAll(/^## (\S+) - (\S+)/gm)].map(([, name, version]) => ({
+    type: 'library',
+    name,
+    version,
+    purl: `pkg:npm/${name.replace('@', '%40')}@${version}`,
+  }));
+}
+
 /**
  * What is in the folder and by whom, as CycloneDX: npm's list of the packages in `work`, and what does not come as a package of npm. Without
  * what differs each time.
@@ -73,7 +84,11 @@ function billOfMaterials(work, bindings, libraries, arch) {
     purl: `pkg:deb/debian/${library.name}@${library.version}?arch=${architectures[arch]}`,
   }));
   const node = { type: 'platform', name: 'node', version: NODE_VERSION };
-  bill.components.push({ ...node, purl: `pkg:generic/node@${NODE_VERSION}` }, ...others);
+  bill.components.push(
+    { ...node, purl: `pkg:generic/node@${NODE_VERSION}` },
+    ...others,
+    ...bundledInConsole(),
+  );
   return `${JSON.stringify(bill, null, 2)}\n`;
 }
 
