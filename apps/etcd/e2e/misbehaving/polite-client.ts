@@ -14,6 +14,7 @@ import {
   WatchResponse,
 } from '@kv/proto';
 import { encode } from './requests.js';
+import { WriteHistory } from './write-history.js';
 
 export const POLITE_PREFIX = 'polite/';
 const LEASE_SECONDS = 10n;
@@ -21,6 +22,10 @@ const DEADLINE_MS = 30_000;
 
 const asBuffer = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/** The number that a value holds, or 0 for a key that does not exist. */
+const numberOf = (value: Uint8Array | undefined): number =>
+  Number(Buffer.from(value ?? []).toString());
 
 /** One gRPC connection that uses grpc-js. Method paths are given without the prefix `/etcdserverpb.`. */
 export class Channel {
@@ -78,10 +83,8 @@ export class PoliteClient {
   readonly #channel: Channel;
   readonly #key: Buffer;
   readonly #streams: ClientDuplexStream<Uint8Array, Buffer>[] = [];
+  readonly #history = new WriteHistory();
   #loops: Promise<void>[] = [];
-  #acknowledged = 0;
-  #written = 0;
-  #watched = 0;
   #state: 'running' | 'stopping' | 'closed' = 'running';
 
   constructor(address: string, name: string, token: string | undefined) {
@@ -117,7 +120,7 @@ export class PoliteClient {
   }
 
   get hasWatchedAll(): boolean {
-    return this.#watched >= this.#acknowledged;
+    return this.#history.hasWatchedAll;
   }
 
   close(): void {
@@ -146,11 +149,11 @@ export class PoliteClient {
         if (created) resolve();
         if (canceled) this.problems.push(`the watch was cancelled: ${cancelReason}`);
         for (const { kv } of events) {
-          const value = Buffer.from(kv?.value ?? []).toString();
-          if (Number(value) !== this.#watched + 1 && this.#state === 'running') {
-            this.problems.push(`the watcher got "${value}" after ${this.#watched}`);
-          }
-          this.#watched = Math.max(this.#watched, Number(value));
+          const value = numberOf(kv?.value);
+          // A client that has stopped no longer renews its lease, so its key may be deleted.
+          if (value === 0 && this.#state !== 'running') continue;
+          const problem = this.#history.watch(value);
+          if (problem !== undefined) this.problems.push(problem);
         }
       });
       const value = { key: this.#key };
@@ -160,16 +163,19 @@ export class PoliteClient {
 
   async #writeAndRead(lease: bigint): Promise<void> {
     const key = this.#key;
-    const value = Buffer.from(String(++this.#written));
     const startedMs = performance.now();
-    await this.#channel.call('KV/Put', encode(PutRequest, { key, value, lease }));
-    this.#acknowledged = this.#written;
+    await this.#history.write((value) =>
+      this.#channel.call(
+        'KV/Put',
+        encode(PutRequest, { key, value: Buffer.from(`${value}`), lease }),
+      ),
+    );
     const writtenMs = performance.now();
     const { kvs } = RangeResponse.decode(
       await this.#channel.call('KV/Range', encode(RangeRequest, { key })),
     );
     this.latenciesMs.push(writtenMs - startedMs, performance.now() - writtenMs);
-    if (!value.equals(kvs[0]?.value ?? Buffer.alloc(0))) throw new Error('the value is wrong');
+    if (!this.#history.mayRead(numberOf(kvs[0]?.value))) throw new Error('the value is wrong');
   }
 
   /** Checks that a newly arriving client can connect, over gRPC and over HTTP. */
