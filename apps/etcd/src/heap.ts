@@ -62,6 +62,15 @@ export function countBuffers(bufferBytes: number): void {
 countBuffers(0);
 
 /**
+ * V8 keeps the pages that a collection has emptied in a pool for eight seconds or more, where they stay resident but
+ * count towards no limit. After a flood of small requests that is up to 100 MiB, which buffers cannot use. With a
+ * timeout of 0, V8 returns the pages to the system at once.
+ */
+if (HAS_LITTLE_MEMORY && Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
+  setFlagsFromString('--memory-pool-timeout=0');
+}
+
+/**
  * The size of both semi-spaces together. V8 would let them grow to 64 MiB, whatever the limit of the old generation.
  */
 const LITTLE_YOUNG_BYTES = 16 * 1024 * 1024;

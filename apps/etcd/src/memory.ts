@@ -10,6 +10,7 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import { limitYoungGarbage, type MemoryGauge } from '@kv/server';
 import { heapLimit, nearestLimit, provokeCollection } from '@kv/server/daemon';
+import { findAllocator, limitFreedMemory } from './allocator.js';
 import { countBuffers, HAS_LITTLE_MEMORY, letHeapGrow, limitYoungGeneration } from './heap.js';
 import { processMemoryLimit } from './memory-limit.js';
 
@@ -23,6 +24,8 @@ const NEARLY_FULL_FRACTION = 0.75;
  * GiB, mostly concurrently with other work.
  */
 const COLLECTION_INTERVAL_MS = 10_000;
+/** With little memory, freed memory is returned to the system once the process is this many times as large as its heap limit. */
+const TRIM_ABOVE_HEAP_LIMITS = 1.25;
 
 /**
  * Creates the memory gauge of this process. It observes garbage collections until the process exits, and also adjusts
@@ -48,6 +51,11 @@ export function memoryGauge(): MemoryGauge {
     [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
     getHeapStatistics().heap_size_limit,
   );
+  if (HAS_LITTLE_MEMORY) {
+    void findAllocator().then((allocator) => {
+      if (allocator) limitFreedMemory(allocator, TRIM_ABOVE_HEAP_LIMITS * heapLimitBytes);
+    });
+  }
   let collectedAtMs = 0;
   return () => {
     const { external_memory: externalBytes } = getHeapStatistics();

@@ -6,6 +6,7 @@
  */
 import { execFile } from 'node:child_process';
 import type { Logger } from '@kv/server';
+import { importFfi } from './ffi.js';
 
 const READY = 'READY=1';
 
@@ -37,7 +38,7 @@ async function sendDatagram(socketPath: string, text: string): Promise<boolean> 
   const name = Buffer.from(socketPath.replace(/^@/, '\0'));
   if (process.platform !== 'linux' || name.length >= PATH_BYTES_MAX) return false;
   try {
-    const { dlopen } = await quietly(() => import('node:ffi'));
+    const { dlopen } = await importFfi();
     // `null` opens the running program, which already contains the C library, whether that is glibc or musl.
     const { lib, functions: libc } = dlopen(null, {
       socket: { return: 'i32', arguments: ['i32', 'i32', 'i32'] },
@@ -55,20 +56,6 @@ async function sendDatagram(socketPath: string, text: string): Promise<boolean> 
   } catch {
     // This Node has no `node:ffi`, or does not permit its use.
     return false;
-  }
-}
-
-/**
- * Runs `load` while Node's warning about experimental modules is suppressed. If the module changes, the daemon falls
- * back to `systemd-notify`.
- */
-async function quietly<T>(load: () => Promise<T>): Promise<T> {
-  const before = Object.getOwnPropertyDescriptor(process, 'emitWarning') ?? {};
-  process.emitWarning = () => undefined;
-  try {
-    return await load();
-  } finally {
-    Object.defineProperty(process, 'emitWarning', before);
   }
 }
 

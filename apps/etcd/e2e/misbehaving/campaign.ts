@@ -85,9 +85,7 @@ export class Campaign {
     try {
       const env = { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` };
       for (const [n, member] of cluster.members.entries()) {
-        // An I/O thread has a heap of its own. The member then stays under the test's memory limit only with the malloc
-        // setting that docs/reference/limits.md recommends.
-        member.env = n === 2 ? { ...env, MALLOC_MMAP_THRESHOLD_: '65536' } : env;
+        member.env = env;
         member.start(`--io-threads=${n === 2 ? 1 : 0}`);
       }
       await Promise.all([

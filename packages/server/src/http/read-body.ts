@@ -1,7 +1,13 @@
 /** Collects a request body in linear time and with little memory overhead, even if its bytes arrive one at a time. */
+import { freeBytes } from '@kv/rpc';
 import type { Pacer } from './pacer.js';
 
 const NO_BYTES = Buffer.alloc(0);
+/**
+ * A buffer of at least this size is freed as soon as it is outgrown or discarded. Under a flood of large requests, such
+ * garbage would otherwise reach a multiple of the memory budget before it is collected.
+ */
+const FREED_BYTES_MIN = 32 * 1024;
 
 export const bufferOf = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -20,8 +26,8 @@ export class ByteCollector {
   }
 
   /**
-   * The memory to charge for the collector. A buffer that has grown counts twice, because its smaller predecessors,
-   * which add up to the same size, stay in memory until the next garbage collection.
+   * The memory to charge for the collector. A buffer that has grown counts twice, because the allocator may keep
+   * the memory of its smaller predecessors, which add up to the same size.
    */
   get heldBytes(): number {
     return this.#hasGrown ? 2 * this.#buffer.length : this.#buffer.length;
@@ -36,6 +42,7 @@ export class ByteCollector {
       if (length > this.#buffer.length) {
         const larger = Buffer.allocUnsafeSlow(Math.max(length, 2 * this.#buffer.length));
         this.#buffer.copy(larger, 0, 0, this.#length);
+        this.#free();
         this.#buffer = larger;
         this.#hasGrown = true;
       }
@@ -48,10 +55,25 @@ export class ByteCollector {
   take(): Buffer {
     const buffer = this.#buffer;
     const length = this.#length;
+    this.#reset();
+    return length === buffer.length ? buffer : buffer.subarray(0, length);
+  }
+
+  /** Empties the collector, and frees its memory without waiting for a garbage collection. */
+  discard(): void {
+    this.#free();
+    this.#reset();
+  }
+
+  #reset(): void {
     this.#buffer = NO_BYTES;
     this.#length = 0;
     this.#hasGrown = false;
-    return length === buffer.length ? buffer : buffer.subarray(0, length);
+  }
+
+  /** Only a buffer that has grown is the collector's own. The first piece belongs to the caller. */
+  #free(): void {
+    if (this.#hasGrown && this.#buffer.length >= FREED_BYTES_MIN) freeBytes(this.#buffer);
   }
 }
 
@@ -62,11 +84,15 @@ export async function readBody(
   pacer: Pacer,
 ): Promise<Buffer | undefined> {
   const collector = new ByteCollector();
-  for await (const piece of body) {
-    if (collector.length + piece.length > bytesMax) return undefined;
-    collector.add(piece);
-    const room = pacer.received(collector.heldBytes);
-    if (room !== undefined) await room;
+  try {
+    for await (const piece of body) {
+      if (collector.length + piece.length > bytesMax) return undefined;
+      collector.add(piece);
+      const room = pacer.received(collector.heldBytes);
+      if (room !== undefined) await room;
+    }
+    return collector.take();
+  } finally {
+    collector.discard();
   }
-  return collector.take();
 }

@@ -1,0 +1,40 @@
+// Goal: freed buffers do not stay resident in a member with little memory, and a member that does not grow pays nothing.
+import { afterEach, expect, it, vi } from 'vitest';
+import { findAllocator, limitFreedMemory } from './allocator.js';
+
+const MIB = 1024 * 1024;
+const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
+const ffi = await import('node:ffi').catch(() => undefined);
+
+afterEach(() => {
+  vi.useRealTimers();
+});
+
+it('trims only when resident memory has grown and is above the threshold', () => {
+  vi.useFakeTimers();
+  let residentMiB = 0;
+  const trim = vi.fn(() => {
+    residentMiB -= 10;
+  });
+  limitFreedMemory({ residentBytes: () => residentMiB * MIB, trim }, 320 * MIB);
+  const trimsAt = (mib: number): boolean => {
+    residentMiB = mib;
+    trim.mockClear();
+    vi.advanceTimersToNextTimer();
+    return trim.mock.calls.length > 0;
+  };
+  expect([100, 320, 400, 390, 405, 406, 330, 345, 346].filter(trimsAt)).toEqual([400, 406, 346]);
+});
+
+it.skipIf(ffi === undefined || header.glibcVersionRuntime === undefined)(
+  'returns the memory of freed buffers that lie between live ones',
+  async () => {
+    const allocator = await findAllocator();
+    const buffers = Array.from({ length: 1024 }, () => Buffer.alloc(64 * 1024, 1));
+    for (const [n, { buffer }] of buffers.entries()) if (n % 16 !== 15) buffer.transfer(0);
+    const before = process.memoryUsage.rss();
+    allocator?.trim();
+    expect(before - process.memoryUsage.rss()).toBeGreaterThan(40 * MIB);
+    expect(buffers.at(-1)?.at(-1)).toBe(1);
+  },
+);
