@@ -11,7 +11,7 @@ import type { Key, StoredKeyValue } from './model.js';
 import { hasFilter, readsKeysOnly, withoutValue, type RangeQuery } from './range-query.js';
 import { RecordGroup } from './record-group.js';
 import { SortedReferences } from './sorted-references.js';
-import type { Steps, WorkMeter } from './work-meter.js';
+import { COST_US, type Steps, type WorkMeter } from './work-meter.js';
 
 /** Decides how much memory a range reader may hold between its steps. */
 export interface ReaderMemory {
@@ -245,7 +245,7 @@ export class RangeReader {
   #measureGroup(kept: StoredKeyValue[] | undefined, meter: WorkMeter): number {
     let group: IndexMatches = this.#nextGroup(meter, Infinity, Infinity);
     this.pairCount += group.seqs.length;
-    if (kept === undefined && !this.#query.keysOnly) group = this.#measureKnown(group);
+    if (kept === undefined && !this.#query.keysOnly) group = this.#measureKnown(group, meter);
     let memoryBytes = 0;
     for (const kv of this.#load(group, kept !== undefined, meter)) {
       this.fieldBytes += lengthFieldSize(PAIR_FIELD, kv.encoded.length);
@@ -259,7 +259,8 @@ export class RangeReader {
    * Adds to the computed size of the response those records whose size is known without reading them, and returns the
    * others.
    */
-  #measureKnown({ seqs, slots }: IndexMatches): IndexMatches {
+  #measureKnown({ seqs, slots }: IndexMatches, meter: WorkMeter): IndexMatches {
+    meter.spend(seqs.length * COST_US.size);
     const unknown: IndexMatches = { seqs: [], slots: [] };
     for (const [i, seq] of seqs.entries()) {
       const entry = slots[i] ?? 0;

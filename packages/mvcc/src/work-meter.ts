@@ -12,6 +12,8 @@ export type Steps<T> = Generator<void, T, void>;
 export const COST_US = {
   /** The cost of visiting one key during a walk of the index. */
   visit: 0.05,
+  /** The cost of looking up the size of a visited key's record in the index. */
+  size: 0.15,
   /** The cost of finding a key in the index, or of building a key-value pair from an index entry. */
   lookup: 0.7,
   /** The fixed cost of reading or writing one record, excluding its bytes. */

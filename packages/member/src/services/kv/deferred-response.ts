@@ -22,6 +22,13 @@ import { ResponseLayout } from './response-layout.js';
 const PART_BYTES_MAX = 1024 * 1024;
 /** The part size that replaces `PART_BYTES_MAX` while the memory budget is nearly used up. */
 export const TIGHT_PART_BYTES_MAX: number = 16 * 1024;
+/**
+ * The pairs of several steps are written together once they have this size. One step loads only tens of kilobytes of
+ * small pairs, and each write costs a system call and wakes the client.
+ */
+const WRITE_BYTES_MIN = 256 * 1024;
+/** Larger pieces are never held back, because copying them a second time would cost more than the write. */
+const HELD_PIECE_BYTES_MAX = 64 * 1024;
 /** The estimated memory of one `RangeReader` and its segments. */
 const READER_BYTES = 1024;
 
@@ -130,8 +137,8 @@ export class DeferredResponse {
   }
 
   /**
-   * Sends the response in parts. Everything loaded is written before each `yield`, so a paused response holds only the
-   * pairs that it cached while measuring.
+   * Sends the response in parts. Everything loaded is written before the read waits for its client or for memory, so a
+   * stalled response holds only the pairs that it cached while measuring.
    */
   *#sendParts({ segments, byteLength }: ResponseLayout): Steps<void> {
     const read = this.#read;
@@ -149,7 +156,8 @@ export class DeferredResponse {
         reader.fieldBytes / reader.pairCount > TIGHT_PART_BYTES_MAX;
       while (!reader.done && !parts.isComplete) {
         if (parts.pendingBytes >= TIGHT_PART_BYTES_MAX || read.meter.isSpent) {
-          if (!parts.flush() || read.meter.isSpent) yield;
+          const mayContinue = parts.holdBack() || parts.flush();
+          if (!mayContinue || read.meter.isSpent) yield;
         }
         if (needsRoom && read.isBudgetTight) {
           if (!parts.flush()) yield;
@@ -164,12 +172,15 @@ export class DeferredResponse {
   }
 }
 
-/** Collects the pieces of a response and writes them as parts, copying each byte only once. */
+/** Collects the pieces of a response and writes them as parts. Only pieces that are held back are copied twice. */
 class Parts {
   pendingBytes = 0;
   readonly #reply: PartialReply;
   readonly #read: LongRead;
   #pending: Piece[] = [];
+  /** Encoded bytes that precede the pending pieces and wait for the next write. */
+  #held: Uint8Array[] = [];
+  #heldBytes = 0;
   #missingBytes: number;
 
   constructor(reply: PartialReply, byteLength: number, read: LongRead) {
@@ -195,12 +206,33 @@ class Parts {
   }
 
   /**
-   * Writes the collected pieces as one part. Returns false on backpressure; the caller must then yield, which pauses
+   * Encodes the pending pieces and keeps them for a later write. Returns false, and does nothing, if they must be
+   * written now, because there is enough for a write or because memory is short.
+   */
+  holdBack(): boolean {
+    const bytes = this.pendingBytes;
+    const read = this.#read;
+    if (bytes === 0) return true;
+    const isEnough = bytes > HELD_PIECE_BYTES_MAX || this.#heldBytes + bytes >= WRITE_BYTES_MIN;
+    if (isEnough || read.isBudgetTight || !read.keep(bytes)) return false;
+    this.#held.push(encodePieces(this.#pending, bytes));
+    this.#heldBytes += bytes;
+    this.#pending = [];
+    this.pendingBytes = 0;
+    return true;
+  }
+
+  /**
+   * Writes the held and the pending pieces as one part. Returns false on backpressure; the caller must then yield, which pauses
    * the read until the client catches up.
    */
   flush(): boolean {
-    if (this.pendingBytes === 0) return true;
-    const part = encodePieces(this.#pending, this.pendingBytes);
+    const bytes = this.#heldBytes + this.pendingBytes;
+    if (bytes === 0) return true;
+    const part = encodePieces([...this.#held, ...this.#pending], bytes);
+    this.#read.drop(this.#heldBytes);
+    this.#held = [];
+    this.#heldBytes = 0;
     this.#pending = [];
     this.pendingBytes = 0;
     const hasRoom = this.#reply.write(part);

@@ -106,6 +106,23 @@ describe('reading values', () => {
     expect(sum(reads.mock.calls.map(([seqs]) => seqs.length))).toBe(40_000);
   });
 
+  it('small pairs of several steps leave in one write, and are counted until then', async () => {
+    const bench = await ReaderBench.open(256 * MIB);
+    bench.fill(40_000, () => Buffer.alloc(100));
+    const call = startRange(bench);
+    bench.runSteps();
+    expect(RangeResponse.decode(Buffer.concat(call.parts)).kvs).toHaveLength(40_000);
+    for (const { length } of call.parts.slice(0, -1)) expect(length >> 16).toBe(4);
+    expect(bench.held).toEqual(NOTHING_HELD);
+
+    const cancelled = startRange(bench);
+    while (bench.steps.length > 0 && bench.held.keptBytes === 0) bench.steps.shift()?.();
+    expect(cancelled.parts).toEqual([]);
+    expect(bench.held.budgetBytes).toBeGreaterThan(bench.held.keptBytes);
+    cancelled.cancel();
+    expect(bench.held).toEqual(NOTHING_HELD);
+  });
+
   it('large values after many small ones are loaded one at a time, also after a restart', async () => {
     const first = new MemoryBackend();
     const before = await ReaderBench.open(Infinity, first);
