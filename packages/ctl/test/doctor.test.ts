@@ -4,6 +4,7 @@ import { flagSetOf, pathText } from '@kv/cli';
 import { describe, expect, it } from 'vitest';
 import { findKvctlCommand } from '../src/commands/find.js';
 import { commandLine } from '../src/doctor/command-line.js';
+import { metricsOf, parseMetrics } from '../src/doctor/gather/metrics.js';
 import { diagnose, type Diagnosis } from '../src/doctor/judge/diagnose.js';
 import type { Backup, EndpointFacts, Member, Metrics, Status } from '../src/doctor/judge/facts.js';
 import { SEVERITIES } from '../src/doctor/judge/finding.js';
@@ -54,8 +55,12 @@ function judge(...changes: readonly Change[]): Diagnosis {
       watchers: 1,
       slowWatchers: 0,
       memory: { usedBytes: 1e8, limitBytes: 1e9 },
+      isHeapLimit: true,
       clientMemory: undefined,
       otherBackupHistories: 0,
+      hasAutopilot: false,
+      repairsInProgress: [],
+      repairsRefused: [],
       damage: [],
       ...changes[at]?.state,
     };
@@ -202,6 +207,176 @@ describe('the judgement', () => {
     );
     const rows = [...page.matchAll(/^\| `([\w-]+)` +\| (critical|warning|info) /gm)];
     expect(Object.fromEntries(rows.map(([, id, severity]) => [id, severity]))).toEqual(SEVERITIES);
+  });
+});
+
+const idsOf = ({ findings }: Diagnosis): readonly string[] => findings.map(({ id }) => id);
+const restartsIn = ({ findings }: Diagnosis): readonly string[] =>
+  findings.flatMap(({ restarts }) =>
+    restarts.map(({ memberId, settings }) => `${memberId} ${settings.join(' ')}`),
+  );
+const everywhere = (state: Partial<Status & Metrics>): Change[] => [
+  { state },
+  { state },
+  { state },
+];
+const uncompacted = { revision: 50_000, compactRevision: 0 };
+
+describe('a restart', () => {
+  const noQuota = { state: { quotaBytes: -1 } };
+  const noBackup: Change = { endpoint: { backup: { failure: { kind: 'absent', reason: '' } } } };
+  const syncsUpTo = (upToMs: number): Change => ({
+    state: {
+      syncBuckets: [
+        { upToMs: 128, count: 0 },
+        { upToMs, count: 1000 },
+      ],
+    },
+  });
+
+  it('names only the members that need it, and the leader last', () => {
+    expect(restartsIn(judge({}, noQuota))).toEqual([
+      'c --quota-backend-bytes=-1',
+      'a --quota-backend-bytes=-1',
+    ]);
+    expect(restartsIn(judge({}, noBackup))).toEqual(['b --backup-dir=/backup']);
+  });
+
+  it('gives all members the heartbeat interval that the slowest disk needs', () => {
+    expect(restartsIn(judge({}, syncsUpTo(256)))).toEqual(
+      ['b', 'c', 'a'].map((id) => `${id} --heartbeat-interval=300 --election-timeout=3000`),
+    );
+  });
+
+  it.each<[string, string, ...Change[]]>([
+    ['a member does not respond', 'quota-differs', {}, noQuota, silent],
+    ['a repair runs', 'quota-differs', { state: { repairsInProgress: ['c'] } }, noQuota],
+    ['the target is a bucket', 'backup-partial', { backup: { target: 's3://b/' } }, noBackup],
+    ['syncs take seconds', 'slow-disk', {}, syncsUpTo(4096)],
+    [
+      "the limit is not the heap's",
+      'memory-nearly-full',
+      { state: { memory: { usedBytes: 75, limitBytes: 100 }, isHeapLimit: false } },
+    ],
+  ])('is not proposed if %s', (_, id, ...changes) => {
+    expect(idsOf(judge(...changes))).toContain(id);
+    expect(restartsIn(judge(...changes))).toEqual([]);
+  });
+});
+
+describe('autopilot', () => {
+  const on = { hasAutopilot: true };
+
+  it('is left to compact and to defragment, unless there is no quota to set it off', () => {
+    expect(idsOf(judge(...everywhere({ ...on, ...uncompacted, sizeBytes: 1.9e9 })))).toEqual([]);
+    const unlimited = judge(...everywhere({ ...on, ...uncompacted, quotaBytes: -1 }));
+    expect(idsOf(unlimited)).toEqual(['compaction-missing']);
+    expect(restartsIn(unlimited)[0]).toContain('--auto-compaction-retention=1h');
+  });
+
+  it.each<[string, Partial<Status & Metrics>]>([
+    ['compaction-missing', uncompacted],
+    ['quota-nearly-full', { sizeBytes: 1.9e9, inUseBytes: 1.9e9 }],
+    ['alarm-nospace', { alarms: [{ type: 'NOSPACE', memberId: 'a' }] }],
+    ['store-damaged', { damage: [{ memberId: 'a', kind: 'damaged' }] }],
+  ])('is offered for %s, but not to etcd', (id, state) => {
+    const [ours] = judge(...everywhere(state)).findings;
+    expect([ours?.id, ours?.advice]).toEqual([id, expect.stringContaining('ith --autopilot')]);
+    const [etcd] = judge(...everywhere({ ...state, hasAutopilot: undefined })).findings;
+    expect(etcd?.id).toBe(id);
+    expect(JSON.stringify(etcd)).not.toContain('autopilot');
+  });
+
+  it('does not hide a quota that the data in use nearly fill', () => {
+    const state = { ...on, sizeBytes: 1.9e9, inUseBytes: 1.9e9 };
+    expect(idsOf(judge(...everywhere(state)))).toEqual(['quota-nearly-full']);
+  });
+
+  it('is proposed for the members that lack it and know the flag', () => {
+    const diagnosis = judge({ state: on }, {}, { state: { hasAutopilot: undefined } });
+    expect(idsOf(diagnosis)).toEqual(['autopilot-partial']);
+    expect(restartsIn(diagnosis)).toEqual(['b --autopilot']);
+  });
+});
+
+describe('a repair', () => {
+  const ofB = { repairsInProgress: ['b'], connectedPeers: ['c'] };
+  const ofRemoved = { state: { repairsInProgress: ['e', 'f'] } };
+  const ofReplaced = { state: { repairsInProgress: ['b', 'f'] } };
+  const learner = { member: { isLearner: true }, state: { isLearner: true } };
+  const rolledBack = damage('b', 'rolled-back').state;
+
+  it('is read from the metrics', () => {
+    const page = [
+      'etcd_server_id{server_id="a"} 1',
+      'kv_autopilot_enabled 1',
+      'kv_repair_in_progress{server_id="b"} 1',
+      'kv_repair_in_progress{server_id="c"} 0',
+      'kv_repair_refused{server_id="b"} 0',
+      'kv_repair_refused{server_id="c"} 1',
+    ];
+    expect(metricsOf(parseMetrics(page.join('\n'))).value).toMatchObject({
+      hasAutopilot: true,
+      repairsInProgress: ['b'],
+      repairsRefused: ['c'],
+    });
+  });
+
+  it.each<[string, readonly string[], ...Change[]]>([
+    ['has exited', ['no-fault-tolerance'], { state: { ...ofB, ...rolledBack } }, silent],
+    ['is down', ['no-fault-tolerance'], { state: ofB }, silent],
+    ['has other data', [], { state: { ...ofB, ...damage('b', 'differs').state } }],
+    ['lags', [], { state: ofB }, { state: { appliedIndex: 1 } }],
+    ['has an alarm', ['alarm-corrupt'], { state: { ...ofB, ...alarms(['CORRUPT', 'b']).state } }],
+    ['is a learner with a new ID', ['no-fault-tolerance'], ofReplaced, learner],
+    [
+      'is a learner that has not started',
+      ['no-fault-tolerance'],
+      { state: { ...ofReplaced.state, connectedPeers: ['c'] } },
+      { ...silent, member: { isLearner: true, name: '' } },
+    ],
+    ['has left four voters behind', [], ofRemoved, {}, {}, {}],
+  ])('is left to the cluster while the member %s', (_, others, ...changes) => {
+    const diagnosis = judge(...changes);
+    expect(idsOf(diagnosis)).toEqual([...others, 'repair-in-progress']);
+    for (const { advice, steps } of diagnosis.findings) {
+      expect(advice).not.toMatch(/remove|replace|promote/i);
+      expect(steps).toEqual([]);
+    }
+  });
+
+  it('does not hide the failure of another member', () => {
+    const leader = { state: { repairsInProgress: ['b'], connectedPeers: ['b', 'd'] } };
+    expect(idsOf(judge(leader, {}, silent, {}))).toContain('member-down');
+  });
+
+  it('does not hide a learner that has no part in it', () => {
+    expect(idsOf(judge(ofRemoved, learner, {}, {}))).toContain('learner-not-promoted');
+  });
+
+  it('is reported as refused, and not as in progress, if it had to begin again too often', () => {
+    const leader = { state: { ...ofB, repairsRefused: ['b'] } };
+    expect(idsOf(judge(leader, silent))).toEqual(['no-fault-tolerance', 'repair-refused']);
+  });
+
+  it('that has not begun yet comes before the advice to replace the member', () => {
+    const [finding] = judge(...everywhere({ hasAutopilot: true, ...rolledBack })).findings;
+    expect(finding?.advice).toMatch(/^With --autopilot, the member asks for a repair.*Remove it/);
+  });
+
+  it('is over if only a member that is cut off reports it', () => {
+    const cutOff = { state: { ...ofB, hasLeader: false }, endpoint: { read: failed } };
+    expect(idsOf(judge({}, cutOff))).toEqual(['no-fault-tolerance', 'member-cut-off']);
+  });
+
+  it('that was refused calls for a new disk and a new member', () => {
+    const leader = { state: { repairsRefused: ['b'], connectedPeers: ['c'] } };
+    const diagnosis = judge(leader, silent);
+    expect(idsOf(diagnosis)).toEqual(['no-fault-tolerance', 'repair-refused']);
+    expect(diagnosis.findings[1]?.advice).toMatch(/Check its disk.*replace the member/);
+    expect(diagnosis.findings[1]?.steps).toMatchObject([{ args: ['member', 'remove', 'b'] }]);
+    expect(judge(leader).findings).toMatchObject([{ id: 'repair-refused', steps: [] }]);
+    expect(idsOf(judge({ state: { repairsRefused: ['f'] } }))).toEqual([]);
   });
 });
 

@@ -145,6 +145,11 @@ function describeMember(metrics: Metrics, parts: MeasuredParts): void {
     () => quota.memory?.limitBytes ?? 0,
   );
   metrics.gaugeOf(
+    'kv_server_memory_limit_is_heap',
+    'Whether kv_server_memory_limit_bytes is the limit of the heap (1) or that of the process (0).',
+    () => Number(quota.memory?.of === 'heap'),
+  );
+  metrics.gaugeOf(
     'kv_server_memory_full',
     'Whether data are refused because the memory of the process is nearly full.',
     () => (quota.fullMemory === undefined ? 0 : 1),

@@ -2,6 +2,8 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { RawClient, wireTransport } from '@kv/client/raw';
+import { kvService, PutRequest } from '@kv/proto/kv';
 import { freePorts } from '@kv/rpc/testing';
 import { expect, onTestFinished, vi } from 'vitest';
 import { TestClient } from '../client.js';
@@ -10,7 +12,7 @@ import { DaemonProcess, temporaryDirectory } from '../daemon-process.js';
 const bin = fileURLToPath(new URL('../../../../bin', import.meta.url));
 const cache = fileURLToPath(new URL('../../node_modules/.cache/compiled', import.meta.url));
 
-export const WITH_FAULTS = `--import=${new URL('faults.mjs', import.meta.url).href}`;
+const WITH_FAULTS = `--expose-gc --import=${new URL('faults.mjs', import.meta.url).href}`;
 
 export interface Finding {
   readonly id: string;
@@ -102,6 +104,33 @@ export async function expectCured(kvctl: string, id: string): Promise<Report> {
   });
 }
 
+/**
+ * Waits for the finding in the report for people, and restarts each member that it names with exactly the printed settings, one at a time.
+ * Returns those lines. A restart also resets a member's measurements, so the caller must provoke the problem again before it expects a cure.
+ */
+export async function restartAsPrinted(
+  kvctl: string,
+  id: string,
+  members: readonly Patient[],
+  flags = '',
+): Promise<readonly string[]> {
+  const lines = await eventually(async () => {
+    const { stdout } = await shell(`${kvctl} doctor --sample-interval=10ms ${flags}`);
+    const finding = stdout.split('\n\n').find((text) => text.split(/:? /)[1] === id) ?? '';
+    const found = [...finding.matchAll(/^ {4}Restart member (\S+) \(\w+\) with: (.*)$/gm)];
+    expect(found, stdout).not.toEqual([]);
+    return found;
+  });
+  for (const [, name, text = ''] of lines) {
+    const member = members.find((each) => each.name === name);
+    if (member === undefined) throw new Error(`no member is called ${name}`);
+    // The shell splits the text, as it would on the member's command line.
+    const words = (await succeed(`printf '%s\\n' ${text}`)).trimEnd().split('\n');
+    await member.reconfigure(words);
+  }
+  return lines.map(([, name = '', text = '']) => `${name}: ${text}`);
+}
+
 export function folder(): string {
   const directory = temporaryDirectory();
   onTestFinished(() => {
@@ -115,15 +144,20 @@ export interface Setup {
   readonly program?: string | undefined;
   readonly args?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
+  /** The variables of `faults.mjs`. They stay in force whatever a remedy does to the environment. */
+  readonly faults?: Readonly<Record<string, string>>;
 }
 
 export interface Patient {
+  readonly name: string;
   readonly url: string;
   readonly peerUrl: string;
-  /** The process of the first start. */
+  /** The process of the latest start. */
   readonly process: DaemonProcess;
   /** Starts another process. These flags replace the earlier ones of the same name. */
   readonly restart: (...more: readonly string[]) => void;
+  /** Stops the member, and starts it with these flags and `NAME=value` variables, which it keeps from then on. Waits until it serves. */
+  readonly reconfigure: (settings: readonly string[]) => Promise<void>;
   /** Works only without TLS. */
   readonly client: TestClient;
 }
@@ -137,11 +171,19 @@ export async function startCluster<const T extends readonly Setup[]>(
   const ports = await freePorts(2 * setups.length);
   const url = (at: number): string => `${scheme}://127.0.0.1:${ports[at] ?? 0}`;
   const names = setups.map(({ name }, at) => name ?? `m${at}`);
-  const members = setups.map(({ program, args = [], env = {} }, at): Patient => {
+  const members = setups.map(({ program, args = [], env, faults }, at): Patient => {
+    const flags = [...args];
+    const variables = { ...env };
     const start = (...more: readonly string[]): DaemonProcess => {
       const daemon = new DaemonProcess({
         ...(program !== undefined && { program }),
-        env,
+        env: {
+          ...variables,
+          ...(faults && {
+            ...faults,
+            NODE_OPTIONS: `${WITH_FAULTS} ${variables['NODE_OPTIONS'] ?? ''}`,
+          }),
+        },
         args: [
           `--name=${names[at] ?? ''}`,
           `--data-dir=${join(directory, String(at))}`,
@@ -153,7 +195,7 @@ export async function startCluster<const T extends readonly Setup[]>(
           // The longest interval that the default election timeout allows, so that a busy test machine does not count as a slow disk.
           '--heartbeat-interval=200',
           '--bcrypt-cost=4',
-          ...args,
+          ...flags,
           ...more,
         ],
       });
@@ -164,7 +206,28 @@ export async function startCluster<const T extends readonly Setup[]>(
     onTestFinished(() => {
       client.close();
     });
-    return { url: url(2 * at), peerUrl: url(2 * at + 1), process: start(), restart: start, client };
+    const patient = {
+      name: names[at] ?? '',
+      url: url(2 * at),
+      peerUrl: url(2 * at + 1),
+      process: start(),
+      client,
+      restart(...more: readonly string[]): void {
+        patient.process = start(...more);
+      },
+      async reconfigure(settings: readonly string[]): Promise<void> {
+        patient.process.kill('SIGTERM');
+        await patient.process.exit;
+        for (const setting of settings) {
+          const [, name, value = ''] = /^(\w+)=(.*)$/.exec(setting) ?? [];
+          if (name === undefined) flags.push(setting);
+          else variables[name] = value;
+        }
+        patient.restart();
+        await patient.process.line('ready to serve client requests');
+      },
+    };
+    return patient;
   });
   await Promise.all(members.map(({ process }) => process.line('ready to serve client requests')));
   return members as { readonly [K in keyof T]: Patient };
@@ -172,6 +235,27 @@ export async function startCluster<const T extends readonly Setup[]>(
 
 export const kvctlFor = (...members: readonly Patient[]): string =>
   `kvctl --endpoints=${members.map(({ url }) => url).join(',')}`;
+
+/** Uses our own transport, which takes a fraction of the CPU time of grpc-js. */
+export async function write(
+  { url }: Patient,
+  count: number,
+  value: string,
+  writers = 1,
+): Promise<void> {
+  await using client = await RawClient.open({
+    endpoints: [url],
+    transport: wireTransport,
+    timeoutMs: 60_000,
+    exactlyOnce: false,
+  });
+  const request = PutRequest.create({ key: Buffer.from('key'), value: Buffer.from(value) });
+  let left = count;
+  const writer = async (): Promise<void> => {
+    while (left-- > 0) await client.call(kvService.put, request);
+  };
+  await Promise.all(Array.from({ length: writers }, writer));
+}
 
 export async function lead(target: Patient, members: readonly Patient[]): Promise<void> {
   const { id } = await target.client.self();

@@ -3,8 +3,6 @@ import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:http2';
 import { join } from 'node:path';
-import { RawClient, wireTransport } from '@kv/client/raw';
-import { kvService, PutRequest } from '@kv/proto/kv';
 import { freePorts } from '@kv/rpc/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { writeCertificatesOf } from '../certificates.js';
@@ -21,29 +19,13 @@ import {
   lead,
   shell,
   startCluster,
-  WITH_FAULTS,
+  write,
   type Patient,
 } from './patient.js';
 
 const DAY_MS = 86_400_000;
 const QUOTA = '--quota-backend-bytes=8000000';
 const LARGE = 'x'.repeat(200_000);
-
-/** Uses our own transport, which takes a fraction of the CPU time of grpc-js. */
-async function write({ url }: Patient, count: number, value: string, writers = 1): Promise<void> {
-  await using client = await RawClient.open({
-    endpoints: [url],
-    transport: wireTransport,
-    timeoutMs: 60_000,
-    exactlyOnce: false,
-  });
-  const request = PutRequest.create({ key: Buffer.from('key'), value: Buffer.from(value) });
-  let left = count;
-  const writer = async (): Promise<void> => {
-    while (left-- > 0) await client.call(kvService.put, request);
-  };
-  await Promise.all(Array.from({ length: writers }, writer));
-}
 
 /** Opens a watch on `key` that never reads. A gRPC library would first buffer many megabytes. */
 async function stallWatcher({ url }: Patient): Promise<void> {
@@ -90,8 +72,8 @@ it('cures a history that is never compacted, and finds a slow watcher', async ()
 it('finds a slow disk, a wrong clock, elections and unequal settings, and cures a slow leader and lost members', async () => {
   const members = await startCluster([
     { args: [`--backup-dir=${join(folder(), 'backup')}`] },
-    { args: [QUOTA], env: { NODE_OPTIONS: WITH_FAULTS, CLOCK_SHIFT_MS: '3600000' } },
-    { args: ['--heartbeat-interval=30'], env: { NODE_OPTIONS: WITH_FAULTS, SYNC_DELAY_MS: '50' } },
+    { args: [QUOTA], faults: { CLOCK_SHIFT_MS: '3600000' } },
+    { args: ['--heartbeat-interval=30'], faults: { SYNC_DELAY_MS: '50' } },
   ]);
   const [first, second, slow] = members;
   const kvctl = `ETCDCTL_ENDPOINTS=${first.url} kvctl`;

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { alterValue } from '../altered-store.js';
 import type { ClusterMember } from '../cluster-process.js';
-import { commandOf, eventually, expectFound, succeed } from '../doctor/patient.js';
+import { commandOf, eventually, examine, expectFound, succeed } from '../doctor/patient.js';
 import { expectExit, open, rollBack, ROLLED_BACK, stop, VALUE } from './damaged-cluster.js';
 
 const SETTINGS = { timeout: 180_000 };
@@ -44,6 +44,9 @@ async function expectRemovedByDoctor(other: ClusterMember, id: string): Promise<
     const metrics = await (await fetch(`${other.clientUrl}/metrics`)).text();
     expect(metrics).not.toMatch(/^kv_integrity_finding\{.*\} 1$/m);
   });
+  const { ids, examined } = await examine(`kvctl --endpoints=${other.clientUrl}`);
+  expect(ids).not.toContain(id);
+  expect(examined).toHaveLength(2);
 }
 
 it(

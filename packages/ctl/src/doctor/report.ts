@@ -5,8 +5,8 @@ import { always, type Json } from '../print/json-value.js';
 import { unsupported } from '../print/printer.js';
 import type { Report } from '../print/reports.js';
 import type { CheckResult, Diagnosis, ReportedFinding } from './judge/diagnose.js';
-import type { Step } from './judge/finding.js';
-import { counted } from './judge/text.js';
+import type { Restart, Step } from './judge/finding.js';
+import { counted, shellWord } from './judge/text.js';
 
 type CommandOf = (steps: readonly Step[]) => string;
 
@@ -25,12 +25,15 @@ export function reportOf(diagnosis: Diagnosis, commandOf: CommandOf): Report {
 }
 
 function findingLines(finding: ReportedFinding, commandOf: CommandOf): readonly string[] {
-  const { severity, id, summary, evidence, advice, steps } = finding;
+  const { severity, id, summary, evidence, advice, steps, restarts } = finding;
   return [
     `${severity.toUpperCase()} ${id}: ${summary}`,
     ...evidence.map((line) => `  - ${line}`),
     `  Fix: ${advice}`,
     ...(steps.length > 0 ? [`    ${commandOf(steps)}`] : []),
+    ...restarts.map(
+      ({ label, settings }) => `    Restart ${label} with: ${settings.map(shellWord).join(' ')}`,
+    ),
   ];
 }
 
@@ -58,6 +61,12 @@ function summaryLines({ status, examined, findings, checks }: Diagnosis): readon
 }
 
 function jsonOf({ status, examined, findings, checks }: Diagnosis, commandOf: CommandOf): Json {
+  const restartJson = ({ memberId, label, settings }: Restart): Json =>
+    object(
+      always('memberId', fromText(memberId)),
+      always('member', fromText(label)),
+      always('settings', settings.map(fromText)),
+    );
   const findingJson = (finding: ReportedFinding): Json =>
     object(
       always('id', finding.id),
@@ -67,6 +76,7 @@ function jsonOf({ status, examined, findings, checks }: Diagnosis, commandOf: Co
       always('evidence', finding.evidence.map(fromText)),
       always('advice', fromText(finding.advice)),
       always('command', finding.steps.length > 0 ? fromText(commandOf(finding.steps)) : null),
+      always('restarts', finding.restarts.map(restartJson)),
     );
   const checkJson = (check: CheckResult): Json =>
     object(

@@ -39,6 +39,12 @@ export function metricsOf(families: Families): Observed<Metrics> {
     const seconds = one(name);
     return seconds === undefined ? undefined : Math.round(seconds * 1000);
   };
+  const isOn = (name: string): boolean | undefined =>
+    families.has(name) ? one(name) === 1 : undefined;
+  const flaggedMembers = (name: string): readonly string[] =>
+    all(name)
+      .filter((series) => series.value > 0)
+      .flatMap((series) => labelOf(series, 'server_id') ?? []);
   const id = labelOf(all('etcd_server_id')[0], 'server_id');
   if (id === undefined || !/^[0-9a-f]{1,16}$/.test(id)) {
     return { failure: { kind: 'other', reason: '/metrics does not have the metrics of a member' } };
@@ -76,12 +82,16 @@ export function metricsOf(families: Families): Observed<Metrics> {
     watchers: one('etcd_debugging_mvcc_watcher_total'),
     slowWatchers: one('etcd_debugging_mvcc_slow_watcher_total'),
     memory: usageOf(one('kv_server_memory_used_bytes'), one('kv_server_memory_limit_bytes')),
+    isHeapLimit: isOn('kv_server_memory_limit_is_heap'),
     // Connections, streams and watchers may take half of the budget.
     clientMemory: usageOf(
       one('kv_client_memory_standing_bytes'),
       (one('kv_client_memory_limit_bytes') ?? 0) / 2,
     ),
     otherBackupHistories: one('kv_backup_other_histories'),
+    hasAutopilot: isOn('kv_autopilot_enabled'),
+    repairsInProgress: flaggedMembers('kv_repair_in_progress'),
+    repairsRefused: flaggedMembers('kv_repair_refused'),
     ...(families.has(FINDINGS) && {
       damage: all(FINDINGS)
         .filter((series) => series.value > 0)

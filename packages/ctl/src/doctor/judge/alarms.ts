@@ -2,7 +2,13 @@
 import { clusterStep, labelOf, memberStep, type Cluster } from './cluster.js';
 import type { Alarm } from './facts.js';
 import type { Notes, Step } from './finding.js';
-import { COMPACTION_WARNING, DEFRAG_WARNING, reclaimSteps, sizeText } from './space.js';
+import {
+  autopilotAdvice,
+  COMPACTION_WARNING,
+  DEFRAG_WARNING,
+  reclaimSteps,
+  sizeText,
+} from './space.js';
 
 const DISARM = ['alarm', 'disarm'];
 
@@ -23,13 +29,15 @@ export function checkAlarms(cluster: Cluster, notes: Notes): void {
     return `${type} names ${member === undefined ? `the ID ${id}, which is not in the member list` : labelOf(member)}`;
   };
   if (corrupt.length > 0) {
+    const isRepairing = corrupt.some(({ memberId }) => cluster.repairing.has(memberId));
     notes.find({
       id: 'alarm-corrupt',
       summary: 'The CORRUPT alarm is active: the data of the members differ, and writes fail.',
       evidence: corrupt.map(line),
-      advice:
-        'Confirm with `kvctl endpoint hashkv --cluster` which member differs from the majority, and keep a copy of its data directory. Remove that member before you disarm the alarm, and then add a new one. A removed member cannot rejoin.',
-      steps: corruptionSteps(cluster, corrupt),
+      advice: isRepairing
+        ? 'The cluster is repairing the member. Wait until the repair has ended, and run doctor again.'
+        : 'Confirm with `kvctl endpoint hashkv --cluster` which member differs from the majority, and keep a copy of its data directory. Remove that member before you disarm the alarm, and then add a new one. A removed member cannot rejoin.',
+      steps: isRepairing ? [] : corruptionSteps(cluster, corrupt),
     });
   }
   if (noSpace.length === 0) return;
@@ -39,7 +47,7 @@ export function checkAlarms(cluster: Cluster, notes: Notes): void {
     id: 'alarm-nospace',
     summary: 'The NOSPACE alarm is active, so writes that add data fail.',
     evidence: [...noSpace.map(line), ...cluster.responders.map(sizeText)],
-    advice: `Make room, and disarm the alarm. If the current keys alone fill the quota or the memory, delete some first, or the alarm returns. ${COMPACTION_WARNING} ${DEFRAG_WARNING}`,
+    advice: `Make room, and disarm the alarm. If the current keys alone fill the quota or the memory, delete some first, or the alarm returns. ${COMPACTION_WARNING} ${DEFRAG_WARNING}${autopilotAdvice(cluster)}`,
     ...(canDisarm && { steps: [...reclaimSteps(cluster), clusterStep(cluster, DISARM)] }),
   });
 }

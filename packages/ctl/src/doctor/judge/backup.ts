@@ -1,8 +1,8 @@
 /** Checks that the continuous backup is set up on all members, up to date, and verified. */
-import { everyMetrics, memberTimeMs, type Cluster, type Responder } from './cluster.js';
+import { everyMetrics, memberTimeMs, restartsOf, type Cluster, type Responder } from './cluster.js';
 import type { Backup } from './facts.js';
 import type { Limits, Notes } from './finding.js';
-import { durationText, HOUR_MS, timeText } from './text.js';
+import { DAY_MS, durationText, HOUR_MS, timeText } from './text.js';
 
 /** How a member's `error` begins to describe a failed restore verification. */
 const VERIFICATION_FAILED = 'the last restore verification failed';
@@ -36,7 +36,12 @@ export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): voi
   }
   if (without.length > 0) {
     const summary = 'The backup stops whenever one of these members is the leader.';
-    notes.find({ id: 'backup-partial', summary, evidence, advice });
+    // A member reports a bucket without its `endpoint` parameter, and a relative path depends on the working directory.
+    const { target } = keeper.backup;
+    const restarts = target.startsWith('/')
+      ? restartsOf(cluster, without, [`--backup-dir=${target}`])
+      : [];
+    notes.find({ id: 'backup-partial', summary, evidence, advice, restarts });
   }
   checkAges(cluster, keeper, notes, limits);
   const others = keeper.endpoint.now.metrics.value?.otherBackupHistories ?? 0;
@@ -89,6 +94,12 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
       ? uptimeMs > Math.min(HOUR_MS, limits.verificationAgeMs)
       : nowMs - verifiedAtMs > limits.verificationAgeMs;
   if (isOverdue) {
+    // Half of the limit leaves time for the verification itself, and for another attempt.
+    const seconds = Math.max(1, Math.floor(Math.min(DAY_MS, limits.verificationAgeMs / 2) / 1000));
+    const flag = `--backup-verify-interval=${seconds % 3600 === 0 ? `${seconds / 3600}h` : `${seconds}s`}`;
+    const keepers = cluster.responders.filter(
+      ({ endpoint }) => endpoint.backup.value !== undefined,
+    );
     notes.find({
       id: 'backup-unverified',
       summary: `No recent restore verification shows that the backup in ${target} works.`,
@@ -97,8 +108,8 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
           ? 'it has never been verified'
           : `it was last verified at ${age(verifiedAtMs)}`,
       ],
-      advice:
-        'Set --backup-verify-interval=24h on all members. To verify the backup once, run `kvutl snapshot verify` on it.',
+      advice: `Set ${flag} on all members. To verify the backup once, run \`kvutl snapshot verify\` on it.`,
+      restarts: restartsOf(cluster, keepers, [flag]),
     });
   } else if (verifiedAtMs === undefined) notes.gap('the backup has not been verified yet');
 }

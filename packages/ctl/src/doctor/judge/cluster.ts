@@ -1,6 +1,6 @@
 /** Joins the observations of single endpoints into one view of the cluster, which all checks share. */
 import type { EndpointFacts, Facts, Member, MemberState, Metrics, Sample } from './facts.js';
-import type { Notes, Step } from './finding.js';
+import type { Notes, Restart, Step } from './finding.js';
 import { addressOf } from './urls.js';
 
 /** A member that responded. */
@@ -22,6 +22,8 @@ export interface Cluster {
   readonly leader: Responder | undefined;
   /** Whether a member served a linearizable read. */
   readonly hasQuorum: boolean;
+  /** The ID of the member that autopilot is repairing. If the member gets a new ID, this has the old one and the new one. */
+  readonly repairing: ReadonlySet<string>;
 }
 
 const NAME_LENGTH_MAX = 64;
@@ -74,6 +76,9 @@ export function clusterOf(facts: Facts): Cluster {
     responders.set(state.id, { label, endpoint, state });
   }
   const all = [...responders.values()];
+  const hasQuorum = own.some(({ read }) => read.value === true);
+  // A member that is cut off does not learn that a repair has ended.
+  const informed = all.filter(({ state }) => state.hasLeader || !hasQuorum);
   return {
     facts,
     members,
@@ -81,8 +86,16 @@ export function clusterOf(facts: Facts): Cluster {
     absent: members?.filter(({ id }) => !responders.has(id)) ?? [],
     // A leader that was cut off claims to lead until its election timeout has passed, but it cannot read.
     leader: all.find(({ state, endpoint }) => state.isLeader && endpoint.read.value === true),
-    hasQuorum: own.some(({ read }) => read.value === true),
+    hasQuorum,
+    repairing: new Set(
+      informed.flatMap(({ endpoint }) => endpoint.now.metrics.value?.repairsInProgress ?? []),
+    ),
   };
+}
+
+/** Also names an ID that is not in the member list. */
+export function labelOfId({ members }: Cluster, id: string): string {
+  return labelOf(members?.find((member) => member.id === id) ?? { id, name: '' });
 }
 
 export function endpointsOf({ facts }: Cluster, { clientUrls }: Member): readonly EndpointFacts[] {
@@ -118,6 +131,15 @@ export function everyMetrics(
   });
 }
 
+export const hasAutopilot = ({ endpoint }: Responder): boolean =>
+  endpoint.now.metrics.value?.hasAutopilot === true;
+
+/** Whether every member that responded knows `--autopilot`, and at least one runs without it. */
+export function canAddAutopilot({ responders }: Cluster): boolean {
+  const settings = responders.map(({ endpoint }) => endpoint.now.metrics.value?.hasAutopilot);
+  return settings.includes(false) && !settings.includes(undefined);
+}
+
 /**
  * Returns a step for the whole cluster. It keeps those of the user's endpoints that can serve it, and falls back on the members' own URLs.
  * `exceptId` leaves out a member that the remedy removes.
@@ -135,6 +157,24 @@ export function clusterStep(cluster: Cluster, args: readonly string[], exceptId?
 
 export function memberStep({ endpoint }: Responder, args: readonly string[]): Step {
   return { endpoints: [endpoint.url], args };
+}
+
+/**
+ * Returns the restarts that give these members the settings. The leader comes last, so that the leadership changes only once. Returns
+ * none while a member is missing or being repaired: a restart could then cost the quorum, and the list could be incomplete.
+ */
+export function restartsOf(
+  cluster: Cluster,
+  members: readonly Responder[],
+  settings: readonly string[],
+): readonly Restart[] {
+  const { hasQuorum, absent, responders, repairing } = cluster;
+  const isComplete = cluster.members !== undefined && absent.length === 0;
+  const isSteady = hasQuorum && repairing.size === 0 && responders.every((m) => m.state.hasLeader);
+  if (!isComplete || !isSteady) return [];
+  return members
+    .toSorted((a, b) => Number(a.state.isLeader) - Number(b.state.isLeader))
+    .map(({ state, label }) => ({ memberId: state.id, label, settings }));
 }
 
 /** Returns the time on the member's own clock, to about a second, so that a wrong clock of the observer does not distort an age. */

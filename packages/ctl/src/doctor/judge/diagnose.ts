@@ -1,5 +1,6 @@
 /** Runs every check on the facts. This folder imports nothing from outside and does no I/O, so that it also runs in a browser. */
 import { checkAlarms } from './alarms.js';
+import { checkAutopilot } from './autopilot.js';
 import { checkBackup } from './backup.js';
 import { checkClocks } from './clocks.js';
 import { clusterOf, type Cluster } from './cluster.js';
@@ -11,6 +12,7 @@ import {
   type Finding,
   type FindingId,
   type Limits,
+  type Restart,
   type Severity,
   type Step,
 } from './finding.js';
@@ -38,6 +40,7 @@ const CHECKS: Readonly<Record<string, (cluster: Cluster, notes: Notes, limits: L
   versions: checkVersions,
   alarms: checkAlarms,
   integrity: checkIntegrity,
+  autopilot: checkAutopilot,
   quota: checkQuota,
   compaction: checkCompaction,
   memory: checkMemory,
@@ -51,6 +54,7 @@ export interface ReportedFinding extends Finding {
   readonly check: string;
   readonly severity: Severity;
   readonly steps: readonly Step[];
+  readonly restarts: readonly Restart[];
 }
 
 export interface CheckResult {
@@ -102,7 +106,7 @@ function statusOf({ findings, gaps }: Notes, kept: readonly Finding[]): CheckRes
 }
 
 function reported(check: string, finding: Finding): ReportedFinding {
-  const { id, summary, evidence, advice, steps = [] } = finding;
+  const { id, summary, evidence, advice, steps = [], restarts = [] } = finding;
   // A quorum may be known only through a load balancer, which leaves a step without an endpoint.
   const isRunnable = steps.every(({ endpoints }) => endpoints.length > 0);
   return {
@@ -115,6 +119,11 @@ function reported(check: string, finding: Finding): ReportedFinding {
     steps: (isRunnable ? steps : []).map(({ endpoints, args }) => ({
       endpoints: endpoints.map(printable),
       args: args.map(printable),
+    })),
+    restarts: restarts.map(({ memberId, label, settings }) => ({
+      memberId,
+      label: printable(label),
+      settings: settings.map(printable),
     })),
   };
 }

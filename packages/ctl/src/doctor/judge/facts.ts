@@ -130,9 +130,17 @@ export interface Metrics extends MemberState {
   readonly watchers: number | undefined;
   readonly slowWatchers: number | undefined;
   readonly memory: Usage | undefined;
+  /** Whether the limit in `memory` is that of the heap, and not that of the process. */
+  readonly isHeapLimit: boolean | undefined;
   /** The memory that connections, streams and watchers hold, and the part of the budget that they may take. */
   readonly clientMemory: Usage | undefined;
   readonly otherBackupHistories: number | undefined;
+  /** Undefined for etcd, and for a release without `--autopilot`. */
+  readonly hasAutopilot: boolean | undefined;
+  /** The old and, if it gets one, the new ID of the member that the cluster is repairing. Either may be missing from the member list. */
+  readonly repairsInProgress: readonly string[];
+  /** The IDs of the members that needed too many repairs to get another. Only the leader reports them. */
+  readonly repairsRefused: readonly string[];
   /** What this member has found in itself, and what its peers have reported to it. Absent if it does not check its data. */
   readonly damage?: readonly { readonly memberId: string; readonly kind: string }[];
 }

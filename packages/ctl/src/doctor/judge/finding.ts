@@ -40,6 +40,9 @@ export const SEVERITIES = {
   'store-differs': 'critical',
   'stores-disagree': 'critical',
   'disk-rolled-back': 'critical',
+  'autopilot-partial': 'warning',
+  'repair-in-progress': 'info',
+  'repair-refused': 'warning',
   'compaction-missing': 'warning',
   'slow-watchers': 'warning',
   'backup-missing': 'info',
@@ -61,6 +64,14 @@ export interface Step {
   readonly args: readonly string[];
 }
 
+/** A restart of one member with changed settings. */
+export interface Restart {
+  readonly memberId: string;
+  readonly label: string;
+  /** Each is a flag, as `--name=value` or `--name`, or an environment variable, as `NAME=value`. */
+  readonly settings: readonly string[];
+}
+
 export interface Finding {
   readonly id: FindingId;
   readonly summary: string;
@@ -69,6 +80,8 @@ export interface Finding {
   readonly advice: string;
   /** Each step may run only if the one before it succeeded. Absent where kvctl cannot fix the problem. */
   readonly steps?: readonly Step[];
+  /** In the order in which to restart the members. The advice must be complete without them, because they can be withheld. */
+  readonly restarts?: readonly Restart[];
 }
 
 /** The limits that depend on how the operator has set up the backup. */

@@ -1,10 +1,21 @@
 /** Reports the damage that members have found in themselves. A member that has exited for it is reported through its peers' metrics. */
-import { clusterStep, everyMetrics, labelOf, type Cluster } from './cluster.js';
+import { refusedRepairs } from './autopilot.js';
+import {
+  canAddAutopilot,
+  clusterStep,
+  everyMetrics,
+  hasAutopilot,
+  labelOfId,
+  type Cluster,
+} from './cluster.js';
 import type { FindingId, Notes, Step } from './finding.js';
 import { capitalized } from './text.js';
 
 const REPLACE =
   'Remove it and add a new member with an empty data directory. A removed member cannot rejoin.';
+const AWAIT =
+  'With --autopilot, the member asks for a repair while its process runs, so start it if it has exited. Only if its log says that the repair is refused, do the following.';
+const PREVENT = 'With --autopilot on all members, a cluster repairs such damage by itself.';
 
 interface Kind {
   readonly id: FindingId;
@@ -56,19 +67,29 @@ export function checkIntegrity(cluster: Cluster, notes: Notes): void {
     notes.gap(`${metrics.isEtcd ? 'etcd' : label} does not check its data continuously`);
   }
   for (const { memberId, kind, reporters } of reportedDamage(cluster)) {
-    const name = cluster.members?.find(({ id }) => id === memberId)?.name ?? '';
+    // The check of autopilot reports the repair.
+    if (cluster.repairing.has(memberId)) continue;
+    const isDecided = kind.id !== 'stores-disagree';
     notes.find({
       id: kind.id,
-      summary: `${capitalized(labelOf({ id: memberId, name }))} ${kind.problem}.`,
+      summary: `${capitalized(labelOfId(cluster, memberId))} ${kind.problem}.`,
       evidence: reporters.map((label) => `${label} reports it, and has the details in its log`),
-      advice: kind.advice,
-      steps: kind.id === 'stores-disagree' ? [] : removalSteps(cluster, memberId),
+      advice: isDecided ? withAutopilotAdvice(cluster, memberId, kind.advice) : kind.advice,
+      steps: isDecided ? removalSteps(cluster, memberId) : [],
     });
   }
 }
 
+function withAutopilotAdvice(cluster: Cluster, id: string, advice: string): string {
+  if (canAddAutopilot(cluster)) return `${advice} ${PREVENT}`;
+  const mayBeRepaired =
+    cluster.responders.every(hasAutopilot) && !refusedRepairs(cluster).includes(id);
+  return mayBeRepaired ? `${AWAIT} ${advice}` : advice;
+}
+
 /** Whether a finding says that the member must be replaced, so that it is wrong to advise starting it again. */
 export function mustBeReplaced(cluster: Cluster, id: string): boolean {
+  if (refusedRepairs(cluster).includes(id)) return true;
   return reportedDamage(cluster).some(
     ({ memberId, kind }) => memberId === id && kind.id !== 'stores-disagree',
   );

@@ -20,12 +20,16 @@ const LAG_ENTRIES_MAX = 1000;
 export function checkMembers(cluster: Cluster, notes: Notes): void {
   listedMembers(cluster, notes);
   for (const member of cluster.absent) {
-    if (!mustBeReplaced(cluster, member.id)) checkAbsent(cluster, member, notes);
+    if (mustBeReplaced(cluster, member.id) || cluster.repairing.has(member.id)) continue;
+    checkAbsent(cluster, member, notes);
   }
   const committed = Math.max(
     ...cluster.responders.map(({ endpoint }) => stateOf(endpoint.before)?.committedIndex ?? 0),
   );
-  for (const responder of cluster.responders) checkResponder(cluster, responder, committed, notes);
+  for (const responder of cluster.responders) {
+    if (cluster.repairing.has(responder.state.id)) continue;
+    checkResponder(cluster, responder, committed, notes);
+  }
 }
 
 function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {

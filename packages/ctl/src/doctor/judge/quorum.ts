@@ -4,6 +4,9 @@ import type { Member } from './facts.js';
 import type { Notes } from './finding.js';
 import { counted } from './text.js';
 
+const AWAIT_REPAIR =
+  'Wait until the repair has ended. Until then, do not restart any other member.';
+
 /** Whether the leader has a Raft connection to this member. Undefined if the leader's metrics are unknown. */
 export function isConnectedToLeader({ leader }: Cluster, { id }: Member): boolean | undefined {
   return leader?.endpoint.now.metrics.value?.connectedPeers.includes(id);
@@ -54,7 +57,9 @@ function checkTolerance(
   for (const voter of unknown) notes.gap(`${labelOf(voter)} could not be examined`);
   const size = `a quorum is ${majority} of ${counted(voters.length, 'voter')}`;
   const grow = 'add a learner with `kvctl member add --learner`, start it, and promote it';
-  if (voters.length === 1) {
+  // A repair takes a voter away for a while, and brings it back.
+  const isRepairing = cluster.repairing.size > 0;
+  if (voters.length === 1 && !isRepairing) {
     notes.find({
       id: 'single-voter',
       summary: 'The cluster has one voter, so it is unavailable whenever that member is.',
@@ -62,16 +67,17 @@ function checkTolerance(
       advice: `To tolerate a failure, grow it to three voters. For each, ${grow}.`,
     });
   } else if (voters.length - failed.length <= majority) {
+    const restore =
+      failed.length > 0
+        ? 'Bring the failed voters back, or replace them. Until then, do not restart any other member.'
+        : `Grow the cluster to three voters: ${grow}.`;
     notes.find({
       id: 'no-fault-tolerance',
       summary: 'The cluster loses its quorum if one more voter fails.',
       evidence: [size, ...failed.map((voter) => `${labelOf(voter)} is not taking part`)],
-      advice:
-        failed.length > 0
-          ? 'Bring the failed voters back, or replace them. Until then, do not restart any other member.'
-          : `Grow the cluster to three voters: ${grow}.`,
+      advice: isRepairing ? AWAIT_REPAIR : restore,
     });
-  } else if (voters.length % 2 === 0) {
+  } else if (voters.length % 2 === 0 && !isRepairing) {
     notes.find({
       id: 'even-voters',
       summary: `${voters.length} voters tolerate no more failures than ${voters.length - 1} do.`,

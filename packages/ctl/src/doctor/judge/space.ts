@@ -1,10 +1,13 @@
 /** Checks the size of the store against its quota, and that old revisions are compacted. */
 import {
+  canAddAutopilot,
   clusterStep,
   everyMetrics,
   everyResponder,
+  hasAutopilot,
   memberStep,
   memberTimeMs,
+  restartsOf,
   type Cluster,
   type Responder,
 } from './cluster.js';
@@ -20,10 +23,20 @@ const HISTORY_REVISIONS_MIN = 10_000;
 const KEPT_REVISIONS = 1000;
 /** Compaction and defragmentation of a large store take longer than the default time limit. */
 const LONG_TIMEOUT = '--command-timeout=5m';
+const RETENTION = '--auto-compaction-retention=1h';
 
 export const COMPACTION_WARNING =
   'Compaction permanently discards older revisions, and cancels watchers that are behind.';
 export const DEFRAG_WARNING = 'A member of etcd does not serve requests while it is defragmented.';
+
+/** Returns a sentence, with a space before it, to end the advice about a full store. It is empty if a member does not know `--autopilot`. */
+export function autopilotAdvice(cluster: Cluster): string {
+  if (canAddAutopilot(cluster)) {
+    return ' To have the cluster make room by itself in future, start all members with --autopilot.';
+  }
+  if (!cluster.responders.every(hasAutopilot)) return '';
+  return ' Autopilot does not compact the history that --autopilot-protected-history protects, but this compaction does.';
+}
 
 function compactionStep(cluster: Cluster, revision: number): Step {
   return clusterStep(cluster, ['compaction', '--physical', String(revision), LONG_TIMEOUT]);
@@ -70,6 +83,11 @@ export function checkQuota(cluster: Cluster, notes: Notes): void {
     }
     const limitBytes = quotaBytes > 0 ? quotaBytes : Infinity;
     quotas.set(member.label, limitBytes);
+    if (hasAutopilot(member)) {
+      // Its free pages do not count against the quota, and it defragments its store when that is worthwhile.
+      if (inUseBytes >= QUOTA_FRACTION_MAX * limitBytes) full.push(member);
+      if (limitBytes !== Infinity) continue;
+    }
     const freeBytes = sizeBytes - inUseBytes;
     // A defragmentation alone loses no history, so it is proposed first wherever it gives much space back.
     if (freeBytes > inUseBytes && freeBytes >= Math.min(FREE_BYTES_MIN, limitBytes / 4)) {
@@ -81,7 +99,7 @@ export function checkQuota(cluster: Cluster, notes: Notes): void {
       id: 'quota-nearly-full',
       summary: 'The store is near its quota, at which the cluster refuses writes.',
       evidence: full.map(sizeText),
-      advice: `Compact and defragment. If the current keys alone fill the quota, delete some first, or raise --quota-backend-bytes on all members. ${COMPACTION_WARNING} ${DEFRAG_WARNING}`,
+      advice: `Compact and defragment. If the current keys alone fill the quota, delete some first, or raise --quota-backend-bytes on all members. ${COMPACTION_WARNING} ${DEFRAG_WARNING}${autopilotAdvice(cluster)}`,
       ...(cluster.hasQuorum && { steps: reclaimSteps(cluster) }),
     });
   }
@@ -95,23 +113,37 @@ export function checkQuota(cluster: Cluster, notes: Notes): void {
     });
   }
   if (new Set(quotas.values()).size > 1) {
+    const largest = Math.max(...quotas.values());
+    const smaller = cluster.responders.filter(({ label }) => quotas.get(label) !== largest);
+    const flag = `--quota-backend-bytes=${largest === Infinity ? -1 : largest}`;
     notes.find({
       id: 'quota-differs',
       summary: 'The members have different quotas, and the smallest one stops writes on all.',
       evidence: [...quotas].map(
         ([label, bytes]) => `${label} has ${bytes === Infinity ? 'no quota' : bytesText(bytes)}`,
       ),
-      advice: 'Restart the members, one at a time, with the same --quota-backend-bytes.',
+      advice:
+        'Restart the members, one at a time, with the same --quota-backend-bytes. Before you raise a quota, check that the disk has room for it.',
+      restarts: restartsOf(cluster, smaller, [flag]),
     });
   }
 }
+
+/** Autopilot compacts when its own member nears its quota. That protects the cluster if no member without it has a smaller quota. */
+function isCompactedByAutopilot({ responders }: Cluster): boolean {
+  const smallest = Math.min(...responders.map(quotaOf));
+  return smallest < Infinity && responders.some((m) => hasAutopilot(m) && quotaOf(m) === smallest);
+}
+
+const quotaOf = ({ state: { quotaBytes = 0 } }: Responder): number =>
+  quotaBytes > 0 ? quotaBytes : Infinity;
 
 export function checkCompaction(cluster: Cluster, notes: Notes): void {
   // Compaction is replicated, so the member that has applied most speaks for all.
   const [member] = everyMetrics(cluster, notes).toSorted(
     (a, b) => b.metrics.revision - a.metrics.revision,
   );
-  if (member === undefined) return;
+  if (member === undefined || isCompactedByAutopilot(cluster)) return;
   const { revision, keys, compactRevision, compactedAtMs = 0, startedAtMs = 0 } = member.metrics;
   if (keys === undefined || compactRevision === undefined) {
     notes.gap(`${member.label} does not report its keys and its last compaction`);
@@ -122,6 +154,11 @@ export function checkCompaction(cluster: Cluster, notes: Notes): void {
   if (revisions < Math.max(HISTORY_REVISIONS_MIN, 2 * keys)) return;
   const idleMs = memberTimeMs(cluster, member) - Math.max(compactedAtMs, startedAtMs);
   if (compactRevision > 0 && idleMs < DAY_MS) return;
+  const { responders } = cluster;
+  const suitsAutopilot = canAddAutopilot(cluster) && responders.some((m) => quotaOf(m) < Infinity);
+  const prevention = suitsAutopilot
+    ? `Start all members with --autopilot, which compacts near the quota, or with ${RETENTION}`
+    : `Start all members with ${RETENTION}`;
   notes.find({
     id: 'compaction-missing',
     summary: 'Old revisions are not compacted, so the store grows with every write.',
@@ -131,7 +168,14 @@ export function checkCompaction(cluster: Cluster, notes: Notes): void {
         ? `there has been no compaction for at least ${durationText(idleMs)}`
         : 'it has never been compacted',
     ],
-    advice: `Start all members with --auto-compaction-retention=1h, unless a retention is set and has not passed yet. To catch up now, compact all but the last ${KEPT_REVISIONS} revisions. ${COMPACTION_WARNING}`,
+    advice: `${prevention}, unless a retention is set and has not passed yet. To catch up now, compact all but the last ${KEPT_REVISIONS} revisions. ${COMPACTION_WARNING}`,
     ...(cluster.hasQuorum && { steps: [compactionStep(cluster, revision - KEPT_REVISIONS)] }),
+    restarts: suitsAutopilot
+      ? restartsOf(
+          cluster,
+          responders.filter((m) => !hasAutopilot(m)),
+          ['--autopilot'],
+        )
+      : restartsOf(cluster, responders, ['--auto-compaction-mode=periodic', RETENTION]),
   });
 }

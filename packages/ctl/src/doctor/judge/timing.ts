@@ -1,7 +1,14 @@
 /** Checks what makes a cluster stall: elections and slow disks. */
-import { everyMetrics, memberStep, memberTimeMs, type Cluster, type Responder } from './cluster.js';
+import {
+  everyMetrics,
+  memberStep,
+  memberTimeMs,
+  restartsOf,
+  type Cluster,
+  type Responder,
+} from './cluster.js';
 import type { Metrics } from './facts.js';
-import type { Notes } from './finding.js';
+import type { Notes, Restart } from './finding.js';
 import { counted, durationText, HOUR_MS } from './text.js';
 
 const ELECTIONS_PER_HOUR_MAX = 4;
@@ -10,6 +17,8 @@ const HEARTBEAT_MS_DEFAULT = 100;
 const SLOW_SYNC_FRACTION = 0.01;
 /** A few slow syncs are normal while a member starts, and would be a large fraction on an idle cluster. */
 const SLOW_SYNCS_MIN = 10;
+/** With a longer heartbeat interval, a failover would take so long that only a faster disk is a remedy. */
+const PROPOSED_HEARTBEAT_MS_MAX = 1100;
 
 export function checkElections(cluster: Cluster, notes: Notes): void {
   const evidence: string[] = [];
@@ -39,15 +48,16 @@ export function checkElections(cluster: Cluster, notes: Notes): void {
 export function checkDisks(cluster: Cluster, notes: Notes): void {
   const fast: Responder[] = [];
   let leaderEvidence: string | undefined;
-  for (const member of everyMetrics(cluster, notes)) {
-    const { label, metrics, endpoint, state } = member;
-    const configuredMs = metrics.heartbeatMs ?? endpoint.heartbeatFlagMs;
+  const members = everyMetrics(cluster, notes);
+  for (const member of members) {
+    const { label, metrics, state } = member;
+    const configuredMs = heartbeatOf(member);
     const syncs = syncsBeyond(metrics, configuredMs ?? HEARTBEAT_MS_DEFAULT);
     if (syncs === undefined) {
       notes.gap(`${label} has not measured its WAL syncs`);
       continue;
     }
-    if (syncs.slow < SLOW_SYNCS_MIN || syncs.slow <= SLOW_SYNC_FRACTION * syncs.total) {
+    if (!isSlow(syncs)) {
       fast.push(member);
       continue;
     }
@@ -63,7 +73,8 @@ export function checkDisks(cluster: Cluster, notes: Notes): void {
           : `its heartbeat interval is ${configuredMs} ms`,
       ],
       advice:
-        'Move other work off that disk, or put the WAL on a faster disk with --wal-dir. Failing that, raise --heartbeat-interval and --election-timeout on all members.',
+        'Move other work off that disk, or put the WAL on a faster disk with --wal-dir. Failing that, raise --heartbeat-interval and --election-timeout on all members, which makes a failover slower.',
+      restarts: slowerHeartbeats(cluster, members),
     });
   }
   const { leader } = cluster;
@@ -78,11 +89,41 @@ export function checkDisks(cluster: Cluster, notes: Notes): void {
   });
 }
 
+type Measured = Responder & { readonly metrics: Metrics };
+
+interface Syncs {
+  readonly slow: number;
+  readonly total: number;
+  readonly boundMs: number;
+}
+
+const heartbeatOf = ({ metrics, endpoint }: Measured): number | undefined =>
+  metrics.heartbeatMs ?? endpoint.heartbeatFlagMs;
+
+const isSlow = ({ slow, total }: Syncs): boolean =>
+  slow >= SLOW_SYNCS_MIN && slow > SLOW_SYNC_FRACTION * total;
+
+/** Proposes one heartbeat interval for all members that is long enough for the slowest disk, and etcd's usual election timeout of ten intervals. */
+function slowerHeartbeats(cluster: Cluster, members: readonly Measured[]): readonly Restart[] {
+  const neededMs = members.map((member) => {
+    const configuredMs = heartbeatOf(member) ?? HEARTBEAT_MS_DEFAULT;
+    const { syncBuckets, syncCount: total = 0 } = member.metrics;
+    const syncs = syncsBeyond(member.metrics, configuredMs);
+    if (syncs === undefined || !isSlow(syncs)) return configuredMs;
+    const enough = syncBuckets.find(({ count }) => total - count <= SLOW_SYNC_FRACTION * total);
+    return 100 * Math.ceil((enough?.upToMs ?? Infinity) / 100);
+  });
+  const heartbeatMs = Math.max(...neededMs);
+  if (heartbeatMs > PROPOSED_HEARTBEAT_MS_MAX) return [];
+  return restartsOf(
+    cluster,
+    members.filter((member) => heartbeatOf(member) !== heartbeatMs),
+    [`--heartbeat-interval=${heartbeatMs}`, `--election-timeout=${10 * heartbeatMs}`],
+  );
+}
+
 /** Counts the syncs that certainly took longer than `limitMs`: those above the first bucket bound that is at least as large. */
-function syncsBeyond(
-  { syncBuckets, syncCount }: Metrics,
-  limitMs: number,
-): { readonly slow: number; readonly total: number; readonly boundMs: number } | undefined {
+function syncsBeyond({ syncBuckets, syncCount }: Metrics, limitMs: number): Syncs | undefined {
   const bucket = syncBuckets.find(({ upToMs }) => upToMs >= limitMs) ?? syncBuckets.at(-1);
   if (bucket === undefined || syncCount === undefined || syncCount === 0) return undefined;
   return { slow: syncCount - bucket.count, total: syncCount, boundMs: bucket.upToMs };

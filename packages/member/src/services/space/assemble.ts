@@ -14,7 +14,11 @@ export function assembleSpace(context: MemberContext, scheduler: Scheduler): Spa
   const warning = new SpaceWarning(context, scheduler);
   const keeper = new SpaceKeeper(context);
   const clearer = new AlarmClearer(context);
-  const tasks = context.config.autopilot === true ? [warning, keeper, clearer] : [warning];
+  const isAutopilot = context.config.autopilot === true;
+  context.ports.metrics
+    .gauge('kv_autopilot_enabled', 'Whether this member runs with --autopilot (1) or not (0).')
+    .set(Number(isAutopilot));
+  const tasks = isAutopilot ? [warning, keeper, clearer] : [warning];
   return {
     tick: (nowMs) => {
       for (const task of tasks) task.tick(nowMs);
