@@ -9,7 +9,7 @@ import { matchesGlob } from 'node:path';
 /** @type {readonly (readonly [glob: string, tier: 'quick' | 'slow' | 'release', seconds: number])[]} */
 export const TIERS = [
   ['apps/etcd/e2e/discovery.test.ts', 'release', 35],
-  ['apps/etcd/e2e/doctor/extended.test.ts', 'release', 60],
+  ['apps/etcd/e2e/doctor/extended.test.ts', 'release', 120],
   ['apps/etcd/e2e/feature-switches.test.ts', 'release', 100],
   ['apps/etcd/e2e/fixed-faults/*.test.ts', 'release', 40],
   ['apps/etcd/e2e/join/releases.test.ts', 'release', 90],

@@ -364,6 +364,15 @@ describe('a repair', () => {
     expect(finding?.advice).toMatch(/^With --autopilot, the member asks for a repair.*Remove it/);
   });
 
+  it('is offered for a member that is down only if all others have autopilot', () => {
+    const adviceWith = (hasAutopilot: boolean): string | undefined =>
+      judge({ state: { hasAutopilot: true, connectedPeers: ['c'] } }, silent, {
+        state: { hasAutopilot },
+      }).findings.find(({ id }) => id === 'member-down')?.advice;
+    expect(adviceWith(true)).toContain('even if its data are lost');
+    expect(adviceWith(false)).toContain('Only if its data are lost');
+  });
+
   it('is over if only a member that is cut off reports it', () => {
     const cutOff = { state: { ...ofB, hasLeader: false }, endpoint: { read: failed } };
     expect(idsOf(judge({}, cutOff))).toEqual(['no-fault-tolerance', 'member-cut-off']);

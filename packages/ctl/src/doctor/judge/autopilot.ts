@@ -2,6 +2,7 @@
 import {
   clusterStep,
   everyMetrics,
+  hasAutopilot,
   labelOf,
   labelOfId,
   restartsOf,
@@ -37,6 +38,16 @@ export function refusedRepairs({ responders, members }: Cluster): readonly strin
     ({ endpoint }) => endpoint.now.metrics.value?.repairsRefused ?? [],
   );
   return [...new Set(ids)].filter((id) => members?.some((member) => member.id === id) !== false);
+}
+
+/** Whether the cluster would repair this member, as far as the metrics show. The other voters must be a majority without it. */
+export function canRepair(cluster: Cluster, id: string): boolean {
+  const voters = cluster.members?.filter(({ isLearner }) => !isLearner) ?? [];
+  return (
+    voters.length >= 3 &&
+    cluster.responders.every(hasAutopilot) &&
+    !refusedRepairs(cluster).includes(id)
+  );
 }
 
 /** One repair runs at a time. It has two IDs if the member gets a new one, and for a moment neither is in the member list. */

@@ -1,13 +1,6 @@
 /** Reports the damage that members have found in themselves. A member that has exited for it is reported through its peers' metrics. */
-import { refusedRepairs } from './autopilot.js';
-import {
-  canAddAutopilot,
-  clusterStep,
-  everyMetrics,
-  hasAutopilot,
-  labelOfId,
-  type Cluster,
-} from './cluster.js';
+import { canRepair, refusedRepairs } from './autopilot.js';
+import { canAddAutopilot, clusterStep, everyMetrics, labelOfId, type Cluster } from './cluster.js';
 import type { FindingId, Notes, Step } from './finding.js';
 import { capitalized } from './text.js';
 
@@ -82,9 +75,7 @@ export function checkIntegrity(cluster: Cluster, notes: Notes): void {
 
 function withAutopilotAdvice(cluster: Cluster, id: string, advice: string): string {
   if (canAddAutopilot(cluster)) return `${advice} ${PREVENT}`;
-  const mayBeRepaired =
-    cluster.responders.every(hasAutopilot) && !refusedRepairs(cluster).includes(id);
-  return mayBeRepaired ? `${AWAIT} ${advice}` : advice;
+  return canRepair(cluster, id) ? `${AWAIT} ${advice}` : advice;
 }
 
 /** Whether a finding says that the member must be replaced, so that it is wrong to advise starting it again. */

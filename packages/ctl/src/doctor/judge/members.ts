@@ -1,4 +1,5 @@
 /** Checks that each member runs, follows the leader and keeps up with it. */
+import { canRepair } from './autopilot.js';
 import {
   clusterStep,
   endpointsOf,
@@ -58,8 +59,9 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
       id: 'member-down',
       summary: `${capitalized(label)} is down.`,
       evidence: [...evidence, 'the leader has no connection to it'],
-      advice:
-        'Start it on its own data directory. Only if its data are lost, remove it and add a new member. A removed member cannot rejoin.',
+      advice: canRepair(cluster, member.id)
+        ? 'Start it with its usual command line, even if its data are lost: autopilot then begins a repair within seconds. Only if its machine is lost, or its log says that the repair is refused, remove it and add a new member. A removed member cannot rejoin.'
+        : 'Start it on its own data directory. Only if its data are lost, remove it and add a new member. A removed member cannot rejoin.',
       ...removal,
     });
     return;
