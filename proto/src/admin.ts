@@ -5,6 +5,7 @@
 import { featuresService } from './features.js';
 import { historyService } from './history.js';
 import { idempotencyService } from './idempotency.js';
+import { membersService } from './members.js';
 import { topService } from './top.js';
 
 /** Our own services by subject, as `services` lists etcd's. A member serves every service that is listed here. */
@@ -12,10 +13,12 @@ export const adminServices: {
   readonly features: typeof featuresService;
   readonly history: typeof historyService;
   readonly idempotency: typeof idempotencyService;
+  readonly members: typeof membersService;
   readonly top: typeof topService;
 } = {
   features: featuresService,
   history: historyService,
   idempotency: idempotencyService,
+  members: membersService,
   top: topService,
 };

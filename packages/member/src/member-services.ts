@@ -17,6 +17,7 @@ import { assembleLockParts } from './services/lock/assemble.js';
 import type { LockServiceParts } from './services/lock/lock-service.js';
 import { LOCK_SERVICE } from './services/lock/rpcs.js';
 import { MAINTENANCE_SERVICE } from './services/maintenance/rpcs.js';
+import { MEMBERS_SERVICE } from './services/members/rpcs.js';
 import { TOP_SERVICE } from './services/top/rpcs.js';
 import { WATCH_SERVICE } from './services/watch/rpcs.js';
 
@@ -35,6 +36,7 @@ const BASE_SERVICES: Record<Exclude<ServiceName, ComposedName>, DeclaredService<
   features: FEATURES_SERVICE,
   history: HISTORY_SERVICE,
   idempotency: IDEMPOTENCY_SERVICE,
+  members: MEMBERS_SERVICE,
   top: TOP_SERVICE,
   health: HEALTH_SERVICE,
 };

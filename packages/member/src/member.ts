@@ -15,6 +15,7 @@ import { withDefaults, type MemberPorts, type ResolvedPorts } from './member-por
 import { AfterApply } from './after-apply.js';
 import { assemble, lifecyclesOf, type Lifecycle, type MemberParts } from './assemble.js';
 import type { LeaseTimes } from './services/lease/lease-engine.js';
+import { statusReport } from './services/members/status-report.js';
 import { spaceReport } from './services/space/space-report.js';
 import { rpcErrorOf } from './services/status.js';
 import { linearizableRead } from './services/linearizable-read.js';
@@ -118,6 +119,7 @@ export class Member implements MemberHandle, RevisionSource {
       members: () => membership.members(),
       isRemoved: (id) => membership.isRemoved(id),
       purgeReport: () => this.#parts.features.logPurge.report(),
+      statusReport: () => statusReport(this.#parts),
       spaceReport: () => spaceReport(this.#parts.quota),
       integrityReport: (report) => this.#parts.integrity.comparison.answer(report),
       downgradeEnabled: async () => {

@@ -1,12 +1,14 @@
 import { featuresService } from '@kv/proto/features';
 import { historyService } from '@kv/proto/history';
+import { membersService } from '@kv/proto/members';
 import { topService } from '@kv/proto/top';
 import { expect, it } from 'vitest';
 import { isRead, mayHedge } from './retry.js';
 
-it('takes the methods of History and Top, and the list of features, for reads', () => {
+it('takes the methods of History, Members and Top, and the list of features, for reads', () => {
   const methods = [
     ...Object.values(historyService),
+    ...Object.values(membersService),
     ...Object.values(topService),
     featuresService.list,
   ];

@@ -31,6 +31,7 @@ const READS: ReadonlySet<string> = new Set([
   '/kv.admin.v1.Features/List',
   '/kv.admin.v1.History/Changes',
   '/kv.admin.v1.History/RevisionAt',
+  '/kv.admin.v1.Members/MembersStatus',
   '/kv.admin.v1.Top/Traffic',
   '/kv.admin.v1.Top/Space',
 ]);

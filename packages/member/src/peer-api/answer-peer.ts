@@ -3,7 +3,8 @@
  * is a plain function from request to response, so the HTTP server, the tests and the simulator all use the same code.
  *
  * The routes are `GET /members`, `/members/hashkv` and `/downgrade/enabled`, and `POST /members/promote/<decimal id>`,
- * `/leases` and `/leases/internal`. `GET /kv/log-purge`, `GET /kv/space` and `POST /kv/integrity` are our own additions.
+ * `/leases` and `/leases/internal`. `GET /kv/log-purge`, `GET /kv/space`, `GET /kv/status` and `POST /kv/integrity` are our
+ * own additions.
  */
 import { bufferOver, utf8 } from '../ports/buffer.js';
 import { errorOf } from '../ports/errors.js';
@@ -23,6 +24,7 @@ import {
 import { PURGE_PATH } from '../services/features/purge-report.js';
 import { decodeReport, encodeReport, INTEGRITY_PATH } from '../services/integrity/report.js';
 import { HASH_PATH, HASH_REFUSALS, hashToJson } from '../services/maintenance/peer-hash.js';
+import { STATUS_PATH } from '../services/members/status-report.js';
 import { SPACE_PATH } from '../services/space/space-report.js';
 import { rpcErrorOf } from '../services/status.js';
 import { answerLeaseQuestion, isLeasePath } from './lease-answers.js';
@@ -54,6 +56,9 @@ export async function answerPeer(
   }
   if (path === PURGE_PATH && method === 'GET' && api.purgeReport !== undefined) {
     return reply('application/json', utf8(JSON.stringify(api.purgeReport())));
+  }
+  if (path === STATUS_PATH && method === 'GET' && api.statusReport !== undefined) {
+    return reply('application/json', utf8(JSON.stringify(api.statusReport())));
   }
   if (path === SPACE_PATH && method === 'GET' && api.spaceReport !== undefined) {
     return reply('application/json', utf8(JSON.stringify(api.spaceReport())));

@@ -7,6 +7,7 @@ import type { Promotion } from '../services/cluster/promotion.js';
 import type { PurgeReport } from '../services/features/purge-report.js';
 import type { Report } from '../services/integrity/report.js';
 import type { StoreHasher } from '../services/maintenance/store-hash.js';
+import type { StatusReport } from '../services/members/status-report.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
 import type { SpaceReport } from '../services/space/space-report.js';
 import type { PrimaryAnswers } from '../services/lease/primary-answers.js';
@@ -35,6 +36,8 @@ export interface PeerApi {
   downgradeEnabled(): Promise<boolean>;
   /** Reports up to which index this member has discarded its Raft log since a feature was disabled. */
   purgeReport?(): PurgeReport;
+  /** Reports this member's version, and how far it has committed and applied the log. */
+  statusReport?(): StatusReport;
   /** Reports how full this member's store and memory are. */
   spaceReport?(): SpaceReport;
   /** Responds to a peer that compares its store with this member's. Returns undefined if the peer is not a member. */

@@ -45,6 +45,7 @@ export function addAdminRoutes(): void {
       Changes: 'changes',
       RevisionAt: 'revision',
     }),
+    ...routesOf('kv.admin.v1.Members', '_kv/members/', { MembersStatus: 'status' }),
     ...routesOf('kv.admin.v1.Top', '_kv/top/', { Traffic: 'traffic', Space: 'space' }),
     ...routesOf('v3lockpb.Lock', 'lock/', { Lock: 'lock', Unlock: 'unlock' }),
     ...routesOf('v3electionpb.Election', 'election/', {

@@ -30,6 +30,7 @@ import {
   watchService,
 } from '@kv/proto';
 import type { UnaryMethod } from '@kv/proto';
+import { membersService } from '@kv/proto/members';
 import { RpcError } from '@kv/rpc';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openWithUsers, type MemberWithUsers } from '../../../test/members-with-users.js';
@@ -67,6 +68,7 @@ describe('of someone unknown, of a user, and of root', () => {
   it.each([
     ['MemberList', clusterService.memberList, MemberListRequest.create({}), 'ok'],
     ['Status', maintenanceService.status, StatusRequest.create({}), 'ok'],
+    ['MembersStatus', membersService.membersStatus, {}, 'ok'],
     ['alarms', maintenanceService.alarm, alarm(AlarmRequest_AlarmAction.GET), 'ok'],
     ['LeaseGrant', leaseService.leaseGrant, LeaseGrantRequest.create({ TTL: 9n }), 'ok'],
     [
