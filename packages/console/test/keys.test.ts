@@ -206,7 +206,7 @@ describe.skipIf(lacksChromium)('the keys in the console', () => {
     await tab.press('Take those later');
     await tab.press('Write such keys');
     await tab.press('Write 2 keys');
-    await tab.sees('Done: 2 keys.');
+    await tab.sees('Wrote 2 keys.');
     expect([await read('undo/plain'), await read('undo/leased')]).toEqual(['old', 'held']);
   });
 

@@ -67,6 +67,11 @@ describe.skipIf(lacksChromium)('a user of the console', () => {
     await tab.fill('[type=search]', 'OLD');
     await tab.press('Values too');
     await tab.lists('.matches a', ['/app/a', '/app/b', '/docs/a', '/mixed/open']);
+    // The search in values stays on when the text changes.
+    await tab.fill('[type=search]', 'no such text');
+    await tab.sees('No key matches');
+    await tab.fill('[type=search]', 'old');
+    await tab.sees('4 keys', '.browser');
     await tab.go('top');
     await tab.sees(/Only the keys that you may read are counted.*Space .*\/app\/ 3 /);
     expect(await tab.text()).not.toContain('secret');
@@ -92,7 +97,7 @@ describe.skipIf(lacksChromium)('a user of the console', () => {
     const tab = await openAs('alice', 'changes');
     await tab.press(`Undo revision ${await change('/secret/a')}`);
     await tab.press('Write 1 key');
-    await tab.sees('Done: 1 key.');
+    await tab.sees('Wrote 1 key.');
     expect([await read('/app/a'), await read('/secret/a')]).toEqual(['old', 'new']);
     await tab.press(`Undo revision ${await change('/docs/a')}`);
     await tab.sees('you may not write /docs/a');

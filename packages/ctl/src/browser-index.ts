@@ -9,7 +9,6 @@ export { labelOf, metricsOf, parseMetrics } from './doctor/gather/metrics.js';
 export {
   backupOf,
   failed,
-  fieldOf,
   membersIn,
   offsetOf,
   statusOf,
@@ -18,7 +17,7 @@ export {
 export { diagnose } from './doctor/judge/diagnose.js';
 export { durationText, printable, shellWord } from './doctor/judge/text.js';
 export { hasCode, RpcStore } from './rpc-store.js';
-export { remainder, spaceView, trafficView } from './top/rates.js';
+export { remainder, spaceView, trafficView, weightOf } from './top/rates.js';
 
 export type { AtomicResult, LeftStep } from './changes/apply.js';
 export type { SavedPlan } from './changes/plan-format.js';

@@ -87,12 +87,12 @@ export function fromHex(text: string): Bytes | undefined {
 }
 
 /** Writes the offset, the bytes and their ASCII characters, as `hexdump -C` does. */
-export function hexDump(bytes: Bytes): string[] {
+export function hexDump(bytes: Bytes, lineBytes: number): string[] {
   const lines: string[] = [];
-  for (let at = 0; at < bytes.length; at += 16) {
-    const row = bytes.slice(at, at + 16);
+  for (let at = 0; at < bytes.length; at += lineBytes) {
+    const row = bytes.slice(at, at + lineBytes);
     const offset = at.toString(16).padStart(6, '0');
-    lines.push(`${offset}  ${toHex(row).padEnd(47)}  ${row.replace(/[^ -~]/g, '.')}`);
+    lines.push(`${offset}  ${toHex(row).padEnd(3 * lineBytes - 1)}  ${row.replace(/[^ -~]/g, '.')}`);
   }
   return lines;
 }

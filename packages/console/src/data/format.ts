@@ -39,6 +39,7 @@ export function secondsText(seconds: number): string {
 const dateAndTime = new Intl.DateTimeFormat(undefined, {
   dateStyle: 'medium',
   timeStyle: 'medium',
+  hourCycle: 'h23',
 });
 const timeOfDay = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
 

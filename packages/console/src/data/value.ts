@@ -47,8 +47,9 @@ export function linesOf(
   { bytes, text, tree }: Value,
   format: Format,
   linesMax = Infinity,
+  hexLineBytes = 16,
 ): string[] {
-  if (format === 'Hex') return hexDump(bytes.slice(0, 16 * linesMax));
+  if (format === 'Hex') return hexDump(bytes.slice(0, hexLineBytes * linesMax), hexLineBytes);
   const structured =
     format === 'Text' || tree === undefined
       ? undefined

@@ -9,11 +9,13 @@ import type { Session } from './session.js';
 
 const REVISIONS_KEPT = 100;
 const CHANGES_KEPT = 4;
+/** A new feed starts this many revisions in the past. */
+export const FIRST_REVISIONS = 500;
 /**
  * How many revisions the feed may be behind the store. It starts with the first figure, and takes the next each time that it cannot keep up, so
  * that it shows the present within seconds however large the revisions are.
  */
-const REVISIONS_BEHIND = [500, 100, 10, 0];
+const REVISIONS_BEHIND = [FIRST_REVISIONS, 100, 10, 0];
 /** A watch that delivers more than this within one window is closed for the length of another. */
 const WINDOW_MS = 1000;
 const WINDOW_EVENTS_MAX = 2000;

@@ -33,6 +33,8 @@ export class KeyTree {
 
   constructor(session: Session) {
     this.#session = session;
+    // Without this first row, which says that the root is loading, the store would appear to be empty.
+    this.#publish();
   }
 
   /** Opens a folder, and then its only child if that is a folder too. */

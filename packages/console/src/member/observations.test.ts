@@ -1,5 +1,6 @@
 /** Tests what the console concludes from a member's responses: rates, the state of other members, and the holders of locks. */
 import { failed, metricsOf, parseMetrics, type Status } from '@kv/ctl/browser';
+import { MemberStatus_Kind as Kind, type MemberStatus } from '@kv/proto/members';
 import { expect, it } from 'vitest';
 import { diagnosisOf } from './diagnosis.js';
 import { callersOf, lockNameOf } from './locks.js';
@@ -65,30 +66,39 @@ function observation(leaderId: string): Observation {
       clock: failed('absent', ''),
     },
     members: { value: members },
-    raft: {
-      leaderId,
-      term: 2,
-      committedIndex: 90,
-      matches: isLeader ? { b: { match: 90 }, c: { match: 40 } } : {},
-    },
     read: { value: true },
     backup: failed('absent', ''),
   };
 }
 
-it('knows the lag of others only on the leader', () => {
-  const seats = (leaderId: string): unknown[] =>
-    rosterOf(observation(leaderId)).map(({ role, isConnected, lag }) => [role, isConnected, lag]);
-  expect(seats('a')).toEqual([
-    ['Leader', true, 2],
-    ['Follower', true, 0],
-    ['Follower', false, 50],
+it('describes each member by what is known of it, and links only to those that can have a console', () => {
+  const member = (id: bigint, kind: Kind, more: Partial<MemberStatus> = {}): MemberStatus => ({
+    id,
+    name: `m${id}`,
+    clientUrls: ['javascript:1', `http://m${id}:2379`],
+    isLearner: false,
+    connected: true,
+    kind,
+    version: kind === Kind.UNKNOWN ? '' : '3.7.1',
+    lag: 0n,
+    ...more,
+  });
+  const members = [
+    member(1n, Kind.KV),
+    member(2n, Kind.KV, { lag: 7n }),
+    member(3n, Kind.ETCD, { connected: false }),
+    member(4n, Kind.UNKNOWN),
+    member(10n, Kind.UNKNOWN, { connected: false, lag: -1n }),
+  ];
+  const header = { clusterId: 1n, memberId: 2n, revision: 1n, raftTerm: 2n };
+  expect(rosterOf({ header, leader: 1n, members })).toMatchObject([
+    { role: 'Leader', state: 'Connected', consoleUrl: 'http://m1:2379/console/' },
+    { role: 'Follower', state: 'This member', lag: 7, consoleUrl: undefined },
+    { state: 'Not connected', software: 'etcd', consoleUrl: undefined },
+    { state: 'No response', version: undefined },
+    { state: 'Unreachable', lag: undefined, consoleUrl: undefined },
   ]);
-  expect(seats('b')).toEqual([
-    ['Follower', true, 2],
-    ['Leader', true, undefined],
-    ['Follower', false, undefined],
-  ]);
+  expect(rosterOf({ header, leader: 0n, members })[0]?.role).toBe('Voter');
 });
 
 it('blames a member that the leader misses, but none that was merely not asked', () => {

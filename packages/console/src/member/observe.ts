@@ -3,7 +3,6 @@ import { services } from '@kv/client/browser-admin';
 import {
   backupOf,
   failed,
-  fieldOf,
   membersIn,
   metricsOf,
   offsetOf,
@@ -22,20 +21,11 @@ import type { Session } from './session.js';
 
 const TIMEOUT_MS = 4000;
 
-export interface Raft {
-  readonly leaderId: string;
-  readonly term: number;
-  readonly committedIndex: number;
-  /** The last log entry that each member is known to have. Only the leader knows them. */
-  readonly matches: Readonly<Record<string, { readonly match: number } | undefined>>;
-}
-
 export interface Observation {
   readonly timeMs: number;
   readonly sample: Sample;
   readonly families: Families;
   readonly members: Observed<readonly Member[]>;
-  readonly raft: Raft | undefined;
   readonly read: Observed<true>;
   readonly backup: Observed<Backup>;
 }
@@ -74,33 +64,19 @@ async function confirmQuorum(session: Session): Promise<Observed<true>> {
     );
 }
 
-function raftOf(page: Observed<Page>): Raft | undefined {
-  const status = fieldOf(page.value?.text ?? '', 'raft.status') as
-    { lead: string; term: number; commit: number; progress: Raft['matches'] } | undefined;
-  return (
-    status && {
-      leaderId: status.lead,
-      term: status.term,
-      committedIndex: status.commit,
-      matches: status.progress,
-    }
-  );
-}
-
 /** Never rejects. A member that had no backup at the `previous` observation is not asked for one again. */
 export async function observe(
   session: Session,
   previous: Observation | undefined,
 ): Promise<Observation> {
   const list = { linearizable: false };
-  const [page, members, variables, read, backup] = await Promise.all([
+  const [page, members, read, backup] = await Promise.all([
     getPage('/metrics').then((result) => ({ result, timeMs: nowMs() })),
     observed(
       session.client.raw
         .call(services.cluster.memberList, list, { timeoutMs: TIMEOUT_MS })
         .then(membersIn),
     ),
-    getPage('/debug/vars'),
     confirmQuorum(session),
     previous?.backup.failure?.kind === 'absent'
       ? previous.backup
@@ -113,5 +89,5 @@ export async function observe(
     metrics: text.failure === undefined ? metricsOf(families) : text,
     clock: page.result.failure === undefined ? page.result.value.clock : page.result,
   };
-  return { timeMs: page.timeMs, sample, families, members, raft: raftOf(variables), read, backup };
+  return { timeMs: page.timeMs, sample, families, members, read, backup };
 }

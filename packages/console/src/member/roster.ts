@@ -1,43 +1,77 @@
-/** Describes each member of the cluster as far as the serving member knows it. */
-import type { Member } from '@kv/ctl/browser';
-import type { Observation } from './observe.js';
+/** Reads the role, state, lag and version of each member. The serving member asks the others, because the page may not. */
+import {
+  MemberStatus_Kind as Kind,
+  membersService,
+  type MembersStatusResponse,
+  type MemberStatus,
+} from '@kv/proto/members';
+import type { Session } from './session.js';
 
-export interface Seat extends Member {
-  readonly isSelf: boolean;
-  readonly role: 'Leader' | 'Follower' | 'Learner';
-  /** Whether the serving member has a Raft connection to it. Undefined if the metrics are unavailable. */
-  readonly isConnected: boolean | undefined;
-  /** The committed entries that the serving member has not applied, or that another member has not stored. Only the leader knows the latter. */
+export type MemberState =
+  'This member' | 'Connected' | 'Not started' | 'Not connected' | 'No response' | 'Unreachable';
+
+export interface RosterMember {
+  readonly id: string;
+  readonly name: string;
+  /** A voter has no known role while the serving member knows no leader. */
+  readonly role: 'Leader' | 'Follower' | 'Voter' | 'Learner';
+  readonly state: MemberState;
+  /** In log entries. */
   readonly lag: number | undefined;
-  /** Only that of the serving member is known. */
   readonly version: string | undefined;
+  /** Set if the member runs something other than a current release. */
+  readonly software: string | undefined;
+  /** Set for another member that can have a console. */
+  readonly consoleUrl: string | undefined;
 }
 
-export function rosterOf({ members, sample, raft }: Observation): Seat[] {
-  const status = sample.status.value;
-  if (status === undefined) return [];
-  // A learner does not serve the member list.
-  const self = {
-    id: status.id,
-    name: '',
-    isLearner: status.isLearner,
-    peerUrls: [],
-    clientUrls: [],
-  };
-  return (members.value ?? [self])
-    .map((member): Seat => {
-      const isSelf = member.id === status.id;
-      const match = raft?.matches[member.id]?.match;
-      const behind = raft && match !== undefined ? raft.committedIndex - match : undefined;
-      const lag = isSelf ? status.committedIndex - status.appliedIndex : behind;
+const SOFTWARE: Readonly<Partial<Record<Kind, string>>> = {
+  [Kind.ETCD]: 'etcd',
+  [Kind.OLDER_KV]: 'older release',
+  [Kind.OTHER]: 'etcd or older release',
+};
+
+function stateOf({ name, kind, connected }: MemberStatus): MemberState {
+  if (kind !== Kind.UNKNOWN) return connected ? 'Connected' : 'Not connected';
+  if (name === '') return 'Not started';
+  return connected ? 'No response' : 'Unreachable';
+}
+
+/** A member may advertise any text, so only an HTTP origin becomes a link. */
+function consoleUrlOf({ kind, clientUrls }: MemberStatus): string | undefined {
+  const url = clientUrls.find((each) => /^https?:\/\/[\w.:[\]-]+\/?$/.test(each));
+  return kind === Kind.KV ? url?.replace(/\/?$/, '/console/') : undefined;
+}
+
+export function rosterOf({ header, leader, members }: MembersStatusResponse): RosterMember[] {
+  const otherVoter = leader === 0n ? 'Voter' : 'Follower';
+  return members
+    .map((member): RosterMember => {
+      const { id, name, isLearner, lag, version, kind } = member;
+      const isSelf = id === header?.memberId;
       return {
-        ...member,
-        isSelf,
-        role: member.isLearner ? 'Learner' : member.id === raft?.leaderId ? 'Leader' : 'Follower',
-        isConnected: isSelf || sample.metrics.value?.connectedPeers.includes(member.id),
-        lag: lag === undefined ? undefined : Math.max(0, lag),
-        version: isSelf ? status.version : undefined,
+        id: id.toString(16),
+        name,
+        role: isLearner ? 'Learner' : id === leader ? 'Leader' : otherVoter,
+        state: isSelf ? 'This member' : stateOf(member),
+        lag: lag < 0n ? undefined : Number(lag),
+        version: version || undefined,
+        software: SOFTWARE[kind],
+        consoleUrl: isSelf ? undefined : consoleUrlOf(member),
       };
     })
-    .sort((a, b) => a.name.localeCompare(b.name));
+    .sort((a, b) => a.name.localeCompare(b.name, undefined, { numeric: true }));
 }
+
+export interface Roster {
+  readonly term: bigint;
+  readonly members: readonly RosterMember[];
+}
+
+export async function readRoster({ client }: Session, signal: AbortSignal): Promise<Roster> {
+  const response = await client.raw.call(membersService.membersStatus, {}, { signal });
+  return { term: response.header?.raftTerm ?? 0n, members: rosterOf(response) };
+}
+
+export const isWell = ({ state }: RosterMember): boolean =>
+  state === 'This member' || state === 'Connected';

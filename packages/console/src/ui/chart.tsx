@@ -17,11 +17,19 @@ interface ChartProps {
   readonly series: readonly (readonly [label: string, field: keyof Point])[];
   readonly points: readonly Point[];
   readonly format: (value: number) => string;
+  /** Shades the area below the first series, which keeps it visible where the second one covers its line. */
+  readonly isFilled?: boolean;
+}
+
+/** The range comes from the times themselves, because uPlot widens that of a single point to years. */
+function timeRangeOf(times: ArrayLike<number>): uPlot.Range.MinMax {
+  const last = times[times.length - 1] ?? 0;
+  return [Math.min(times[0] ?? 0, last - SECONDS_MIN), last];
 }
 
 function optionsOf(
   box: HTMLElement,
-  { series, format }: ChartProps,
+  { series, format, isFilled = false }: ChartProps,
   onCursor: (at: number | undefined) => void,
 ): uPlot.Options {
   const style = getComputedStyle(box);
@@ -38,7 +46,7 @@ function optionsOf(
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
     scales: {
-      x: { range: (_, min, max) => [Math.min(min, max - SECONDS_MIN), max] },
+      x: { range: ({ data }) => timeRangeOf(data[0]) },
       y: { range: (_, _min, max) => [0, max > 0 ? max * 1.15 : 1] },
     },
     axes: [
@@ -70,7 +78,7 @@ function optionsOf(
         return {
           stroke,
           width: 1.75,
-          ...(at === 0 && { fill: `${stroke}1a` }),
+          ...(isFilled && at === 0 && { fill: `${stroke}1a` }),
           points: { show: false, filter, size: 4, fill: stroke },
         };
       }),

@@ -7,6 +7,8 @@ import { diffValues, folded } from '../data/diff.js';
 import { counted } from '../data/format.js';
 import { linesOf, type Format, type Value } from '../data/value.js';
 import { Button } from './controls.js';
+import { useCell } from './hooks.js';
+import { isNarrow } from './width.js';
 
 const PAGE_LINES = 500;
 const PAGE_CHARACTERS = 50_000;
@@ -75,9 +77,10 @@ export function Code({
   readonly format: Format;
 }): JSX.Element {
   const [pages, setPages] = useState(1);
+  const hexLineBytes = useCell(isNarrow) ? 8 : 16;
   return useMemo(() => {
     const { rows, isWhole } = fitting(
-      linesOf(value, format, pages * PAGE_LINES + 1),
+      linesOf(value, format, pages * PAGE_LINES + 1, hexLineBytes),
       (line) => line.length,
       pages,
     );
@@ -102,7 +105,7 @@ export function Code({
         )}
       </div>
     );
-  }, [value, format, pages]);
+  }, [value, format, pages, hexLineBytes]);
 }
 
 /** An undefined value means that the key does not exist. */

@@ -134,18 +134,13 @@ export function useSettled<T>(value: T, delayMs = 200): T {
 
 /** Makes the browser ask before the page is closed or reloaded. */
 export function useLeaveWarning(isWanted: boolean): void {
-  useTask(
-    (signal) => {
-      if (isWanted)
-        addEventListener(
-          'beforeunload',
-          (event) => {
-            event.preventDefault();
-          },
-          { signal },
-        );
-      return Promise.resolve();
-    },
-    [isWanted],
-  );
+  useEffect(() => {
+    const warn = (event: Event): void => {
+      if (isWanted) event.preventDefault();
+    };
+    addEventListener('beforeunload', warn);
+    return () => {
+      removeEventListener('beforeunload', warn);
+    };
+  }, [isWanted]);
 }

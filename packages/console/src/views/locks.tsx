@@ -83,7 +83,7 @@ function Queue({ lock: { name, callers, count } }: { readonly lock: Lock }): JSX
           {counted(holders, 'holder')}, {counted(count - holders, 'waiter')}
         </div>
       </div>
-      <Table label="Queue" headings={['State', 'Lease and value', '#Revision']}>
+      <Table label="Queue" headings={['State', 'Lease and value', '#Since revision']}>
         {callers.map(({ key, holds, mode, lease, createRevision, value }, at) => (
           <tr key={key}>
             <td class="nowrap">

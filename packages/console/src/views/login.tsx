@@ -38,7 +38,8 @@ export function Login(props: {
   readonly wasRefused: boolean;
   readonly onOpen: (session: Session) => void;
 }): JSX.Element {
-  const [user, password] = [useRef<HTMLInputElement>(null), useRef<HTMLInputElement>(null)];
+  const user = useRef<HTMLInputElement>(null);
+  const password = useRef<HTMLInputElement>(null);
   const { isBusy, error, run } = useAction();
   useEffect(() => user.current?.focus(), []);
   const logIn = async (): Promise<void> => {

@@ -34,6 +34,9 @@ const WEIGHTS = {
 
 export type Order = keyof typeof WEIGHTS;
 
+/** Returns the figure by which an order sorts a row. */
+export const weightOf = (rates: Rates, order: Order): number => WEIGHTS[order](rates);
+
 export const isOrder = (text: string): text is Order => Object.hasOwn(WEIGHTS, text);
 
 /** Adds up one response of each member, and sorts the rows, heaviest first. Of several responses of one member, only the last counts. */

@@ -5,12 +5,12 @@ import { useMemo, useRef, useState } from 'preact/hooks';
 import { pause, repeat } from '../../data/clock.js';
 import { counted, countText } from '../../data/format.js';
 import { contains } from '../../data/spans.js';
-import { Feed, type KeyChange, type Revision } from '../../member/feed.js';
+import { Feed, FIRST_REVISIONS, type KeyChange, type Revision } from '../../member/feed.js';
 import type { Undo } from '../../member/undo.js';
 import { Key } from '../../ui/code.js';
 import { Button } from '../../ui/controls.js';
 import { useGrants, useSession, useTask } from '../../ui/hooks.js';
-import { Badge, Empty, Problem, type Tone } from '../../ui/notices.js';
+import { Badge, Empty, Loading, Problem, type Tone } from '../../ui/notices.js';
 import { historyHref } from '../../ui/route.js';
 import { UndoDialog } from './undo-dialog.js';
 
@@ -140,9 +140,11 @@ export function LiveFeed({ prefix }: { readonly prefix: Bytes }): JSX.Element {
       </div>
       <Problem error={error} />
       <div class="scroll">
+        {rows === undefined && error === undefined && <Loading />}
         {rows?.length === 0 && (
           <Empty icon="changes" title="No recent changes">
-            Writes appear here as they happen.
+            This list starts {FIRST_REVISIONS} revisions back, and adds writes as they happen. Older
+            changes are in the history of each key.
           </Empty>
         )}
         <ol class="feed" aria-label="Changes, newest first">

@@ -2,7 +2,7 @@
 import type { PlannedStep } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { counted, countText } from '../../data/format.js';
+import { counted } from '../../data/format.js';
 import { hasGoneLease, type Plan } from '../../member/undo.js';
 import { Diff, Key } from '../../ui/code.js';
 import { Button } from '../../ui/controls.js';
@@ -15,10 +15,14 @@ const TONES = { create: 'ok', change: 'info', delete: 'critical' } as const;
 const verbOf = ({ before, after }: PlannedStep): keyof typeof TONES =>
   before === undefined ? 'create' : after === undefined ? 'delete' : 'change';
 
+/** Returns a sentence such as "Create 2 keys and delete 1 key." */
 export function summaryOf(steps: readonly PlannedStep[]): string {
-  const count = (verb: string): string =>
-    countText(steps.filter((step) => verbOf(step) === verb).length);
-  return `Create ${count('create')}, change ${count('change')}, delete ${count('delete')}.`;
+  const parts = Object.keys(TONES).flatMap((verb) => {
+    const count = steps.filter((step) => verbOf(step) === verb).length;
+    return count === 0 ? [] : `${verb} ${counted(count, 'key')}`;
+  });
+  const text = new Intl.ListFormat('en-GB').format(parts) || 'write nothing';
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }
 
 export function PlanSteps({ plan }: { readonly plan: Plan }): JSX.Element {

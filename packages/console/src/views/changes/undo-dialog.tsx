@@ -114,7 +114,7 @@ function Review(props: {
     } finally {
       props.onWriting(false);
     }
-    toast(`Done: ${counted(steps.length, 'key')}.`);
+    toast(`Wrote ${counted(steps.length, 'key')}.`);
     onClose();
   };
 

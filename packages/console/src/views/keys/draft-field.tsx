@@ -51,6 +51,7 @@ export function DraftField(props: {
       <textarea
         ref={field}
         aria-label="Value"
+        placeholder="Value"
         aria-invalid={bytes === undefined}
         readOnly={isLocked}
         spellcheck={false}

@@ -1,6 +1,6 @@
 /** The versions of a key, each with its difference from the one before. */
 import type { Bytes, Pair } from '@kv/ctl/browser';
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { leaseText, timeText } from '../../data/format.js';
 import { spanOfKey } from '../../data/spans.js';
@@ -107,7 +107,7 @@ interface VersionProps {
 function Version(
   props: VersionProps & {
     readonly at: number;
-    readonly children: JSX.Element | (JSX.Element | false)[];
+    readonly children: ComponentChildren;
   },
 ): JSX.Element {
   const { change, at } = props;
@@ -131,7 +131,7 @@ function Version(
           ) : (
             at === 0 && <Badge tone="ok">Current</Badge>
           )}
-          {change.timeMs > 0 && <span class="muted">by {timeText(change.timeMs)}</span>}
+          {change.timeMs > 0 && <span class="detail">no later than {timeText(change.timeMs)}</span>}
         </button>
         {props.children}
       </div>

@@ -17,9 +17,11 @@ export function Keys({ parameters }: { readonly parameters: Route['parameters'] 
   const grants = useGrants();
   const tree = useMemo(() => new KeyTree(session), [session, grants]);
   const [text, setText] = useState('');
+  const [inValues, setInValues] = useState(false);
   const [isAdding, setAdding] = useState(false);
   const settled = useSettled(text);
-  const [key = '', prefix] = [parameters.get('key'), parameters.get('prefix')];
+  const key = parameters.get('key') ?? '';
+  const prefix = parameters.get('prefix');
   const isSearching = text !== '' && settled !== '';
   return (
     <div class={`keys ${key !== '' || prefix !== undefined ? 'has-selection' : ''}`}>
@@ -40,7 +42,13 @@ export function Keys({ parameters }: { readonly parameters: Route['parameters'] 
           )}
         </div>
         {isSearching ? (
-          <SearchResults key={settled} text={unescaped(settled)} selected={key} />
+          <SearchResults
+            key={settled}
+            text={unescaped(settled)}
+            selected={key}
+            inValues={inValues}
+            onInValues={setInValues}
+          />
         ) : (
           <Tree tree={tree} path={key || (prefix ?? '')} isFolder={key === ''} />
         )}

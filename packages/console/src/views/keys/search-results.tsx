@@ -36,12 +36,15 @@ function progressText(found: Found | undefined): string {
 export function SearchResults({
   text,
   selected,
+  inValues,
+  onInValues,
 }: {
   readonly text: Bytes;
   readonly selected: Bytes;
+  readonly inValues: boolean;
+  readonly onInValues: (inValues: boolean) => void;
 }): JSX.Element {
   const session = useSession();
-  const [inValues, setInValues] = useState(false);
   const [wanted, setWanted] = useState(PAGE_KEYS);
   const [found, setFound] = useState<Found>();
   const [error, setError] = useState<unknown>();
@@ -63,10 +66,10 @@ export function SearchResults({
   return (
     <>
       <div class="toolbar secondary">
-        <span role="status" aria-busy={found?.state === 'searching'}>
-          {progressText(found)}
+        <span role="status" aria-busy={error === undefined && found?.state === 'searching'}>
+          {error === undefined ? progressText(found) : 'The search has failed.'}
         </span>
-        <Checkbox isChecked={inValues} onChange={setInValues}>
+        <Checkbox isChecked={inValues} onChange={onInValues}>
           Values too
         </Checkbox>
       </div>

@@ -11,6 +11,7 @@ import { useCell, useGrants, useSession, useTask } from '../../ui/hooks.js';
 import { Icon } from '../../ui/icons.js';
 import { Empty } from '../../ui/notices.js';
 import { keyHref, navigate, prefixHref } from '../../ui/route.js';
+import { isNarrow } from '../../ui/width.js';
 
 const REFRESH_MS = 2000;
 
@@ -69,9 +70,8 @@ export function Tree({ tree, path, isFolder }: TreeProps): JSX.Element {
     if (row.type === 'key') navigate(keyHref(row.path));
     else if (row.type === 'folder') {
       // In a narrow window the folder's pane would replace the tree, so there a tap only opens the folder.
-      const isNarrow = matchMedia('(max-width: 860px)').matches;
-      if (isNarrow || !row.isOpen || row.id === selectedId) toggle(row);
-      if (!isNarrow) navigate(prefixHref(row.path));
+      if (isNarrow.value || !row.isOpen || row.id === selectedId) toggle(row);
+      if (!isNarrow.value) navigate(prefixHref(row.path));
     } else {
       // This row is about to be replaced, and would take the focus with it.
       focus(row.type === 'earlier' ? at + 1 : at - 1);

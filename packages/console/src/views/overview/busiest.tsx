@@ -17,6 +17,7 @@ export function Busiest(): JSX.Element {
             total={total}
             rows={prefixes}
             limit={4}
+            order="operations"
             idOf={(row) => row.prefix}
             nameOf={(row) => <PrefixLink row={row.prefix} grouping={GROUPING} />}
           />

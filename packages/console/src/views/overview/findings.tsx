@@ -83,7 +83,8 @@ export function Findings({
       </details>
       {incomplete > 0 && (
         <p class="footnote">
-          The console asks only this member. <code>kvctl doctor</code> examines all of them.
+          A web page can examine only this member. <code class="nowrap">kvctl doctor</code> checks
+          all of them.
         </p>
       )}
     </Card>

@@ -2,94 +2,78 @@
 import { printable } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { countText } from '../../data/format.js';
-import type { Observation } from '../../member/observe.js';
-import type { Seat } from '../../member/roster.js';
+import type { MemberState, Roster, RosterMember } from '../../member/roster.js';
 import { Card, Table } from '../../ui/controls.js';
-import { Badge } from '../../ui/notices.js';
+import { useCell, useSession, type Query } from '../../ui/hooks.js';
+import { Badge, Loaded, type Tone } from '../../ui/notices.js';
 
-/** A member may advertise any text, so only an HTTP origin becomes a link. */
-function consoleOf({ clientUrls }: Seat): string | undefined {
-  const url = clientUrls.find((each) => /^https?:\/\/[\w.:[\]-]+\/?$/.test(each));
-  return url && `${url.replace(/\/$/, '')}/console/`;
-}
+const TONES: Readonly<Record<MemberState, Tone>> = {
+  'This member': 'ok',
+  Connected: 'ok',
+  'Not started': 'warning',
+  'No response': 'warning',
+  'Not connected': 'critical',
+  Unreachable: 'critical',
+};
 
-function State({ seat }: { readonly seat: Seat }): JSX.Element {
-  if (seat.isSelf)
-    return (
-      <>
-        <span class="dot ok" /> This member
-      </>
-    );
-  if (seat.name === '')
-    return (
-      <>
-        <span class="dot warning" /> Not started
-      </>
-    );
-  if (seat.isConnected === undefined) return <>Unknown</>;
-  return seat.isConnected ? (
-    <>
-      <span class="dot ok" /> Connected
-    </>
-  ) : (
-    <>
-      <span class="dot critical" /> Not connected
-    </>
-  );
-}
-
-export function Members({
-  seats,
-  observation,
-}: {
-  readonly seats: readonly Seat[];
-  readonly observation: Observation;
-}): JSX.Element {
-  const { raft, members } = observation;
-  const unknown = (
+function Unknown(): JSX.Element {
+  return (
     <span class="muted" role="img" aria-label="unknown">
       –
     </span>
   );
+}
+
+function MemberRow({ member }: { readonly member: RosterMember }): JSX.Element {
+  const { id, role, state, lag, version, software, consoleUrl } = member;
+  const isLost = useCell(useSession().link) === 'lost';
+  const name = <bdi>{printable(member.name) || id}</bdi>;
   return (
-    <Card title="Members" about={raft && `Term ${countText(raft.term)}`}>
-      <Table label="Members" headings={['Name', 'Role', 'State', '#Lag', 'Version']}>
-        {seats.map((seat) => {
-          const name = <bdi>{printable(seat.name) || seat.id}</bdi>;
-          const href = seat.isSelf ? undefined : consoleOf(seat);
-          return (
-            <tr key={seat.id}>
-              <th scope="row">
-                {href === undefined ? (
-                  name
-                ) : (
-                  <a href={href} title="Open the console of this member">
-                    {name}
-                  </a>
-                )}
-                <span class="detail mono wide-only">{seat.id}</span>
-              </th>
-              <td>
-                <Badge tone={seat.role === 'Leader' ? 'info' : 'unknown'}>{seat.role}</Badge>
-              </td>
-              <td class="nowrap">
-                <State seat={seat} />
-              </td>
-              <td class="number">{seat.lag === undefined ? unknown : countText(seat.lag)}</td>
-              <td>{seat.version ?? unknown}</td>
-            </tr>
-          );
-        })}
-      </Table>
-      {members.failure && (
-        <p class="footnote">The member list is unavailable. {members.failure.reason}</p>
-      )}
-      {seats.length > 1 && (
-        <p class="footnote">
-          Lag is in log entries, and only the leader knows that of others. A member's name leads to
-          its own console, which shows its version.
-        </p>
-      )}
+    <tr>
+      <th scope="row">
+        {consoleUrl === undefined ? (
+          name
+        ) : (
+          <a href={consoleUrl} title="Open the console of this member">
+            {name}
+          </a>
+        )}
+        {member.name !== '' && <span class="detail mono wide-only">{id}</span>}
+      </th>
+      <td>
+        <Badge tone={role === 'Leader' ? 'info' : 'unknown'}>{role}</Badge>
+      </td>
+      <td class="nowrap">
+        <span class={`dot ${isLost ? 'unknown' : TONES[state]}`} /> {state}
+      </td>
+      <td class="number">{lag === undefined ? <Unknown /> : countText(lag)}</td>
+      <td>
+        {version ?? <Unknown />}
+        {software !== undefined && <span class="detail">{software}</span>}
+      </td>
+    </tr>
+  );
+}
+
+export function Members({ roster }: { readonly roster: Query<Roster> }): JSX.Element {
+  return (
+    <Card title="Members" about={roster.result && `Term ${countText(roster.result.value.term)}`}>
+      <Loaded query={roster}>
+        {({ members }) => (
+          <>
+            <Table label="Members" headings={['Name', 'Role', 'State', '#Lag', 'Version']}>
+              {members.map((member) => (
+                <MemberRow key={member.id} member={member} />
+              ))}
+            </Table>
+            {members.length > 1 && (
+              <p class="footnote">
+                Lag is the number of committed log entries that a member is behind.
+              </p>
+            )}
+          </>
+        )}
+      </Loaded>
     </Card>
   );
 }

@@ -1,12 +1,13 @@
 /** The first view: the state of the cluster at a glance. */
+import { printable } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { latencyText, rateText, sizeText } from '../../data/format.js';
 import type { Monitor } from '../../member/monitor.js';
-import { rosterOf } from '../../member/roster.js';
+import { readRoster } from '../../member/roster.js';
 import { Chart } from '../../ui/chart.js';
 import { PageHeading } from '../../ui/controls.js';
-import { useCell } from '../../ui/hooks.js';
+import { useCell, useQuery, useSession } from '../../ui/hooks.js';
 import { Loading, Notice } from '../../ui/notices.js';
 import { Backup } from './backup.js';
 import { Busiest } from './busiest.js';
@@ -14,8 +15,13 @@ import { Findings } from './findings.js';
 import { Members } from './members.js';
 import { Tiles } from './tiles.js';
 
+const ROSTER_MS = 2000;
+
 export function Overview({ monitor }: { readonly monitor: Monitor }): JSX.Element {
+  const session = useSession();
   const report = useCell(monitor.report);
+  // This is read apart from the report, because a member that does not respond would otherwise delay the charts.
+  const roster = useQuery((signal) => readRoster(session, signal), [], { everyMs: ROSTER_MS });
   useEffect(() => {
     monitor.isShown = true;
     return () => {
@@ -32,8 +38,8 @@ export function Overview({ monitor }: { readonly monitor: Monitor }): JSX.Elemen
   }
   const { observation, diagnosis, points } = report;
   const { status, metrics } = observation.sample;
-  const seats = rosterOf(observation);
-  const name = seats.find(({ isSelf }) => isSelf)?.name ?? '';
+  const members = roster.result?.value.members ?? [];
+  const self = observation.members.value?.find(({ id }) => id === status.value?.id);
   return (
     <>
       <PageHeading
@@ -41,11 +47,15 @@ export function Overview({ monitor }: { readonly monitor: Monitor }): JSX.Elemen
         about={
           <>
             Cluster <span class="mono">{status.value?.clusterId}</span>, as seen by member{' '}
-            <bdi>{name || status.value?.id}</bdi>
+            <bdi>{printable(self?.name ?? '') || status.value?.id}</bdi>
           </>
         }
       />
-      <Tiles report={report} seats={seats} />
+      <Tiles report={report} members={members} />
+      <div class="columns">
+        <Members roster={roster} />
+        <Findings diagnosis={diagnosis} />
+      </div>
       {metrics.failure && (
         <Notice tone="warning">The charts have no data: {metrics.failure.reason}.</Notice>
       )}
@@ -77,6 +87,7 @@ export function Overview({ monitor }: { readonly monitor: Monitor }): JSX.Elemen
           about="of the store"
           points={points}
           format={sizeText}
+          isFilled
           series={[
             ['On disk', 'sizeBytes'],
             ['In use', 'inUseBytes'],
@@ -84,14 +95,8 @@ export function Overview({ monitor }: { readonly monitor: Monitor }): JSX.Elemen
         />
       </div>
       <div class="columns">
-        <div class="stack">
-          <Members seats={seats} observation={observation} />
-          <Busiest />
-        </div>
-        <div class="stack">
-          <Findings diagnosis={diagnosis} />
-          <Backup observation={observation} />
-        </div>
+        <Busiest />
+        <Backup observation={observation} />
       </div>
     </>
   );

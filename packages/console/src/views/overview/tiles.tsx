@@ -4,7 +4,7 @@ import { counted, countText, sizeText } from '../../data/format.js';
 import { ALL_KEYS } from '../../data/spans.js';
 import type { Report } from '../../member/monitor.js';
 import { countKeys } from '../../member/reads.js';
-import type { Seat } from '../../member/roster.js';
+import { isWell, type RosterMember } from '../../member/roster.js';
 import { Meter } from '../../ui/controls.js';
 import { useCell, useGrants, useQuery, useSession } from '../../ui/hooks.js';
 import { Icon } from '../../ui/icons.js';
@@ -24,18 +24,18 @@ function Tile(props: {
   );
 }
 
-function healthOf({ diagnosis }: Report, seats: readonly Seat[]): readonly [Tone, string] {
+function healthOf({ diagnosis }: Report, missing: number): readonly [Tone, string] {
   if (diagnosis.status === 'critical') return ['critical', 'Critical'];
-  if (seats.some(({ isConnected }) => isConnected === false)) return ['warning', 'Degraded'];
+  if (missing > 0) return ['warning', 'Degraded'];
   return diagnosis.status === 'ok' ? ['ok', 'Healthy'] : ['warning', 'Warnings'];
 }
 
 export function Tiles({
   report,
-  seats,
+  members,
 }: {
   readonly report: Report;
-  readonly seats: readonly Seat[];
+  readonly members: readonly RosterMember[];
 }): JSX.Element {
   const session = useSession();
   const status = useCell(session.status);
@@ -45,7 +45,8 @@ export function Tiles({
   const keys = useQuery((signal) => countKeys(session, ALL_KEYS, signal), [], {
     everyMs: 5000,
   }).result;
-  const [tone, health] = isLost ? (['unknown', 'Unknown'] as const) : healthOf(report, seats);
+  const missing = members.filter((member) => !isWell(member)).length;
+  const [tone, health] = isLost ? (['unknown', 'Unknown'] as const) : healthOf(report, missing);
   const { watchers, compactRevision = 0 } = report.observation.sample.metrics.value ?? {};
   const { sizeBytes, quotaBytes = 0, alarms } = status;
   return (
@@ -60,6 +61,7 @@ export function Tiles({
         }
       >
         {alarms.length === 0 ? 'No alarms' : counted(alarms.length, 'alarm')}
+        {missing > 0 && `, ${counted(missing, 'member')} missing`}
       </Tile>
       <Tile name={isRoot ? 'Keys' : 'Keys you may read'} value={keys ? countText(keys.value) : '–'}>
         {watchers === undefined ? '' : counted(watchers, 'watcher')}
@@ -70,7 +72,7 @@ export function Tiles({
       <Tile name="Store" value={sizeText(sizeBytes)}>
         {quotaBytes > 0 ? (
           <span class="with-meter">
-            {Math.floor((100 * sizeBytes) / quotaBytes)} % of {sizeText(quotaBytes)}
+            {Math.floor((100 * sizeBytes) / quotaBytes) || '< 1'} % of {sizeText(quotaBytes)}
             <Meter share={sizeBytes / quotaBytes} />
           </span>
         ) : (

@@ -69,6 +69,7 @@ export function Top({ parameters }: { readonly parameters: Route['parameters'] }
                 total={total}
                 rows={prefixes}
                 limit={limit}
+                order={ORDERS[order]}
                 idOf={(row) => row.prefix}
                 nameOf={(row) => <PrefixLink row={row.prefix} grouping={grouping} />}
               />
@@ -90,6 +91,7 @@ export function Top({ parameters }: { readonly parameters: Route['parameters'] }
                 total={total}
                 rows={clients}
                 limit={limit}
+                order={ORDERS[order]}
                 idOf={({ host, user }) => `${host} ${user}`}
                 nameOf={clientName}
               />

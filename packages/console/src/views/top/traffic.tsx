@@ -3,6 +3,7 @@ import {
   printable,
   remainder,
   trafficView,
+  weightOf,
   type Order,
   type Rates,
   type TrafficView,
@@ -57,10 +58,12 @@ export function TrafficTable<Row extends Rates>(props: {
   readonly total: Rates;
   readonly rows: readonly Row[];
   readonly limit: number;
+  /** The order of the rows. Each row has a bar for its share of that figure. */
+  readonly order: Order;
   readonly nameOf: (row: Row) => ComponentChildren;
   readonly idOf: (row: Row) => string;
 }): JSX.Element {
-  const { heading, total, nameOf, idOf } = props;
+  const { heading, total, order, nameOf, idOf } = props;
   const rows = props.rows.slice(0, props.limit);
   const rest = remainder(total, rows);
   if (rows.length === 0 && rest === undefined)
@@ -73,7 +76,7 @@ export function TrafficTable<Row extends Rates>(props: {
       <th scope="row" class="ranked">
         <div>
           <span>{name}</span>
-          <Meter share={(rates.reads + rates.writes) / (total.reads + total.writes || 1)} />
+          <Meter share={weightOf(rates, order) / (weightOf(total, order) || 1)} />
         </div>
       </th>
       {cell(rates.reads, rateText)}
