@@ -56,6 +56,17 @@ export class Session {
     await this.begin(title, method, request, view)();
   }
 
+  /** Repeats a call, without recording it, until its response shows that the server has finished some work in the background. */
+  async until<M extends MethodDescriptor>(
+    method: M,
+    isDone: (message: ResponseOf<M>) => boolean,
+  ): Promise<void> {
+    for (;;) {
+      const answer = await this.#wire.unary(method, complete(method, {}));
+      if (!answer.ok || isDone(answer.message)) return;
+    }
+  }
+
   /**
    * Starts a call that blocks until later calls release it, such as a lock. Returns a function that waits for the
    * result and records it at that point.

@@ -12,6 +12,8 @@ export const otherScripts: readonly Script[] = [
   {
     name: 'status and members',
     async run(s) {
+      // etcd sets the cluster version, and then the storage version, only after it has begun to serve.
+      await s.until(maintenance.status, ({ storageVersion }) => storageVersion !== '');
       await s.call('status', maintenance.status, {});
       await s.call('members', cluster.memberList, { linearizable: true });
       await s.call('members', cluster.memberList, {});
