@@ -16,6 +16,7 @@ x-member: &member
     start_period: 30s
 
 x-settings: &settings
+  ETCD_AUTOPILOT: 'true'
   ETCD_DATA_DIR: /var/lib/etcd
   ETCD_INITIAL_CLUSTER: m1=http://m1:2380,m2=http://m2:2380,m3=http://m3:2380
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379

@@ -97,6 +97,7 @@ spec:
             - --peer-trusted-ca-file=/tls/ca.crt
             - --peer-client-cert-auth
             - --backup-dir=/backup
+            - --autopilot
           env:
             - name: NAME
               valueFrom:

@@ -157,6 +157,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'member-ports.ts',
     'services',
     'peer-api',
+    'self-repair',
     'member-handle.ts',
     'member-metrics.ts',
     'assemble-core.ts',

@@ -5,7 +5,7 @@
 import { fileURLToPath } from 'node:url';
 import { collectYoungGarbage, parseConfig, flagListing, goArchOf, usage } from '@kv/server';
 import type { Logger, ParsedConfig } from '@kv/server';
-import { Daemon } from '@kv/server/daemon';
+import { Daemon, isRepairable, type DaemonOptions } from '@kv/server/daemon';
 import { BANNER_VARIABLE, bannerText } from './banner.js';
 import { processBudgetBytes } from './budget.js';
 import { optimizeEarly, prepareCompiler } from './compiler.js';
@@ -26,41 +26,44 @@ function exitWith(code: number, text: string): never {
   process.exit(code);
 }
 
-/**
- * Exits at once on a signal, until the returned function is called. `--join` may wait for its cluster without a limit, and the kernel
- * ignores a signal without a handler for PID 1, as in a container. A join resumes from any point, so there is nothing to finish first.
- */
-function exitOnSignals(logger: Logger): () => void {
-  const exit = (signal: 'SIGINT' | 'SIGTERM'): void => {
-    logSignal(logger, signal);
-    exitBySignal(signal);
-  };
-  process.on('SIGINT', exit).on('SIGTERM', exit);
-  return () => {
-    process.off('SIGINT', exit).off('SIGTERM', exit);
-  };
-}
+/** Handles SIGINT and SIGTERM. The reaction changes as daemons start and fail. */
+class Signals {
+  readonly #logger: Logger;
+  #daemon: Daemon | undefined;
+  #isListening = false;
+  #isStopping = false;
 
-function logSignal(logger: Logger, signal: 'SIGINT' | 'SIGTERM'): void {
-  const word = signal === 'SIGTERM' ? 'terminated' : 'interrupt';
-  logger.log('info', 'received signal; shutting down', { signal: word });
-}
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
 
-function stopOnSignals(daemon: Daemon, logger: Logger): void {
-  let stopping = false;
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    process.on(signal, () => {
-      // A second signal is ignored, because the stop finishes in bounded time anyway.
-      if (stopping) return;
-      stopping = true;
-      logSignal(logger, signal);
-      daemon.stop().then(
-        () => {
-          exitBySignal(signal);
-        },
-        (error: unknown) => fail(logger, error, 'closing failed'),
-      );
-    });
+  /**
+   * Without a daemon, a signal makes the process exit at once. `--join` and a repair may wait for their cluster without a limit, and the kernel
+   * ignores a signal without a handler for PID 1, as in a container. Both resume from any point, so there is nothing to finish first.
+   */
+  stop(daemon: Daemon | undefined): void {
+    this.#daemon = daemon;
+    if (this.#isListening) return;
+    this.#isListening = true;
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+      process.on(signal, () => {
+        this.#received(signal);
+      });
+    }
+  }
+
+  #received(signal: 'SIGINT' | 'SIGTERM'): void {
+    // A second signal is ignored, because the stop finishes in bounded time anyway.
+    if (this.#isStopping) return;
+    this.#isStopping = true;
+    const word = signal === 'SIGTERM' ? 'terminated' : 'interrupt';
+    this.#logger.log('info', 'received signal; shutting down', { signal: word });
+    Promise.resolve(this.#daemon?.stop()).then(
+      () => {
+        exitBySignal(signal);
+      },
+      (error: unknown) => fail(this.#logger, error, 'closing failed'),
+    );
   }
 }
 
@@ -87,8 +90,8 @@ async function run({
   warnOfLowMemory(processMemoryLimit(), logger);
   prepareCompiler();
   const transport = env['KV_TRANSPORT'] === 'grpc-js' ? 'grpc-js' : 'http2';
-  const endEarlyExit = config.join === undefined ? undefined : exitOnSignals(logger);
-  const daemon = await Daemon.start({
+  const signals = new Signals(logger);
+  const options: DaemonOptions = {
     member,
     daemon: config,
     logger,
@@ -105,18 +108,41 @@ async function run({
       process.umask(0o077);
     },
     beforeReady: (started) => {
-      stopOnSignals(started, logger);
-      endEarlyExit?.();
+      signals.stop(started);
     },
-  }).catch((error: unknown) => fail(logger, error));
+  };
+  // With --autopilot, a member that fails because of damage is repaired and started again in this process.
+  for (let failure: Error | undefined; ;) {
+    if (config.join !== undefined || member.autopilot === true) signals.stop(undefined);
+    const { error, title } = await serve({ ...options, failure });
+    if (error === failure || !isRepairable(member, error)) fail(logger, error, title);
+    failure = error;
+  }
+}
+
+/** Runs one daemon until it fails. Resolves with the error, and with the message of the log line that reports it. */
+async function serve(
+  options: DaemonOptions,
+): Promise<{ readonly error: Error; readonly title?: string }> {
+  const { member, daemon: config, logger } = options;
+  let daemon: Daemon;
+  try {
+    daemon = await Daemon.start(options);
+  } catch (error) {
+    const title = options.failure && 'failed to repair the member';
+    return {
+      error: error instanceof Error ? error : new Error(String(error)),
+      ...(title && { title }),
+    };
+  }
   optimizeEarly();
   restoreReducerDelaysLater();
   await notifyServiceManager(env['NOTIFY_SOCKET'], logger);
   if (env[BANNER_VARIABLE] !== undefined) process.stdout.write(bannerText(member, config));
-  const failure = await daemon.failed;
+  const error = await daemon.failed;
   // Stop serving at once. An error from closing is dropped, because the operator needs to see the original failure.
   await daemon.abort().catch(() => undefined);
-  fail(logger, failure, 'member failed');
+  return { error, title: 'member failed' };
 }
 
 export async function serveMember(): Promise<void> {

@@ -24,6 +24,8 @@ export interface Options {
   readonly lifecycle?: true;
   /** Runs the retry simulation instead of the cluster simulator. */
   readonly retries?: true;
+  /** Runs the members with `--autopilot`, and damages their disks often. */
+  readonly autopilot?: true;
   /** A defect of the simulation that is run. */
   readonly defect?: Pick<Defect, 'name'>;
   /** Mean milliseconds between two faults of a kind, in every seed. */
@@ -85,6 +87,12 @@ export function simulatorCommand(): Command {
         '--retries',
         'simulates clients that retry writes with idempotency keys instead',
       ).conflicts(['fault', 'engine', 'lifecycle']),
+    )
+    .addOption(
+      new Option(
+        '--autopilot',
+        'damages disks often, and lets the clusters repair themselves',
+      ).conflicts(['engine', 'lifecycle', 'retries']),
     )
     .option('--all', 'goes on after a seed that fails')
     .option('--verbose', 'prints what happens, line by line')

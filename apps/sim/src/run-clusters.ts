@@ -18,6 +18,7 @@ export async function runClusters(seeds: Iterable<number>, options: Options): Pr
       always: options.fault ?? new Map(),
       ...(options.engine && { openStore: engineStores(options.engine) }),
       ...(defect && { defect }),
+      ...(options.autopilot && { autopilot: true }),
       ...(options.verbose && { print: (line: string) => stdout.write(`${line}\n`) }),
     });
     count += 1;
@@ -46,5 +47,6 @@ function printFailure(
   const faults = [...(options.fault ?? [])].map(([kind, ms]) => ` --fault ${kind}=${ms}`).join('');
   const defect = options.defect === undefined ? '' : ` --defect ${options.defect.name}`;
   const engine = options.engine === undefined ? '' : ` --engine ${options.engine.join(',')}`;
-  stdout.write(`again: pnpm sim -- --seed ${seed}${faults}${defect}${engine}\n`);
+  const autopilot = options.autopilot === true ? ' --autopilot' : '';
+  stdout.write(`again: pnpm sim -- --seed ${seed}${autopilot}${faults}${defect}${engine}\n`);
 }

@@ -15,6 +15,7 @@ import { assembleIdempotency, type IdempotencyParts } from './services/idempoten
 import { assembleIntegrity, type IntegrityParts } from './services/integrity/assemble.js';
 import { assembleLeases, type LeaseParts } from './services/lease/assemble.js';
 import { assembleMaintenance, type MaintenanceTasks } from './services/maintenance/assemble.js';
+import { assembleRepair, type RepairParts } from './services/repair/assemble.js';
 import { assembleSpace, type SpaceTasks } from './services/space/assemble.js';
 import { Traffic } from './services/top/traffic.js';
 import { assembleWatch } from './services/watch/assemble.js';
@@ -31,6 +32,7 @@ export interface MemberParts extends MemberContext {
   readonly idempotency: IdempotencyParts;
   readonly cluster: ClusterParts;
   readonly auth: AuthParts;
+  readonly repair: RepairParts;
   readonly watchAccess: WatchAccess;
   readonly traffic: Traffic;
   readonly fairness: FairnessParts;
@@ -39,7 +41,7 @@ export interface MemberParts extends MemberContext {
   readonly metrics: MemberMetrics;
 }
 
-/** `published` is called once this member has applied the log entry that announces its name and client URLs. */
+/** `published` is called once this member has applied the log entry that announces its name and client URLs, and no repair keeps it a learner. */
 export function assemble(environment: MemberEnvironment, published: () => void): MemberParts {
   const context = assembleCore(environment, () => {
     leases.engine.demote();
@@ -50,8 +52,16 @@ export function assemble(environment: MemberEnvironment, published: () => void):
   const integrity = assembleIntegrity(context);
   const features = assembleFeatures(context);
   const idempotency = assembleIdempotency(context);
-  const cluster = assembleCluster(context, published);
+  const cluster = assembleCluster(context, () => {
+    repair.whenPromoted(published);
+  });
   const auth = assembleAuth(context);
+  const repair: RepairParts = assembleRepair(
+    context,
+    integrity,
+    cluster.reconfiguration,
+    auth.access,
+  );
   const watchAccess = new WatchAccess(context.state, auth.access);
   const traffic = new Traffic(context.ports.clock, context.ports.random);
   const fairness = assembleFairness(context, auth.access);
@@ -68,6 +78,7 @@ export function assemble(environment: MemberEnvironment, published: () => void):
     idempotency,
     cluster,
     auth,
+    repair,
     watchAccess,
     traffic,
     fairness,
@@ -97,6 +108,7 @@ export function lifecyclesOf(parts: MemberParts, follower: StateFollower): reado
     parts.snapshotter,
     // The monitor closes after the replica, because it may have to wait for the disk, and the member must be silent by then.
     parts.integrity.monitor,
+    parts.repair,
     // The log purge, which removes a disabled feature's entries from the Raft log, starts before the replica, because
     // it decides which peers the member accepts.
     features.logPurge,

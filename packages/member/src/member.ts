@@ -5,6 +5,7 @@ import { invariant } from '@kv/wire';
 import type { Timer } from './ports/clock.js';
 import { describeIdentity } from './startup/founding.js';
 import { findStorageVersion } from './state/storage-version.js';
+import { isRepairable } from './self-repair/damage.js';
 import { REMOVED_LINGER_MS } from './services/cluster/limits.js';
 import { backupSource } from './services/maintenance/backup-source.js';
 import { initialCheck } from './services/maintenance/initial-check.js';
@@ -122,6 +123,7 @@ export class Member implements MemberHandle, RevisionSource {
       statusReport: () => statusReport(this.#parts),
       spaceReport: () => spaceReport(this.#parts.quota),
       integrityReport: (report) => this.#parts.integrity.comparison.answer(report),
+      repair: this.#parts.repair,
       downgradeEnabled: async () => {
         await this.linearizableRead(signal);
         return membership.downgrade.enabled;
@@ -288,6 +290,7 @@ export class Member implements MemberHandle, RevisionSource {
     this.#expectedTickMs = nowMs + periodMs;
     this.#parts.quota.tick();
     this.#parts.space.tick(nowMs);
+    this.#parts.repair.tick(nowMs);
     this.#parts.snapshotter.tick();
     this.#parts.replica.tick();
   }
@@ -320,6 +323,8 @@ export class Member implements MemberHandle, RevisionSource {
       logger.log('warn', 'data-dir used by this member must be removed', {
         'data-dir': this.#config.dataDir,
       });
+    } else if (isRepairable(this.#config, error)) {
+      logger.log('error', 'the member stops serving until autopilot has repaired it', { error });
     } else logger.log('fatal', 'the member cannot go on', { error });
   }
 

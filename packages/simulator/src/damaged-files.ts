@@ -35,14 +35,19 @@ export function flipInRecord(machine: Machine, chance: Chance): Change | undefin
   return changeOf(machine, seq);
 }
 
+const ROW_FLIPS = [
+  'a bit of the value of a row',
+  'a bit of the key of a row',
+  'a bit of the state row',
+] as const;
+
 /** Flips a bit of a row in the store of a stopped member. */
-export function flipInRow({ backend }: Machine, chance: Chance): Change | undefined {
+export function flipInRow(
+  { backend }: Machine,
+  chance: Chance,
+  kinds: readonly (typeof ROW_FLIPS)[number][] = ROW_FLIPS,
+): Change | undefined {
   if (!(backend instanceof MemoryBackend) || backend.bucketNames().length < 2) return undefined;
-  const kinds = [
-    'a bit of the value of a row',
-    'a bit of the key of a row',
-    'a bit of the state row',
-  ] as const;
   damageStore(backend, chance.pick(kinds), chance.below);
   void backend.checkpoint();
   return LASTING;

@@ -28,6 +28,7 @@ import { eagerSync } from './planted-disk.js';
 import { cutsInMemoryOnly, featuresForAll } from './planted-feature.js';
 import { oneLine, waitingForOneOnly } from './planted-lock.js';
 import { forgottenVotes, reusedReadIds, updatesThatMakeVoters } from './planted-raft.js';
+import { repairFromAnyLeader, repairWithoutMajority, reusedIds } from './planted-repair.js';
 import { uncheckedSnapshots } from './planted-snapshot.js';
 import { replaced, type Sabotage } from './sabotage.js';
 import type { Check } from './violation.js';
@@ -269,6 +270,15 @@ function damagedBy(...kinds: readonly DamageKind[]): Partial<SimulationOptions> 
     damageEveryMs: often(...kinds),
   };
 }
+
+/** Options under which a cluster with `--autopilot` runs briefly, and then has a majority of its disks damaged. */
+const damagedMajority: Partial<SimulationOptions> = {
+  ...damagedBy(),
+  thinkMs: 100,
+  safetyMs: 3000,
+  config: { autopilot: true },
+  damagesMajority: true,
+};
 
 export const defects: readonly Defect[] = [
   {
@@ -524,6 +534,33 @@ export const defects: readonly Defect[] = [
     foundBySeed: 8,
     overrides: { ...damagedBy('alteration'), faultEveryMs: often('pause'), safetyMs: 20_000 },
     install: () => ({ remove: outvotedByOne() }),
+  },
+  {
+    name: 'repair-without-majority',
+    row: '+',
+    caughtBy: ['durability', 'membership'],
+    seedsMax: 60,
+    foundBySeed: 17,
+    overrides: damagedMajority,
+    install: () => ({ remove: repairWithoutMajority() }),
+  },
+  {
+    name: 'repair-from-differing-leader',
+    row: '+',
+    caughtBy: ['durability'],
+    seedsMax: 60,
+    foundBySeed: 7,
+    overrides: damagedMajority,
+    install: () => ({ remove: repairFromAnyLeader() }),
+  },
+  {
+    name: 'old-id-reused',
+    row: '+',
+    caughtBy: ['durability'],
+    seedsMax: 10,
+    foundBySeed: 2,
+    overrides: { ...damagedBy('rollback'), config: { autopilot: true } },
+    install: () => ({ remove: reusedIds() }),
   },
 ];
 

@@ -6,8 +6,10 @@
  *                 └──▶ a snapshot or a compaction removes the damage first
  * ```
  *
+ * With `--autopilot`, the member repairs itself instead of exiting, and `repairs.ts` follows that.
+ *
  * Two kinds of damage can break promises until they are found, which `docs/guarantees.md` states. The simulation leaves that window out.
- * A member with a rolled-back disk reaches only the peers that have seen a later state of it, and no client. A member with an altered
+ * A member that runs Raft on a rolled-back or wiped disk reaches only the peers that have seen a later state of it, and no client. A member with an altered
  * store reaches no client, and counts as lost if it sends a snapshot.
  */
 import { MvccError } from '@kv/mvcc';
@@ -30,12 +32,18 @@ import { findingIn } from './findings.js';
 import type { Fleet } from './fleet.js';
 import type { Machine, MachineImage, Process } from './machine.js';
 import type { Network, NetworkObserver } from './network.js';
+import type { Repairs } from './repairs.js';
 import type { Timeline } from './timeline.js';
 import type { DamageKind } from './options.js';
 import { Violation, type Check } from './violation.js';
 
 export interface Damage extends Change {
-  readonly kind: 'rollback' | 'storeFlip' | 'logFlip' | 'alteration';
+  /** `repairing` means that the damaged data are gone, but the repair has not ended. */
+  readonly kind: 'rollback' | 'storeFlip' | 'logFlip' | 'alteration' | 'repairing';
+  /** The id that the member had when it was damaged. */
+  readonly memberId: MemberId | undefined;
+  /** The last process that has joined the network with the damaged data. */
+  process?: Process;
   /** For a rollback, the processes that have seen a later state than the disk holds. */
   readonly witnesses: readonly Process[];
   /** When the running process logged its finding. */
@@ -50,6 +58,7 @@ const FINDINGS: Readonly<Record<Damage['kind'], string | undefined>> = {
   storeFlip: 'damaged',
   logFlip: undefined,
   alteration: 'differs',
+  repairing: undefined,
 };
 
 /** The errors of the WAL that other faults cause. */
@@ -66,6 +75,8 @@ export interface DiskDamageParts {
   readonly fleet: Fleet;
   readonly network: Network;
   readonly churn: Pick<Churn, 'canLose'>;
+  /** Absent without `--autopilot`. */
+  readonly repairs: Repairs | undefined;
   readonly note: (text: string) => void;
 }
 
@@ -77,6 +88,8 @@ export class DiskDamage implements NetworkObserver {
   readonly #seen = new WeakMap<Process, Map<MemberId, LogPosition>>();
   /** The findings that are true, each as a member's id and the kind. */
   readonly #justified = new Set<string>();
+  /** The members that have had an altered store. A snapshot from one that has stopped may still be in flight. */
+  readonly #altered = new Set<MemberId | undefined>();
   #hasAltered = false;
   #isStopped = false;
 
@@ -89,25 +102,55 @@ export class DiskDamage implements NetworkObserver {
     const { chance } = this.#parts;
     if (!this.#mayDamage(machine)) return;
     if (fault === 'rollback') this.#copyAndRollBack(machine);
+    else if (fault === 'wipe') this.#wipeIfRecognized(machine);
     else if (fault === 'alteration') this.#whileDown(machine, 'alteration', alterValue);
     else if (chance.happens(0.25)) this.#whileDown(machine, 'logFlip', flipInLog);
     else if (chance.happens(0.2)) this.#whileDown(machine, 'storeFlip', flipInRow);
-    else this.#begin(machine, 'storeFlip', flipInRecord(machine, chance));
+    else this.begin(machine, 'storeFlip', flipInRecord(machine, chance));
   }
 
-  /** Call it when faults have stopped. Brings all members back, and waits until every damage is found or gone. */
+  /** Records that a stopped or running machine has this damage from now on. It does nothing if no change was made. */
+  begin(
+    machine: Machine,
+    kind: Damage['kind'],
+    change: Change | undefined,
+    witnesses: readonly Process[] = [],
+  ): void {
+    if (change === undefined) return;
+    const { memberId } = machine;
+    this.#parts.note(`${machine.name} is damaged: ${kind}`);
+    this.counts.injected += 1;
+    this.#hasAltered ||= kind === 'alteration';
+    if (kind === 'alteration') this.#altered.add(memberId);
+    this.#justified.add(`${memberId ?? 0n} ${FINDINGS[kind] ?? 'none'}`);
+    this.#parts.repairs?.damaged(machine);
+    machine.damage = { ...change, kind, memberId, witnesses };
+  }
+
+  /** Empties the disk of a machine, which keeps its flags. To a peer, that is a rollback to the very beginning. */
+  wipe(machine: Machine): void {
+    const witnesses = this.#witnessesOf(machine, foundedAt(this.#parts.fleet));
+    const { joins, isOlder } = machine;
+    machine.kill('it is to be wiped');
+    machine.wipe();
+    Object.assign(machine, { joins, isOlder });
+    this.begin(machine, 'rollback', { isGone: () => !witnesses.some(isServing) }, witnesses);
+  }
+
+  /** Call it when faults have stopped. Brings all members back, and waits until every damage is found or gone, or else repaired. */
   async settle(): Promise<void> {
-    const { fleet, timeline } = this.#parts;
+    const { fleet, timeline, repairs } = this.#parts;
     this.#isStopped = true;
+    if (repairs !== undefined) {
+      await repairs.settle((machine) => {
+        this.#discard(machine, 'no peer can recognize its rollback any more');
+      });
+      return;
+    }
     if (fleet.damaged.length === 0) return;
     const endMs = timeline.nowMs + FIND_MS;
     while (fleet.damaged.length > 0 && timeline.nowMs < endMs) {
-      for (const machine of fleet.members) {
-        machine.forgive();
-        machine.syncMs = [1, 3];
-        machine.resume();
-        machine.start();
-      }
+      fleet.revive();
       await timeline.run(timeline.nowMs + 1000);
       for (const machine of fleet.damaged) {
         const isWaiting = machine.member !== undefined && machine.damage?.isGone() === true;
@@ -138,7 +181,9 @@ export class DiskDamage implements NetworkObserver {
     const { timeline } = this.#parts;
     const { damage } = machine;
     if (damage === undefined || !isAboutDamage(error)) return false;
-    const hasFinding = error instanceof MemberError && damage.isRecorded !== true;
+    if (this.#parts.repairs !== undefined) return false;
+    const hasFinding =
+      damage.foundMs !== undefined && error instanceof MemberError && damage.isRecorded !== true;
     if (!hasFinding || timeline.nowMs - (damage.foundMs ?? -Infinity) > RECORD_MS) {
       this.counts.found += 1;
       this.#discard(machine, error.message);
@@ -154,9 +199,12 @@ export class DiskDamage implements NetworkObserver {
     return isKeptFrom(from, to) || isKeptFrom(to, from);
   }
 
-  started({ machine }: Process): void {
+  started(process: Process, id: MemberId): void {
+    const { machine } = process;
+    this.#parts.repairs?.started(machine, id);
     const { damage, name } = machine;
     if (damage === undefined) return;
+    damage.process = process;
     damage.foundMs = undefined;
     if (damage.isRecorded === true) this.#fail('state-hash', `${name} starts despite its finding`);
     // The bit was in a part of the file that holds no record.
@@ -186,9 +234,11 @@ export class DiskDamage implements NetworkObserver {
   passesSnapshot(from: MemberId): boolean {
     const { fleet, timeline } = this.#parts;
     const machine = fleet.find(from);
-    if (machine?.damage?.kind !== 'alteration') return !this.#justified.has(`${from} differs`);
+    if (machine?.damage?.kind !== 'alteration')
+      return machine?.member !== undefined || !this.#altered.has(from);
     timeline.after(0, this.#actor, () => {
-      if (machine.damage !== undefined) this.#discard(machine, 'it spreads its altered store');
+      if (machine.damage?.kind === 'alteration')
+        this.#discard(machine, 'it spreads its altered store');
     });
     return false;
   }
@@ -196,21 +246,8 @@ export class DiskDamage implements NetworkObserver {
   #mayDamage(machine: Machine): boolean {
     const { memberId, member, damage, standing } = machine;
     if (this.#isStopped || memberId === undefined || member === undefined) return false;
+    if (this.#parts.repairs?.mayDamage(machine) === false) return false;
     return standing === 'member' && damage === undefined && this.#parts.churn.canLose(memberId);
-  }
-
-  #begin(
-    machine: Machine,
-    kind: Damage['kind'],
-    change: Change | undefined,
-    witnesses: readonly Process[] = [],
-  ): void {
-    if (change === undefined) return;
-    this.#parts.note(`${machine.name} is damaged: ${kind}`);
-    this.counts.injected += 1;
-    this.#hasAltered ||= kind === 'alteration';
-    this.#justified.add(`${machine.memberId ?? 0n} ${FINDINGS[kind] ?? 'none'}`);
-    machine.damage = { ...change, kind, witnesses };
   }
 
   #whileDown(
@@ -219,7 +256,7 @@ export class DiskDamage implements NetworkObserver {
     change: (machine: Machine, chance: Chance) => Change | undefined,
   ): void {
     machine.kill('it is to be damaged');
-    this.#begin(machine, kind, change(machine, this.#parts.chance));
+    this.begin(machine, kind, change(machine, this.#parts.chance));
     machine.start();
   }
 
@@ -238,18 +275,32 @@ export class DiskDamage implements NetworkObserver {
     });
   }
 
-  #rollBack(machine: Machine, image: MachineImage, position: LogPosition): void {
-    const witnesses = this.#parts.fleet.members
+  #witnessesOf(machine: Machine, position: LogPosition): readonly Process[] {
+    return this.#parts.fleet.members
       .flatMap(({ process }) => process ?? [])
       .filter((process) => {
         const seen = machine.memberId && this.#seen.get(process)?.get(machine.memberId);
         return typeof seen === 'object' && isLater(seen, position);
       });
+  }
+
+  #wipeIfRecognized(machine: Machine): void {
+    const { fleet, chance, repairs } = this.#parts;
+    if (fleet.voters.length < 3 || this.#witnessesOf(machine, foundedAt(fleet)).length === 0)
+      return;
+    this.wipe(machine);
+    // Some members are started with `--initial-cluster-state=existing`.
+    if (repairs !== undefined) machine.joins = chance.happens(0.3);
+    machine.start();
+  }
+
+  #rollBack(machine: Machine, image: MachineImage, position: LogPosition): void {
+    const witnesses = this.#witnessesOf(machine, position);
     if (witnesses.length === 0) return;
     machine.kill('it is to be rolled back');
     machine.putBack(image);
     // No peer can recognize the rollback once the witnesses are gone, unless they have saved what they saw.
-    this.#begin(machine, 'rollback', { isGone: () => !witnesses.some(isServing) }, witnesses);
+    this.begin(machine, 'rollback', { isGone: () => !witnesses.some(isServing) }, witnesses);
     machine.start();
   }
 
@@ -270,15 +321,24 @@ export class DiskDamage implements NetworkObserver {
   }
 
   #discard(machine: Machine, why: string): void {
-    const { fleet } = this.#parts;
+    const { fleet, repairs } = this.#parts;
     machine.kill(why);
-    if (machine.standing === 'removed') fleet.clear(machine);
+    if (repairs !== undefined) {
+      this.wipe(machine);
+      machine.joins = true;
+      machine.start();
+    } else if (machine.standing === 'removed') fleet.clear(machine);
     else fleet.lose(machine);
   }
 
   #fail(check: Check, text: string): void {
     this.#parts.timeline.fail(new Violation('correctness', check, text));
   }
+}
+
+/** The log of a founder begins with one entry for each member. */
+function foundedAt({ all }: Fleet): LogPosition {
+  return { term: 1, index: all.length };
 }
 
 function isLater(a: LogPosition, b: LogPosition | undefined): boolean {
@@ -294,11 +354,14 @@ function isKeptFrom(machine: Machine | undefined, other: Machine | undefined): b
   const damage = machine?.damage;
   if (damage?.kind === 'alteration') return other === undefined;
   if (damage?.kind !== 'rollback' || damage.isRecorded === true) return false;
+  // A process that has not opened its member yet only asks questions.
+  if (damage.process === undefined || damage.process !== machine?.process) return false;
   return !damage.witnesses.some((process) => process === other?.process);
 }
 
 function isAboutDamage(error: unknown): boolean {
-  if (error instanceof MemberError) return error.code === 'damaged_data';
+  if (error instanceof MemberError)
+    return error.code === 'damaged_data' || /already been bootstrapped/.test(error.message);
   if (error instanceof MvccError && error.code === 'corrupt') return true;
   if (error instanceof WalError && !DISK_FAILURES.includes(error.code)) return true;
   return error instanceof Error && isAboutDamage(error.cause);

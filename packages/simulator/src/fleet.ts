@@ -91,6 +91,7 @@ export class Fleet {
    * which the caller must start so that it joins.
    */
   follow({ kind, member }: MembershipStep): Machine | undefined {
+    if (this.#followRepair({ kind, member })) return undefined;
     if (kind === 'removed') {
       const machine = this.find(member.id);
       if (machine?.standing === 'lost') this.clear(machine);
@@ -119,6 +120,16 @@ export class Fleet {
     }));
   }
 
+  /** Ends the faults of all members' machines, and starts those that are down. */
+  revive(): void {
+    for (const machine of this.members) {
+      machine.forgive();
+      machine.syncMs = [1, 3];
+      machine.resume();
+      machine.start();
+    }
+  }
+
   /** Destroys a machine's disk. Its member stays in the cluster, but can never return. */
   lose(machine: Machine): void {
     machine.wipe();
@@ -130,6 +141,20 @@ export class Fleet {
     machine.wipe();
     machine.standing = 'spare';
     machine.memberId = undefined;
+  }
+
+  /** Returns true if the step is part of a repair. The machine then remains a member, and asks for its new id by itself. */
+  #followRepair({
+    kind,
+    member: {
+      id,
+      peerUrls: [url = ''],
+    },
+  }: MembershipStep): boolean {
+    const machine = this.at(url);
+    if (machine?.damage === undefined || machine.config.autopilot !== true) return false;
+    if (kind === 'added') machine.memberId = id;
+    return true;
   }
 
   #memberOf({ memberId }: Machine): ModelMember | undefined {

@@ -12,12 +12,14 @@ import {
   errorOf,
   Member,
   noMetrics,
+  SelfRepair,
   type BootstrapNetwork,
   type InitialMember,
   type LogFields,
   type LogLevel,
   type MemberConfig,
   type MemberId,
+  type MemberPorts,
   type PasswordHasher,
   type PeerTransport,
   type Witness,
@@ -26,6 +28,7 @@ import { restoreOn } from '@kv/member/internals';
 import { Actor, MachineClock, ProcessClock } from '@kv/member/testing';
 import type { Chance } from './chance.js';
 import type { Damage } from './disk-damage.js';
+import { repairHostOf, type Lost } from './repair-host.js';
 import { Links } from './links.js';
 import type { Sabotage } from './sabotage.js';
 import { ProcessBackend, ProcessDisk, type PowerListener } from './process-disk.js';
@@ -49,6 +52,8 @@ export interface MachineListener {
   gone(machine: Machine): void;
   /** Called when the process has failed to start or has exited with an error. */
   ended(machine: Machine, error: Error): void;
+  /** Called when a repair discards the machine's store, or its store and its log. */
+  setAside?(machine: Machine, lost: Lost): void;
 }
 
 export interface MachineParts {
@@ -93,6 +98,9 @@ export interface Process {
   readonly life: number;
   /** The running member, or undefined until `Member.open` has finished. */
   member: Member | undefined;
+  readonly earlyTexts: Map<string, string>;
+  /** The error that this process has to repair before it opens its member. */
+  readonly failure: Error | undefined;
 }
 
 /** A copy of everything that a machine has stored, as `kill -9` would leave it. */
@@ -187,9 +195,9 @@ export class Machine {
 
   /**
    * Starts a process, unless one is running or the machine has no member. The member opens asynchronously, in simulated
-   * time.
+   * time. With `--autopilot`, it first repairs `failure`, as the daemon does after its member has failed.
    */
-  start(): void {
+  start(failure?: Error): void {
     if (this.process !== undefined || this.standing === 'lost' || this.standing === 'spare') return;
     this.#lives += 1;
     const process: Process = {
@@ -199,6 +207,8 @@ export class Machine {
       actor: new Actor(`${this.name}.${this.#lives}`),
       life: this.#lives,
       member: undefined,
+      earlyTexts: new Map(),
+      failure,
     };
     this.process = process;
     this.#parts.listener.note(`${process.actor.name} starts`);
@@ -345,7 +355,7 @@ export class Machine {
     };
     const disk = new ProcessDisk(this.disk, actor, power);
     const fileSystem = sabotage?.fileSystem?.(disk, this.index) ?? disk;
-    return Member.open(this.config, {
+    const ports = {
       clock: new ProcessClock(timeline, actor, this.clock),
       logger: processLogger({
         line: (level, message, fields) => {
@@ -373,7 +383,18 @@ export class Machine {
       peers: this.#parts.transport(process),
       bootstrap: this.#parts.bootstrap(process),
       witness: this.#parts.witness(process),
+    } satisfies MemberPorts;
+    const { config } = this;
+    if (config.autopilot !== true) return Member.open(config, ports);
+    const host = repairHostOf(process, fileSystem, (lost) => {
+      if (actor.hasEnded) return;
+      this.#memory = new MemoryBackend(this.#backendOptions());
+      this.#opened = undefined;
+      listener.setAside?.(this, lost);
     });
+    const repair = new SelfRepair(config, { ...ports, host });
+    const bootstrap = { ...ports.bootstrap, rejoin: () => repair.rejoin() };
+    return repair.prepare(process.failure).then(() => Member.open(config, { ...ports, bootstrap }));
   }
 
   /**

@@ -48,8 +48,8 @@ export const CALM_NETWORK: NetworkConditions = {
 export interface NetworkObserver {
   /** Whether the link is cut, whatever the faults are. A machine is undefined for the clients. */
   blocks(from: Machine | undefined, to: Machine | undefined): boolean;
-  /** Called when a process joins the network. */
-  started(process: Process): void;
+  /** Called when a process joins the network as the member `id`. */
+  started(process: Process, id: MemberId): void;
   sent(process: Process, message: Message): void;
   received(process: Process, message: Message): void;
   /** Whether a snapshot from this member may arrive intact. */
@@ -191,7 +191,7 @@ export class Network {
         transport.send(messages);
       },
       start: (local, receiver) => {
-        if (!process.actor.hasEnded) this.observer?.started(process);
+        if (!process.actor.hasEnded) this.observer?.started(process, local.memberId);
         transport.start(local, {
           ...receiver,
           receive: (message) => {
@@ -213,7 +213,10 @@ export class Network {
 
   /** Creates the network through which a process without a WAL queries the other members. */
   bootstrap(process: Process): BootstrapNetwork {
-    return this.#members.bootstrap(process, (origin) => this.#siteAt([origin])?.host);
+    return this.#members.bootstrap(process, (origin) => {
+      const index = machineIndexOf(origin);
+      return index === undefined ? undefined : this.#machines.get(index)?.process;
+    });
   }
 
   /** Returns the endpoint of the first running process that one of these URLs refers to. */

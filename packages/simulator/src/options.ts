@@ -57,6 +57,8 @@ export const damageKinds = [
   'bitFlip',
   /** A value in a member's store changes together with its checksums, as through a bug. */
   'alteration',
+  /** A member is restarted with an empty disk and its usual flags. */
+  'wipe',
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 export type DamageKind = (typeof damageKinds)[number];
@@ -109,6 +111,8 @@ export interface SimulationOptions {
   readonly faultEveryMs: ReadonlyMap<FaultKind, number>;
   /** The same for damage to disks. A caller that overrides `faultEveryMs` gets no damage unless it sets this too. */
   readonly damageEveryMs?: ReadonlyMap<DamageKind, number>;
+  /** Whether a majority of the disks is damaged at the very end, to check that `--autopilot` then discards nothing. */
+  readonly damagesMajority?: boolean;
   readonly config: Partial<MemberConfig>;
   /**
    * The maximum number of batches that share one commit of the store. It determines how much of the store a killed
@@ -134,6 +138,23 @@ export function drawOptions(seed: number, chance: Chance): SimulationOptions {
   if (!chance.happens(0.25)) return drawn;
   const damageEveryMs = new Map([[chance.pick(damageKinds), chance.between(...FAULT_EVERY_MS)]]);
   return { ...drawn, damageEveryMs };
+}
+
+/**
+ * Turns a seed's options into those of a cluster with `--autopilot` whose disks are damaged often. No operator adds or removes its members,
+ * so that it has to return to full strength by itself. Faults go on for longer, because a repair takes several seconds.
+ */
+export function withAutopilot(options: SimulationOptions, chance: Chance): SimulationOptions {
+  const kinds = chance.shuffled(damageKinds).slice(0, chance.between(1, damageKinds.length));
+  return {
+    ...options,
+    machines: Math.max(3, options.machines),
+    safetyMs: options.safetyMs + 10_000,
+    faultEveryMs: new Map([...options.faultEveryMs].filter(([kind]) => kind !== 'churn')),
+    damageEveryMs: new Map(kinds.map((kind) => [kind, chance.between(1000, 3000) * kinds.length])),
+    config: { ...options.config, autopilot: true },
+    damagesMajority: chance.happens(0.2),
+  };
 }
 
 export function withFaults(

@@ -25,6 +25,7 @@ import { checkPurged } from './checkers/purge-checker.js';
 import { checkWatches } from './checkers/watch-checker.js';
 import { Client } from './client.js';
 import { Connections } from './connection.js';
+import { damageMajority } from './damaged-majority.js';
 import type { Defect } from './defects.js';
 import { DiskDamage } from './disk-damage.js';
 import { Faults } from './faults.js';
@@ -36,6 +37,7 @@ import { Machine, machineName, peerUrlOf, type Process } from './machine.js';
 import { CALM_NETWORK, Network } from './network.js';
 import {
   drawOptions,
+  withAutopilot,
   withFaults,
   type DamageKind,
   type FaultKind,
@@ -43,6 +45,7 @@ import {
 } from './options.js';
 import { noDetection } from './planted-detection.js';
 import { Recovery, type RecoveryEnd } from './recovery.js';
+import { Repairs } from './repairs.js';
 import type { Sabotage } from './sabotage.js';
 import { Statistics } from './statistics.js';
 import type { OpenSimulatedStore } from './stores.js';
@@ -59,6 +62,8 @@ export interface SimulationSettings {
   /** Options that replace the ones drawn from the seed. */
   readonly overrides?: Partial<SimulationOptions>;
   readonly defect?: Defect;
+  /** Runs the members with `--autopilot`, and damages their disks often. It needs the in-memory backend. */
+  readonly autopilot?: boolean;
   /** Faults to add to those drawn from the seed, each with the mean time between two occurrences. */
   readonly always?: ReadonlyMap<FaultKind | DamageKind, number>;
   /** Opens the store of each member. By default, the in-memory backend is used. */
@@ -100,6 +105,8 @@ class Simulation {
   readonly #hashes: HashChecker;
   readonly #faults: Faults;
   readonly #damage: DiskDamage;
+  /** Undefined in a simulation without `--autopilot`. */
+  readonly #repairs: Repairs | undefined;
   readonly #clients: readonly Client[];
   readonly #watchers: readonly Watcher[];
   readonly #lockers: readonly Locker[];
@@ -135,8 +142,9 @@ class Simulation {
       ...overrides,
     };
     const undamaged = asked.faultEveryMs && { damageEveryMs: new Map<DamageKind, number>() };
-    const drawn = { ...drawOptions(seed, chance.fork()), ...undamaged, ...asked };
-    this.#options = withFaults(drawn, always);
+    const usual = drawOptions(seed, chance.fork());
+    const drawn = settings.autopilot === true ? withAutopilot(usual, chance.fork()) : usual;
+    this.#options = withFaults({ ...drawn, ...undamaged, ...asked }, always);
     const { network, machines } = this.#options;
     this.#network = new Network(this.#timeline, chance.fork(), this.#trace, network, sabotage);
     this.#hashes = new HashChecker((violation) => {
@@ -168,8 +176,11 @@ class Simulation {
         this.#faults.cutPowerSoon(machine);
       },
     });
+    const isRepairing = this.#options.config.autopilot === true;
+    this.#repairs = isRepairing ? new Repairs({ ...common, log: this.#log }) : undefined;
     this.#damage = new DiskDamage({
       ...common,
+      repairs: this.#repairs,
       chance: faultsChance,
       network: this.#network,
       churn: this.#churn,
@@ -209,6 +220,8 @@ class Simulation {
     this.#statistics.disksLost = this.#churn.disksLost;
     this.#statistics.disksDamaged = this.#damage.counts.injected;
     this.#statistics.damageFound = this.#damage.counts.found;
+    this.#statistics.storesRepaired = this.#repairs?.counts.stores ?? 0;
+    this.#statistics.logsRepaired = this.#repairs?.counts.logs ?? 0;
     this.#statistics.featureSwitches = this.#log.features.switches;
     this.#statistics.logPurges = this.#log.features.purges;
     this.#statistics.usersChanged = this.#log.auth.changes;
@@ -239,6 +252,21 @@ class Simulation {
     const end = await this.#recovery().run();
     if (end === 'quorumLost') this.#statistics.quorumsLost += 1;
     this.#judge(end);
+    await this.#damageMajority();
+  }
+
+  async #damageMajority(): Promise<void> {
+    if (this.#repairs === undefined || this.#options.damagesMajority !== true) return;
+    this.#note('a majority is to be damaged');
+    const isChecked = await damageMajority({
+      timeline: this.#timeline,
+      chance: this.#chance,
+      fleet: this.#fleet,
+      log: this.#log,
+      damage: this.#damage,
+      repairs: this.#repairs,
+    });
+    if (isChecked) this.#statistics.majoritiesDamaged += 1;
   }
 
   #calmDown(): void {
@@ -296,7 +324,8 @@ class Simulation {
     for (const { name, backend } of members) features.compareTimes(name, backend);
     const { stored } = features;
     if (stored !== undefined && members.length === membership.members.length) {
-      if (stored.purgeIndex > 0 || stored.times === 'unused') {
+      const wantsTimes = members.some(({ config }) => (config.revisionTimesIntervalMs ?? 0) > 0);
+      if (stored.purgeIndex > 0 || (stored.times === 'unused' && wantsTimes)) {
         throw new Violation('liveness', 'progress', 'the last switch of a feature never completes');
       }
       if (stored.times === 'disabled') checkPurged(members, Infinity);
@@ -346,6 +375,9 @@ class Simulation {
         ended: (ended, error) => {
           this.#ended(ended, error);
         },
+        setAside: (damaged, lost) => {
+          this.#repairs?.setAside(damaged, lost);
+        },
       },
       transport: (process) => this.#network.transport(process),
       bootstrap: (process) => this.#network.bootstrap(process),
@@ -384,7 +416,11 @@ class Simulation {
   }
 
   #ended(machine: Machine, error: Error): void {
-    if (this.#damage.ended(machine, error)) return;
+    if (this.#damage.ended(machine, error) || this.#repairs?.ended(machine, error) === true) return;
+    if (this.#repairs?.mayExit(machine, error) === true) {
+      this.#restart(machine, error);
+      return;
+    }
     const isJoining = machine.joins && machine.process?.member === undefined;
     const code = error instanceof MemberError ? error.code : undefined;
     // A removed member on the older release may exit at a later entry that it does not know, before it learns of its

@@ -66,6 +66,11 @@ export class Statistics {
   /** The number of disks that were rolled back, altered or had a bit flipped. `damageFound` counts the members that exited for it. */
   disksDamaged = 0;
   damageFound = 0;
+  /** With `--autopilot`, the numbers of members that were repaired under their old id and under a new one. */
+  storesRepaired = 0;
+  logsRepaired = 0;
+  /** The number of clusters in which a majority was damaged and nothing was discarded. */
+  majoritiesDamaged = 0;
 
   logged(message: string): void {
     if (message === 'saved snapshot to disk') this.snapshots += 1;
@@ -137,6 +142,9 @@ export class Statistics {
     this.diskFailures += other.diskFailures;
     this.disksDamaged += other.disksDamaged;
     this.damageFound += other.damageFound;
+    this.storesRepaired += other.storesRepaired;
+    this.logsRepaired += other.logsRepaired;
+    this.majoritiesDamaged += other.majoritiesDamaged;
   }
 
   toString(): string {

@@ -1,5 +1,6 @@
 /** A cluster of three real processes, one of which has its data directory changed while it is down. It ends with the test. */
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { Cluster, type ClusterMember } from '../cluster-process.js';
 import { folder } from '../doctor/patient.js';
@@ -21,6 +22,22 @@ export async function open(programs: readonly (string | undefined)[], ...args: r
 export async function stop({ process }: ClusterMember): Promise<void> {
   process.kill('SIGTERM');
   await process.exit;
+}
+
+/** Flips a bit of `VALUE` in every file of the store that holds it. */
+export function flipBit({ dataDir }: ClusterMember): void {
+  const files = globSync(join(dataDir, 'member', 'snap', '**')).filter((path) =>
+    statSync(path).isFile(),
+  );
+  const holding = files.filter((path) => readFileSync(path).includes(VALUE));
+  expect(holding).not.toEqual([]);
+  for (const path of holding) {
+    const bytes = readFileSync(path);
+    for (let at = bytes.indexOf(VALUE); at >= 0; at = bytes.indexOf(VALUE)) {
+      bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+    }
+    writeFileSync(path, bytes);
+  }
 }
 
 /** Copies the directory of a stopped member, lets it acknowledge a write, and puts the copy back. */

@@ -3,33 +3,23 @@
  * and `kvctl doctor` names the member and removes it. Method: three daemons, one of whose directories is changed while it is down.
  * Promise: checked
  */
-import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { alterValue } from '../altered-store.js';
 import type { ClusterMember } from '../cluster-process.js';
 import { commandOf, eventually, examine, expectFound, succeed } from '../doctor/patient.js';
-import { expectExit, open, rollBack, ROLLED_BACK, stop, VALUE } from './damaged-cluster.js';
+import {
+  expectExit,
+  flipBit,
+  open,
+  rollBack,
+  ROLLED_BACK,
+  stop,
+  VALUE,
+} from './damaged-cluster.js';
 
 const SETTINGS = { timeout: 180_000 };
 /** In a store this small, the other engines notice a flipped bit when they open it. Their contract tests cover the scrub. */
 const ON_SQLITE = '--storage-engine=sqlite';
-
-/** Flips a bit of `VALUE` in every file of the store that holds it. */
-function flipBit({ dataDir }: ClusterMember): void {
-  const files = globSync(join(dataDir, 'member', 'snap', '**')).filter((path) =>
-    statSync(path).isFile(),
-  );
-  const holding = files.filter((path) => readFileSync(path).includes(VALUE));
-  expect(holding).not.toEqual([]);
-  for (const path of holding) {
-    const bytes = readFileSync(path);
-    for (let at = bytes.indexOf(VALUE); at >= 0; at = bytes.indexOf(VALUE)) {
-      bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
-    }
-    writeFileSync(path, bytes);
-  }
-}
 
 async function expectRemovedByDoctor(other: ClusterMember, id: string): Promise<void> {
   await eventually(() => other.client.put('after', 'x'));

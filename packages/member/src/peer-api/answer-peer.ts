@@ -3,8 +3,7 @@
  * is a plain function from request to response, so the HTTP server, the tests and the simulator all use the same code.
  *
  * The routes are `GET /members`, `/members/hashkv` and `/downgrade/enabled`, and `POST /members/promote/<decimal id>`,
- * `/leases` and `/leases/internal`. `GET /kv/log-purge`, `GET /kv/space`, `GET /kv/status` and `POST /kv/integrity` are our
- * own additions.
+ * `/leases` and `/leases/internal`. The routes below `/kv/` are our own additions.
  */
 import { bufferOver, utf8 } from '../ports/buffer.js';
 import { errorOf } from '../ports/errors.js';
@@ -30,6 +29,7 @@ import { rpcErrorOf } from '../services/status.js';
 import { answerLeaseQuestion, isLeasePath } from './lease-answers.js';
 import type { PeerApi } from './peer-api.js';
 import { reply, refusal, type PeerQuestion, type PeerReply } from './peer-reply.js';
+import { answerRepair, isRepairPath } from './repair-answers.js';
 
 export const CLUSTER_ID_HEADER = 'x-etcd-cluster-id';
 
@@ -64,6 +64,9 @@ export async function answerPeer(
     return reply('application/json', utf8(JSON.stringify(api.spaceReport())));
   }
   if (path === INTEGRITY_PATH && method === 'POST') return answerIntegrity(api, question);
+  if (isRepairPath(path) && method === 'GET' && api.repair !== undefined) {
+    return await answerRepair(api.repair, question);
+  }
   const expected = path.startsWith(PROMOTE_PATH) ? 'POST' : 'GET';
   if (expected === 'GET' && ![HASH_PATH, MEMBERS_PATH, DOWNGRADE_PATH].includes(path)) {
     return refusal(404, '404 page not found');

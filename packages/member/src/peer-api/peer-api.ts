@@ -6,6 +6,7 @@ import type { MemberRecord } from '../ports/member-record.js';
 import type { Promotion } from '../services/cluster/promotion.js';
 import type { PurgeReport } from '../services/features/purge-report.js';
 import type { Report } from '../services/integrity/report.js';
+import type { RepairApi } from '../services/repair/assemble.js';
 import type { StoreHasher } from '../services/maintenance/store-hash.js';
 import type { StatusReport } from '../services/members/status-report.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
@@ -28,6 +29,8 @@ export interface PeerApi {
   /** Authorizes the promotion of a learner. If absent, every promotion is allowed. */
   readonly promotionAccess?: PromotionAccess;
   readonly hasher: StoreHasher;
+  /** Responds to a member that asks for a repair. */
+  readonly repair?: RepairApi;
   /** Returns all members in ascending order of id. */
   members(): readonly MemberRecord[];
   /** Returns whether the cluster has removed the member with this id. */

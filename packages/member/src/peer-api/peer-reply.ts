@@ -8,6 +8,8 @@ export interface PeerQuestion {
   /** The request headers, keyed by lower-case name. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: Uint8Array;
+  /** Whether the sender has presented a peer certificate that this member trusts. */
+  readonly isVerified?: boolean;
 }
 
 export interface PeerReply {

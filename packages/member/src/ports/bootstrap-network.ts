@@ -40,6 +40,11 @@ export interface BootstrapNetwork {
    * called while the data directory is locked. The identity must be one that has never voted or acknowledged an entry.
    */
   readonly join?: () => Promise<Joining>;
+  /**
+   * If present, it is called before all else for a member without a WAL. It resolves with a new identity if the member has run before and its
+   * cluster has repaired it, and with undefined if the member should found or join a cluster as usual.
+   */
+  readonly rejoin?: () => Promise<Joining | undefined>;
 }
 
 /** A network on which every request and every DNS lookup fails. */

@@ -38,3 +38,16 @@ export function removedError(): MemberError {
 export function errorOf(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
 }
+
+/** The part of a member's data that cannot be trusted. A member that has lost its log has also forgotten its term and its vote. */
+export type Lost = 'store' | 'log';
+
+/** Damage to one known part of the member's own data, which `--autopilot` can repair. */
+export class DamageError extends MemberError {
+  readonly lost: Lost;
+
+  constructor(lost: Lost, message: string) {
+    super('damaged_data', message);
+    this.lost = lost;
+  }
+}

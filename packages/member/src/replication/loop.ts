@@ -26,6 +26,7 @@ import type {
   Ready,
   Snapshot,
   StorageAppend,
+  Term,
 } from '@kv/raft';
 import type { AppliedBatch } from '../state/applier.js';
 import { errorOf } from '../ports/errors.js';
@@ -59,6 +60,8 @@ const REFUSAL_LOG_INTERVAL_MS = 60_000;
 interface ProposedConfChange {
   readonly change: ConfChange;
   readonly dropped: () => void;
+  /** If set, the change is dropped unless this member is the leader of that term. */
+  readonly onlyInTerm: Term | undefined;
 }
 
 export class ReplicaLoop {
@@ -162,8 +165,8 @@ export class ReplicaLoop {
    * Queues a configuration change to be proposed. `dropped` is called if Raft refuses it. A change that Raft accepts
    * can still be lost, for example when the leader changes.
    */
-  proposeConfChange(change: ConfChange, dropped: () => void): void {
-    this.#confChanges.push({ change, dropped });
+  proposeConfChange(change: ConfChange, dropped: () => void, onlyInTerm?: Term): void {
+    this.#confChanges.push({ change, dropped, onlyInTerm });
     this.wake();
   }
 
@@ -268,8 +271,9 @@ export class ReplicaLoop {
     // Drain the inbox first: a queued message from the dead leader would undo `forgetLeader`.
     if (fastFailover.isDue && !inbox.hasMessages) fastFailover.run(node);
     if (this.#canPropose()) {
-      for (const { change, dropped } of this.#confChanges.splice(0)) {
-        if (node.proposeConfChange(change).outcome === 'dropped') dropped();
+      for (const { change, dropped, onlyInTerm } of this.#confChanges.splice(0)) {
+        const mayPropose = this.#leads(onlyInTerm);
+        if (!mayPropose || node.proposeConfChange(change).outcome === 'dropped') dropped();
       }
       this.#propose(inbox.takeProposals());
     }
@@ -334,12 +338,15 @@ export class ReplicaLoop {
    * is not the leader of that term.
    */
   #checkTerm(proposal: Proposal): boolean {
-    const { node, pending } = this.#parts;
-    const { onlyInTerm } = proposal;
-    if (onlyInTerm === undefined) return true;
-    if (node.role === 'leader' && node.term === onlyInTerm) return true;
-    pending.fail(proposal, 'dropped');
+    if (this.#leads(proposal.onlyInTerm)) return true;
+    this.#parts.pending.fail(proposal, 'dropped');
     return false;
+  }
+
+  /** Whether this member is the leader of `term`. Without a term, any member may propose. */
+  #leads(term: Term | undefined): boolean {
+    const { node } = this.#parts;
+    return term === undefined || (node.role === 'leader' && node.term === term);
   }
 
   /**

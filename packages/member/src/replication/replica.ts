@@ -456,8 +456,8 @@ export class Replica {
   }
 
   /** Proposes a configuration change as soon as a leader is known. `dropped` is called if Raft refuses it. */
-  proposeConfChange(change: ConfChange, dropped: () => void): void {
-    this.#loop.proposeConfChange(change, dropped);
+  proposeConfChange(change: ConfChange, dropped: () => void, onlyInTerm?: Term): void {
+    this.#loop.proposeConfChange(change, dropped, onlyInTerm);
   }
 
   /** Returns Raft's status. On the leader it includes the replication progress of each member. */

@@ -58,6 +58,8 @@ export class StartingState {
    * leader.
    */
   #isBlank: boolean;
+  /** Whether some peers may still think that this member has no fingerprint, and so do not compare their data with it. */
+  #isUnannounced = false;
   /** The fingerprint that each peer sent most recently. */
   readonly #peerFingerprints = new Map<MemberId, string>();
   readonly #mismatches = new Map<MemberId, Mismatch>();
@@ -123,6 +125,9 @@ export class StartingState {
    */
   storeReplaced(): void {
     this.#change(findFingerprint(this.#parts.store));
+    // Peers learn a fingerprint only when they connect. Reconnecting any earlier would have disturbed the transfer.
+    if (this.#isUnannounced) this.#parts.reconnect(() => true);
+    this.#isUnannounced = false;
   }
 
   /**
@@ -186,6 +191,7 @@ export class StartingState {
     this.#isBlank = false;
     if (fingerprint === this.#fingerprint) return;
     this.#fingerprint = fingerprint;
+    this.#isUnannounced = fingerprint !== undefined && fingerprint !== emptyFingerprint;
     this.#mismatches.clear();
     // Open connections were admitted under the old fingerprint, so they must be checked again. That is unnecessary if
     // this member now has no fingerprint, because it then admits every peer.

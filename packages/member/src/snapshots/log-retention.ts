@@ -97,6 +97,7 @@ export class LogRetention {
   /** The points at which the log can be cut, in ascending order of index. */
   #marks: SnapshotMark[] = [];
   #backupFrom: LogIndex | undefined;
+  #repairFrom: LogIndex = NO_ENTRY;
   /** The applied batches that are still in memory, oldest first. Elements before `#head` have been discarded. */
   #batches: RetainedBatch[] = [];
   #head = 0;
@@ -114,6 +115,11 @@ export class LogRetention {
    */
   keepForBackup(from: LogIndex | undefined): void {
     this.#backupFrom = from;
+  }
+
+  /** Keeps the entries from this index on, for the member that is fetching a copy of the store. Undefined releases them. */
+  keepForRepair(from: LogIndex | undefined): void {
+    this.#repairFrom = from ?? NO_ENTRY;
   }
 
   /** The first entry that the continuous backup still needs, as last passed to `keepForBackup`. */
@@ -181,14 +187,13 @@ export class LogRetention {
   }
 
   /**
-   * Returns the oldest entry that a lagging member, the receiver of a snapshot or the continuous backup may still need.
+   * Returns the oldest entry that a lagging member, the receiver of a snapshot, a repair or the continuous backup may still need.
    * The value for lagging members is from the last tick.
    */
   #neededFrom(): LogIndex {
     const heldFrom = this.#parts.heldFrom() ?? NO_ENTRY;
-    const from = this.#laggingFrom < heldFrom ? this.#laggingFrom : heldFrom;
     const backupFrom = this.#backupFrom ?? NO_ENTRY;
-    return from < backupFrom ? from : backupFrom;
+    return toIndex(Math.min(this.#laggingFrom, heldFrom, backupFrom, this.#repairFrom));
   }
 
   #isOverBound(): boolean {

@@ -43,7 +43,7 @@ export interface SnapshotInboxParts {
   readonly deliver: (message: MsgSnap) => void;
 }
 
-const RECEIVING = 'db.receiving';
+export const RECEIVING = 'db.receiving';
 const CONVERTED = 'db.converted';
 /**
  * While a snapshot is received, its file is synced and the free space is checked after this many bytes. Syncing the

@@ -36,7 +36,9 @@ const PROBE_MS_MAX = 1000;
  * with the reason if the member cannot start.
  */
 export async function bootstrap(config: MemberConfig, ports: BootstrapPorts): Promise<Bootstrap> {
-  const { join } = ports.network;
+  const { join, rejoin } = ports.network;
+  const repaired = rejoin && (await rejoin());
+  if (repaired !== undefined) return { type: 'joining', joining: repaired };
   if (join !== undefined) return { type: 'joining', joining: await join() };
   if (config.initialClusterState === 'existing') {
     return { type: 'joining', joining: await joinCluster(config, ports) };

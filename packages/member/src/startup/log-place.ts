@@ -8,7 +8,7 @@ import { logExists, type FileSystem } from '@kv/wal';
 import { readSmallFile, replaceSmallFile } from '../ports/small-file.js';
 import type { DataDir } from './data-dir.js';
 
-const RECORD_NAME = 'wal-dir';
+export const RECORD_NAME = 'wal-dir';
 
 const usualPlace = ({ memberDir }: DataDir): string => resolve(memberDir, 'wal');
 

@@ -31,7 +31,7 @@ import { forceNewCluster } from './force-new.js';
 import { logStartOf } from './log-start.js';
 import { checkDataIsOwn } from './own-data.js';
 import { repairMembership } from './repair-membership.js';
-import { MemberError, removedError } from '../ports/errors.js';
+import { DamageError, MemberError, removedError } from '../ports/errors.js';
 import { hexOf } from '../ports/int64.js';
 import type { Logger } from '../ports/logger.js';
 import type { MemberConfig } from '../ports/member-config.js';
@@ -251,8 +251,8 @@ function checkNoLogIsLost(dirs: DataDir, store: MvccStore, fileSystem: FileSyste
     recorded === undefined
       ? 'if the last start had --wal-dir, give it again'
       : `the last start had it in ${recorded}, where there is none either`;
-  throw new MemberError(
-    'damaged_data',
+  throw new DamageError(
+    'log',
     `${memberDir} belongs to a member that had a log, but there is no log in ${walDir}: ${last}. Otherwise put the log back, or restore a ` +
       'backup; to start a new member, use another --data-dir',
   );
@@ -321,8 +321,8 @@ async function continueAlone(
 function checkStoreMatchesLog(store: MvccStore, wal: Wal, recovered: Recovered): void {
   const { index } = store.consistentIndex;
   if (index > wal.lastIndex) {
-    throw new MemberError(
-      'damaged_data',
+    throw new DamageError(
+      'log',
       `the store holds the effects of entry ${index}, but the log ends at ${wal.lastIndex}: acknowledged entries ` +
         'are missing from the log. Restore a backup, or rebuild this member from the others',
     );
@@ -330,15 +330,15 @@ function checkStoreMatchesLog(store: MvccStore, wal: Wal, recovered: Recovered):
   // A log that begins at the first entry does not prove that it can rebuild an empty store. After a restore, the first entries only list
   // the members, and all data came with the store.
   if (index === 0 && recovered.laterSnapshotIndex !== undefined) {
-    throw new MemberError(
-      'damaged_data',
+    throw new DamageError(
+      'store',
       `the store is missing or empty, but the log records a snapshot of it at entry ${recovered.laterSnapshotIndex}. Put the folder ` +
         'member/snap back, restore a backup, or rebuild this member from the others',
     );
   }
   if (index < recovered.snapshot.index) {
-    throw new MemberError(
-      'damaged_data',
+    throw new DamageError(
+      'store',
       `the store ends at entry ${index}, but the log begins after ${recovered.snapshot.index}: the store is older ` +
         'than the log. Put the database that belongs to the log back, or rebuild this member from the others',
     );

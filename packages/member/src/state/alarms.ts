@@ -2,7 +2,7 @@
  * Tracks the active alarms. An alarm is a pair of a member id and a type. Alarms are replicated state, and stay in the
  * `alarm` bucket until they are deactivated.
  *
- * A member with `--autopilot` raises NOSPACE under an id that is derived from its own. That alarm and one that an operator raises for
+ * A member with `--autopilot` raises its alarms under an id that is derived from its own. That alarm and one that an operator raises for
  * the member are then two rows, and clearing the first never clears the second. etcd and older releases store any id, so they apply the
  * same entries to the same rows. Only the lists for clients translate the id back.
  */
@@ -23,7 +23,7 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 /** An arbitrary constant, which is part of the stored data and must not change. */
 const AUTOMATIC_MASK = 0x5ace_a070_c1ea_12edn;
 
-/** Maps a member's id to the id of its automatic NOSPACE alarm, and back. */
+/** Maps a member's id to the id of its automatic alarms, and back. */
 export function automaticAlarmId(id: MemberId): MemberId {
   return (id ^ AUTOMATIC_MASK) as MemberId;
 }
@@ -43,7 +43,8 @@ export class Alarms {
 
   /** `isMember` returns whether the id is that of a current or a removed member. */
   constructor(isMember: (id: MemberId) => boolean) {
-    this.#isMember = isMember;
+    // As in etcd, the id 0 stands for the whole cluster.
+    this.#isMember = (id) => id === 0n || isMember(id);
   }
 
   /**
@@ -64,9 +65,14 @@ export class Alarms {
     return (this.#members.get(type)?.size ?? 0) > 0;
   }
 
-  /** Returns the members that have an automatic NOSPACE alarm. */
-  automatic(): readonly MemberId[] {
-    return Array.from(this.#members.get('nospace') ?? [], automaticAlarmId).filter(this.#isMember);
+  /** Returns the members that have an automatic alarm of this type. */
+  automatic(type: StoredAlarmType): readonly MemberId[] {
+    return Array.from(this.#members.get(type) ?? [], automaticAlarmId).filter(this.#isMember);
+  }
+
+  /** Whether an alarm of this type is active that `--autopilot` has not raised. */
+  hasManual(type: StoredAlarmType): boolean {
+    return (this.#members.get(type)?.size ?? 0) > this.automatic(type).length;
   }
 
   list(type: StoredAlarmType | 'none' = 'none'): readonly StoredAlarm[] {
@@ -111,7 +117,6 @@ export class Alarms {
 
   #shownIds(type: StoredAlarmType): ReadonlySet<MemberId> {
     const ids = this.#members.get(type) ?? new Set();
-    if (type !== 'nospace') return ids;
     const shown = (id: MemberId): MemberId =>
       this.#isMember(automaticAlarmId(id)) ? automaticAlarmId(id) : id;
     return new Set(Array.from(ids, shown));

@@ -6,6 +6,8 @@ import type { Member } from '../member.js';
 
 /** The lowest protobuf field number of the requests that we added to etcd's `InternalRaftRequest`. */
 const FIRST_OWN_FIELD = 20_000;
+/** The entries of the feature `repair` do not count, because it stays on while the simulator switches other features. */
+const REPAIR_FIELDS: readonly number[] = [20_020, 20_021];
 
 /** Returns the WAL contents that a member would recover from this disk, whose data directory is `/data`. */
 export function recoveredFrom(fileSystem: FileSystem): Recovered {
@@ -41,6 +43,6 @@ export function ownEntriesInMemory(member: Member): readonly number[] {
 function isOwn({ type, data }: Entry): boolean {
   if (type !== 'normal') return false;
   const reader = new WireReader(data);
-  while (reader.next()) if (reader.field >= FIRST_OWN_FIELD) return true;
+  while (reader.next()) if (reader.field >= FIRST_OWN_FIELD && !REPAIR_FIELDS.includes(reader.field)) return true;
   return false;
 }

@@ -10,7 +10,7 @@ import type { DaemonConfig } from './daemon-config.js';
 import type { Derived } from './derived.js';
 import { effectiveGates } from './feature-gates.js';
 import type { ConfigFields } from './fields.js';
-import { joinSettings } from './join.js';
+import { joinSettings, repairLogin } from './join.js';
 import type { Settings } from './settings.js';
 import { startFields } from './start-fields.js';
 import { clientAutoTls, peerAutoTls } from './tls.js';
@@ -52,6 +52,7 @@ export function daemonConfig(
 ): DaemonConfig {
   const address = settings.text('backup-dir');
   const join = joinSettings(settings);
+  const login = repairLogin(settings);
   const config: DaemonConfig = {
     ...fields.daemon,
     ...parsed,
@@ -66,6 +67,7 @@ export function daemonConfig(
     effectiveGates: effectiveGates(settings.gates),
     discovery: discovery(fields),
     ...(join && { join }),
+    ...(login && { repairLogin: login }),
     startFields: startFields(settings),
     initialClusterText: derived.initialCluster,
     dataDirDefaulted: settings.text('data-dir') === '',

@@ -66,6 +66,8 @@ export interface DaemonConfig
   readonly discovery: Discovery;
   /** Present if a member without data must add itself to a running cluster. */
   readonly join?: JoinSettings;
+  /** Present if the member can log in when it asks its cluster for a new ID. */
+  readonly repairLogin?: JoinSettings;
   /** Additional fields for the log line `starting an etcd server`. Nothing else uses them. */
   readonly startFields?: LogFields;
   /** The effective value of `--initial-cluster`, for the log. */

@@ -22,7 +22,16 @@ function loginOf(settings: Settings): Pick<JoinSettings, 'user' | 'password' | '
 
 /** Returns undefined if `--join` is not set. The settings must have passed validation. */
 export function joinSettings(settings: Settings): JoinSettings | undefined {
-  if (!settings.given('join')) return undefined;
+  return settings.given('join') ? settingsOf(settings) : undefined;
+}
+
+/** Returns the login with which a member asks for a new ID, or undefined if it has no user or no `--autopilot`. */
+export function repairLogin(settings: Settings): JoinSettings | undefined {
+  const hasUser = settings.isOn('autopilot') && settings.text('join-user') !== '';
+  return hasUser ? settingsOf(settings) : undefined;
+}
+
+function settingsOf(settings: Settings): JoinSettings {
   const hasOwnPair = settings.text('join-cert') !== '';
   return {
     addresses: addressesOf(settings).map((text) => urlOf(text)?.text ?? text),
@@ -41,15 +50,18 @@ export function checkJoin(settings: Settings, problems: Problem[]): void {
         ...peerUrlErrors(settings),
         ...credentialErrors(settings),
       ]
-    : strayErrors(settings);
+    : [...strayErrors(settings), ...(settings.isOn('autopilot') ? credentialErrors(settings) : [])];
   problems.push(...errors.map((error) => invalid(error)));
 }
 
-/** Credentials without `--join` are a mistake: the member would found a new cluster instead of joining one. */
+/**
+ * Credentials without `--join` are a mistake: the member would found a new cluster instead of joining one. With `--autopilot`, a founder
+ * needs them too, to be repaired.
+ */
 const strayErrors = (settings: Settings): readonly string[] =>
-  JOIN_FLAGS.filter(({ name }) => (settings.written(name) ?? '') !== '').map(
-    ({ name }) => `--${name} needs --join`,
-  );
+  JOIN_FLAGS.filter(
+    ({ name }) => !settings.isOn('autopilot') && (settings.written(name) ?? '') !== '',
+  ).map(({ name }) => `--${name} needs --join`);
 
 function* addressErrors(settings: Settings): Iterable<string> {
   const addresses = addressesOf(settings);

@@ -4,8 +4,8 @@
  */
 import type { Duplex } from 'node:stream';
 import type { ContinuousBackup } from '@kv/backup';
-import { openStore } from '@kv/engine';
-import { Member, hexOf, noPeers, systemClock } from '@kv/member';
+import { findEngine, openStore } from '@kv/engine';
+import { Member, SelfRepair, foundingMemberId, hexOf, noPeers, systemClock } from '@kv/member';
 import type { Logger, MemberConfig, MemberPorts, MemoryGauge } from '@kv/member';
 import { invariant } from '@kv/wire';
 import { openTokens } from '../auth/auth-ports.js';
@@ -46,6 +46,8 @@ import { backupPort } from './backup.js';
 import { allOf, hasConnectedClients, openListeners } from './listeners.js';
 import type { Listeners } from './listeners.js';
 import { systemResolver } from './names.js';
+import { repairHost } from './repair-host.js';
+import { engineSetAside } from './set-aside.js';
 import { guardFounding, refuseMarkedDataDir } from './second-founding.js';
 import { readyAlone, refuseCluster, refuseEtcdData, withoutNewMembers } from './standalone.js';
 import { StartError, codesOf } from './start-error.js';
@@ -74,6 +76,8 @@ export interface DaemonOptions {
   readonly collectYoungGarbage?: () => void;
   /** Whether the member must be, and stay, the only one of its cluster. See `standalone.ts`. */
   readonly isStandalone?: boolean;
+  /** The error with which the previous daemon of this process has failed, if it `isRepairable`. The start then repairs the member first. */
+  readonly failure?: Error | undefined;
   /** Returns the folder with the built files of the web console. Without it, the daemon serves no console. */
   readonly findConsole?: () => string;
   /** Called after the sockets have been opened, and before the first file of the data directory is written. */
@@ -164,14 +168,21 @@ export class Daemon {
       const joiner = await openJoiner(options, peers);
       const http = joiner?.observe(peerHttp.listener) ?? peerHttp.listener;
       for (const listener of listeners.peer) listener.serve({ http });
-      const bootstrap = {
+      const network = {
         get: peers.get.bind(peers),
         resolve: (host: string) => systemResolver.resolve(host),
-        ...(joiner && { join: joiner.join }),
       };
       const found = await discoverCluster(config, daemon, state, logger);
       const serverName = expectedServerName(daemon.discovery, found, daemon.peerTls);
       if (serverName !== undefined && !state.hasLog) tls?.expectServerName(serverName);
+      const host = repairHost(found, daemon, peerHttp);
+      const repair = new SelfRepair(found, { logger, bootstrap: network, host });
+      await repair.prepare(options.failure);
+      const bootstrap = {
+        ...network,
+        rejoin: () => repair.rejoin(),
+        ...(joiner && { join: () => joiner.join(repair) }),
+      };
       const audit = auditPort(daemon, logger);
       const tracing = await tracingPort(daemon, logger);
       const member = await openMember(found, {
@@ -184,16 +195,15 @@ export class Daemon {
         memory: options.memory,
         budget,
         ...(collectYoungGarbage && { collectYoungGarbage }),
-        openBackend: (path) => openStore(path, { engine: daemon.storageEngine }),
+        openBackend: (path) => openStore(path, { engine: engineFor(path, options) }),
       });
       if (isStandalone) await refuseCluster(member, config.dataDir);
       const cluster = clusterRoutes(member.peerApi);
       const routes = peerRoutes({ member, raft: peers.routes, cluster });
-      const foundsAlone =
-        !state.hasLog && found.initialClusterState === 'new' && found.initialCluster.length === 1;
-      const guard = foundsAlone
-        ? guardFounding(config.dataDir, member.view().memberId, member.peerApi, routes)
-        : undefined;
+      const guard =
+        !state.hasLog && isLoneFounder(found, member.view().memberId)
+          ? guardFounding(config.dataDir, member.view().memberId, member.peerApi, routes)
+          : undefined;
       peerHttp.set(guard?.listener ?? routes);
       const failed = guard ? Promise.race([member.failed, guard.failed]) : member.failed;
       const backup = await backupPort(options, member, metrics);
@@ -410,6 +420,21 @@ function discoverCluster(
     );
   }
   return Promise.resolve(config);
+}
+
+/** A member that a repair has given a new ID has founded nothing, whatever its flags say. */
+function isLoneFounder(config: MemberConfig, id: bigint): boolean {
+  const [only, second] = config.initialCluster;
+  if (config.initialClusterState !== 'new' || only === undefined || second !== undefined)
+    return false;
+  return id === foundingMemberId(only.peerUrls, config.initialClusterToken);
+}
+
+/** Without `--storage-engine`, a store keeps its engine, also when a repair replaces it. */
+function engineFor(path: string, { member, daemon }: DaemonOptions): DaemonConfig['storageEngine'] {
+  if (daemon.storageEngine !== undefined || findEngine(path) !== undefined)
+    return daemon.storageEngine;
+  return engineSetAside(member.dataDir);
 }
 
 /** The code for `--join` is loaded only if the flag is set. */

@@ -98,7 +98,7 @@ export function inspectDataDir(dataDir: string, walDir: string, logger: Logger):
  * Creates the missing directories of a path, and returns whether there were any. Node's recursive `mkdir` is not used,
  * because it never returns if a parent exists but cannot hold directories, as with `/proc/x`.
  */
-function makeDirectories(path: string): boolean {
+export function makeDirectories(path: string): boolean {
   const missing: string[] = [];
   for (let at = resolve(path); !existsSync(at); at = dirname(at)) missing.unshift(at);
   for (const directory of missing) {
@@ -121,7 +121,7 @@ export function prepareDataDir(dataDir: string, walDir: string, logger: Logger):
 }
 
 /** Syncs a directory, so that a new entry in it survives a power loss. Windows can sync only files. */
-function syncDirectory(directory: string): void {
+export function syncDirectory(directory: string): void {
   if (process.platform === 'win32') return;
   const descriptor = openSync(directory, 'r');
   try {

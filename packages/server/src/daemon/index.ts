@@ -10,3 +10,4 @@ export {
   provokeCollection,
 } from './memory-limits.js';
 export { codesOf, hintFor, StartError } from './start-error.js';
+export { isRepairable } from '@kv/member';

@@ -10,11 +10,12 @@ import type {
   Member,
   MemberConfig,
   MemberId,
+  SelfRepair,
 } from '@kv/member';
 import { ClusterClient } from '../join/cluster-client.js';
 import type { JoinSettings } from '../join/credentials.js';
 import { PROBE_PATH, askAsPeer, peerChecks } from '../join/peer-checks.js';
-import { JoinError } from '../join/ports.js';
+import { JoinError, UrlInUseError } from '../join/ports.js';
 import { joinAsLearner } from '../join/procedure.js';
 import { becomeVoter } from '../join/promotion.js';
 import { recordFile } from '../join/record-file.js';
@@ -59,8 +60,8 @@ export class Joiner {
     };
   }
 
-  /** See `BootstrapNetwork.join`. */
-  readonly join = async (): Promise<Joining> => {
+  /** See `BootstrapNetwork.join`. If the cluster knows this member already, `repair` may get it a new ID. */
+  async join(repair: Pick<SelfRepair, 'rejoin'>): Promise<Joining> {
     const { name, initialAdvertisePeerUrls: peerUrls, maxLearners, dataDir } = this.#config;
     const logger = this.#logger;
     try {
@@ -76,6 +77,9 @@ export class Joiner {
       );
     } catch (error) {
       if (!(error instanceof JoinError)) throw error;
+      // A former member may have no credentials for a join any more, and may need none for a repair.
+      const repaired = await repair.rejoin(error instanceof UrlInUseError ? error : {});
+      if (repaired !== undefined) return repaired;
       const { message, hint } = error;
       throw new StartError(
         'failed to join the cluster',
@@ -85,7 +89,7 @@ export class Joiner {
     } finally {
       this.#cluster.close();
     }
-  };
+  }
 
   /** Resolves when the started member is a voter, or has failed. */
   async promote(member: Member): Promise<void> {

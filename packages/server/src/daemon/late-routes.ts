@@ -3,17 +3,37 @@
  * starting member that queries this one does not wait for a timeout.
  */
 import type { RequestListener } from 'node:http';
+import { peerUrlsOf } from '../peers/headers.js';
+
+const CALLERS_MAX = 64;
 
 export class LateRoutes {
-  #routes: RequestListener = (_, response) => {
-    response.statusCode = 503;
+  readonly #early = new Map<string, string>();
+  readonly #callers = new Set<string>();
+
+  #routes: RequestListener = ({ url = '', headers }, response) => {
+    for (const peerUrl of url.startsWith('/raft') ? peerUrlsOf(headers) : []) {
+      if (this.#callers.size < CALLERS_MAX) this.#callers.add(peerUrl);
+    }
+    const text = this.#early.get(url);
+    response.statusCode = text === undefined ? 503 : 200;
     response.setHeader('Content-Type', 'text/plain; charset=utf-8');
-    response.end('this member is not ready\n');
+    response.end(text ?? 'this member is not ready\n');
   };
 
   readonly listener: RequestListener = (request, response) => {
     this.#routes(request, response);
   };
+
+  /** The peer URLs of the members that tried to send Raft messages before this member was loaded. */
+  get callers(): readonly string[] {
+    return [...this.#callers];
+  }
+
+  /** Responds with a fixed text at this path until the member is loaded. */
+  serveEarly(path: string, text: string): void {
+    this.#early.set(path, text);
+  }
 
   set(routes: RequestListener): void {
     this.#routes = routes;

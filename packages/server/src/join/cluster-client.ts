@@ -86,6 +86,14 @@ export class ClusterClient implements ClusterApi {
     await this.#call(url, clusterService.memberPromote, { ID: id });
   }
 
+  /** Resolves with the token of the configured user, which is empty while authentication is disabled. */
+  async logIn(url: string): Promise<string> {
+    const connection = await this.#connect(url);
+    return this.#logIn(connection).catch((error: unknown) => {
+      throw requestError(url, error);
+    });
+  }
+
   /** Closes all connections. A later request opens a new one. */
   close(): void {
     for (const url of [...this.#connections.keys()]) this.#disconnect(url);

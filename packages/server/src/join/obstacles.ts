@@ -2,7 +2,7 @@
 import { hexOf } from '@kv/member';
 import type { MemberRecord } from '@kv/member';
 import { isLocal } from './addresses.js';
-import { JoinError, type Candidate, type JoinRecord } from './ports.js';
+import { JoinError, UrlInUseError, type Candidate, type JoinRecord } from './ports.js';
 
 export const sameUrls = (a: readonly string[], b: readonly string[]): boolean =>
   a.toSorted().join() === b.toSorted().join();
@@ -36,7 +36,7 @@ export function findObstacle(
   others: readonly MemberRecord[],
 ): JoinError | undefined {
   const holder = others.find((member) => member.peerUrls.some((url) => peerUrls.includes(url)));
-  if (holder !== undefined) return urlInUse(holder);
+  if (holder !== undefined) return urlInUse(holder, others);
   const namesake = others.find((member) => member.name === name);
   if (namesake !== undefined) {
     return new JoinError(
@@ -54,16 +54,19 @@ export function findObstacle(
   return undefined;
 }
 
-function urlInUse(holder: MemberRecord): JoinError {
+function urlInUse(holder: MemberRecord, members: readonly MemberRecord[]): JoinError {
   const remove = `run "kvctl member remove ${hexOf(holder.id)}" and start this member again: it then joins with a new ID`;
   if (hasStarted(holder)) {
-    return new JoinError(
+    return new UrlInUseError(
       `member ${describeMember(holder)} has this peer URL and has run before, but this data directory has none of its data`,
       `check --data-dir, and that its disk is mounted. If the data is lost, ${remove}`,
+      members,
+      holder.id,
     );
   }
-  return new JoinError(
+  return new UrlInUseError(
     `member ${describeMember(holder)} has this peer URL, but was not added from this data directory`,
     `--join adds the member itself, so it needs no "kvctl member add". Check --data-dir. If it is right, ${remove}`,
+    members,
   );
 }

@@ -69,6 +69,25 @@ export class JoinError extends Error {
   }
 }
 
+/** A member of the cluster has the candidate's peer URL. It may be the candidate itself, before it lost its data. */
+export class UrlInUseError extends JoinError {
+  /** The peer URLs of all members. */
+  readonly peerUrls: readonly string[];
+  /** The member that has the URL. It is undefined if an operator has added that member and it has not started. */
+  readonly memberId: MemberRecord['id'] | undefined;
+
+  constructor(
+    message: string,
+    hint: string,
+    members: readonly MemberRecord[],
+    memberId?: MemberRecord['id'],
+  ) {
+    super(message, hint);
+    this.memberId = memberId;
+    this.peerUrls = members.flatMap((member) => member.peerUrls);
+  }
+}
+
 export type CallOutcome =
   /** The request had no effect, and may succeed later. */
   | 'refused'

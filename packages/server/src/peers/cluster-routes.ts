@@ -29,7 +29,7 @@ export function clusterRoutes(api: PeerApi): RequestListener {
 
 async function respond(
   api: PeerApi,
-  { method = 'GET', url = '/', headers }: IncomingMessage,
+  { method = 'GET', url = '/', headers, socket }: IncomingMessage,
   body: Uint8Array,
   response: ServerResponse,
 ): Promise<void> {
@@ -39,7 +39,9 @@ async function respond(
   });
   const [path = '/'] = url.split('?', 1);
   const single = Object.entries(headers).map(([name, value]) => [name, String(value)] as const);
-  const peerRequest = { method, path, headers: Object.fromEntries(single), body };
+  // Only a TLS socket has this property, and it is true only if the listener has asked for a certificate and verified it.
+  const isVerified = 'authorized' in socket && socket.authorized === true;
+  const peerRequest = { method, path, headers: Object.fromEntries(single), body, isVerified };
   send(response, await answerPeer(api, peerRequest, gone.signal));
 }
 

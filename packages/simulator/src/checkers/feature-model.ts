@@ -2,7 +2,7 @@
  * Models the data format, the stored set of features and the revision times that follow from each log entry. Every
  * member's store must match the model, and no feature may be enabled before all members support it.
  */
-import { decodeCommand } from '@kv/member/internals';
+import { decodeCommand, repair, type RepairState } from '@kv/member/internals';
 import type { SimulatedStore } from '../stores.js';
 import { promised } from '../violation.js';
 
@@ -15,11 +15,13 @@ interface Mark {
 interface StoredState {
   readonly index: number;
   readonly times: 'enabled' | 'disabled' | 'unused';
+  readonly enabled: readonly string[];
   /** The index up to which all members must cut their logs, or 0 once they have. */
   readonly purgeIndex: number;
 }
 
 const FIRST_FORMAT = 1;
+const TIMES_FORMAT = 2;
 const FEATURE_SET_FORMAT = 4;
 const NAME = 'revision-times';
 /** The size of the checksum that the store appends to each value. */
@@ -47,6 +49,16 @@ export class FeatureModel {
   /** The earlier revision marks that had the same time as the last one, and that it has replaced. */
   #replaced: Mark[] = [];
 
+  #repairs: Pick<RepairState, 'version'> & { readonly current?: unknown } = { version: 0 };
+
+  get canRepair(): boolean {
+    return this.stored?.enabled.includes(repair.name) === true;
+  }
+
+  get isRepairing(): boolean {
+    return this.#repairs.current !== undefined;
+  }
+
   get isRaised(): boolean {
     return this.#raises.length > 0;
   }
@@ -71,10 +83,15 @@ export class FeatureModel {
       this.#states.push({ ...stored, index, purgeIndex: 0 });
       this.purges += 1;
       this.purged(command.index);
+    } else if (command.type === 'featureOn' && command.feature === repair)
+      this.#allowRepairs(index);
+    else if (command.type === 'featureEntry' && command.feature === repair) {
+      const next = JSON.parse(Buffer.from(command.request as Uint8Array).toString()) as RepairState;
+      if (next.version === this.#repairs.version + 1) this.#repairs = next;
     } else if (command.type === 'featureOn') {
       if (stored === undefined) this.#raiseForAll(index, command.format);
       else if (stored.times === 'disabled') this.#needsPurge(index, stored.times);
-      else this.#states.push({ ...stored, index, times: 'enabled' });
+      else this.#states.push({ ...stored, index, times: 'enabled', enabled: this.#with(NAME) });
     } else if (command.type === 'featureEntry' && command.feature.name === NAME) {
       const timeMs = Number(command.request);
       if (stored === undefined || stored.times === 'enabled') this.#mark(timeMs, revision);
@@ -88,7 +105,7 @@ export class FeatureModel {
     const expected =
       state &&
       JSON.stringify({
-        enabled: state.times === 'enabled' ? [NAME] : [],
+        enabled: state.enabled,
         disabled: state.times === 'disabled' ? [NAME] : [],
         purgeIndex: state.purgeIndex,
       });
@@ -155,8 +172,28 @@ export class FeatureModel {
   }
 
   #needsPurge(index: number, times: StoredState['times']): void {
-    this.#states.push({ index, times, purgeIndex: index });
+    const before = this.stored?.enabled ?? [];
+    const enabled = before.filter((name) => name !== NAME || times === 'enabled');
+    this.#states.push({ index, times, enabled, purgeIndex: index });
     this.purgeBegan();
+  }
+
+  /** Until now, the data format may have implied whether revision times are on. */
+  #allowRepairs(index: number): void {
+    const hasTimes = this.#formatAt(index) === TIMES_FORMAT || this.#marks.length > 0;
+    const times = hasTimes ? 'enabled' : 'unused';
+    const before: StoredState = this.stored ?? {
+      index,
+      times,
+      enabled: hasTimes ? [NAME] : [],
+      purgeIndex: 0,
+    };
+    this.#raiseForAll(index, FEATURE_SET_FORMAT);
+    this.#states.push({ ...before, index, enabled: this.#with(repair.name, before) });
+  }
+
+  #with(name: string, state: StoredState | undefined = this.stored): readonly string[] {
+    return [...(state?.enabled ?? []).filter((each) => each !== name), name].toSorted();
   }
 
   #formatAt(index: number): number {

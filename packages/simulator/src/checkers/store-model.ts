@@ -4,6 +4,7 @@
  */
 import type { DeleteRangeResponse, PutResponse, TxnResponse } from '@kv/proto';
 import type { DeleteRangeRequest, Event, PutRequest, RequestOp, ResponseOp } from '@kv/proto';
+import { AlarmRequest_AlarmAction, AlarmType, type AlarmRequest } from '@kv/proto';
 import type { InternalRaftRequest } from '@kv/proto/internal';
 import { KeyModel, keyText } from './key-model.js';
 import { planOf, refusalOf, type Refusal, type TxnGround, type TxnPlan } from './txn-model.js';
@@ -26,11 +27,16 @@ export interface ModelStep {
   readonly events: readonly Event[];
 }
 
+/** The requests that the CORRUPT alarm refuses. */
+const WRITES = ['put', 'deleteRange', 'txn', 'compaction', 'leaseGrant', 'leaseRevoke'] as const;
+
 export class StoreModel {
   readonly keys: KeyModel = new KeyModel();
   /** The lowest revision that can still be read, or -1 before the first compaction. */
   compactRevision = -1;
   #revision = 1;
+  /** The members for which the CORRUPT alarm is raised. */
+  readonly #corrupt = new Set<bigint>();
   #leases = new Map<bigint, Set<string>>();
   #leaseOf = new Map<string, bigint>();
   /** For each revision, the step that created it. */
@@ -38,6 +44,10 @@ export class StoreModel {
 
   get revision(): number {
     return this.#revision;
+  }
+
+  get isCorrupt(): boolean {
+    return this.#corrupt.size > 0;
   }
 
   /** Returns the step that created a revision. Returns undefined for revision 1 and for revisions that do not exist. */
@@ -71,6 +81,10 @@ export class StoreModel {
   }
 
   #execute(request: InternalRaftRequest, events: Event[]): ModelAnswer {
+    if (request.alarm !== undefined) this.#alarm(request.alarm);
+    if (this.isCorrupt && WRITES.some((name) => request[name] !== undefined)) {
+      return { type: 'refused', refused: 'not allowed' };
+    }
     if (request.put !== undefined) return this.#put(request.put, events);
     if (request.deleteRange !== undefined) {
       return { type: 'deleteRange', response: this.#delete(request.deleteRange, events) };
@@ -90,6 +104,12 @@ export class StoreModel {
     }
     if (request.leaseRevoke !== undefined) return this.#revoke(request.leaseRevoke.ID, events);
     return { type: 'done' };
+  }
+
+  #alarm({ action, alarm, memberID }: AlarmRequest): void {
+    if (alarm !== AlarmType.CORRUPT) return;
+    if (action === AlarmRequest_AlarmAction.ACTIVATE) this.#corrupt.add(memberID);
+    else if (action === AlarmRequest_AlarmAction.DEACTIVATE) this.#corrupt.delete(memberID);
   }
 
   #put(put: PutRequest, events: Event[]): ModelAnswer {

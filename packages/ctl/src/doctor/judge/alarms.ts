@@ -1,5 +1,5 @@
 /** Reports the active alarms, which make the cluster refuse writes. */
-import { clusterStep, labelOf, memberStep, type Cluster } from './cluster.js';
+import { clusterStep, hasAutopilot, labelOf, memberStep, type Cluster } from './cluster.js';
 import type { Alarm } from './facts.js';
 import type { Notes, Step } from './finding.js';
 import {
@@ -25,6 +25,7 @@ export function checkAlarms(cluster: Cluster, notes: Notes): void {
   const corrupt = status.alarms.filter(({ type }) => type === 'CORRUPT');
   const noSpace = status.alarms.filter(({ type }) => type === 'NOSPACE');
   const line = ({ type, memberId: id }: Alarm): string => {
+    if (id === '0') return `${type} names no member, because it is unknown which one is wrong`;
     const member = cluster.members?.find((each) => each.id === id);
     return `${type} names ${member === undefined ? `the ID ${id}, which is not in the member list` : labelOf(member)}`;
   };
@@ -34,9 +35,7 @@ export function checkAlarms(cluster: Cluster, notes: Notes): void {
       id: 'alarm-corrupt',
       summary: 'The CORRUPT alarm is active: the data of the members differ, and writes fail.',
       evidence: corrupt.map(line),
-      advice: isRepairing
-        ? 'The cluster is repairing the member. Wait until the repair has ended, and run doctor again.'
-        : 'Confirm with `kvctl endpoint hashkv --cluster` which member differs from the majority, and keep a copy of its data directory. Remove that member before you disarm the alarm, and then add a new one. A removed member cannot rejoin.',
+      advice: corruptionAdvice(cluster, corrupt, isRepairing),
       steps: isRepairing ? [] : corruptionSteps(cluster, corrupt),
     });
   }
@@ -50,6 +49,20 @@ export function checkAlarms(cluster: Cluster, notes: Notes): void {
     advice: `Make room, and disarm the alarm. If the current keys alone fill the quota or the memory, delete some first, or the alarm returns. ${COMPACTION_WARNING} ${DEFRAG_WARNING}${autopilotAdvice(cluster)}`,
     ...(canDisarm && { steps: [...reclaimSteps(cluster), clusterStep(cluster, DISARM)] }),
   });
+}
+
+function corruptionAdvice(
+  cluster: Cluster,
+  alarms: readonly Alarm[],
+  isRepairing: boolean,
+): string {
+  if (isRepairing)
+    return 'The cluster is repairing the member. Wait until the repair has ended, and run doctor again.';
+  // Hashing a damaged store stops its member, which the quorum needs in this case.
+  if (alarms.length > 1 && cluster.responders.every(hasAutopilot)) {
+    return 'Too many stores are damaged for an automatic repair. Remove no member, and keep every data directory. Follow "When half of the stores are damaged" in the manual, with a member that the alarm does not name.';
+  }
+  return 'Confirm with `kvctl endpoint hashkv --cluster` which member differs from the majority, and keep a copy of its data directory. Remove that member before you disarm the alarm, and then add a new one. A removed member cannot rejoin.';
 }
 
 /** Proposes steps only if the alarm names one member, and all others, at least two, work. Anything else needs a person's judgement. */

@@ -66,7 +66,7 @@ function findRepair(cluster: Cluster, notes: Notes): void {
       ...(isSilent ? ['the member does not serve clients yet'] : []),
     ],
     advice:
-      "Wait until the repair has ended, and do not change the membership until then. The repair needs the member's process: if that has exited, start it with its usual command line.",
+      "Wait until the repair has ended, and do not change the membership until then. The repair needs the member's process: if that has exited, start it with its usual command line. If the repair takes long, that member's log says what it waits for, such as free disk space.",
   });
 }
 

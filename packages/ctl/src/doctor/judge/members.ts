@@ -60,7 +60,7 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
       summary: `${capitalized(label)} is down.`,
       evidence: [...evidence, 'the leader has no connection to it'],
       advice: canRepair(cluster, member.id)
-        ? 'Start it with its usual command line, even if its data are lost: autopilot then begins a repair within seconds. Only if its machine is lost, or its log says that the repair is refused, remove it and add a new member. A removed member cannot rejoin.'
+        ? 'Start it with its usual command line, even if its data are lost: autopilot then begins a repair within seconds. If it is running already, its log says what the repair waits for, such as a free place for a learner. Only if its machine is lost, or its log says that the repair is refused, remove it and add a new member. A removed member cannot rejoin.'
         : 'Start it on its own data directory. Only if its data are lost, remove it and add a new member. A removed member cannot rejoin.',
       ...removal,
     });

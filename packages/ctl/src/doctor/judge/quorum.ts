@@ -42,7 +42,7 @@ export function checkQuorum(cluster: Cluster, notes: Notes): void {
       ...cluster.absent.map((member) => `${labelOf(member)} does not respond`),
     ],
     advice:
-      'Start the members that are down, on their own data directories, and check the network between the peer URLs. Only if a majority is lost for good, follow "Recover from a lost quorum" in the manual.',
+      'Start the members that are down, on their own data directories, and check the network between the peer URLs. With --autopilot, a member that has lost its data keeps running but does not respond, so read its log. Only if a majority is lost for good, follow "Recover from a lost quorum" in the manual.',
   });
 }
 

@@ -35,7 +35,7 @@ export function autopilotAdvice(cluster: Cluster): string {
     return ' To have the cluster make room by itself in future, start all members with --autopilot.';
   }
   if (!cluster.responders.every(hasAutopilot)) return '';
-  return ' Autopilot does not compact the history that --autopilot-protected-history protects, but this compaction does.';
+  return ' Autopilot makes room and clears the alarm by itself, once the keys and the history that --autopilot-protected-history protects fit the quota. A compaction by hand also removes that history.';
 }
 
 function compactionStep(cluster: Cluster, revision: number): Step {

@@ -12,7 +12,14 @@ const LAST_FIELD: number = 2 ** 29 - 1;
 
 export interface FeatureDeclaration extends Pick<
   SwitchableFeature,
-  'name' | 'release' | 'flag' | 'isWanted' | 'tables' | 'tablesNotRestored' | 'turnOff'
+  | 'name'
+  | 'release'
+  | 'flag'
+  | 'isWanted'
+  | 'needsPeers'
+  | 'tables'
+  | 'tablesNotRestored'
+  | 'turnOff'
 > {
   /** An unused field number, from 20,000 up, for the log entry that turns the feature on. */
   readonly turnOnField: number;

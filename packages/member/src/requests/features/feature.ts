@@ -41,6 +41,8 @@ export interface SwitchableFeature extends Feature {
   readonly flag: string;
   /** Whether a leader with this configuration turns the feature on. */
   readonly isWanted: (config: MemberConfig) => boolean;
+  /** Whether the feature stays off while the cluster has one member, which would only lose its way back to older releases. */
+  readonly needsPeers?: boolean;
   /** The field number of the log entry that turns the feature on. */
   readonly turnOnField: FeatureField;
   /** The tables that the feature owns. Disabling the feature deletes their rows. */

@@ -2,6 +2,7 @@
 import { featureSet, featureSwitches } from './feature-switches.js';
 import type { Feature } from './feature.js';
 import { idempotencyKeys } from './idempotency-keys.js';
+import { repair } from './repair.js';
 import { revisionTimes } from './revision-times.js';
 import { usersAndRoles } from './users-and-roles.js';
 
@@ -12,4 +13,5 @@ export const FEATURES: readonly Feature[] = [
   featureSet,
   featureSwitches,
   idempotencyKeys,
+  repair,
 ];

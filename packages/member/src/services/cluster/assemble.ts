@@ -50,8 +50,8 @@ export function assembleCluster(context: MemberContext, published: () => void): 
   );
   const reconfiguration = new Reconfiguration({
     ids: replica.ids,
-    propose: (change, dropped) => {
-      replica.proposeConfChange(change, dropped);
+    propose: (change, dropped, onlyInTerm) => {
+      replica.proposeConfChange(change, dropped, onlyInTerm);
     },
   });
   const promotion = new Promotion({

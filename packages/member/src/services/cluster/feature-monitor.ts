@@ -76,11 +76,12 @@ export class FeatureMonitor {
    * member has applied its first entry as leader.
    */
   check(): void {
-    const { wanted, store, leaderTerm } = this.#parts;
+    const { wanted, store, leaderTerm, others } = this.#parts;
     const term = leaderTerm();
     const next = wanted.find(
       (feature) =>
         feature.storeFormat <= store.newestFormat &&
+        (feature.needsPeers !== true || others().length > 0) &&
         !isReadyFor(store, feature) &&
         !isDisabledIn(store, feature),
     );

@@ -3,7 +3,7 @@
  * in etcd, a change has no outcome if Raft loses it on its way to the log, or ignores it because another change is in
  * progress.
  */
-import type { ConfChange } from '@kv/raft';
+import type { ConfChange, Term } from '@kv/raft';
 import type { RequestIds } from '../../requests/request-id.js';
 import { CHANGES_WAITING_MAX } from './limits.js';
 import type { MembershipProblem } from '../../state/membership.js';
@@ -23,7 +23,7 @@ export interface ChangeWaiter {
 export interface ReconfigurationParts {
   readonly ids: Pick<RequestIds, 'next' | 'full'>;
   /** Hands a change to Raft, at once or as soon as there is a leader. Calls `dropped` if Raft refuses the proposal. */
-  readonly propose: (change: ConfChange, dropped: () => void) => void;
+  readonly propose: (change: ConfChange, dropped: () => void, onlyInTerm?: Term) => void;
 }
 
 export class Reconfiguration {
@@ -37,9 +37,9 @@ export class Reconfiguration {
 
   /**
    * Proposes a membership change. Returns a function that cancels the wait; the change may still take effect after
-   * that.
+   * that. With `onlyInTerm`, the change is dropped unless this member proposes it as the leader of that term.
    */
-  propose(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): () => void {
+  propose(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter, onlyInTerm?: Term): () => void {
     if (this.#stopped || this.#waiting.size >= CHANGES_WAITING_MAX) {
       waiter.failed(this.#stopped ? 'stopped' : 'tooManyRequests');
       return () => undefined;
@@ -47,9 +47,10 @@ export class Reconfiguration {
     const { ids, propose } = this.#parts;
     const id = ids.full(ids.next());
     this.#waiting.set(id, waiter);
-    propose({ ...change, id }, () => {
+    const dropped = (): void => {
       this.#take(id)?.failed('dropped');
-    });
+    };
+    propose({ ...change, id }, dropped, onlyInTerm);
     return () => {
       this.#waiting.delete(id);
     };

@@ -11,6 +11,7 @@ import { SCRUB_INTERVAL_MS, Scrubber } from './scrubber.js';
 
 export interface IntegrityParts {
   readonly marks: DigestMarks;
+  readonly findings: Findings;
   readonly file: FindingFile;
   readonly comparison: Comparison;
   readonly monitor: IntegrityMonitor;
@@ -33,7 +34,7 @@ export function assembleIntegrity(context: MemberContext): IntegrityParts {
       .map(({ id }) => id)
       .filter((id) => detecting.has(id) && replica.startingState.isSharedWith(id));
   const marks = new DigestMarks(store);
-  const findings = new Findings(self, logger, metrics);
+  const findings = new Findings(self, logger, metrics, config.autopilot);
   const file = new FindingFile(ports.fileSystem, storage.dirs.memberDir, self);
   const comparison = new Comparison({
     self,
@@ -57,7 +58,7 @@ export function assembleIntegrity(context: MemberContext): IntegrityParts {
     voters,
     isMember,
     isConnected: (id) => peers.connectedSinceMs(id) !== undefined,
-    hasCorruptAlarm: () => state.alarms.inForce('corrupt'),
+    hasCorruptAlarm: () => state.alarms.hasManual('corrupt'),
     handOver: (successors) => {
       const members = membership.members().filter(({ id }) => successors.includes(id));
       return handOver(self, replica, members, ports, config.electionTimeoutMs);
@@ -80,5 +81,5 @@ export function assembleIntegrity(context: MemberContext): IntegrityParts {
       monitor.intact();
     },
   });
-  return { marks, file, comparison, monitor, scrubber };
+  return { marks, findings, file, comparison, monitor, scrubber };
 }

@@ -1,14 +1,15 @@
 /** The file `member/finding.json`, which keeps a member that has stopped because of a finding from starting again. */
 import { join } from 'node:path';
 import type { FileSystem } from '@kv/wal';
-import { MemberError } from '../../ports/errors.js';
+import { DamageError, type Lost } from '../../ports/errors.js';
 import type { MemberId } from '../../ports/ids.js';
 import { hexOf } from '../../ports/int64.js';
+import { fieldsOf, parseJson } from '../../ports/json.js';
 import type { Logger } from '../../ports/logger.js';
 import { readSmallFile, replaceSmallFile } from '../../ports/small-file.js';
-import { fieldsOf, FINDING_TEXTS, findingIn, parseJson, type Finding } from './finding.js';
+import { FINDING_TEXTS, findingIn, type Finding } from './finding.js';
 
-const FINDING_NAME = 'finding.json';
+export const FINDING_NAME = 'finding.json';
 
 export class FindingFile {
   readonly #fileSystem: FileSystem;
@@ -36,7 +37,7 @@ export class FindingFile {
     if ((fields['member'] ?? this.#member) !== this.#member) return;
     const finding = findingIn(fields);
     const what = finding === undefined ? 'this member has found damage' : describeFinding(finding);
-    throw new MemberError('damaged_data', `${this.#path} records that ${what}`);
+    throw new DamageError(lostBy(finding), `${this.#path} records that ${what}`);
   }
 
   /** Removes the file for `--force-new-cluster`, with which the operator declares this member's data to be the right ones. */
@@ -49,6 +50,11 @@ export class FindingFile {
     this.#fileSystem.remove(this.#path);
     await this.#fileSystem.syncDirectory(this.#memberDir);
   }
+}
+
+/** An unreadable finding may have been a rollback. */
+export function lostBy(finding: Finding | undefined): Lost {
+  return finding === undefined || finding.kind === 'rolled-back' ? 'log' : 'store';
 }
 
 export function describeFinding({ kind, evidence }: Finding): string {

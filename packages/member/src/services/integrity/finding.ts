@@ -1,4 +1,5 @@
 /** The kinds of damage that a member can find in itself, with what is logged about each. */
+import { fieldsOf } from '../../ports/json.js';
 
 /**
  * - `damaged`: the scrub has found a checksum that does not match, or a record is missing.
@@ -50,18 +51,4 @@ export function findingIn(value: unknown): Finding | undefined {
   if (typeof kind !== 'string' || !Object.hasOwn(FINDING_TEXTS, kind)) return undefined;
   const text = typeof evidence === 'string' ? evidence.slice(0, EVIDENCE_LENGTH_MAX) : '';
   return { kind: kind as FindingKind, evidence: text };
-}
-
-/** Returns the fields of a parsed JSON object, and none for any other value. */
-export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? { ...value } : {};
-}
-
-/** Returns undefined if the text is not JSON. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -11,10 +11,13 @@ import { FINDING_TEXTS, type Finding } from './finding.js';
 export class Findings {
   readonly #self: MemberId;
   readonly #logger: Logger;
+  readonly #isRepaired: boolean;
   readonly #gauge: Gauge;
   readonly #findings = new Map<MemberId, Finding>();
 
-  constructor(self: MemberId, logger: Logger, metrics: Metrics) {
+  /** `isRepaired` says that the member runs with `--autopilot`. */
+  constructor(self: MemberId, logger: Logger, metrics: Metrics, isRepaired = false) {
+    this.#isRepaired = isRepaired;
     this.#self = self;
     this.#logger = logger;
     this.#gauge = metrics.gauge(
@@ -45,7 +48,10 @@ export class Findings {
       'member-id': id,
       finding: finding.kind,
       evidence: finding.evidence,
-      hint: remedy,
+      hint:
+        this.#isRepaired && finding.kind !== 'disputed'
+          ? `Autopilot repairs the member if the others are a healthy majority. Only if it refuses: ${remedy}`
+          : remedy,
     });
   }
 

@@ -3,12 +3,12 @@
  * that is called for. DESIGN.md ("Detecting damage") has the rules and the reasons.
  */
 import type { Clock, Timer } from '../../ports/clock.js';
-import { errorOf, MemberError } from '../../ports/errors.js';
+import { DamageError, errorOf } from '../../ports/errors.js';
 import type { MemberId } from '../../ports/ids.js';
 import type { Logger } from '../../ports/logger.js';
 import type { Gauge, Metrics } from '../../ports/metrics.js';
 import type { Comparison } from './comparison.js';
-import { describeFinding, type FindingFile } from './finding-file.js';
+import { describeFinding, lostBy, type FindingFile } from './finding-file.js';
 import type { Finding } from './finding.js';
 import type { Findings } from './findings.js';
 import type { Verdict } from './verdict.js';
@@ -30,6 +30,7 @@ export interface IntegrityMonitorParts {
   readonly voters: () => readonly MemberId[];
   readonly isMember: (id: MemberId) => boolean;
   readonly isConnected: (id: MemberId) => boolean;
+  /** Whether etcd's checks or an operator have raised the CORRUPT alarm. That of `--autopilot` does not count. */
   readonly hasCorruptAlarm: () => boolean;
   /** Transfers leadership to one of these members, if this member is the leader. It resolves within a bounded time. */
   readonly handOver: (successors: readonly MemberId[]) => Promise<void>;
@@ -38,7 +39,8 @@ export interface IntegrityMonitorParts {
 
 export class IntegrityMonitor {
   readonly #parts: IntegrityMonitorParts;
-  readonly #agreedIndex: Gauge;
+  readonly #agreedGauge: Gauge;
+  #agreedIndex = 0;
   #timer: Timer | undefined;
   #state: 'watching' | 'stopping' | 'closed' = 'watching';
   /** The numbers of rounds with each verdict since this member last agreed with a majority. */
@@ -49,11 +51,16 @@ export class IntegrityMonitor {
 
   constructor(parts: IntegrityMonitorParts) {
     this.#parts = parts;
-    this.#agreedIndex = parts.metrics.gauge(
+    this.#agreedGauge = parts.metrics.gauge(
       'kv_integrity_agreed_index',
       'The last log index at which a comparison showed that this member has the data of a majority, or 0 if there was none.',
     );
-    this.#agreedIndex.set(0);
+    this.#agreedGauge.set(0);
+  }
+
+  /** The last log index at which a majority had the contents of this store. It is 0 if there was none, or a difference was seen since. */
+  get agreedIndex(): number {
+    return this.#agreedIndex;
   }
 
   start(): void {
@@ -90,6 +97,7 @@ export class IntegrityMonitor {
 
   storeReplaced(): void {
     this.#generation++;
+    this.#agreedIndex = 0;
     this.#rounds = { differs: 0, disputed: 0 };
     if (this.#state === 'watching') this.#parts.findings.clear(this.#parts.self);
   }
@@ -107,9 +115,10 @@ export class IntegrityMonitor {
   #follow(verdict: Verdict): void {
     const { self, findings, hasCorruptAlarm } = this.#parts;
     if (verdict.type === 'unknown') return;
+    this.#agreedIndex = verdict.type === 'agrees' ? verdict.index : 0;
     if (verdict.type === 'agrees') {
       this.#rounds = { differs: 0, disputed: 0 };
-      this.#agreedIndex.set(verdict.index);
+      this.#agreedGauge.set(verdict.index);
       if (findings.own?.kind !== 'damaged') findings.clear(self);
       return;
     }
@@ -142,7 +151,7 @@ export class IntegrityMonitor {
     findings.add(self, finding);
     const exit = (): void => {
       if (this.#state === 'stopping')
-        fail(new MemberError('damaged_data', describeFinding(finding)));
+        fail(new DamageError(lostBy(finding), describeFinding(finding)));
     };
     this.#timer?.cancel();
     this.#timer = clock.after(STOP_MS_MAX, exit);

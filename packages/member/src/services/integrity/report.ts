@@ -6,8 +6,9 @@ import type { ContentSummary } from '@kv/mvcc';
 import { textOf, utf8 } from '../../ports/buffer.js';
 import type { MemberId } from '../../ports/ids.js';
 import { hexOf } from '../../ports/int64.js';
+import { fieldsOf, idIn, parseJson } from '../../ports/json.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
-import { fieldsOf, findingIn, parseJson, type Finding } from './finding.js';
+import { findingIn, type Finding } from './finding.js';
 
 export const INTEGRITY_PATH = '/kv/integrity';
 
@@ -30,10 +31,11 @@ export function encodeReport(report: Report): Uint8Array {
 /** Returns undefined if the bytes are not a report. */
 export function decodeReport(bytes: Uint8Array): Report | undefined {
   const { from, summaries, finding } = fieldsOf(parseJson(textOf(bytes)));
-  if (typeof from !== 'string' || !/^[0-9a-f]{1,16}$/.test(from)) return undefined;
+  const id = idIn(from);
+  if (id === undefined) return undefined;
   if (!Array.isArray(summaries) || summaries.length > SUMMARIES_MAX) return undefined;
   if (!summaries.every(isSummary)) return undefined;
-  return { from: BigInt(`0x${from}`) as MemberId, summaries, finding: findingIn(finding) };
+  return { from: id, summaries, finding: findingIn(finding) };
 }
 
 function isSummary(value: unknown): value is ContentSummary {

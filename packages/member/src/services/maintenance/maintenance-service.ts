@@ -7,7 +7,6 @@ import {
   AlarmRequest,
   AlarmRequest_AlarmAction,
   AlarmResponse,
-  AlarmType,
   DefragmentRequest,
   DefragmentResponse,
   DowngradeRequest,
@@ -26,7 +25,8 @@ import { unreachable } from '@kv/wire';
 import { automaticAlarmId, type Alarms } from '../../state/alarms.js';
 import type { StoredAlarm } from '../../requests/command.js';
 import { RequestField } from '../../requests/entry-codec.js';
-import { encodeAlarmDeactivation, wireAlarmOf } from '../../requests/state-codec.js';
+import type { StoredAlarmType } from '../../requests/command.js';
+import { alarmOfWire, encodeAlarmDeactivation, wireAlarmOf } from '../../requests/state-codec.js';
 import type { Quota } from '../../state/quota.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Membership } from '../../state/membership.js';
@@ -111,10 +111,10 @@ export class MaintenanceService {
     }
     const draft = draftRequest(call, this.#parts.proposer, RequestField.alarm);
     if (draft === undefined) return;
-    const isDisarming =
-      request.action === AlarmRequest_AlarmAction.DEACTIVATE && request.alarm === AlarmType.NOSPACE;
+    const type = alarmOfWire(request.alarm);
+    const isDisarming = request.action === AlarmRequest_AlarmAction.DEACTIVATE && type !== 'none';
     const respond = isDisarming
-      ? this.#disarmAutomatic(request.memberID as MemberId)
+      ? this.#disarmAutomatic(request.memberID as MemberId, type)
       : this.#respond;
     this.#parts.proposer.propose(draft, new CallWaiter(call, respond));
   };
@@ -123,16 +123,16 @@ export class MaintenanceService {
    * Clients see a member's automatic alarm under the member's id, so disarming that id must remove it too. That takes a second entry,
    * because etcd and older releases apply the first one only to the id that it names.
    */
-  #disarmAutomatic(memberId: MemberId): AnswerOutcome {
+  #disarmAutomatic(memberId: MemberId, type: StoredAlarmType): AnswerOutcome {
     const { alarms, proposer } = this.#parts;
     return (call, outcome) => {
-      if (outcome.type !== 'alarm' || !alarms.automatic().includes(memberId)) {
+      if (outcome.type !== 'alarm' || !alarms.automatic(type).includes(memberId)) {
         this.#respond(call, outcome);
         return;
       }
-      const request = encodeAlarmDeactivation(automaticAlarmId(memberId), 'nospace');
+      const request = encodeAlarmDeactivation(automaticAlarmId(memberId), type);
       const waiter = new CallWaiter(call, () => {
-        this.#respond(call, { ...outcome, alarms: [{ memberId, type: 'nospace' }] });
+        this.#respond(call, { ...outcome, alarms: [{ memberId, type }] });
       });
       proposer.propose(proposer.draft(RequestField.alarm, request), waiter);
     };

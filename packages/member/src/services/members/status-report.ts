@@ -2,6 +2,7 @@
 import { MemberStatus_Kind as Kind } from '@kv/proto/members';
 import type { MemberId } from '../../ports/ids.js';
 import { hexOf } from '../../ports/int64.js';
+import { fieldsOf } from '../../ports/json.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 import { SERVER_VERSION } from '../../ports/version.js';
 import type { MemberContext } from '../context.js';
@@ -48,9 +49,6 @@ export const isIndex = (value: unknown): value is number =>
 
 const isVersion = (value: unknown): value is string =>
   typeof value === 'string' && VERSION.test(value);
-
-const fieldsOf = (value: unknown): Readonly<Record<string, unknown>> =>
-  typeof value === 'object' ? { ...value } : {};
 
 /** Never rejects. A member that lacks our route is asked for `/version`, which every etcd and every release of ours has. */
 export async function askStatus(

@@ -27,7 +27,7 @@ export class AlarmClearer {
   tick(nowMs: number): void {
     const { state, replica, fail } = this.#context;
     if (!state.alarms.isAny || !replica.leadership.isLeader || nowMs < this.#checkFromMs) return;
-    const raisers = state.alarms.automatic();
+    const raisers = state.alarms.automatic('nospace');
     if (raisers.length === 0) return;
     this.#checkFromMs = Infinity;
     this.#check(raisers).catch(fail);

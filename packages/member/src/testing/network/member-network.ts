@@ -5,7 +5,7 @@
  */
 import type { Message } from '@kv/raft';
 import { decodeMessage, encodeMessage } from '@kv/raft/codec';
-import type { BootstrapNetwork } from '../../ports/bootstrap-network.js';
+import type { BootstrapNetwork, LookupAnswer } from '../../ports/bootstrap-network.js';
 import type { MemberId } from '../../ports/ids.js';
 import { PeerError } from '../../ports/peer-errors.js';
 import { PeerFeatures } from '../../ports/peer-features.js';
@@ -117,14 +117,20 @@ export class MemberNetwork<H extends Host> {
 
   /**
    * Creates the network that a member without a log uses to query a cluster. Every host name resolves to itself. `find`
-   * returns the process that listens at a URL's origin.
+   * returns the process that listens at a URL's origin. The requests count as sent with a verified peer certificate.
    */
   bootstrap(host: H, find: (origin: string) => H | undefined): BootstrapNetwork {
     return {
-      get: (url, timeoutMs) => {
+      get: (url, timeoutMs, question) => {
         const { origin, pathname } = new URL(url);
         const to = find(origin);
-        const answer = () => to?.member && lookUpMember(to.member, pathname);
+        const answer = (): Promise<LookupAnswer> | undefined => {
+          if (to?.member)
+            return lookUpMember(to.member, pathname, { ...question, isVerified: true });
+          const text = to?.earlyTexts?.get(pathname);
+          if (text === undefined) return undefined;
+          return Promise.resolve({ status: 200, clusterId: '', body: Buffer.from(text) });
+        };
         return this.#ways.ask(host, to, { path: url, timeoutMs, answer });
       },
       resolve: (name) => Promise.resolve(name),

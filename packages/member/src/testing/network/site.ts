@@ -11,6 +11,8 @@ export interface Host {
   readonly clock: Pick<MachineClock, 'monotonicAt'>;
   /** The member that answers peer requests. It is undefined until the member has opened. */
   readonly member: AskedMember | undefined;
+  /** The texts with which the process responds to a GET request until then, by path. */
+  readonly earlyTexts?: ReadonlyMap<string, string>;
 }
 
 /** A member whose peer transport has started. */

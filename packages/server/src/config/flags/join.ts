@@ -13,7 +13,7 @@ export const JOIN_FLAGS = [
     name: 'join-user',
     type: 'string',
     default: '',
-    text: 'User with the role root as whom --join logs in, as name or name:password. If empty, the member does not log in.',
+    text: 'User with the role root as whom --join logs in, and --autopilot when it asks for a new member ID, as name or name:password. If empty, the member does not log in.',
     isOwn: true,
   },
   {

@@ -203,7 +203,7 @@ export const FEATURE_FLAGS = [
     name: 'autopilot',
     type: 'bool',
     default: 'false',
-    text: 'Let the cluster compact old history near the quota, and clear NOSPACE when there is room again. Set it on all members.',
+    text: 'Let the cluster repair a member whose data is damaged or lost, compact old history near the quota, and clear NOSPACE when there is room again. Set it on all members.',
     isOwn: true,
     fields: { member: 'autopilot' },
   },

@@ -1,0 +1,151 @@
+/**
+ * The requests with which a damaged member asks its cluster for a repair, on the peer port. They are GET requests with a JSON body, because
+ * that is what a member can send before it takes part in Raft. Each of them may be repeated.
+ */
+import { createHash } from 'node:crypto';
+import { textOf, utf8 } from '../../ports/buffer.js';
+import type { Lost } from '../../ports/errors.js';
+import type { ClusterId, MemberId } from '../../ports/ids.js';
+import {
+  clusterIdIn,
+  fieldsOf,
+  idIn,
+  jsonWithIds,
+  parseJson,
+  textIn,
+  textsIn,
+} from '../../ports/json.js';
+
+/** Takes a `RepairRequest`, and responds with a `RepairAnswer`. */
+export const REPAIR_PATH = '/kv/repair';
+/** Takes a `PartRequest`, and responds with the next bytes of the offered store. */
+export const REPAIR_STORE_PATH = '/kv/repair/store';
+/** The member that asks for a repair responds here with its ticket, which shows the leader that it runs at that peer URL. */
+export const REPAIR_TICKET_PATH = '/kv/repair/ticket';
+
+export const NO_LEADER = 'no leader has responded';
+
+/** The longest reason that is accepted from a peer, because it is logged. */
+const REASON_LENGTH_MAX = 1000;
+
+export interface RepairRequest {
+  /** A random text that only the asking process knows. It is new for each attempt. */
+  readonly secret: string;
+  readonly lost: Lost;
+  readonly reason: string;
+  readonly peerUrls: readonly string[];
+  /** The next three are what the data directory says, as far as it is readable. */
+  readonly memberId?: MemberId | undefined;
+  readonly clusterId?: ClusterId | undefined;
+  readonly fingerprint?: string | undefined;
+  /** The token of a user with the role root. */
+  readonly token?: string | undefined;
+}
+
+export type Decision =
+  /** The asker is no member, or has never run, so there is nothing to repair. */
+  | { readonly type: 'stranger' }
+  | { readonly type: 'waiting'; readonly reason: string }
+  /** Asking again cannot help until an operator acts. */
+  | { readonly type: 'refused'; readonly reason: string }
+  /** The asker must log in at one of these URLs, and ask again with the token. */
+  | { readonly type: 'needsLogin'; readonly clientUrls: readonly string[] }
+  /** The cluster has added a learner for this request. */
+  | { readonly type: 'identity'; readonly clusterId: ClusterId; readonly memberId: MemberId }
+  /** A copy of the store as of log entry `index` is ready. `term` is the leader's current term. */
+  | {
+      readonly type: 'store';
+      readonly index: number;
+      readonly term: number;
+      readonly bytes: number;
+    };
+
+export interface RepairAnswer {
+  readonly decision: Decision;
+  readonly isLeader: boolean;
+  /** The members as the responder knows them, so that the asker finds the leader. */
+  readonly members: readonly { readonly id: MemberId; readonly peerUrls: readonly string[] }[];
+}
+
+export interface PartRequest {
+  readonly secret: string;
+  readonly index: number;
+  readonly offset: number;
+}
+
+/** The ticket may be shown to anybody, and the secret cannot be derived from it. */
+export function ticketOf(secret: string): string {
+  return createHash('sha256').update(secret).digest('hex');
+}
+
+export function encodeRepairMessage(
+  message: RepairRequest | RepairAnswer | PartRequest,
+): Uint8Array {
+  return utf8(jsonWithIds(message));
+}
+
+const isCount = (value: unknown): value is number =>
+  Number.isSafeInteger(value) && Number(value) >= 0;
+
+const reasonIn = (value: unknown): string => (textIn(value) ?? '').slice(0, REASON_LENGTH_MAX);
+
+/** Like the other decoders, this returns undefined if the bytes are not such a message. */
+export function decodeRepairRequest(bytes: Uint8Array): RepairRequest | undefined {
+  const fields = fieldsOf(parseJson(textOf(bytes)));
+  const { secret, lost } = fields;
+  if (typeof secret !== 'string' || (lost !== 'store' && lost !== 'log')) return undefined;
+  return {
+    secret,
+    lost,
+    reason: reasonIn(fields['reason']),
+    peerUrls: textsIn(fields['peerUrls']),
+    memberId: idIn(fields['memberId']),
+    clusterId: clusterIdIn(fields['clusterId']),
+    fingerprint: textIn(fields['fingerprint']),
+    token: textIn(fields['token']),
+  };
+}
+
+export function decodePartRequest(bytes: Uint8Array): PartRequest | undefined {
+  const { secret, index, offset } = fieldsOf(parseJson(textOf(bytes)));
+  const isValid = typeof secret === 'string' && isCount(index) && isCount(offset);
+  return isValid ? { secret, index, offset } : undefined;
+}
+
+export function decodeRepairAnswer(bytes: Uint8Array): RepairAnswer | undefined {
+  const fields = fieldsOf(parseJson(textOf(bytes)));
+  const decision = decisionIn(fieldsOf(fields['decision']));
+  const listed: unknown = fields['members'];
+  if (decision === undefined || !Array.isArray(listed)) return undefined;
+  const members = listed.map(fieldsOf).flatMap((member) => {
+    const id = idIn(member['id']);
+    return id === undefined ? [] : [{ id, peerUrls: textsIn(member['peerUrls']) }];
+  });
+  return { decision, isLeader: fields['isLeader'] === true, members };
+}
+
+function decisionIn(fields: Readonly<Record<string, unknown>>): Decision | undefined {
+  const { type, index, term, bytes } = fields;
+  switch (type) {
+    case 'stranger':
+      return { type };
+    case 'waiting':
+    case 'refused':
+      return { type, reason: reasonIn(fields['reason']) };
+    case 'needsLogin':
+      return { type, clientUrls: textsIn(fields['clientUrls']) };
+    case 'identity': {
+      const clusterId = clusterIdIn(fields['clusterId']);
+      const memberId = idIn(fields['memberId']);
+      return clusterId === undefined || memberId === undefined
+        ? undefined
+        : { type, clusterId, memberId };
+    }
+    case 'store':
+      return isCount(index) && isCount(term) && isCount(bytes)
+        ? { type, index, term, bytes }
+        : undefined;
+    default:
+      return undefined;
+  }
+}

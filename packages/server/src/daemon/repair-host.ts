@@ -1,0 +1,76 @@
+/** Gives a member that repairs itself (`--autopilot`) what it needs of the daemon: the peer listeners, the disk, a login and the backup. */
+import { randomUUID } from 'node:crypto';
+import { openTarget } from '@kv/backup';
+import { errorOf, hexOf } from '@kv/member';
+import type { MemberConfig, RepairHost } from '@kv/member';
+import type { DaemonConfig } from '../config/daemon-config.js';
+import { withPublished } from '../join/addresses.js';
+import type { JoinSettings } from '../join/credentials.js';
+import type { LateRoutes } from './late-routes.js';
+import { setAside } from './set-aside.js';
+import { StartError } from './start-error.js';
+
+export function repairHost(
+  config: MemberConfig,
+  daemon: DaemonConfig,
+  routes: LateRoutes,
+): RepairHost {
+  const { dataDir, walDir } = config;
+  const { backup, repairLogin } = daemon;
+  return {
+    newSecret: randomUUID,
+    serve: (path, text) => {
+      routes.serveEarly(path, text);
+    },
+    callers: () => routes.callers,
+    setAside: (lost) => setAside({ dataDir, walDir, lost, now: new Date() }),
+    ...(repairLogin && { logIn: (urls) => logIn(repairLogin, config, urls) }),
+    ...(backup && { findBackup: (clusterId) => findBackup(backup.address, hexOf(clusterId)) }),
+  };
+}
+
+/** The password goes only to URLs that are as safe as those on which this member serves its own clients. */
+async function logIn(
+  settings: JoinSettings,
+  config: MemberConfig,
+  clientUrls: readonly string[],
+): Promise<string> {
+  const { ClusterClient } = await import('../join/cluster-client.js');
+  const { advertiseClientUrls: own, requestTimeoutMs } = config;
+  const urls = withPublished([...settings.addresses, ...own], clientUrls).filter(
+    (url) => !own.includes(url),
+  );
+  const cluster = new ClusterClient({
+    settings,
+    requestTimeoutMs,
+    askAsPeer: () => Promise.resolve(undefined),
+  });
+  let failure: unknown = new Error('no other member has a usable client URL');
+  try {
+    for (const url of urls) {
+      try {
+        return await cluster.logIn(url);
+      } catch (error) {
+        failure = error;
+      }
+    }
+    throw failure;
+  } finally {
+    cluster.close();
+  }
+}
+
+async function findBackup(address: string, below: string): Promise<string | undefined> {
+  try {
+    const target = await openTarget(address, below);
+    try {
+      return (await target.list()).length > 0 ? target.address : undefined;
+    } finally {
+      target.close();
+    }
+  } catch (error) {
+    throw new StartError('discovery failed', `--backup-dir: ${errorOf(error).message}`, {
+      hint: 'with --autopilot, a member without data founds a cluster only after it has seen that the backup holds no earlier history',
+    });
+  }
+}

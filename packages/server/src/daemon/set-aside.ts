@@ -1,0 +1,109 @@
+/**
+ * Moves damaged data out of a member's way, into `member/set-aside`. Each numbered folder there has the layout of a data directory, so that
+ * `kvutl` can look into it.
+ *
+ * Files are collected in the folder `incomplete`, which gets its number at the end. So a crash never spreads one store over two folders.
+ */
+import { existsSync, readdirSync, renameSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { findEngine, type EngineName } from '@kv/engine';
+import { makeDirectories, syncDirectory } from './data-dir.js';
+
+const FOLDER = 'set-aside';
+const INCOMPLETE = 'incomplete';
+const NUMBERED = /^(\d+)-/;
+/** The number of folders that are kept. */
+const KEPT = 2;
+
+/** The locks stay, because this process may hold one. */
+const STAYING: readonly string[] = [FOLDER, 'db.lock', '.lock.tmp', 'lost+found'];
+
+/** A directory of the member, the name of its counterpart in a data directory, and which of its files to move. */
+interface Source {
+  readonly directory: string;
+  readonly target: string;
+  readonly selects: (name: string) => boolean;
+}
+
+export interface SetAsideOptions {
+  readonly dataDir: string;
+  readonly walDir: string;
+  readonly lost: 'store' | 'log';
+  readonly now: Date;
+}
+
+/** Resolves with the folder that holds the files. */
+export async function setAside({ dataDir, walDir, lost, now }: SetAsideOptions): Promise<string> {
+  const memberDir = join(dataDir, 'member');
+  const snap = { directory: join(memberDir, 'snap'), target: 'member/snap' };
+  const wal = { directory: walDir === '' ? join(memberDir, 'wal') : walDir, target: 'member/wal' };
+  const sources: readonly Source[] =
+    lost === 'store'
+      ? [{ ...snap, selects: (name) => /^db($|[.-])/.test(name) }]
+      : [
+          { ...snap, selects: () => true },
+          // The directory of `--wal-dir` may hold the files of other programs.
+          { ...wal, selects: (name) => /\.(wal|tmp|broken)$/.test(name) },
+          {
+            directory: memberDir,
+            target: 'member',
+            selects: (name) => name === 'backup-lineage.json',
+          },
+        ];
+  const home = join(memberDir, FOLDER);
+  for (const source of sources) move(source, home);
+  const stamp = now.toISOString().replace(/\.\d+|[-:]/g, '');
+  for (const { directory } of [snap, wal]) await complete(join(directory, FOLDER), stamp);
+  return (await complete(home, stamp)) ?? home;
+}
+
+/** Returns the storage engine of the store that was set aside last, so that its replacement gets the same. */
+export function engineSetAside(dataDir: string): EngineName | undefined {
+  for (const parent of ['member', 'member/snap']) {
+    const home = join(dataDir, parent, FOLDER);
+    const newest = numberedIn(home).at(-1);
+    const engine = newest && findEngine(join(home, newest, 'member', 'snap', 'db'));
+    if (engine !== undefined && engine !== '') return engine;
+  }
+  return undefined;
+}
+
+function move({ directory, target, selects }: Source, home: string): void {
+  const names = readdirSync(directory).filter((name) => selects(name) && !STAYING.includes(name));
+  if (names.length === 0) return;
+  const moveTo = (root: string): void => {
+    const destination = join(root, INCOMPLETE, target);
+    makeDirectories(destination);
+    for (const name of names) renameSync(join(directory, name), join(destination, name));
+    syncDirectory(destination);
+    syncDirectory(directory);
+  };
+  try {
+    moveTo(home);
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error && error.code === 'EXDEV')) throw error;
+    // The directory is on a disk of its own, where its files must stay.
+    moveTo(join(directory, FOLDER));
+  }
+}
+
+/** Numbers the incomplete folder, deletes the oldest ones, and returns the newest. */
+async function complete(home: string, stamp: string): Promise<string | undefined> {
+  if (existsSync(join(home, INCOMPLETE))) {
+    const number = numberOf(numberedIn(home).at(-1) ?? '') + 1;
+    renameSync(join(home, INCOMPLETE), join(home, `${number}-${stamp}`));
+    syncDirectory(home);
+  }
+  const folders = numberedIn(home).map((name) => join(home, name));
+  for (const old of folders.slice(0, -KEPT)) await rm(old, { recursive: true, force: true });
+  return folders.at(-1);
+}
+
+const numberOf = (name: string): number => Number(NUMBERED.exec(name)?.[1] ?? 0);
+
+/** Lists the complete folders, oldest first. They are ordered by number, because the clock may have been set back. */
+function numberedIn(home: string): readonly string[] {
+  const names = existsSync(home) ? readdirSync(home) : [];
+  return names.filter((name) => NUMBERED.test(name)).sort((a, b) => numberOf(a) - numberOf(b));
+}

@@ -1,0 +1,36 @@
+/** What the daemon gives a member that repairs itself, for one simulated process. Data that are set aside are simply deleted. */
+import { join } from 'node:path';
+import type { FileSystem } from '@kv/wal';
+import type { RepairHost } from '@kv/member';
+import { dataDirOf } from '@kv/member/internals';
+import type { Process } from './machine.js';
+
+export type Lost = Parameters<RepairHost['setAside']>[0];
+
+const { walDir, snapDir } = dataDirOf('/data', '');
+
+/** `dropStore` replaces the machine's store with an empty one. */
+export function repairHostOf(
+  { actor, earlyTexts }: Process,
+  fileSystem: FileSystem,
+  dropStore: (lost: Lost) => void,
+): RepairHost {
+  let secrets = 0;
+  return {
+    newSecret: () => `${actor.name} ${++secrets}`,
+    serve: (path, text) => {
+      earlyTexts.set(path, text);
+    },
+    callers: () => [],
+    setAside: async (lost) => {
+      // This throws in a process that has ended, and lets the power fail before the store goes.
+      await fileSystem.syncDirectory(snapDir);
+      dropStore(lost);
+      for (const directory of lost === 'log' ? [snapDir, walDir] : []) {
+        for (const name of fileSystem.list(directory)) fileSystem.remove(join(directory, name));
+        await fileSystem.syncDirectory(directory);
+      }
+      return 'set-aside';
+    },
+  };
+}
