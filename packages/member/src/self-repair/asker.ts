@@ -69,6 +69,10 @@ export class Asker {
     return [...known].filter((url) => !this.#ownUrls.includes(url)).slice(0, URLS_MAX);
   }
 
+  knowsPeers(): boolean {
+    return this.urls.length > 0;
+  }
+
   /** Resolves with undefined if no member responds. */
   async ask(): Promise<Response | undefined> {
     const asked = this.urls;

@@ -102,10 +102,10 @@ export class SelfRepair {
     } as const;
     const asker = this.#asker(request, [...known.peerUrls, ...(failedJoin?.peerUrls ?? [])]);
     const mayFound = initialClusterState === 'new' && known.peerUrls.length === 0;
-    if (asker.urls.length === 0) {
+    if (!asker.knowsPeers()) {
       if (!mayFound && failedJoin === undefined) return undefined;
       await asker.wait('a member without data listens for former peers', undefined, LISTEN_MS);
-      if (!mayFound && asker.urls.length === 0) return undefined;
+      if (!mayFound && !asker.knowsPeers()) return undefined;
     }
     for (let isKnown = false; ;) {
       const response = await asker.ask();
@@ -280,7 +280,7 @@ export class SelfRepair {
   #withoutResponse(asker: Asker, rounds: number): Decision {
     if (asker.hasOlderPeer) return { type: 'refused', reason: OLDER_PEER };
     // A member that knows no peer gives them a few rounds to dial in.
-    return asker.urls.length === 0 && rounds > 2 * REMOVAL_ROUNDS
+    return !asker.knowsPeers() && rounds > 2 * REMOVAL_ROUNDS
       ? { type: 'refused', reason: 'it knows no other member' }
       : { type: 'waiting', reason: NO_RESPONSE };
   }
@@ -318,7 +318,7 @@ export class SelfRepair {
     const remedy =
       'check --data-dir, and that its disk is mounted. If the data is lost, restore the backup with "kvutl snapshot restore". To found a new ' +
       'cluster instead, use another --initial-cluster-token';
-    if (asker.urls.length === 0) throw new MemberError('damaged_data', `${problem}: ${remedy}`);
+    if (!asker.knowsPeers()) throw new MemberError('damaged_data', `${problem}: ${remedy}`);
     await asker.wait(`${problem}, and ${NO_RESPONSE}`, remedy, LOGIN_PAUSE_MS);
     return false;
   }

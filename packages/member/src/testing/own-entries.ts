@@ -43,6 +43,7 @@ export function ownEntriesInMemory(member: Member): readonly number[] {
 function isOwn({ type, data }: Entry): boolean {
   if (type !== 'normal') return false;
   const reader = new WireReader(data);
-  while (reader.next()) if (reader.field >= FIRST_OWN_FIELD && !REPAIR_FIELDS.includes(reader.field)) return true;
+  while (reader.next())
+    if (reader.field >= FIRST_OWN_FIELD && !REPAIR_FIELDS.includes(reader.field)) return true;
   return false;
 }
