@@ -8,7 +8,7 @@ import { freePorts } from '@kv/rpc/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { DaemonProcess } from '../daemon-process.js';
 import { flipBit, stop, VALUE } from '../integrity/damaged-cluster.js';
-import { eventually, expectFound, folder } from '../doctor/patient.js';
+import { eventually, expectFound, folder, succeed } from '../doctor/patient.js';
 import { READY, refusalOf, Site } from '../join/site.js';
 import { wipe } from './accidents.js';
 import { awaitRepairFeature, countLogged, openRepairing, survive } from './loaded-cluster.js';
@@ -154,6 +154,13 @@ it(
     await expectAlarm();
     expect(await eventually(() => intact.client.get('k'))).toBe(VALUE);
     expect(countLogged(cluster, 'autopilot set the damaged data aside')).toBe(0);
+
+    // The manual's remedy.
+    await Promise.all(cluster.members.map((member) => member.kill()));
+    intact.start('--force-new-cluster');
+    await intact.process.line(READY);
+    await succeed(`kvctl --endpoints=${intact.clientUrl} alarm disarm`);
+    await eventually(() => intact.client.put('after', 'x'));
   },
 );
 
