@@ -19,3 +19,8 @@ it(`keeps every promise in ${SEEDS} seeds, and repairs both stores and logs`, as
   expect(total.logsRepaired).toBeGreaterThan(0);
   expect(total.majoritiesDamaged).toBeGreaterThan(0);
 }, 600_000);
+
+it('elects a repaired member without pre-vote, although the other voter has missed its promotion', async () => {
+  const { violation } = await simulate(1546, { autopilot: true });
+  expect(violation).toBeUndefined();
+}, 600_000);

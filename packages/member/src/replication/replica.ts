@@ -3,7 +3,7 @@
  * and linearizable reads. It does not depend on the gRPC services.
  */
 import type { Backend } from '@kv/mvcc';
-import { RawNode, toIndex, toTerm } from '@kv/raft';
+import { RawNode, toIndex, toTerm, type Message } from '@kv/raft';
 import type { ConfChange, ConfState, LogIndex, Snapshot, SoftState, Status, Term } from '@kv/raft';
 import { importDatabase } from '@kv/snapshot';
 import type { FileSystem } from '@kv/wal';
@@ -106,6 +106,7 @@ export class Replica {
   readonly #membership: ReplicatedState['membership'];
   readonly #introduced: readonly MemberRecord[];
   readonly #peers: PeerTransport;
+  readonly #preVote: boolean;
   readonly #clock: Clock;
   #lastTickMs: number;
   #peerStatesSavedMs = -Infinity;
@@ -155,6 +156,7 @@ export class Replica {
     this.#membership = state.membership;
     this.#introduced = storage.introduced;
     this.#peers = ports.peers;
+    this.#preVote = config.preVote;
     this.#clock = clock;
     this.#lastTickMs = clock.monotonicMs();
     this.ids = new RequestIds(memberId, Math.floor(clock.wallMs()) + random(START_SHIFT_MS));
@@ -287,6 +289,16 @@ export class Replica {
     });
   }
 
+  /**
+   * Raft ignores a vote request of an earlier term, and campaigns only among the voters that it knows. So a member that has missed a
+   * promotion would raise its term for ever without the new voter learning it, although only that voter can win. Pre-vote prevents this.
+   */
+  #tellTermToNewVoter({ from, to, term: theirs }: Message): void {
+    const { term } = this.#node;
+    if (theirs >= term || this.confState().voters.includes(from)) return;
+    this.#peers.send([{ type: 'MsgVoteResp', from: to, to: from, term, reject: true }]);
+  }
+
   #makeRetention(config: MemberConfig, { budget }: ReplicaPorts): LogRetention {
     return new LogRetention(
       {
@@ -390,6 +402,7 @@ export class Replica {
         // which comes through `receiveSnapshot`.
         if (message.type === 'MsgSnap' || !this.rollback.receiving(message)) return;
         this.startingState.receiving(message);
+        if (message.type === 'MsgVote' && !this.#preVote) this.#tellTermToNewVoter(message);
         this.#loop.receive(message);
       },
       admits: (id, fingerprint, seen) => {
