@@ -114,8 +114,9 @@ async function run({
   // With --autopilot, a member that fails because of damage is repaired and started again in this process.
   for (let failure: Error | undefined; ;) {
     if (config.join !== undefined || member.autopilot === true) signals.stop(undefined);
-    const { error, title } = await serve({ ...options, failure });
-    if (error === failure || !isRepairable(member, error)) fail(logger, error, title);
+    const { error, title, isClosed = true } = await serve({ ...options, failure });
+    // An engine that could not close may still write to the store's folder, so the repair is left to the next process.
+    if (error === failure || !isRepairable(member, error) || !isClosed) fail(logger, error, title);
     failure = error;
   }
 }
@@ -123,7 +124,7 @@ async function run({
 /** Runs one daemon until it fails. Resolves with the error, and with the message of the log line that reports it. */
 async function serve(
   options: DaemonOptions,
-): Promise<{ readonly error: Error; readonly title?: string }> {
+): Promise<{ readonly error: Error; readonly title?: string; readonly isClosed?: boolean }> {
   const { member, daemon: config, logger } = options;
   let daemon: Daemon;
   try {
@@ -141,8 +142,11 @@ async function serve(
   if (env[BANNER_VARIABLE] !== undefined) process.stdout.write(bannerText(member, config));
   const error = await daemon.failed;
   // Stop serving at once. An error from closing is dropped, because the operator needs to see the original failure.
-  await daemon.abort().catch(() => undefined);
-  return { error, title: 'member failed' };
+  const isClosed = await daemon.abort().then(
+    () => true,
+    () => false,
+  );
+  return { error, title: 'member failed', isClosed };
 }
 
 export async function serveMember(): Promise<void> {

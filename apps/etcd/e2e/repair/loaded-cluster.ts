@@ -105,10 +105,11 @@ async function readAll(clientUrl: string): Promise<ReadonlyMap<string, string>> 
   return stored;
 }
 
-/** Counts the log lines with this message in the processes that run now. */
-export function countLogged({ members }: Cluster, message: string): number {
-  return members.flatMap(({ process }) => process.lines).filter(({ msg }) => msg === message)
-    .length;
+/** Counts the log lines with this message in the processes that run now, from the time `since` on. */
+export function countLogged({ members }: Cluster, message: string, since = ''): number {
+  return members
+    .flatMap(({ process }) => process.lines)
+    .filter(({ msg, ts }) => msg === message && String(ts) >= since).length;
 }
 
 /** Starts the member with its usual flags if the accident has stopped it. Returns the seconds until it is a voter that serves all keys again. */
@@ -120,14 +121,17 @@ export async function survive(
   const before = await vi.waitFor(() => victim.client.self(), WAIT);
   await accident.happen(victim);
   const startedMs = performance.now();
-  const { exitCode, signalCode } = victim.process.child;
-  if (exitCode !== null || signalCode !== null) victim.start();
-  const finished = countLogged(cluster, 'autopilot finished a repair');
+  const since = new Date().toISOString();
+  const isDown = (): boolean =>
+    (victim.process.child.exitCode ?? victim.process.child.signalCode) !== null;
+  if (isDown()) victim.start();
   await vi
     .waitFor(async () => {
+      // A service manager would restart a member that has to exit because RocksDB cannot close a store without files.
+      if (isDown() && victim.process.stderr.includes('rocksdb-js')) victim.start();
       // A flipped bit in a value is found when a client reads it, long before the daily scrub would.
       await readAll(victim.clientUrl);
-      expect(countLogged(cluster, 'autopilot finished a repair')).toBeGreaterThan(finished);
+      expect(countLogged(cluster, 'autopilot finished a repair', since)).toBeGreaterThan(0);
     }, WAIT)
     .catch((cause: unknown) => {
       throw new Error(cluster.members.map(({ process }) => process.stderr).join('\n'), { cause });
