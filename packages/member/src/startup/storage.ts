@@ -7,8 +7,8 @@
  */
 import { join } from 'node:path';
 import { defaultMvccLimits, MvccStore, type Backend } from '@kv/mvcc';
-import { StableLog, Wal, loadSnapshots, logExists } from '@kv/wal';
-import type { FileSystem, Recovered, WalOptions } from '@kv/wal';
+import { StableLog, Wal, loadSnapshots, logExists, snapshotFileName } from '@kv/wal';
+import type { FileSystem, Recovered, SnapshotId, WalOptions } from '@kv/wal';
 import { toIndex } from '@kv/raft';
 import { confStateOf } from '../state/conf-state.js';
 import { compactionPace } from './compaction-pace.js';
@@ -89,6 +89,7 @@ interface OpenedLog {
   readonly wal: Wal;
   readonly recovered: Recovered;
   readonly introduced: readonly MemberRecord[];
+  readonly snapshots: readonly SnapshotId[];
 }
 
 /**
@@ -113,10 +114,16 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
     // Create the WAL directory only now, so that a data directory whose store is refused is left unchanged.
     ports.fileSystem.makeDirectory(dirs.walDir);
     logLock = ports.lockLog(dirs.walDir);
-    const { wal, recovered: found, introduced } = await openLog(config, dirs, store, ports);
+    const {
+      wal,
+      recovered: found,
+      introduced,
+      snapshots,
+    } = await openLog(config, dirs, store, ports);
     try {
       await finishInstall(dirs, store, found, ports);
       checkStoreMatchesLog(store, wal, found);
+      await removeAbandoned(dirs, snapshots, store, ports.fileSystem);
       const identity = decodeIdentity(found.metadata);
       const start = logStartOf(found, dirs.snapDir, ports.fileSystem);
       const stored = repairMembership(store, start, ports.logger);
@@ -166,6 +173,21 @@ async function finishInstall(
   });
 }
 
+/**
+ * Removes the file of a leader's snapshot whose installation a crash cut off before the WAL had committed it. Its store is gone. Once the log
+ * had caught up by entries, the next start would begin at that snapshot, and a power failure could leave the store behind it.
+ */
+async function removeAbandoned(
+  { snapDir }: DataDir,
+  snapshots: readonly SnapshotId[],
+  store: MvccStore,
+  fileSystem: FileSystem,
+): Promise<void> {
+  const abandoned = snapshots.filter(({ index }) => index > store.consistentIndex.index);
+  for (const id of abandoned) fileSystem.remove(join(snapDir, snapshotFileName(id)));
+  if (abandoned.length > 0) await fileSystem.syncDirectory(snapDir);
+}
+
 async function openLog(
   config: MemberConfig,
   dirs: DataDir,
@@ -212,11 +234,11 @@ async function openLog(
     entries.length > 0 || snapshot.index > 0
       ? undefined
       : interruptedFounding(config, decodeIdentity(metadata));
-  if (founding === undefined) return { ...opened, introduced };
+  if (founding === undefined) return { ...opened, introduced, snapshots };
   opened.wal.append(founding);
   await opened.wal.sync();
   await opened.wal.close();
-  return { ...(await Wal.open(dirs.walDir, { ...options, snapshots })), introduced };
+  return { ...(await Wal.open(dirs.walDir, { ...options, snapshots })), introduced, snapshots };
 }
 
 /**
