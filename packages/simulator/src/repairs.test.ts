@@ -20,7 +20,18 @@ it(`keeps every promise in ${SEEDS} seeds, and repairs both stores and logs`, as
   expect(total.majoritiesDamaged).toBeGreaterThan(0);
 }, 600_000);
 
-it('elects a repaired member without pre-vote, although the other voter has missed its promotion', async () => {
-  const { violation } = await simulate(1546, { autopilot: true });
-  expect(violation).toBeUndefined();
-}, 600_000);
+it.each([
+  [
+    1546,
+    'without pre-vote, a repaired member is elected although the other voter has missed its promotion',
+  ],
+  [2308, 'a snapshot whose installation was cut off does not count at a later start'],
+  [4885, 'no store is handed out once the leader knows that a majority is damaged'],
+])(
+  'seed %i: %s',
+  async (seed) => {
+    const { violation } = await simulate(seed, { autopilot: true });
+    expect(violation).toBeUndefined();
+  },
+  600_000,
+);

@@ -248,7 +248,12 @@ export class RepairRequests {
         : { type: 'identity', clusterId: storage.identity.clusterId, memberId };
     }
     const term: Term | undefined = replica.leaderTerm;
-    return term === undefined ? waiting(NO_LEADER) : this.#parts.offer.offerTo(ticket, term);
+    if (term === undefined) return waiting(NO_LEADER);
+    // Another member may have reported damage since the repair began.
+    const obstacle = this.#parts.conditions.lacksMajority(memberId);
+    return obstacle === undefined
+      ? this.#parts.offer.offerTo(ticket, term)
+      : this.#postpone(memberId, obstacle);
   }
 
   #stopRepairing(id: MemberId, limit: string): Decision {
