@@ -38,6 +38,9 @@ const AWS_ENV = {
 /** Turbo restores each package whose sources this clone has already built, and compiles the others. */
 const QUICK_ENV = { TURBO_CACHE_DIR: join(root, '.turbo', 'cache'), npm_config_audit: 'false' };
 
+/** With the build cache, an install from git takes a minute on two idle cores, and up to four beside other tests. */
+const INSTALL_MS_MAX = (options.quick ? 6 : 20) * 60_000;
+
 /** The environment of whoever ran this command: their Node and npm, without the toolchain and without what `npm run` adds. */
 function userEnv() {
   const isAdded = (key) =>
@@ -167,6 +170,24 @@ const USE_EMBEDDED = `
     await client.close();
   });`;
 
+/**
+ * npm can hang while it packs a git clone, after all our scripts have ended. So an install has a deadline, and one that misses it is
+ * reported and repeated once. An install that fails is not repeated.
+ */
+function installWithNpm(source, folder, env) {
+  const limits = { timeout: INSTALL_MS_MAX, killSignal: 'SIGKILL' };
+  const install = () =>
+    run('npm', ['install', source], { cwd: folder, env, stdio: 'pipe', ...limits });
+  try {
+    install();
+  } catch (error) {
+    if (error.code !== 'ETIMEDOUT') throw error;
+    process.stdout.write(`npm did not finish in ${INSTALL_MS_MAX / 1000} s, and is run again\n`);
+    rmSync(join(folder, 'node_modules'), { recursive: true, force: true });
+    install();
+  }
+}
+
 /** Installs `source` with the user's Node and npm. What is missing afterwards is added by the command that the member's error names. */
 async function checkNpm(source, { folder, bucket }, mayLackNode) {
   const env = userEnv();
@@ -178,7 +199,7 @@ async function checkNpm(source, { folder, bucket }, mayLackNode) {
   };
   // Otherwise npm would look for a project in the folders above.
   writeFileSync(join(folder, 'package.json'), '{}\n');
-  run('npm', ['install', source], { cwd: folder, env, stdio: 'pipe' });
+  installWithNpm(source, folder, env);
   // What npx does, but without a process between us and the member.
   const bin = join(folder, 'node_modules', '.bin');
   const installation = {
