@@ -65,6 +65,16 @@ describe('the cache of blocks', () => {
     decode(decoder, '400a637573746f6d2d6b65790c637573746f6d2d76616c7565');
     expect(decode(decoder, '828684be')?.at(-1)).toBe('custom-key: custom-value');
   });
+
+  it('is not filled by blocks with an idempotency key, which never recur', () => {
+    const decoder = open();
+    for (let n = 0; n < 100; n++) {
+      const keyed = Buffer.from(encodeHeaders([['idempotency-key', `key-${n}`]]));
+      decoder.decode(keyed, 0, keyed.length);
+    }
+    const block = Buffer.from('828684', 'hex');
+    expect(decoder.decode(block, 0, 3)).toBe(decoder.decode(block, 0, 3));
+  });
 });
 
 describe('fields that a client spells out in every request', () => {

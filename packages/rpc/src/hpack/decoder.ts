@@ -70,6 +70,11 @@ export class HpackDecoder {
   readonly #cache: KnownBlock[] = [];
   /** By position in `COMMON_NAMES`. */
   readonly #lastFields: (LastField | undefined)[] = COMMON_NAMES.map(() => undefined);
+  /**
+   * False once the block that is being decoded has changed the dynamic table, or has a field that never repeats. Such blocks would fill
+   * the cache, and every later block would be compared with all of them in vain.
+   */
+  #mayRecur = true;
   #bytes: Buffer = noBytes;
   #at = 0;
   #end = 0;
@@ -88,9 +93,9 @@ export class HpackDecoder {
     if (end - start > CACHED_BLOCK_BYTES_MAX) return this.#decode(block, start, end);
     const known = this.#find(block, start, end);
     if (known !== undefined) return known.fields;
-    const changesBefore = this.#changes;
+    this.#mayRecur = true;
     const fields = this.#decode(block, start, end);
-    if (this.#changes === changesBefore && this.#cache.length < CACHED_BLOCKS_MAX) {
+    if (this.#isWorthKeeping) {
       // Not a `Buffer`: that would keep the pool which its bytes are from.
       this.#cache.push({ bytes: new Uint8Array(block.subarray(start, end)), fields });
     }
@@ -109,11 +114,12 @@ export class HpackDecoder {
     return undefined;
   }
 
-  /** Counts changes of the dynamic table. */
-  #changes = 0;
+  get #isWorthKeeping(): boolean {
+    return this.#mayRecur && this.#cache.length < CACHED_BLOCKS_MAX;
+  }
 
   #changed(): void {
-    this.#changes += 1;
+    this.#mayRecur = false;
     this.#cache.length = 0;
   }
 
@@ -199,7 +205,10 @@ export class HpackDecoder {
     if (common === undefined || !this.#skip(common.encoded, common.encoded.length)) {
       return { name: this.#string(), value: this.#string() };
     }
-    if (!common.repeats) return { name: common.name, value: this.#string() };
+    if (!common.repeats) {
+      this.#mayRecur = false;
+      return { name: common.name, value: this.#string() };
+    }
     const last = (this.#lastFields[position] ??= {
       field: undefined,
       encoded: new Uint8Array(COMMON_VALUE_BYTES_MAX),
