@@ -70,6 +70,8 @@ export class ApplyMetrics implements ApplyObserver {
   readonly #revoked: Counter;
   readonly #ttl: Histogram;
   #startedMs = 0;
+  /** Within a batch, a request starts when the one before it has ended, which saves a reading of the clock. */
+  #followsRequest = false;
 
   /** A request that takes longer than `slowMs` to apply is counted as slow and logged. */
   constructor(clock: Clock, logger: Logger, metrics: Metrics, slowMs: number) {
@@ -106,11 +108,14 @@ export class ApplyMetrics implements ApplyObserver {
   }
 
   started(): void {
-    this.#startedMs = this.#clock.monotonicMs();
+    if (!this.#followsRequest) this.#startedMs = this.#clock.monotonicMs();
   }
 
   applied(command: Command, outcome: Outcome): void {
-    const tookMs = this.#clock.monotonicMs() - this.#startedMs;
+    const nowMs = this.#clock.monotonicMs();
+    const tookMs = nowMs - this.#startedMs;
+    this.#startedMs = nowMs;
+    this.#followsRequest = true;
     const success = outcome.type !== 'rejected' || outcome.reason === 'compacted';
     const op = nameOfCommand(command);
     this.#duration.get(op, success).observe(tookMs / 1000);
@@ -119,6 +124,7 @@ export class ApplyMetrics implements ApplyObserver {
   }
 
   committing(): void {
+    this.#followsRequest = false;
     this.#startedMs = this.#clock.monotonicMs();
   }
 

@@ -13,7 +13,8 @@ import {
 
 const WRITES_PER_MS_MAX = 40;
 
-function saturatedMember(isBulkLoad = false) {
+/** `busyMax` is below 1 for a member that loses time which no window wins back. */
+function saturatedMember(isBulkLoad = false, busyMax = 1) {
   const time = { nowMs: 0, idleMs: 0, readMs: 0 };
   const clock = { monotonicMs: () => time.nowMs, idleMs: () => time.idleMs };
   const size = new WindowSize(
@@ -29,7 +30,7 @@ function saturatedMember(isBulkLoad = false) {
     let [window, busy] = [0, 0];
     for (let step = 0; step < 100; step++) {
       for (window = 1; !size.isReachedBy(window);) window++;
-      busy = Math.min(1, window / commitMs / WRITES_PER_MS_MAX);
+      busy = Math.min(busyMax, window / commitMs / WRITES_PER_MS_MAX);
       time.nowMs += 10;
       time[spare] += 10 * (1 - busy);
     }
@@ -41,11 +42,15 @@ it('is smallest where commits are quick, so that no queue forms in the log', () 
   expect(saturatedMember()(2)).toEqual({ window: WINDOW_PROPOSALS_MIN, busy: 1 });
 });
 
+it('does not grow because the main thread waits for a core', () => {
+  expect(saturatedMember(false, 0.85)(2).window).toBe(WINDOW_PROPOSALS_MIN);
+});
+
 it.each(['idleMs', 'readMs'] as const)('follows the time of a commit up and down (%s)', (spare) => {
   const run = saturatedMember();
   for (const commitMs of [100, 10, 50, 20, 100]) {
     const { window, busy } = run(commitMs, spare);
-    expect(busy).toBeGreaterThan(0.85);
+    expect(busy).toBeGreaterThan(0.75);
     expect(window).toBeLessThanOrEqual(commitMs * WRITES_PER_MS_MAX);
   }
 });

@@ -21,8 +21,11 @@ export const WINDOW_PROPOSALS_MIN = 256;
 /** The lower bound during a bulk load, when no light client waits behind the queue in the log. */
 export const BULK_WINDOW_PROPOSALS_MIN = 2000;
 
-/** The fraction of the main thread's time that the window is sized to keep busy. */
-const BUSY_TARGET = 0.9;
+/**
+ * The fraction of the main thread's time that the window is sized to keep busy. A saturated thread still seems idle for a tenth of the
+ * time or more, while it waits for a core or for the store. With a higher target the window would grow in vain, and with it the latency.
+ */
+const BUSY_TARGET = 0.8;
 
 const PERIOD_MS = 20;
 
