@@ -1,119 +1,114 @@
 // Measures how much more CPU time a put costs the member with an idempotency key than without. Linux only; build first.
-//   node packages/client/bench/idempotency.mjs [--rounds 15] [--callers 100,1] [--max-bytes 16777216] [--port 23790] [-- MEMBER_FLAGS]
-// Two clients that differ only in `exactlyOnce` write to one member in alternating rounds. The results are first filled to their limit, so
-// that every measured put with a key also pays for an eviction. The CPU time is that of all the member's threads.
+//   node packages/client/bench/idempotency.mjs [--rounds 9] [--callers 100,10,1] [--max-bytes 16777216] [--port 23790] [-- MEMBER_FLAGS]
+// Two clients that differ only in `exactlyOnce` write to two members with the same flags. So each member pays for its own garbage and
+// checkpoints, whenever they happen, and the clients can take turns faster than the speed of a shared machine changes. The results are
+// first filled to their limit, so that every measured put with a key also pays for an eviction. The CPU time is that of all threads.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Client } from '../dist/index.js';
 
-/**
- * Rounds have a fixed number of puts, so that a busy machine does not shorten the warm-up or change the work that is compared. With many
- * callers a round spans several checkpoints and garbage collections; in a shorter one, a single one of them would decide the ratio.
- */
-const PUTS_PER_CALLER = 400;
-const ROUND_PUTS_MIN = 1000;
-/** The time for the member to store what a round has written, so that the work counts for that round. */
-const SETTLE_MS = 150;
-const WARM_UP_ROUNDS = 6;
+/** Turns have a fixed number of puts, so that a busy machine does not change the work that is compared. */
+const TURN_PUTS_PER_CALLER = 40;
+const TURN_PUTS_MIN = 200;
+/** With many callers a round spans several checkpoints and garbage collections. In a shorter one, a single one would decide the ratio. */
+const ROUND_TURNS = 20;
+const WARM_UP_ROUNDS = 2;
 const KEYS = 100_000;
 const VALUE = new Uint8Array(256);
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    rounds: { type: 'string', default: '15' },
-    callers: { type: 'string', default: '100,1' },
+    rounds: { type: 'string', default: '9' },
+    callers: { type: 'string', default: '100,10,1' },
     'max-bytes': { type: 'string', default: '16777216' },
     port: { type: 'string', default: '23790' },
   },
 });
-const url = `http://127.0.0.1:${values.port}`;
-const folder = mkdtempSync(join(tmpdir(), 'kv-bench-'));
-const member = spawn(
-  join(import.meta.dirname, '../../../bin/etcd'),
-  [
+
+/** Starts a member and connects a client to it. `stack` stops both. */
+async function open(stack, port, exactlyOnce) {
+  const url = `http://127.0.0.1:${port}`;
+  const folder = mkdtempSync(join(tmpdir(), 'kv-bench-'));
+  stack.defer(() => rmSync(folder, { recursive: true }));
+  const flags = [
     `--data-dir=${join(folder, 'data')}`,
     `--listen-client-urls=${url}`,
     `--advertise-client-urls=${url}`,
-    `--listen-peer-urls=http://127.0.0.1:${Number(values.port) + 1}`,
+    `--listen-peer-urls=http://127.0.0.1:${port + 1}`,
     '--idempotency-keys=1h',
     `--idempotency-keys-max-bytes=${values['max-bytes']}`,
     '--log-level=error',
     ...positionals,
-  ],
-  { stdio: 'inherit' },
-);
-const exited = once(member, 'exit');
+  ];
+  const member = spawn(join(import.meta.dirname, '../../../bin/etcd'), flags, { stdio: 'inherit' });
+  const exited = once(member, 'exit');
+  stack.defer(async () => {
+    member.kill();
+    await exited;
+  });
+  const client = await Client.open({ endpoints: [url], timeoutMs: 30_000, exactlyOnce });
+  stack.defer(() => client.close());
+  await client.kv.put('ready', '');
+  return { url, pid: member.pid, client, written: 0 };
+}
 
-function cpuUs() {
-  const tasks = `/proc/${member.pid}/task`;
+function cpuUs({ pid }) {
+  const tasks = `/proc/${pid}/task`;
   const nsOf = (task) => Number(readFileSync(`${tasks}/${task}/schedstat`, 'utf8').split(' ')[0]);
   return readdirSync(tasks).reduce((sum, task) => sum + nsOf(task), 0) / 1000;
 }
 
-async function metric(name) {
+async function evictions({ url }) {
   const text = await (await fetch(`${url}/metrics`)).text();
-  return Number(new RegExp(`^kv_idempotency_${name}_total (\\S+)$`, 'm').exec(text)[1]);
+  return Number(/^kv_idempotency_early_evictions_total (\S+)$/m.exec(text)[1]);
 }
 
-let written = 0;
+const putsPerTurn = (callers) => Math.max(TURN_PUTS_MIN, callers * TURN_PUTS_PER_CALLER);
 
-/** Returns the member's CPU time per put, in microseconds. */
-async function round(client, callers) {
-  const before = { cpuUs: cpuUs(), written };
-  const end = written + Math.max(ROUND_PUTS_MIN, callers * PUTS_PER_CALLER);
+async function turn(side, callers) {
+  const end = side.written + putsPerTurn(callers);
   const caller = async () => {
-    while (written < end) {
-      await client.kv.put(String(written++ % KEYS).padStart(32, 'k'), VALUE);
+    while (side.written < end) {
+      await side.client.kv.put(String(side.written++ % KEYS).padStart(32, 'k'), VALUE);
     }
   };
   await Promise.all(Array.from({ length: callers }, caller));
-  await delay(SETTLE_MS);
-  return (cpuUs() - before.cpuUs) / (written - before.written);
+}
+
+/** Returns the CPU time per put of each member, in microseconds. */
+async function round(sides, callers) {
+  const before = sides.map(cpuUs);
+  for (let n = 0; n < ROUND_TURNS; n++) {
+    for (const side of sides) await turn(side, callers);
+  }
+  const puts = ROUND_TURNS * putsPerTurn(callers);
+  return sides.map((side, n) => (cpuUs(side) - before[n]) / puts);
 }
 
 const quantile = (list, part) => list.toSorted((a, b) => a - b)[Math.floor(list.length * part)];
 
-const options = { endpoints: [url], timeoutMs: 30_000 };
-const plain = await Client.open({ ...options, exactlyOnce: false });
-const keyed = await Client.open(options);
-try {
-  await plain.kv.put('ready', '');
-  while ((await metric('early_evictions')) === 0) await round(keyed, 256);
-  for (const callers of values.callers.split(',').map(Number)) {
-    const evicted = await metric('early_evictions');
-    const pairs = [];
-    for (let n = -WARM_UP_ROUNDS; n < Number(values.rounds); n++) {
-      const us = new Map();
-      for (const client of n % 2 === 0 ? [plain, keyed] : [keyed, plain]) {
-        us.set(client, await round(client, callers));
-      }
-      if (n >= 0) pairs.push({ without: us.get(plain), withKey: us.get(keyed) });
-    }
-    const median = (name) =>
-      quantile(
-        pairs.map((pair) => pair[name]),
-        0.5,
-      ).toFixed(1);
-    const ratio = (part) =>
-      quantile(
-        pairs.map((pair) => pair.withKey / pair.without),
-        part,
-      ).toFixed(3);
-    console.log(
-      `${callers} callers: ${median('without')} us without a key, ${median('withKey')} us with one; ` +
-        `ratio ${ratio(0.5)} (quartiles ${ratio(0.25)} to ${ratio(0.75)}); ` +
-        `${(await metric('early_evictions')) - evicted} results evicted`,
-    );
-  }
-} finally {
-  await Promise.all([plain.close(), keyed.close()]);
-  member.kill();
-  await exited;
-  rmSync(folder, { recursive: true });
+await using stack = new AsyncDisposableStack();
+const port = Number(values.port);
+const sides = [await open(stack, port, false), await open(stack, port + 2, true)];
+const [, keyed] = sides;
+while ((await evictions(keyed)) === 0) await round(sides, 100);
+for (const callers of values.callers.split(',').map(Number)) {
+  for (let n = 0; n < WARM_UP_ROUNDS; n++) await round(sides, callers);
+  const evicted = await evictions(keyed);
+  const pairs = [];
+  for (let n = 0; n < Number(values.rounds); n++) pairs.push(await round(sides, callers));
+  const [without, withKey] = sides.map((_, n) => pairs.map((pair) => pair[n]));
+  const ratios = pairs.map((pair) => pair[1] / pair[0]);
+  const median = (list) => quantile(list, 0.5).toFixed(1);
+  const ratio = (part) => quantile(ratios, part).toFixed(3);
+  console.log(
+    `${callers} callers: ${median(without)} us without a key, ${median(withKey)} us with one; ` +
+      `ratio ${ratio(0.5)} (quartiles ${ratio(0.25)} to ${ratio(0.75)}); ` +
+      `${(await evictions(keyed)) - evicted} results evicted`,
+  );
 }

@@ -163,6 +163,11 @@ export interface PausableTxn extends WriteTxn {
   resume(): void;
   /** Opens a replicated table for writing. The store must have data format 4 or later, because older releases would ignore tables. */
   table(name: TableName): TableWriter & RowReplacer;
+  /**
+   * Calls `write` once, just before this batch is committed to the backend. Several batches share a commit, so a row that each of them
+   * would rewrite is written only once. Until then, readers see the old row. A later call for the same table replaces `write`.
+   */
+  beforeCommit(name: TableName, write: (table: RowReplacer) => void): void;
 }
 
 /**

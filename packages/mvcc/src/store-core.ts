@@ -6,6 +6,7 @@
 import { Buffer } from 'node:buffer';
 import { invariant } from '@kv/wire';
 import type { Backend } from './backend/backend.js';
+import { WritableBucket } from './bucket.js';
 import { HeadReader, RecordEncoder } from './codec/record.js';
 import type { EncodedRecord } from './codec/record.js';
 import { CommitGroup } from './commit-group.js';
@@ -23,6 +24,7 @@ import { RecordCache } from './record-cache.js';
 import { RecordRun } from './record-run.js';
 import { RevisionTimeTable } from './revision-times.js';
 import { STATE_BUCKET, stateKey, StoreState } from './store-state.js';
+import type { RowReplacer, TableName } from './tables.js';
 
 export { STATE_BUCKET, stateKey };
 
@@ -47,6 +49,8 @@ export class StoreCore {
   readonly times: RevisionTimeTable = new RevisionTimeTable(this);
   /** The open transaction of the backend, which several batches share. */
   readonly group: CommitGroup;
+  /** The writes that wait for the commit of that transaction. See `PausableTxn.beforeCommit`. */
+  readonly lateWrites: Map<TableName, (table: RowReplacer) => void> = new Map();
   /** True while a batch of log entries is being applied. */
   inTransaction = false;
   /** True between `beginRequest` and `endRequest`. */
@@ -78,6 +82,7 @@ export class StoreCore {
           this.backend.begin();
         },
         commit: () => {
+          this.#writeLate();
           this.#writeState();
           this.backend.commit();
         },
@@ -241,6 +246,17 @@ export class StoreCore {
       this.abandon(error);
       throw error;
     }
+  }
+
+  #writeLate(): void {
+    for (const [name, write] of this.lateWrites) {
+      // Whoever commits abandons the transaction after an error.
+      const table = new WritableBucket(this, name, (error) => {
+        throw error;
+      });
+      write(table);
+    }
+    this.lateWrites.clear();
   }
 
   /**

@@ -209,10 +209,20 @@ export class BatchTxn implements PausableTxn {
   }
 
   table(name: TableName): TableWriter & RowReplacer {
+    this.#expectTable(name);
+    return this.#bucket(name);
+  }
+
+  beforeCommit(name: TableName, write: (table: RowReplacer) => void): void {
+    this.#expectOpen();
+    if (!this.#core.lateWrites.has(name)) this.#expectTable(name);
+    this.#core.lateWrites.set(name, write);
+  }
+
+  #expectTable(name: TableName): void {
     const { format } = this.#core;
     invariant(format >= featureSetFormat, 'tables need data format 4', { format });
     invariant(isTableName(name), 'a table has a valid name', { name });
-    return this.#bucket(name);
   }
 
   #bucket(name: BucketName | TableName): WritableBucket {

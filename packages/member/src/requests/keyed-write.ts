@@ -77,7 +77,8 @@ export class KeyedRequest {
     writeNumber(entry, start + PAGE_AT, since?.page ?? 0);
     let at = start + KEY_AT;
     entry[at++] = key.length;
-    at += entry.write(key, at, key.length, 'latin1');
+    // For a string this short, a loop is faster than a call into native code.
+    for (let n = 0; n < key.length; n++) entry[at++] = key.charCodeAt(n);
     entry[at++] = 1 + this.#digestBytes;
     entry[at++] = this.#field;
     if (this.#digestBytes === CHECKSUM_BYTES) writeWord(entry, at, checksumOf(this.#original));

@@ -3,10 +3,10 @@
  * protocol and the argument for its safety.
  *
  * Results are appended to numbered pages, and each page is one row of a table. A page is the unit of eviction, oldest first. The newest
- * page, the tail, is written once per batch, but where a page ends depends only on the entries, so all members store the same rows. A
+ * page, the tail, is written once per commit of the store, but where a page ends depends only on the entries, so all members store the same rows. A
  * record consists of three byte strings: its identity (the key and the user), the digest of its request, and its response.
  */
-import type { MvccStore, PausableTxn, RowStamp } from '@kv/mvcc';
+import type { MvccStore, PausableTxn, RowReplacer, RowStamp } from '@kv/mvcc';
 import { invariant } from '@kv/wire';
 import { bufferOver, utf8 } from '../ports/buffer.js';
 import type { KeyedWriteCommand, ResultsTickCommand, Since } from '../requests/command.js';
@@ -24,10 +24,10 @@ import { readResult, writeResult } from './result-codec.js';
 import { ResultIndex } from './result-index.js';
 
 /** A page ends once it has this size, or an eighth of the limit on all results if that is less. All members must use the same value. */
-const PAGE_BYTES = 4000;
+const PAGE_BYTES = 16_000;
 const PAGES_MIN = 8;
 /** One entry evicts at most this many pages, so that it stays short. All members must use the same value. */
-const EVICTIONS_MAX = 256;
+const EVICTIONS_MAX = 64;
 
 const STATE_KEY: Uint8Array = utf8('state');
 
@@ -292,19 +292,24 @@ export class KeptResults {
     this.#storeState(txn);
   }
 
-  /** Writes the tail if it has changed. It must be called before the transaction of each batch ends. */
+  /** Has the tail written with this batch if it has changed. It must be called before the transaction of each batch ends. */
   flush(txn: PausableTxn): void {
     // The command would keep its log entry in memory.
     this.#checked = undefined;
+    if (!this.#isTailStored) txn.beforeCommit(RESULT_PAGES, this.#storeTail);
+  }
+
+  /** By the time of a commit, a later entry may have ended the page or turned the feature off. Then there is nothing to write. */
+  readonly #storeTail = (pages: RowReplacer): void => {
     if (this.#isTailStored) return;
     const key = encodeNumbers([this.#tailPage]);
-    this.#tailStamp = txn.table(RESULT_PAGES).replace(key, this.#tail.view(), this.#tailStamp);
+    this.#tailStamp = pages.replace(key, this.#tail.view(), this.#tailStamp);
     this.#isTailStored = true;
-  }
+  };
 
   #endPage(txn: PausableTxn): void {
     if (this.#tailCount === 0) return;
-    this.flush(txn);
+    this.#storeTail(txn.table(RESULT_PAGES));
     this.#completeTail();
   }
 

@@ -142,6 +142,8 @@ class RetrySimulation {
 
   /** Checks that members which have applied the same entries store the same results, although they applied them in different batches. */
   #compareResults(): void {
+    // The last page is written when the store commits, which it does as a backup begins.
+    for (const machine of this.#machines) this.#takeBackup(machine);
     const stored = this.#machines.map(({ backend }) =>
       idempotencyKeys.tables
         .flatMap((table) => backend.scanRows(table, undefined, 100_000))
