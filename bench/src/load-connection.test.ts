@@ -32,16 +32,21 @@ async function serve(answer: Answer, paths: string[] = []): Promise<number> {
   return address.port;
 }
 
-const wellAnswered: Answer = (stream) => {
+function respond(stream: ServerHttp2Stream, message: Buffer): void {
   stream.respond({ ':status': 200 }, { waitForTrailers: true });
   stream.on('wantTrailers', () => {
     stream.sendTrailers({ 'grpc-status': '0' });
   });
-  stream.end(framed(Buffer.from('answer')));
+  stream.end(framed(message));
+}
+
+const wellAnswered: Answer = (stream) => {
+  respond(stream, Buffer.from('answer'));
 };
 
-function load(port: number, calls: number): { connection: LoadConnection; latencies: number[] } {
+function load(port: number, calls: number) {
   const latencies: number[] = [];
+  const sizes: number[] = [];
   let next = 0;
   const connection = new LoadConnection({
     host: '127.0.0.1',
@@ -53,13 +58,26 @@ function load(port: number, calls: number): { connection: LoadConnection; latenc
       next += 1;
       return framed(Buffer.alloc(300, String(next).padStart(6, '0')));
     },
-    onAnswer: (latencyMs) => latencies.push(latencyMs),
+    onAnswer: (latencyMs, bytes) => {
+      latencies.push(latencyMs);
+      sizes.push(bytes);
+    },
   });
   opened.push(() => {
     connection.close();
   });
-  return { connection, latencies };
+  return { connection, latencies, sizes };
 }
+
+test('responses that span many reads are counted to the byte', async () => {
+  const message = Buffer.alloc(1_000_003, 1);
+  const port = await serve((stream) => {
+    respond(stream, message);
+  });
+  const { connection, sizes } = load(port, 3);
+  await connection.done;
+  expect(sizes).toEqual(Array(3).fill(framed(message).length));
+});
 
 test('every call is made once, with its own body and the same head', async () => {
   const bodies = new Set<string>();

@@ -2,14 +2,16 @@
  * One HTTP/2 connection (RFC 9113) that makes calls of one method as fast as the server takes them, with a body of its own for each
  * call. h2load sends the same body again and again, and clients that decode take more of two cores than the servers do.
  *
- * It knows only what loading needs: responses are small, so the receive windows that it opens at the start last; header blocks are
- * not decoded. A call counts when a message came before its trailers: gRPC sends none with an error.
+ * It knows only what loading needs: responses are counted and dropped, and header blocks are not decoded. A call counts when a message
+ * came before its trailers: gRPC sends none with an error.
  */
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 
 const FRAME_HEAD_BYTES = 9;
 const WINDOW_BYTES = 0x3fff_ffff;
+const READ_BYTES = 256 * 1024;
+const SETTINGS_INITIAL_WINDOW_SIZE = 4;
 const FrameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, window: 8 };
 const END_STREAM = 0x1;
 const END_HEADERS = 0x4;
@@ -69,14 +71,15 @@ export interface LoadConnectionOptions {
   readonly nextBody: () => Uint8Array | undefined;
   /** While this says no, no call begins; the owner calls `resume` later. Without it, calls begin as soon as they can. */
   readonly isDue?: () => boolean;
-  readonly onAnswer: (latencyMs: number) => void;
+  /** `bytes` is the size of the framed response. */
+  readonly onAnswer: (latencyMs: number, bytes: number) => void;
   /** Each call says how much time it has left, as those of Kubernetes do. */
   readonly withDeadlines?: boolean;
 }
 
 interface CallUnderWay {
   readonly startedMs: number;
-  answered: boolean;
+  bytes: number;
 }
 
 export class LoadConnection {
@@ -89,6 +92,10 @@ export class LoadConnection {
   #sendWindow = 65_535;
   #waitingBody: Uint8Array | undefined;
   #rest: Buffer = Buffer.alloc(0);
+  /** How much of a DATA frame's payload has not arrived yet. */
+  #dataLeft = 0;
+  /** How much of the connection's receive window is used. */
+  #received = 0;
   #resolve: () => void = () => undefined;
   #reject: (error: Error) => void = () => undefined;
 
@@ -98,15 +105,19 @@ export class LoadConnection {
       this.#resolve = resolve;
       this.#reject = reject;
     });
-    this.#socket = connect({ host: options.host, port: options.port, noDelay: true });
+    const buffer = Buffer.allocUnsafe(READ_BYTES);
+    const callback = (length: number): boolean => {
+      this.#receive(buffer.subarray(0, length));
+      return true;
+    };
+    const { host, port } = options;
+    this.#socket = connect({ host, port, noDelay: true, onread: { buffer, callback } });
     this.#socket.once('connect', () => {
       this.#socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-      this.#socket.write(frame(FrameType.settings, 0, 0, Buffer.alloc(0)));
+      const settings = [Buffer.of(0, SETTINGS_INITIAL_WINDOW_SIZE), uint32(WINDOW_BYTES)];
+      this.#socket.write(frame(FrameType.settings, 0, 0, Buffer.concat(settings)));
       this.#socket.write(frame(FrameType.window, 0, 0, uint32(WINDOW_BYTES)));
       this.#fill();
-    });
-    this.#socket.on('data', (chunk: Buffer) => {
-      this.#receive(chunk);
     });
     this.#socket.once('error', this.#reject);
     this.#socket.once('close', () => {
@@ -139,7 +150,7 @@ export class LoadConnection {
       const block = withDeadlines ? Buffer.concat([fields, timeoutField(stream)]) : fields;
       this.#nextStream += 2;
       this.#sendWindow -= body.length;
-      this.#calls.set(stream, { startedMs: performance.now(), answered: false });
+      this.#calls.set(stream, { startedMs: performance.now(), bytes: 0 });
       out.push(frame(FrameType.headers, END_HEADERS, stream, block));
       out.push(frame(FrameType.data, END_STREAM, stream, body));
     }
@@ -149,30 +160,34 @@ export class LoadConnection {
 
   #receive(chunk: Buffer): void {
     const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-    let at = 0;
+    let at = this.#dataLeft;
     while (bytes.length - at >= FRAME_HEAD_BYTES) {
-      const end = at + FRAME_HEAD_BYTES + bytes.readUIntBE(at, 3);
-      if (end > bytes.length) break;
+      const start = at + FRAME_HEAD_BYTES;
+      const end = start + bytes.readUIntBE(at, 3);
+      const type = bytes.readUInt8(at + 3);
       const stream = bytes.readUInt32BE(at + 5);
-      this.#onFrame(
-        bytes.readUInt8(at + 3),
-        bytes.readUInt8(at + 4),
-        stream,
-        bytes.subarray(at + FRAME_HEAD_BYTES, end),
-      );
+      if (type === FrameType.data) this.#onData(stream, end - start);
+      else if (end > bytes.length) break;
+      else this.#onFrame(type, bytes.readUInt8(at + 4), stream, bytes.subarray(start, end));
       at = end;
     }
-    this.#rest = bytes.subarray(at);
+    this.#dataLeft = Math.max(0, at - bytes.length);
+    // Copy the rest, because the next read overwrites the chunk.
+    this.#rest = Buffer.from(bytes.subarray(at));
     this.#fill();
+  }
+
+  #onData(stream: number, length: number): void {
+    const call = this.#calls.get(stream);
+    if (call !== undefined) call.bytes += length;
+    this.#received += length;
+    if (this.#received < WINDOW_BYTES / 2) return;
+    this.#socket.write(frame(FrameType.window, 0, 0, uint32(this.#received)));
+    this.#received = 0;
   }
 
   #onFrame(type: number, flags: number, stream: number, payload: Buffer): void {
     switch (type) {
-      case FrameType.data: {
-        const call = this.#calls.get(stream);
-        if (call !== undefined && payload.length > 0) call.answered = true;
-        break;
-      }
       case FrameType.headers:
         if ((flags & END_STREAM) !== 0) this.#onEnd(stream);
         break;
@@ -198,13 +213,13 @@ export class LoadConnection {
 
   #onEnd(stream: number): void {
     const call = this.#calls.get(stream);
-    if (call?.answered !== true) {
+    if (call === undefined || call.bytes === 0) {
       this.#reject(
         new Error(`call ${String(stream)} ended without a message: the server refused it`),
       );
       return;
     }
     this.#calls.delete(stream);
-    this.#options.onAnswer(performance.now() - call.startedMs);
+    this.#options.onAnswer(performance.now() - call.startedMs, call.bytes);
   }
 }

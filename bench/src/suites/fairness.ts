@@ -1,10 +1,13 @@
-/** What a polite client gets beside a heavy one, and what the heavy one loses by it. */
+/**
+ * What a polite client gets beside a heavy one, and what the heavy one loses by it. Both clients do as little as they can: they share the
+ * cores with the server, and the time that a thread waits for a core would count as the server's latency.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { RequestThread } from '@kv/threads';
 import { PutRequest, RangeRequest, kvService } from '@kv/proto';
 import type { Comparison } from '../comparison.js';
 import { VALUE_BYTES } from '../generators.js';
-import { LoadConnection } from '../load-connection.js';
+import { LoadConnection, type LoadConnectionOptions } from '../load-connection.js';
 import { fillByTxns, keyOf } from '../loader.js';
 import { compact } from '../maintenance.js';
 import type { PoliteRequest, PoliteTask } from '../polite-thread.js';
@@ -25,40 +28,47 @@ interface HeavyClient {
   run(side: Side, signal: AbortSignal, done: () => void): Promise<void>;
 }
 
+/** Keeps `streams` calls in flight until the signal is aborted. */
+async function load(
+  { endpoint }: Side,
+  signal: AbortSignal,
+  options: Pick<LoadConnectionOptions, 'path' | 'streams' | 'nextBody' | 'onAnswer'>,
+): Promise<void> {
+  const [host = '', port] = endpoint.split(':');
+  const nextBody = (): Uint8Array | undefined => (signal.aborted ? undefined : options.nextBody());
+  const connection = new LoadConnection({ ...options, host, port: Number(port), nextBody });
+  await connection.done.finally(() => {
+    connection.close();
+  });
+}
+
 const HEAVY_CLIENTS: readonly HeavyClient[] = [
   {
     name: `ranges of ${KEYS.toLocaleString('en-US')} keys in a loop`,
-    run: async ({ client }, signal, done) => {
-      const request = RangeRequest.create({ key: keyOf(0), rangeEnd: keyOf(KEYS) });
-      while (!signal.aborted) {
-        const { length } = await client.unaryBytes(kvService.range, request);
-        if (length < KEYS * VALUE_BYTES)
-          throw new Error(`a range has only ${String(length)} bytes`);
+    run: async (side, signal, done) => {
+      const { path, request } = kvService.range;
+      const range = RangeRequest.create({ key: keyOf(0), rangeEnd: keyOf(KEYS) });
+      const body = framed(request.encode(range));
+      let leastBytes = Infinity;
+      const onAnswer = (_latencyMs: number, bytes: number): void => {
+        leastBytes = Math.min(leastBytes, bytes);
         done();
+      };
+      await load(side, signal, { path, streams: 1, nextBody: () => body, onAnswer });
+      if (leastBytes < KEYS * VALUE_BYTES) {
+        throw new Error(`a range has only ${String(leastBytes)} bytes`);
       }
     },
   },
   {
     name: `${PUTS_IN_FLIGHT.toLocaleString('en-US')} puts in flight`,
-    run: async ({ endpoint }, signal, done) => {
+    run: (side, signal, done) => {
       const { path, request } = kvService.put;
-      const [host = '', port] = endpoint.split(':');
       const value = Buffer.alloc(VALUE_BYTES);
       let count = 0;
-      const connection = new LoadConnection({
-        host,
-        port: Number(port),
-        path,
-        streams: PUTS_IN_FLIGHT,
-        nextBody: () =>
-          signal.aborted
-            ? undefined
-            : framed(request.encode(PutRequest.create({ key: keyOf(count++ % KEYS), value }))),
-        onAnswer: done,
-      });
-      await connection.done.finally(() => {
-        connection.close();
-      });
+      const nextBody = (): Uint8Array =>
+        framed(request.encode(PutRequest.create({ key: keyOf(count++ % KEYS), value })));
+      return load(side, signal, { path, streams: PUTS_IN_FLIGHT, nextBody, onAnswer: done });
     },
   },
 ];

@@ -15,7 +15,10 @@ import type { ZooKeeperServer } from './server.js';
 import { Session, ask } from './session.js';
 
 export type Verb = 'put' | 'get';
-type Pacing = Pick<LoadConnectionOptions, 'streams' | 'nextBody' | 'isDue' | 'onAnswer'>;
+
+interface Pacing extends Pick<LoadConnectionOptions, 'streams' | 'nextBody' | 'isDue'> {
+  readonly onAnswer: (latencyMs: number) => void;
+}
 
 interface Pipeline {
   readonly done: Promise<void>;
