@@ -1,8 +1,8 @@
 /** Holds the changes of one transaction in memory until the writer thread has written them to the database. */
 import { Buffer } from 'node:buffer';
 import type { RevisionTime } from '../format-port.js';
-import { BLOCK_BYTES, RecordBlock } from './record-block.js';
-import type { SharedRecords } from './record-block.js';
+import type { RecordBlock, SharedRecords } from './record-block.js';
+import { SpareBlocks } from './spare-blocks.js';
 
 /**
  * One change to the records: append those at positions `from` to `to` (exclusive) of a shared-memory block, or delete
@@ -39,10 +39,9 @@ export class Changes {
   #deletedTo = -1;
   readonly #steps: RecordStep[] = [];
   readonly #rows = new Map<string, RowChange>();
-  readonly #spare: RecordBlock[];
+  readonly #spare: SpareBlocks;
 
-  /** `spare` is a pool of empty shared-memory blocks for records, which are used before new ones are allocated. */
-  constructor(spare: RecordBlock[] = []) {
+  constructor(spare: SpareBlocks = new SpareBlocks(0)) {
     this.#spare = spare;
   }
 
@@ -50,7 +49,7 @@ export class Changes {
     const bytes = head.length + tail.length;
     let block = this.blocks.at(-1);
     if (block?.add(seq, head, tail) !== true) {
-      block = (bytes <= BLOCK_BYTES ? this.#spare.pop() : undefined) ?? new RecordBlock(bytes);
+      block = this.#spare.take(bytes);
       block.add(seq, head, tail);
       this.blocks.push(block);
     }

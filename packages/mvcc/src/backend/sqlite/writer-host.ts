@@ -8,8 +8,7 @@ import type { MessagePort } from 'node:worker_threads';
 import { decodeError, RequestThread, type EncodedError } from '@kv/threads';
 import { MvccError } from '../../errors.js';
 import { Changes } from './changes.js';
-import { BLOCK_BYTES } from './record-block.js';
-import type { RecordBlock } from './record-block.js';
+import { SpareBlocks } from './spare-blocks.js';
 import { engineError } from './sqlite-errors.js';
 import { Unwritten } from './unwritten.js';
 import { FAILED_LEFT } from './writer-protocol.js';
@@ -17,11 +16,8 @@ import type { WriterInput, WriterRequest } from './writer-protocol.js';
 
 /** When this many bytes are waiting for the writer thread, `gate` asks the store to pause its writes. */
 const UNWRITTEN_BYTES_MAX = 8 * 1024 * 1024;
-/**
- * The maximum number of shared-memory blocks for records that are kept for reuse, which is as many as can be waiting to
- * be written. Reuse matters because only a full garbage collection frees shared memory.
- */
-const SPARE_BLOCKS_MAX = UNWRITTEN_BYTES_MAX / BLOCK_BYTES;
+/** Enough for all records that can be waiting to be written, even if their blocks are half empty, and for the batch that passes the limit. */
+const SPARE_BYTES_MAX = 3 * UNWRITTEN_BYTES_MAX;
 /** The limit of the writer thread's JavaScript heap. The shared records and SQLite's page cache are not included. */
 const HEAP_MEBIBYTES_MAX = 32;
 /**
@@ -45,7 +41,7 @@ export class WriterHost {
   readonly #thread: RequestThread<WriterRequest, undefined>;
   readonly #left = new Int32Array(new SharedArrayBuffer(4));
   readonly #failures: MessagePort;
-  readonly #spare: RecordBlock[] = [];
+  readonly #spare = new SpareBlocks(SPARE_BYTES_MAX);
   #open: Changes | undefined;
   /** The total number of transactions that were sent to the writer thread. */
   #handedOver = 0;
@@ -134,7 +130,7 @@ export class WriterHost {
     }
     const written = this.unwritten.keepNewest(left + (this.#open === undefined ? 0 : 1));
     this.forgotten += written.length;
-    for (const { blocks } of written) this.#reuse(blocks);
+    for (const block of written.flatMap(({ blocks }) => blocks)) this.#spare.give(block);
   }
 
   /** Blocks the calling thread until all committed transactions are written. Throws if a write has failed. */
@@ -202,15 +198,6 @@ export class WriterHost {
       }
     } finally {
       release();
-    }
-  }
-
-  #reuse(blocks: readonly RecordBlock[]): void {
-    for (const block of blocks) {
-      if (this.#spare.length === SPARE_BLOCKS_MAX) return;
-      if (block.bytes.length !== BLOCK_BYTES) continue;
-      block.count = 0;
-      this.#spare.push(block);
     }
   }
 
