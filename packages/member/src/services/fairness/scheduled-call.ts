@@ -11,6 +11,7 @@ import {
 import type { Caller, Identifiable } from '../auth/caller.js';
 import { rpcErrorOf } from '../status.js';
 import type { Work, WorkKind } from './client-queues.js';
+import { park, unpark, type ParkedBytes } from './parked-bytes.js';
 import type { Scheduler } from './scheduler.js';
 
 /**
@@ -55,20 +56,23 @@ export function scheduled(
  * the time the call runs.
  */
 class QueuedCall implements UnaryCall, Identifiable, Work {
-  request: Uint8Array;
+  request: Uint8Array = NO_REQUEST;
   caller: Caller | undefined = undefined;
   readonly bytes: number;
   readonly #inner: UnaryCall;
   readonly #handler: UnaryHandler;
+  #parked: ParkedBytes;
 
   constructor(inner: UnaryCall, handler: UnaryHandler) {
     this.#inner = inner;
     this.#handler = handler;
-    this.request = Buffer.from(inner.request);
-    this.bytes = QUEUED_BYTES + this.request.length;
+    this.#parked = park(inner.request);
+    this.bytes = QUEUED_BYTES + inner.request.length;
   }
 
   run(): void {
+    this.request = unpark(this.#parked);
+    this.#parked = NO_REQUEST;
     if (!this.cancelled) this.#handler(this);
     this.request = NO_REQUEST;
   }

@@ -7,6 +7,7 @@ import type { Metadata, Peer, RpcError, StreamCall } from '@kv/rpc';
 import { rpcErrorOf } from '../status.js';
 import type { Work, WorkKind, WorkQueue } from './client-queues.js';
 import { QUEUED_BYTES, type HandlerFailed } from './scheduled-call.js';
+import { park, unpark } from './parked-bytes.js';
 import type { Scheduler } from './scheduler.js';
 
 /**
@@ -45,9 +46,9 @@ export class ScheduledStream implements StreamCall {
         this.#scheduler.finish(this.#kind, startedMs);
         return;
       }
-      const copy = Buffer.from(message);
+      const copy = park(message);
       this.#postpone(QUEUED_BYTES + copy.length, () => {
-        callback(copy);
+        callback(unpark(copy));
       });
     });
   }
