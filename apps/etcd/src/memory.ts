@@ -8,7 +8,7 @@
  */
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
-import { limitYoungGarbage, type MemoryGauge } from '@kv/server';
+import { limitDeadBuffers, type MemoryGauge } from '@kv/server';
 import { heapLimit, nearestLimit, provokeCollection } from '@kv/server/daemon';
 import { findAllocator, limitFreedMemory } from './allocator.js';
 import { countBuffers, HAS_LITTLE_MEMORY, letHeapGrow, limitYoungGeneration } from './heap.js';
@@ -33,7 +33,7 @@ const TRIM_ABOVE_HEAP_LIMITS = 1.25;
  */
 export function memoryGauge(): MemoryGauge {
   let heapBytes = 0;
-  if (HAS_LITTLE_MEMORY) limitYoungGarbage();
+  if (HAS_LITTLE_MEMORY) limitDeadBuffers();
   new PerformanceObserver((list) => {
     limitYoungGeneration();
     const isFull = list.getEntries().some((entry) => {

@@ -111,4 +111,4 @@ export type { MemberHandlers, MemberHandlersOptions } from './handlers.js';
 export type { HttpHandler, HttpReply, HttpRequest } from './http/exchange.js';
 export { openClientBudget } from './transport/client-budget.js';
 export type { ClientBudget, ClientBudgetOptions } from './transport/client-budget.js';
-export { collectYoungGarbage, limitYoungGarbage } from './threads/young-garbage.js';
+export { collectYoungGarbage, limitDeadBuffers } from './threads/dead-buffers.js';

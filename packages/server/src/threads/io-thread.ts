@@ -13,14 +13,14 @@ import { Listener } from '../transport/listener.js';
 import { forwardedHandler, HTTP_SERVICE, SWITCHING_PROTOCOLS } from './http-calls.js';
 import type { HttpTarget } from './http-calls.js';
 import type { BoundAddress, IoRequest, LogNotice, ServingSetup, ThreadSetup } from './protocol.js';
-import { limitYoungGarbage } from './young-garbage.js';
+import { limitDeadBuffers } from './dead-buffers.js';
 
-/** With a memory budget up to this size (a heap of about 384 MiB), the thread forces minor garbage collections. */
+/** With a memory budget up to this size (a heap of about 384 MiB), the thread forces garbage collections. */
 const LITTLE_BUDGET_BYTES = 128 * 1024 * 1024;
 
 const { listener: options, isDebugging, budget: shared } = workerData as ThreadSetup;
 const budget = shared && new ThreadBudget(shared.port, shared.limitBytes);
-if (shared !== undefined && shared.limitBytes <= LITTLE_BUDGET_BYTES) limitYoungGarbage();
+if (shared !== undefined && shared.limitBytes <= LITTLE_BUDGET_BYTES) limitDeadBuffers();
 const logger: Logger = {
   enabled: (level) => level !== 'debug' || isDebugging,
   log(level, message, fields) {
