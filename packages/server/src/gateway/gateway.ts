@@ -5,6 +5,7 @@
  */
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { CallerStream, InProcessCalls, InProcessOptions, MemoryBudget } from '@kv/rpc';
+import { consume } from '../http/consume.js';
 import type { HttpHandler, HttpReply, HttpRequest } from '../http/exchange.js';
 import { Pacer, STEP_BYTES } from '../http/pacer.js';
 import { readMessage, readMessages } from './body.js';
@@ -108,7 +109,7 @@ class GatewayCall {
       return;
     }
     const json = new JsonOfParts(table, response.byteLength);
-    for await (const part of response) await this.#writePart(json, part, '');
+    await consume(response, (part) => this.#writePart(json, part, ''));
     const last = json.end();
     this.#start();
     this.#reply.end(last);
@@ -120,7 +121,7 @@ class GatewayCall {
    */
   async #replyLines(stream: CallerStream): Promise<void> {
     try {
-      for await (const message of stream) await this.#writeLine(this.#route.response, message);
+      await consume(stream, (message) => this.#writeLine(this.#route.response, message));
       if (!this.#hasStarted) this.#reply.start(200, {});
       this.#reply.end();
     } catch (error) {

@@ -8,6 +8,7 @@ import { Event, Event_EventType, WatchCreateRequest, WatchResponse, watchService
 import { watchCancelReasons } from '@kv/proto/errors';
 import type { WatchRequest } from '@kv/proto';
 import { RpcCode, RpcError } from '@kv/rpc';
+import { consume } from '../http/consume.js';
 import type { HttpReply, HttpRequest } from '../http/exchange.js';
 import { entryMembers, messagesIn, writeTexts } from './entries.js';
 import { endWithoutLength } from './exchange.js';
@@ -75,27 +76,33 @@ async function follow(
   const request: WatchRequest = {
     requestUnion: { $case: 'createRequest', value: WatchCreateRequest.fromPartial(create) },
   };
-  for await (const message of caller.read(watchService.watch, request)) {
+  let isDone = false;
+  let compactRevision: bigint | undefined;
+  const forward = async (message: Uint8Array): Promise<void> => {
     if (messagesIn(message, EVENTS_FIELD).next().done !== true) {
       stream.isInEvents = true;
       await writeTexts(pacer, message.length, eventsOf(message));
       stream.isInEvents = false;
-      continue;
+      return;
     }
     const response = WatchResponse.decode(message);
     if (response.canceled && response.compactRevision === 0n) throw errorOfCancel(response);
     stream.start();
     // For HEAD, the watch was created only to find out whether the caller may read the keys, which decides the status.
-    if (method === 'HEAD') return undefined;
+    isDone = method === 'HEAD';
+    if (isDone) return;
     if (response.compactRevision > 0n) {
-      stream.compacted(response.compactRevision);
-      return response.compactRevision;
+      compactRevision = response.compactRevision;
+      stream.compacted(compactRevision);
+      isDone = true;
+      return;
     }
     if (response.created && startRevision > 0n) stream.comment();
     else stream.reached(response.header?.revision ?? 0n);
     await reply.drained();
-  }
-  return undefined;
+  };
+  await consume(caller.read(watchService.watch, request), forward, () => isDone);
+  return compactRevision;
 }
 
 function errorOfCancel({ cancelReason }: WatchResponse): RpcError {

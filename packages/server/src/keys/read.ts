@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { KeyValue, RangeRequest, kvService } from '@kv/proto';
 import { RpcError } from '@kv/rpc';
+import { consume } from '../http/consume.js';
 import { replyText } from '../http/answers.js';
 import type { HttpReply } from '../http/exchange.js';
 import { conditionsOf, statusOfRead, tagOf } from './conditions.js';
@@ -90,9 +91,9 @@ export async function replyLines({
   // A serializable read suffices here: the linearizable read above has shown that this member has the revision.
   const all = RangeRequest.fromPartial({ ...range, limit, revision: pinned, serializable: true });
   try {
-    for await (const chunk of caller.read(kvService.rangeStream, all)) {
-      await writeTexts(pacer, chunk.length, linesOf(chunk));
-    }
+    await consume(caller.read(kvService.rangeStream, all), (chunk) =>
+      writeTexts(pacer, chunk.length, linesOf(chunk)),
+    );
   } catch (error) {
     // The response is about to be cut off. A script that does not notice that will at least find a line that is not
     // valid JSON.

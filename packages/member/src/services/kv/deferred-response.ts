@@ -164,11 +164,16 @@ export class DeferredResponse {
           read.waitForRoom();
           yield;
         }
-        parts.add({ field, kvs: reader.next(read.meter, this.#partBytesMax()) });
+        this.#addPairs(parts, field, reader);
       }
     }
     invariant(parts.isComplete, 'a response has the size that was announced', { byteLength });
     parts.flush();
+  }
+
+  /** This is not part of the generator, whose temporary values would keep the pairs alive, and uncounted, while it waits. */
+  #addPairs(parts: Parts, field: number, reader: RangeReader): void {
+    parts.add({ field, kvs: reader.next(this.#read.meter, this.#partBytesMax()) });
   }
 }
 

@@ -38,28 +38,47 @@ export class Outgoing {
     this.end(this.#error ?? error);
   }
 
-  /** Yields the items, then throws the error if there is one. `left` is called however the loop ends. */
-  async *read(left: () => void): AsyncGenerator<Uint8Array, void> {
-    try {
-      for (;;) {
-        const item = this.#items.shift();
-        if (item !== undefined) {
-          this.#bytes -= item.length;
-          this.#buffer.taken(this.#bytes);
-          yield item;
-        } else if (this.#isOver) {
-          if (this.#error !== undefined) throw this.#error;
-          return;
-        } else {
+  /**
+   * Yields the items, then throws the error if there is one. `left` is called however the loop ends. This is not a generator, because one
+   * would keep its last item alive while it waits for the next.
+   */
+  read(left: () => void): AsyncIterableIterator<Uint8Array, undefined> {
+    let hasLeft = false;
+    const leave = (): IteratorReturnResult<undefined> => {
+      if (!hasLeft) {
+        hasLeft = true;
+        left();
+        this.#buffer.account?.close();
+      }
+      return { done: true, value: undefined };
+    };
+    const iterator: AsyncIterableIterator<Uint8Array, undefined> = {
+      [Symbol.asyncIterator]: () => iterator,
+      return: () => Promise.resolve(leave()),
+      next: async () => {
+        while (!hasLeft && !this.#isOver && this.#items.length === 0) {
           await new Promise<void>((resolve) => {
             this.#reader = resolve;
           });
         }
-      }
-    } finally {
-      left();
-      this.#buffer.account?.close();
-    }
+        if (hasLeft) return leave();
+        const item = this.#take();
+        if (item !== undefined) return { done: false, value: item };
+        const error = this.#error;
+        const end = leave();
+        if (error !== undefined) throw error;
+        return end;
+      },
+    };
+    return iterator;
+  }
+
+  #take(): Uint8Array | undefined {
+    const item = this.#items.shift();
+    if (item === undefined) return undefined;
+    this.#bytes -= item.length;
+    this.#buffer.taken(this.#bytes);
+    return item;
   }
 
   #wake(): void {

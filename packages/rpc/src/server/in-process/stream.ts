@@ -80,7 +80,7 @@ export class InProcessStream extends InProcessCall implements StreamCall, Caller
     else this.#startWithOnly();
   }
 
-  [Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void> {
+  [Symbol.asyncIterator](): AsyncIterator<Uint8Array> {
     return this.#outgoing.read(() => {
       this.cancel();
     });
