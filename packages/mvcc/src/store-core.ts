@@ -250,7 +250,7 @@ export class StoreCore {
 
   #writeLate(): void {
     for (const [name, write] of this.lateWrites) {
-      // Whoever commits abandons the transaction after an error.
+      // The caller of `commit` rolls the transaction back after an error.
       const table = new WritableBucket(this, name, (error) => {
         throw error;
       });
