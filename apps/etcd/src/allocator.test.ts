@@ -1,4 +1,4 @@
-// Goal: freed buffers do not stay resident in a member with little memory, and a member that does not grow pays nothing.
+// Goal: freed buffers do not stay resident in a member with little memory, and a member that stays small pays nothing.
 import { afterEach, expect, it, vi } from 'vitest';
 import { findAllocator, limitFreedMemory } from './allocator.js';
 
@@ -10,7 +10,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-it('trims only when resident memory has grown and is above the threshold', () => {
+it('trims at once when resident memory has grown and is above the threshold', () => {
   vi.useFakeTimers();
   let residentMiB = 0;
   const trim = vi.fn(() => {
@@ -24,6 +24,14 @@ it('trims only when resident memory has grown and is above the threshold', () =>
     return trim.mock.calls.length > 0;
   };
   expect([100, 320, 400, 390, 405, 406, 330, 345, 346].filter(trimsAt)).toEqual([400, 406, 346]);
+});
+
+it('trims once a second while resident memory stays above the threshold', () => {
+  vi.useFakeTimers();
+  const trim = vi.fn();
+  limitFreedMemory({ residentBytes: () => 400 * MIB, trim }, 320 * MIB);
+  vi.advanceTimersByTime(3100);
+  expect(trim).toHaveBeenCalledTimes(4);
 });
 
 it.skipIf(ffi === undefined || header.glibcVersionRuntime === undefined)(

@@ -8,7 +8,10 @@ import { importFfi } from './ffi.js';
 /** Resident memory must have grown by this much since the last trim before the next one is worth its time. */
 export const TRIM_GROWTH_BYTES: number = 16 * 1024 * 1024;
 
-const CHECK_INTERVAL_MS = 100;
+/** After a peak, resident memory stays high without growing. It is then trimmed at every so many checks. */
+const CHECKS_PER_TRIM = 20;
+
+const CHECK_INTERVAL_MS = 50;
 
 export interface Allocator {
   residentBytes(): number;
@@ -32,15 +35,18 @@ export async function findAllocator(): Promise<Allocator | undefined> {
 }
 
 /**
- * Trims the allocator whenever resident memory grows while it is above `thresholdBytes`, until the process exits. A
- * member that stays below the threshold, or that needs more but has stopped growing, pays nothing.
+ * Trims the allocator while resident memory is above `thresholdBytes`, until the process exits: whenever it has grown,
+ * and otherwise once a second. A member that stays below the threshold pays nothing.
  */
 export function limitFreedMemory(allocator: Allocator, thresholdBytes: number): void {
   let floorBytes = 0;
+  let checks = 0;
   setInterval(() => {
     const bytes = allocator.residentBytes();
     floorBytes = Math.min(floorBytes, bytes);
-    if (bytes <= thresholdBytes || bytes - floorBytes < TRIM_GROWTH_BYTES) return;
+    if (bytes <= thresholdBytes) return;
+    if (bytes - floorBytes < TRIM_GROWTH_BYTES && ++checks < CHECKS_PER_TRIM) return;
+    checks = 0;
     allocator.trim();
     floorBytes = allocator.residentBytes();
   }, CHECK_INTERVAL_MS).unref();

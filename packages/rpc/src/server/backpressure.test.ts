@@ -286,6 +286,7 @@ it('stops reading a connection that opens many streams while the handlers are be
   const paused = deferred<() => void>();
   const backlog = {
     isLong: true,
+    isVeryLong: false,
     whenShort: (goOn: () => void) => {
       paused.resolve(goOn);
     },
@@ -312,5 +313,41 @@ it('stops reading a connection that opens many streams while the handlers are be
   backlog.isLong = false;
   goOn();
   await expectEcho(busy, 201);
+  await behind.close();
+});
+
+it('stops reading an upload while the handlers are far behind, and reads small messages', async () => {
+  const paused = deferred<() => void>();
+  const backlog = {
+    isLong: true,
+    isVeryLong: true,
+    whenShort: (goOn: () => void) => {
+      paused.resolve(goOn);
+    },
+  };
+  const sizes: number[] = [];
+  const behind = new TransportBench((options) => new Http2Transport({ ...options, backlog }));
+  await behind.serve({
+    bidi: (call) => {
+      call.onMessage((message) => {
+        sizes.push(message.length);
+        if (message.length === 2) call.write(Uint8Array.from(message));
+      });
+    },
+  });
+  const [busy, other] = [await behind.frames(), await behind.frames()];
+  for (const socket of [busy, other]) {
+    socket.greet();
+    openStream(socket, 1, BIDI_PATH);
+  }
+  busy.send(FrameType.data, 0, 1, grpcMessage(Buffer.alloc(10_000)));
+  const goOn = await paused.promise;
+  busy.send(FrameType.data, 0, 1, grpcMessage(Buffer.alloc(3)));
+  for (let round = 0; round < 5; round++) await expectEcho(other, 1);
+  expect(sizes).not.toContain(3);
+  backlog.isLong = backlog.isVeryLong = false;
+  goOn();
+  await expectEcho(busy, 1);
+  expect(sizes).toContain(3);
   await behind.close();
 });

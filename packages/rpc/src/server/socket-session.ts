@@ -28,6 +28,8 @@ export interface SessionEvents {
 const CLOSE_MS = 1000;
 /** A connection that opens this many streams in one read waits while the handlers' thread is behind. Ids rise by two. */
 const BURST_STREAM_IDS = 2 * 32;
+/** A connection that sends this much in one read waits while the handlers' thread is far behind. */
+const UPLOAD_BYTES = 8 * 1024;
 const NOTHING = new Uint8Array(0);
 
 export class SocketSession implements ConnectionHost {
@@ -89,7 +91,10 @@ export class SocketSession implements ConnectionHost {
   #take(chunk: Buffer, nowMs: number): void {
     const idBefore = this.connection.lastStreamId;
     this.connection.receive(chunk, nowMs);
-    if (this.connection.lastStreamId - idBefore >= BURST_STREAM_IDS) this.#waitForBacklog();
+    const isBurst = this.connection.lastStreamId - idBefore >= BURST_STREAM_IDS;
+    if (isBurst || (chunk.length >= UPLOAD_BYTES && this.#backlog?.isVeryLong === true)) {
+      this.#waitForBacklog();
+    }
     this.#throttle();
     // A call that needs more of its client has begun.
     if (this.#heldSinceMs !== undefined && !this.connection.patient) this.onOutput();
@@ -147,7 +152,10 @@ export class SocketSession implements ConnectionHost {
     });
   }
 
-  /** Otherwise this thread would accept streams faster than the other one can serve or shed them. */
+  /**
+   * Otherwise this thread would accept streams faster than the other one can serve or shed them. Shedding does not bound what is on
+   * its way there: the bytes of a shed stream stay in the link, and the client opens another stream.
+   */
   #waitForBacklog(): void {
     if (this.#waitsForBacklog || this.#backlog?.isLong !== true) return;
     this.#waitsForBacklog = true;

@@ -66,6 +66,8 @@ export interface TransportOptions {
 /** Work that waits for handlers in another thread. */
 export interface Backlog {
   readonly isLong: boolean;
+  /** Whether it is so long that it takes megabytes of memory. */
+  readonly isVeryLong: boolean;
   /** Calls back once, when it is no longer long. */
   whenShort(callback: () => void): void;
 }

@@ -12,8 +12,8 @@ export async function consume<T>(
   const useNext = async (): Promise<boolean> => {
     const next = await iterator.next();
     if (next.done === true) return false;
-    await use(next.value);
-    return true;
+    // Return the promise instead of awaiting it, so that this function does not keep the item either.
+    return use(next.value).then(() => true);
   };
   try {
     while (!isDone() && (await useNext()));

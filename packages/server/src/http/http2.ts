@@ -67,8 +67,13 @@ function requestOf(web: WebRequest): HttpRequest {
   };
 }
 
-async function* bodyOf(web: WebRequest): AsyncGenerator<Uint8Array> {
-  for (let piece = await web.read(); piece !== undefined; piece = await web.read()) yield piece;
+/** This is not a generator, which would keep its last piece while it waits. Thousands of streams can wait. */
+function bodyOf(web: WebRequest): AsyncIterable<Uint8Array> {
+  const next = async (): Promise<IteratorResult<Uint8Array, undefined>> => {
+    const value = await web.read();
+    return value === undefined ? { done: true, value } : { done: false, value };
+  };
+  return { [Symbol.asyncIterator]: () => ({ next }) };
 }
 
 class WebReply implements CarriedReply {

@@ -5,6 +5,7 @@
  */
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { Peer, Service, StreamCall, StreamHandler } from '@kv/rpc';
+import { consume } from '../http/consume.js';
 import type { HttpHandler, HttpReply, HttpRequest } from '../http/exchange.js';
 import { CLIENT_GONE } from '../http/exchange.js';
 
@@ -189,21 +190,25 @@ class HttpCall implements StreamCall {
     await Promise.resolve();
     if (this.#isOver()) return;
     callback(Buffer.from(JSON.stringify(head)));
+    const forward = (piece: Uint8Array): Promise<void> => {
+      if (!this.#isOver()) callback(piece);
+      return this.#resumed();
+    };
     try {
-      for await (const piece of body) {
-        if (this.#isOver()) return;
-        callback(piece);
-        while (this.#paused && !this.#isOver()) {
-          await new Promise<void>((resolve) => {
-            this.#wake = resolve;
-          });
-        }
-      }
+      await consume(body, forward, () => this.#isOver());
     } catch {
       // The client disconnected while it was sending the body. The request's abort signal ends the call.
       return;
     }
     if (!this.#isOver()) this.#onHalfClose?.();
+  }
+
+  async #resumed(): Promise<void> {
+    while (this.#paused && !this.#isOver()) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
   }
 
   async #drain(): Promise<void> {

@@ -15,8 +15,8 @@ import type { HttpTarget } from './http-calls.js';
 import type { BoundAddress, IoRequest, LogNotice, ServingSetup, ThreadSetup } from './protocol.js';
 import { limitDeadBuffers } from './dead-buffers.js';
 
-/** With a memory budget up to this size (a heap of about 384 MiB), the thread forces garbage collections. */
-const LITTLE_BUDGET_BYTES = 128 * 1024 * 1024;
+/** With a share of the memory budget up to this size (a heap of about 384 MiB), the thread forces garbage collections. */
+const LITTLE_BUDGET_BYTES = 64 * 1024 * 1024;
 
 const { listener: options, isDebugging, budget: shared } = workerData as ThreadSetup;
 const budget = shared && new ThreadBudget(shared.port, shared.limitBytes);

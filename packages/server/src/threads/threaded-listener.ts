@@ -224,10 +224,14 @@ class IoThread {
   }
 }
 
+/**
+ * One I/O thread may use half of the budget. A call is charged as if it had one set of objects and one copy of its bytes, but a forwarded
+ * call has them in both threads.
+ */
 function shareBudget(budget: MemoryBudget): ThreadSetup['budget'] {
   const { port1, port2 } = new MessageChannel();
   mirrorBudget(budget, port1);
-  return { limitBytes: budget.limitBytes, port: port2 };
+  return { limitBytes: Math.floor(budget.limitBytes / 2), port: port2 };
 }
 
 /** Responds with status 101, which tells the I/O thread that it may open the WebSocket. */

@@ -35,6 +35,8 @@ const STREAM_UNREAD_BYTES_MAX = 64 * 1024;
 const LINK_UNREAD_BYTES_MAX = 64 * 1024 * 1024;
 /** Enough to keep the other thread busy. It reports what it has read in steps, so the backlog always falls below this. */
 const LONG_BACKLOG_BYTES = 2 * TELL_READ_BYTES;
+/** Large uploads wait from here on. A few of the largest requests fit below it, so they wait only when the other thread has stalled. */
+const VERY_LONG_BACKLOG_BYTES = 4 * 1024 * 1024;
 /** The messages of a batch from this size on are copied, and it is freed at once. The garbage collector would leave hundreds of megabytes. */
 const FREED_BATCH_BYTES_MIN = 1024 * 1024;
 /** Numbers of calls have 32 bits. */
@@ -89,6 +91,9 @@ export class CallForwarder {
     this.backlog = {
       get isLong() {
         return link.unreadBytes > LONG_BACKLOG_BYTES;
+      },
+      get isVeryLong() {
+        return link.unreadBytes > VERY_LONG_BACKLOG_BYTES;
       },
       whenShort: (callback) => this.#waiting.push(callback),
     };

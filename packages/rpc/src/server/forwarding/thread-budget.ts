@@ -2,7 +2,7 @@
  * One memory budget over several threads. The budget lives in the main thread. An I/O thread has a {@link ThreadBudget}, which reports
  * its accounts to {@link mirrorBudget}, so that the main thread sees all of a client's memory and chooses what to shed from all threads.
  *
- * The reports lag, and the main thread may be busy. So the I/O thread also applies the same limit to its own accounts, and grants a
+ * The reports lag, and the main thread may be busy. So the I/O thread also applies a limit to its own accounts, and grants a
  * reservation at once; if the main thread then has no room, the account is shed.
  */
 import type { MessagePort } from 'node:worker_threads';
