@@ -143,7 +143,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     ...['testing', 'index.ts'],
   ],
   '@kv/mvcc': [
-    ...['model.ts', 'errors.ts', 'formats', 'backend', 'codec', 'key-range.ts', 'index', '*'],
+    ...['model.ts', 'errors.ts', 'formats', 'codec', 'backend', 'key-range.ts', 'index', '*'],
     ...['offline', 'testing', 'index.ts'],
   ],
   '@kv/rpc': ['errors.ts', 'tls', 'http2', 'hpack', 'server', 'client', 'testing', 'index.ts'],

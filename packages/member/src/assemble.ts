@@ -99,6 +99,8 @@ export function lifecyclesOf(parts: MemberParts, follower: StateFollower): reado
   const { storage, replica, maintenance, features, cluster } = parts;
   return [
     storage.store,
+    // It closes last before the store, so that it saves the index of the store's final state.
+    maintenance.indexKeeper,
     {
       close: () => {
         storage.logLock.release();

@@ -7,6 +7,7 @@ import type { Backend, RecordLoader } from './backend/backend.js';
 import { WritableBucket } from './bucket.js';
 import { KeyValueRecord, type KeyValueSource } from './codec/key-value-record.js';
 import { FingerprintBuilder, recordFingerprint } from './fingerprint.js';
+import { followCompression } from './compression.js';
 import { revisionTimesFormat } from './formats/formats.js';
 import type { KvHashBuilder } from './kv-hash-builder.js';
 import type { StorePosition } from './store-contents.js';
@@ -79,7 +80,8 @@ export async function buildStore(backend: Backend, contents: NewContents): Promi
     }
   }
   backend.commit();
-  const loader = backend.loadRecords?.();
+  // The bulk loader does not compress, and the plain values of a compressed store may exceed its quota and its disk.
+  const loader = followCompression(backend) ? undefined : backend.loadRecords?.();
   if (loader === undefined) await appendRecords(backend, state, contents, fingerprint);
   else await loadRecords(loader, state, contents, fingerprint);
   backend.begin();

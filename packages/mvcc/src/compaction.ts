@@ -3,7 +3,8 @@
  * atomic: it examines some records in order, and deletes those that no read at or above the compact revision needs.
  * Readers are not affected, because the older revisions became unreadable when the compaction was applied.
  *
- * As in etcd, it also hashes the records that it examines, so that members can compare the hash later. Source: etcd
+ * As in etcd, it also hashes the records that it examines, so that members can compare the hash later. It reads no
+ * value for that, because the head of a record has the checksum of its value. Source: etcd
  * v3.7.1 server/storage/mvcc/kvstore_compaction.go.
  */
 import { RecordHasher } from './hash.js';
@@ -13,11 +14,11 @@ import type { RecordRun } from './record-run.js';
 import { keyOf } from './store-core.js';
 import type { StoreCore } from './store-core.js';
 
-/**
- * The most bytes of records that one slice (a bounded step) of a compaction loads. A single larger record is still
- * loaded.
- */
-const SLICE_BYTES_MAX = 4 * 1024 * 1024;
+/** The most bytes of heads (records without their values) that one slice loads. A single larger head is still loaded. */
+const SLICE_HEAD_BYTES_MAX = 256 * 1024;
+
+/** A slice ends once it has deleted this many bytes, because the backend has to visit each of their pages. */
+const SLICE_DELETED_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
  * The least that the backend writes to delete some consecutive records, because it rewrites the whole page in which
@@ -27,7 +28,7 @@ const PAGE_BYTES = 4096;
 
 /**
  * The result of one slice (a bounded step) of a compaction. `waiting` means that removal is held back by a reader that
- * has pinned a revision below the compact revision, or by a paused request.
+ * has pinned a revision below the compact revision, by a paused request, or by a streamed snapshot.
  */
 export type CompactProgress = 'more' | 'waiting' | 'done';
 
@@ -77,11 +78,12 @@ export class Compactor {
     core.guard();
     const revision = state.scheduledCompactRevision;
     if (revision === state.finishedCompactRevision) return 'done';
-    if (core.lowestPin() < revision || core.isPaused) return 'waiting';
+    if (core.isStreaming) core.heldBackAfter = state.finishedCompactRevision;
+    if (core.lowestPin() < revision || core.isPaused || core.isStreaming) return 'waiting';
     this.#startHash(revision);
     const finished = core.transact(() => {
       const from = state.compactedBelowSeq;
-      const bytes = core.backend.scanRecords(from, limits.compactionRecordsMax, SLICE_BYTES_MAX);
+      const bytes = core.backend.scanHeads(from, limits.compactionRecordsMax, SLICE_HEAD_BYTES_MAX);
       const examined = this.#examine(bytes, from - 1, revision);
       state.compactedBelowSeq = examined.nextSeq;
       const timesAreLeft = core.times.drop(revision, limits.compactionRecordsMax);
@@ -105,10 +107,12 @@ export class Compactor {
     revision: number,
   ): { readonly nextSeq: number; readonly finished: boolean } {
     const core = this.#core;
-    const run = core.records(bytes, after);
+    const run = core.heads(bytes, after);
     let dropFirst = 0;
     let dropLast = 0;
     let changedBytes = 0;
+    let examinedBytes = bytes.length;
+    let deletedBytes = 0;
     const drop = (): void => {
       if (dropFirst === 0) return;
       core.backend.deleteRecords(dropFirst, dropLast);
@@ -117,11 +121,12 @@ export class Compactor {
     };
     let nextSeq = after + 1;
     let past = bytes.length === 0;
-    while (!past && run.next()) {
+    while (!past && deletedBytes < SLICE_DELETED_BYTES_MAX && run.next()) {
       const { head } = run;
       past = head.main > revision;
       if (past) break;
       nextSeq = run.seq + 1;
+      examinedBytes += head.tailBytes;
       const stays = core.index.compact(keyOf(head, bytes), run.seq, revision);
       this.#feed(bytes, run, stays);
       if (stays) {
@@ -133,13 +138,14 @@ export class Compactor {
       for (const listener of core.removalListeners) listener(run.seq, head.checksum);
       core.large.delete(run.seq);
       core.work.removedRecords++;
+      deletedBytes += head.tailBytes;
       if (dropFirst === 0) dropFirst = run.seq;
       dropLast = run.seq;
     }
     drop();
     // A page is written only once however many of its records are deleted, so count no more than the bytes that were
     // examined.
-    core.group.added(Math.min(changedBytes, bytes.length));
+    core.group.added(Math.min(changedBytes, examinedBytes));
     return { nextSeq, finished: past };
   }
 

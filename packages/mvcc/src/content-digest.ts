@@ -37,22 +37,22 @@ export interface ContentSummary {
 }
 
 export class ContentDigest {
-  readonly #puts = new Digest();
+  readonly puts: Digest = new Digest();
   readonly #rows = new Digest();
 
   /** Adds a put that was just encoded. */
   addPut({ head, tail, keyValue }: EncodedRecord): void {
     const start = head.length + tail.length - keyValue.length;
-    this.#puts.add(hashOf(head, start, head.length, readUint32(head, 4)));
+    this.puts.add(hashOf(head, start, head.length, readUint32(head, 4)));
   }
 
   /** Adds the stored record whose head was parsed from `bytes`. */
   addRecord(head: HeadReader, bytes: Uint8Array): void {
-    if (!head.isTombstone) this.#puts.add(hashOfRecord(head, bytes));
+    if (!head.isTombstone) this.puts.add(hashOfRecord(head, bytes));
   }
 
   removeRecord(head: HeadReader, bytes: Uint8Array): void {
-    if (!head.isTombstone) this.#puts.remove(hashOfRecord(head, bytes));
+    if (!head.isTombstone) this.puts.remove(hashOfRecord(head, bytes));
   }
 
   addRow(bucket: string, key: Uint8Array): void {
@@ -73,7 +73,7 @@ export class ContentDigest {
     return {
       index,
       basis: `${DEFINITION}/${term}/${compacted}`,
-      digest: `revision=${revision} keys=${liveKeys} puts=${text(this.#puts)} rows=${text(this.#rows)}`,
+      digest: `revision=${revision} keys=${liveKeys} puts=${text(this.puts)} rows=${text(this.#rows)}`,
     };
   }
 }

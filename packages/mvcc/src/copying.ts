@@ -9,6 +9,7 @@ import { verifyStore } from './verification.js';
 
 export { SqliteSource };
 export { StoreContents } from './store-contents.js';
+export { streamDatabase, streamedSource } from './stream-database.js';
 
 /**
  * Verifies every record and row of a copy that is an SQLite database. The worker thread loads this function through

@@ -9,6 +9,7 @@ import type { Pin } from './api.js';
 import type { IndexMatches } from './index/key-index.js';
 import { rangeEnd, rangeStart } from './key-range.js';
 import type { Key, KeyRange, Revision, StoredKeyValue } from './model.js';
+import type { RangeCount } from './range-counts.js';
 import { keyOnly, RevisionPin } from './read-view.js';
 import type { StoreCore } from './store-core.js';
 import { COST_US, type Steps, type WorkMeter } from './work-meter.js';
@@ -51,6 +52,20 @@ export class FixedView {
         ? this.revision === state.revision && !isPaused
         : this.#belowSeq === state.nextSeq;
     return isNewest ? index.countNewest(range) : undefined;
+  }
+
+  /** The count that {@link rememberCount} was last given for this state and a range with this end. */
+  recallCount(end: Key | undefined): RangeCount | undefined {
+    return this.#isPast ? this.#core.rangeCounts.get(this.revision, end) : undefined;
+  }
+
+  rememberCount(end: Key | undefined, count: RangeCount): void {
+    if (this.#isPast) this.#core.rangeCounts.set(this.revision, end, count);
+  }
+
+  /** Whether the view shows a whole revision to which no running request can add. */
+  get #isPast(): boolean {
+    return this.#belowSeq === Infinity && this.revision < this.#core.state.revision;
   }
 
   get(key: Key, meter: WorkMeter): StoredKeyValue | undefined {

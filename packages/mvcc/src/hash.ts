@@ -98,7 +98,6 @@ export class RecordHasher {
     this.#crc = crc32c(this.#key, 0, head.isTombstone ? 18 : 17, this.#crc);
     this.#crc = crc32c(bytes, head.keyValueStart, head.headEnd, this.#crc);
     // Combine the stored checksum of the record's value and lease into the hash, instead of reading the value again.
-    // The cursor has already verified that checksum.
     this.#crc = joinChecksums(this.#crc, head.tailChecksum, head.tailBytes);
   }
 

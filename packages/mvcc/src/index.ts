@@ -26,6 +26,8 @@ export { isDiskFullError } from './backend/disk-full.js';
 export type { FreeBytes } from './backend/disk-space.js';
 export type {
   CopyDatabase,
+  StreamDatabase,
+  StreamStep,
   ImageCheck,
   ImageForm,
   StoreSource,
@@ -87,3 +89,4 @@ export { isTableName } from './tables.js';
 export type { RowReplacer, RowStamp, TableName, TableReader, TableWriter } from './tables.js';
 export { verifyStore } from './verification.js';
 export { valueOf } from './codec/record.js';
+export { COMPRESSION_FEATURE } from './compression.js';

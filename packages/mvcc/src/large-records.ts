@@ -16,6 +16,11 @@ export class LargeRecords {
     if (bytes >= LARGE_RECORD_BYTES) this.#bytes.set(seq, bytes);
   }
 
+  /** The sequence numbers and sizes, in ascending order. */
+  entries(): Iterable<readonly [seq: number, bytes: number]> {
+    return this.#bytes;
+  }
+
   delete(seq: number): void {
     this.#bytes.delete(seq);
   }

@@ -40,9 +40,19 @@ export interface MvccLimits {
    * Smaller stores do without it, because the thread takes 50 ms to start.
    */
   readonly readAheadRecordsMin: number;
+  /**
+   * A store with at least this many records keeps an index file, if it was given a path for one. A smaller store opens
+   * within seconds anyway, and checks all of its records while it does.
+   */
+  readonly indexFileRecordsMin?: number;
+  /**
+   * The snapshots of a database of at least this size are streamed, if the backend can do that. Smaller ones are
+   * copied to a file first, so that their readers do not hold back compaction.
+   */
+  readonly streamedImageBytesMin?: number;
 }
 
-export const defaultMvccLimits: MvccLimits = {
+export const defaultMvccLimits: Required<MvccLimits> = {
   recordCacheBytesMax: 32 * 1024 * 1024,
   commitBatchesMax: 256,
   commitBytesMax: 1024 * 1024,
@@ -53,4 +63,6 @@ export const defaultMvccLimits: MvccLimits = {
   reclaimPagesMax: 64,
   compactionHashesMax: 10,
   readAheadRecordsMin: 100_000,
+  indexFileRecordsMin: 1_000_000,
+  streamedImageBytesMin: 256 * 1024 * 1024,
 };

@@ -13,6 +13,11 @@ export interface MvccOptions {
    * etcd's `ETCD_VERIFY`.
    */
   readonly verify?: boolean;
+  /**
+   * The path of the index file, with which a large store opens without reading every record. Such a store does not
+   * notice at once that a record was lost; a read of that record, the scrub and every snapshot do.
+   */
+  readonly indexFile?: string;
 }
 
 /** The reason why a revision cannot be read. It is returned as a result, not thrown. */
@@ -46,6 +51,8 @@ export interface StoreImage extends BackendImage {
   readonly revision: number;
   /** Raft's configuration as of the copy's consistent index, in the JSON that etcd writes. */
   readonly confState: Uint8Array | undefined;
+  /** True if the bytes are produced while they are read. No compaction removes records until such a copy is closed. */
+  readonly isStreamed?: boolean;
 }
 
 /** Counts of the store's contents, for metrics and status. Reading them takes constant time. */

@@ -23,6 +23,9 @@ const placeholder: StoredKeyValue = deletedKeyValue('' as Key, 0);
  */
 const COPIES_BYTES = 32 * 1024;
 
+/** The size of the buffers that the small pairs of `loadOnce` share. A waiting event keeps a whole one alive. */
+const SHORT_LIVED_BYTES = 8 * 1024;
+
 /** A record that is not in the cache and must be loaded, with the position of its pair in the result array. */
 interface WantedRecord {
   readonly seq: number;
@@ -32,6 +35,7 @@ interface WantedRecord {
 
 export class PairLoader {
   readonly #core: StoreCore;
+  readonly #shortLived = new RecordCopies(SHORT_LIVED_BYTES);
 
   constructor(core: StoreCore) {
     this.#core = core;
@@ -47,6 +51,18 @@ export class PairLoader {
     const kv = this.#loadRecent(seq, key, new RecordCopies()) ?? this.#loadStored(seq, key);
     this.#core.cache.put(seq, kv);
     return kv;
+  }
+
+  /**
+   * Like `load`, but the pair is not added to the cache. A value that was just replaced is read once, for watchers, and
+   * would only evict values that still exist.
+   */
+  loadOnce(seq: number, key: Key): StoredKeyValue {
+    return (
+      this.#core.cache.get(seq) ??
+      this.#loadRecent(seq, key, this.#shortLived) ??
+      this.#loadStored(seq, key)
+    );
   }
 
   /**

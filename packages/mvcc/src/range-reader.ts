@@ -147,15 +147,34 @@ export class RangeReader {
    */
   *finishCount(meter: WorkMeter): Steps<void> {
     if (this.#count !== undefined) return;
+    const position = this.#position;
+    const end = this.#end;
+    if (position === undefined || (end !== undefined && position >= end)) {
+      this.#count = this.#walked;
+      return;
+    }
+    const known = this.#view.recallCount(end);
+    let rest: number;
+    if (known === undefined) rest = yield* this.#countKeys(position, end, meter);
+    else if (known.start <= position) {
+      rest = known.count - (yield* this.#countKeys(known.start, position, meter));
+    } else rest = known.count + (yield* this.#countKeys(position, known.start, meter));
+    this.#view.rememberCount(end, { start: position, count: rest });
+    this.#position = undefined;
+    this.#count = this.#walked + rest;
+  }
+
+  *#countKeys(start: Key, end: Key | undefined, meter: WorkMeter): Steps<number> {
+    let count = 0;
     const visit = (): boolean => {
-      this.#walked++;
+      count++;
       return true;
     };
-    while (this.#position !== undefined) {
+    for (let position: Key | undefined = start; position !== undefined;) {
       if (meter.isSpent) yield;
-      this.#position = this.#view.walk(this.#position, this.#end, meter, visit);
+      position = this.#view.walk(position, end, meter, visit);
     }
-    this.#count = this.#walked;
+    return count;
   }
 
   /**

@@ -8,21 +8,23 @@ import type { Backend } from './backend/backend.js';
 import { HeadReader } from './codec/record.js';
 import { corruptError } from './errors.js';
 import { newerFormatError, revisionTimesFormat } from './formats/formats.js';
+import { loadIndexFile } from './index-file.js';
 import { JoinedRun } from './joined-run.js';
 import type { Key, LeaseId } from './model.js';
 import { keyOf, STATE_BUCKET, stateKey } from './store-core.js';
 import type { StoreCore } from './store-core.js';
 import { Digest, StoreState } from './store-state.js';
-import { verifyBuckets } from './verification.js';
+import { readState, verifyBuckets } from './verification.js';
 
 const HEADS_PER_SCAN = 4000;
 const BYTES_PER_SCAN = 1024 * 1024;
 
 /**
  * Loads the store's consistent index, revisions and key index into `core`. Returns the lease of every existing key that
- * has one.
+ * has one. If `indexFile` is given, only the records that are newer than that file are read. An
+ * error then says nothing about the store, and the caller must try again without the file, on a new `core`.
  */
-export async function recover(core: StoreCore): Promise<Map<Key, LeaseId>> {
+export async function recover(core: StoreCore, indexFile?: string): Promise<Map<Key, LeaseId>> {
   const { format, newestFormat } = core;
   if (format > newestFormat) throw newerFormatError(core.backend.name, format, newestFormat);
   const stored = core.backend.readRow(STATE_BUCKET, stateKey);
@@ -45,19 +47,35 @@ export async function recover(core: StoreCore): Promise<Map<Key, LeaseId>> {
     core.content.addRow(bucket, key);
   });
   await runWithYields(core.times.load());
-  return restoreIndex(core);
+  return restoreIndex(core, indexFile);
 }
 
-async function restoreIndex(core: StoreCore): Promise<Map<Key, LeaseId>> {
+/** Whether the store is large enough for an index file. It is false if the state row is unreadable, which `recover` then reports. */
+export function wantsIndexFile({ backend, limits }: StoreCore): boolean {
+  try {
+    return readState(backend).records.count >= limits.indexFileRecordsMin;
+  } catch {
+    return false;
+  }
+}
+
+async function restoreIndex(core: StoreCore, indexFile?: string): Promise<Map<Key, LeaseId>> {
   const leases = new Map<Key, LeaseId>();
   const found = new Digest();
   const position = { after: 0, main: 0 };
   const { backend, state } = core;
   const head = new HeadReader();
+  if (indexFile !== undefined) {
+    const saved = await loadIndexFile(core, indexFile, leases);
+    core.savedIndex = saved;
+    Object.assign(found, saved.records);
+    position.after = saved.nextSeq - 1;
+    position.main = saved.revision;
+  }
   const ahead =
-    state.records.count < core.limits.readAheadRecordsMin
+    state.records.count - found.count < core.limits.readAheadRecordsMin
       ? undefined
-      : backend.headsAhead?.(1, HEADS_PER_SCAN, BYTES_PER_SCAN);
+      : backend.headsAhead?.(position.after + 1, HEADS_PER_SCAN, BYTES_PER_SCAN);
   for await (const bytes of ahead ?? scannedHeads(backend, position)) {
     const run = new JoinedRun(head, bytes, false, position.after, backend.name);
     try {
@@ -129,11 +147,14 @@ function restoreRun(
     const signedSeq = head.isTombstone ? -run.seq : run.seq;
     const { keyStart, keyEnd, main, created, version } = head;
     const size = head.headEnd - head.keyValueStart + head.tailBytes;
-    if (!core.index.load(bytes, keyStart, keyEnd, main, signedSeq, created, version, size)) {
+    const hasLease = head.lease !== 0n && !head.isTombstone;
+    if (
+      !core.index.load(bytes, keyStart, keyEnd, main, signedSeq, created, version, size, hasLease)
+    ) {
       throw core.corruptRecord(run.seq, 'a tombstone follows a tombstone of its key');
     }
     core.large.add(run.seq, size);
-    if (head.lease !== 0n && !head.isTombstone) leases.set(keyOf(head, bytes), head.lease);
+    if (hasLease) leases.set(keyOf(head, bytes), head.lease);
     else if (leases.size > 0) leases.delete(keyOf(head, bytes));
     position.main = head.main;
     position.after = run.seq;

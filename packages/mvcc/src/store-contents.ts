@@ -59,10 +59,17 @@ export class StoredRecords {
   readonly #revision: number;
   readonly #found = new Digest();
   readonly #head = new HeadReader();
+  readonly #isBlank: boolean;
   #run: JoinedRun;
 
-  /** `revision` is the newest revision of the store; no record may be above it. */
-  constructor(source: StoreSource, expected: Digest, revision: number = Infinity) {
+  /** `revision` is the newest revision of the store; no record may be above it. `isBlank` is for `StoreContents.blankRecords`. */
+  constructor(
+    source: StoreSource,
+    expected: Digest,
+    revision: number = Infinity,
+    isBlank: boolean = false,
+  ) {
+    this.#isBlank = isBlank;
     this.#source = source;
     this.#expected = expected;
     this.#revision = revision;
@@ -81,8 +88,9 @@ export class StoredRecords {
     this.main = head.main;
     this.sub = head.sub;
     this.isTombstone = head.isTombstone;
-    this.start = head.keyValueStart;
-    this.end = this.#run.end;
+    this.start = this.#isBlank ? 0 : head.keyValueStart;
+    this.end = this.start + head.headEnd - head.keyValueStart + head.tailBytes;
+    if (this.#isBlank && this.end > this.bytes.length) this.#growBlank();
     return true;
   }
 
@@ -90,11 +98,22 @@ export class StoredRecords {
     const source = this.#source;
     const head = this.#head;
     const after = this.#run.seq;
-    this.bytes = source.scanRecords(after + 1, RECORDS_PER_SCAN, BYTES_PER_SCAN);
-    this.#run = new JoinedRun(head, this.bytes, true, after, source.name);
+    const heads = this.#isBlank
+      ? source.scanHeads?.(after + 1, RECORDS_PER_SCAN, BYTES_PER_SCAN)
+      : undefined;
+    const bytes = heads ?? source.scanRecords(after + 1, RECORDS_PER_SCAN, BYTES_PER_SCAN);
+    if (!this.#isBlank) this.bytes = bytes;
+    this.#run = new JoinedRun(head, bytes, heads === undefined, after, source.name);
     if (this.#run.next()) return true;
     compareRecords(this.#found, this.#expected, source.name);
     return false;
+  }
+
+  /** The length that a head states is not verified yet, and a damaged one could be gigabytes. */
+  #growBlank(): void {
+    const problem = this.#run.problem();
+    if (problem !== undefined) throw problem;
+    this.bytes = new Uint8Array(2 * this.end);
   }
 
   #misplaced(): Error {
@@ -144,6 +163,11 @@ export class StoreContents {
 
   records(): StoredRecords {
     return new StoredRecords(this.#source, this.#state.records, this.#state.revision);
+  }
+
+  /** Like `records`, but the bytes of each KeyValue are as many zeros, so no value has to be read. */
+  blankRecords(): StoredRecords {
+    return new StoredRecords(this.#source, this.#state.records, this.#state.revision, true);
   }
 
   /** Iterates over the verified rows of a bucket, in byte order of their keys. */

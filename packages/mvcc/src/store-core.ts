@@ -12,13 +12,15 @@ import type { EncodedRecord } from './codec/record.js';
 import { CommitGroup } from './commit-group.js';
 import { ContentDigest } from './content-digest.js';
 import { corruptError, MvccError } from './errors.js';
+import { followCompression } from './compression.js';
 import { firstFormat } from './formats/formats.js';
 import { KeyIndex } from './index/key-index.js';
 import { LargeRecords } from './large-records.js';
-import type { MvccLimits } from './limits.js';
+import { defaultMvccLimits, type MvccLimits } from './limits.js';
 import type { Key, Revision, StoredKeyValue } from './model.js';
 import type { RevisionProblem } from './options.js';
 import { PairLoader } from './pair-loader.js';
+import { RangeCounts } from './range-counts.js';
 import { RecentRecords } from './recent-records.js';
 import { RecordCache } from './record-cache.js';
 import { RecordRun } from './record-run.js';
@@ -33,13 +35,14 @@ export const confStateKey: Uint8Array = new TextEncoder().encode('confState');
 
 export class StoreCore {
   backend: Backend;
-  readonly limits: MvccLimits;
+  readonly limits: Required<MvccLimits>;
   readonly verify: boolean;
   readonly index: KeyIndex = new KeyIndex();
   /** The two record caches: `recent` holds the most recently written records, and `cache` the recently read ones. */
   readonly recent: RecentRecords;
   readonly cache: RecordCache;
   readonly large: LargeRecords = new LargeRecords();
+  readonly rangeCounts: RangeCounts = new RangeCounts();
   readonly encoder: RecordEncoder = new RecordEncoder();
   readonly headReader: HeadReader = new HeadReader();
   state: StoreState = new StoreState();
@@ -64,6 +67,12 @@ export class StoreCore {
   readonly batchWaiters: (() => void)[] = [];
   /** Counters of the work done since the store was opened. They carry over when a snapshot replaces the database. */
   work: { putBytes: number; removedRecords: number } = { putBytes: 0, removedRecords: 0 };
+  /** The position of the index file that this database was opened with, or has written last. */
+  savedIndex: { readonly nextSeq: number; readonly compaction: string } | undefined;
+  /** True while a snapshot is streamed. It reads all records that existed at its start, so none may be removed. */
+  isStreaming = false;
+  /** The finished compact revision at the time when a streamed snapshot last held back a compaction. */
+  heldBackAfter: number | undefined;
   /** The number of pins, by which readers keep compaction from removing their revision. */
   pinCount = 0;
   readonly #pins = new Map<number, number>();
@@ -72,13 +81,14 @@ export class StoreCore {
 
   constructor(backend: Backend, limits: MvccLimits, verify: boolean) {
     this.backend = backend;
-    this.limits = limits;
+    this.limits = { ...defaultMvccLimits, ...limits };
     this.verify = verify;
     this.recent = new RecentRecords(limits.recordCacheBytesMax / 2);
     this.cache = new RecordCache(limits.recordCacheBytesMax / 2);
     this.group = new CommitGroup(
       {
         begin: () => {
+          followCompression(this.backend);
           this.backend.begin();
         },
         commit: () => {
@@ -184,6 +194,11 @@ export class StoreCore {
   /** Loads the pair of one put record. See {@link PairLoader.load}. */
   load(seq: number, key: Key): StoredKeyValue {
     return this.#pairs.load(seq, key);
+  }
+
+  /** Loads a pair that is unlikely to be read again. See {@link PairLoader.loadOnce}. */
+  loadOnce(seq: number, key: Key): StoredKeyValue {
+    return this.#pairs.loadOnce(seq, key);
   }
 
   /** Loads the pairs of many put records. See {@link PairLoader.loadMany}. */

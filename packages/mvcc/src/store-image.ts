@@ -5,6 +5,7 @@
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { invariant } from '@kv/wire';
+import type { BackendImage, RowAddress } from './backend/backend.js';
 import type { ImageCheck, ImageForm } from './backend/image-form.js';
 import { Bucket } from './bucket.js';
 import type { StoreImage } from './options.js';
@@ -39,11 +40,45 @@ export async function exportStoreImage(
     { bucket: STATE_BUCKET, key: stateKey },
     { bucket: 'meta', key: confStateKey },
   ];
-  const image = await core.backend.exportImage(rows, signal, form, fullCheck);
+  const streaming = mayStream(core, form) ? streamImage(core, rows, signal, form) : undefined;
+  const image = await (streaming ?? core.backend.exportImage(rows, signal, form, fullCheck));
   const [stored, conf] = image.rows;
   invariant(stored !== undefined, 'a store has its state row', { image: image.bytes });
   const { consistentIndex: index, term, revision } = StoreState.decode(stored, core.backend.name);
   const confState =
     conf === undefined ? undefined : new Bucket(core, 'meta').opened(confStateKey, conf);
   return { ...image, consistentIndex: { index, term }, revision, confState };
+}
+
+/**
+ * A stream holds back compaction, so there is one at a time, and a compaction waits for one at most. Otherwise a series of snapshots could
+ * hold it back for ever.
+ */
+function mayStream(core: StoreCore, form: ImageForm | undefined): boolean {
+  const { backend, limits, state } = core;
+  if (backend.streamImage === undefined || (form !== undefined && form.canStream !== true))
+    return false;
+  if (core.isStreaming || core.heldBackAfter === state.finishedCompactRevision) return false;
+  return backend.size().inUseBytes >= limits.streamedImageBytesMin;
+}
+
+function streamImage(
+  core: StoreCore,
+  rows: readonly RowAddress[],
+  signal: AbortSignal | undefined,
+  form: ImageForm | undefined,
+): Promise<BackendImage & Pick<StoreImage, 'isStreamed'>> | undefined {
+  let isHolding = true;
+  const release = (): void => {
+    if (isHolding) core.isStreaming = false;
+    isHolding = false;
+  };
+  core.isStreaming = true;
+  return core.backend.streamImage?.(rows, signal, (form ?? fullCheck).module).then(
+    (image) => ({ ...image, isStreamed: true, close: () => image.close().finally(release) }),
+    (error: unknown) => {
+      release();
+      throw error;
+    },
+  );
 }

@@ -28,6 +28,7 @@ import { FixedView } from './fixed-view.js';
 import { hashAllTask, hashKvTask } from './hash.js';
 import { newerFormatError } from './formats/formats.js';
 import { RecordHistory } from './history.js';
+import { compactionMark, removeIndexFile, writeIndexFile } from './index-file.js';
 import { rangeEnd } from './key-range.js';
 import { defaultMvccLimits } from './limits.js';
 import type { Key, KeyRange, LeaseId, Revision, StoredKeyValue, StoreEvent } from './model.js';
@@ -45,7 +46,7 @@ import { PreparedStore } from './prepared-store.js';
 import { NewestView, PastView, RevisionPin } from './read-view.js';
 import { raiseFormat } from './raise-format.js';
 import { visitRecordSizes, type SizeVisitor } from './record-sizes.js';
-import { runWithYields, recover } from './recovery.js';
+import { runWithYields, recover, wantsIndexFile } from './recovery.js';
 import { StoreScrub, type ScrubPass } from './scrub.js';
 import { confStateKey, StoreCore } from './store-core.js';
 import { exportStoreImage } from './store-image.js';
@@ -60,7 +61,13 @@ import { BatchTxn } from './write-txn.js';
  */
 const DEFRAGMENT_LOG_BYTES_MAX = 4 * 1024 * 1024;
 
+/** The index file is written anew once this part of the records is newer than it, even if no compaction has run. */
+const UNSAVED_RECORDS_PART: number = 1 / 16;
+
 export class MvccStore {
+  /** Why the index file could not be used when the store was opened, if the store is large enough to have one. */
+  readonly indexFileProblem: string | undefined;
+  readonly #indexFile: string | undefined;
   #core: StoreCore;
   #newest: NewestView;
   #compactor: Compactor;
@@ -79,7 +86,14 @@ export class MvccStore {
   #backgroundCount = 0;
   #damageListener: ((error: MvccError) => void) | undefined;
 
-  private constructor(core: StoreCore, leases: ReadonlyMap<Key, LeaseId>) {
+  private constructor(
+    core: StoreCore,
+    leases: ReadonlyMap<Key, LeaseId>,
+    indexFile: string | undefined,
+    indexFileProblem?: string,
+  ) {
+    this.#indexFile = indexFile;
+    this.indexFileProblem = indexFileProblem;
     this.#core = core;
     this.#newest = new NewestView(core);
     this.#compactor = new Compactor(core);
@@ -93,11 +107,22 @@ export class MvccStore {
    */
   static async open(backend: Backend, options: MvccOptions = {}): Promise<MvccStore> {
     const limits = { ...defaultMvccLimits, ...options.limits };
-    const core = new StoreCore(backend, limits, options.verify ?? false);
+    const { indexFile, verify = false } = options;
+    let core = new StoreCore(backend, limits, verify);
     try {
-      const leases = await recover(core);
+      let leases: ReadonlyMap<Key, LeaseId> | undefined;
+      let problem: string | undefined;
+      if (indexFile !== undefined && wantsIndexFile(core)) {
+        try {
+          leases = await recover(core, indexFile);
+        } catch (error) {
+          problem = indexFileProblem(error);
+          core = new StoreCore(backend, limits, verify);
+        }
+      }
+      leases ??= await recover(core);
       if (core.verify) core.index.verify();
-      return new MvccStore(core, leases);
+      return new MvccStore(core, leases, indexFile, problem);
     } catch (error) {
       // Ignore an error from closing a damaged database. The caller needs the original reason why opening failed.
       await backend.close().catch(() => undefined);
@@ -307,8 +332,14 @@ export class MvccStore {
    * revision is compacted.
    */
   previous(event: StoreEvent): StoredKeyValue | undefined {
-    const view = this.read((event.kv.modRevision - 1) as Revision);
-    return view.type === 'view' ? view.get(event.kv.key) : undefined;
+    const core = this.#core;
+    const { key, modRevision } = event.kv;
+    core.guard();
+    invariant(!core.inRequest, 'a running request is read through its transaction');
+    if (core.revisionProblem(modRevision - 1) !== undefined) return undefined;
+    const entry = core.index.find(key);
+    const seq = entry === 0 ? 0 : core.index.seqAt(entry, modRevision - 1);
+    return seq === 0 ? undefined : core.loadOnce(seq, key);
   }
 
   /**
@@ -363,6 +394,34 @@ export class MvccStore {
   /** Begins a pass that verifies everything that the store holds, while the store stays in use. */
   scrub(): ScrubPass {
     return new StoreScrub(this.#core);
+  }
+
+  /** Whether the store is large and its index file is missing or outdated, or it has an index file that it no longer needs. */
+  get needsIndexFile(): boolean {
+    const { state, savedIndex, limits, failure } = this.#core;
+    if (this.#indexFile === undefined || failure !== undefined) return false;
+    if (state.records.count < limits.indexFileRecordsMin) return savedIndex !== undefined;
+    if (savedIndex?.compaction !== compactionMark(state)) return true;
+    return state.nextSeq - savedIndex.nextSeq > UNSAVED_RECORDS_PART * state.records.count;
+  }
+
+  /**
+   * Writes the index file in short steps, or removes it if the store is small. Only one call may run at a time. Returns
+   * whether a file was written, which it is not if a compaction interferes. An error leaves the store usable.
+   */
+  async saveIndexFile(signal: AbortSignal): Promise<boolean> {
+    const core = this.#core;
+    const path = this.#indexFile;
+    invariant(path !== undefined, 'the store was opened with the path of an index file');
+    if (core.state.records.count < core.limits.indexFileRecordsMin) {
+      core.savedIndex = undefined;
+      await removeIndexFile(path);
+      return false;
+    }
+    while (core.isPaused) await core.batchEnded();
+    const saved = await this.#inBackground(() => writeIndexFile(core, path, signal));
+    core.savedIndex = saved ?? core.savedIndex;
+    return saved !== undefined;
   }
 
   /**
@@ -474,6 +533,9 @@ export class MvccStore {
    * Every record and row is verified before the copy is returned, and MvccError `corrupt` is thrown if the store is
    * damaged. If the copy takes disk space that the store itself needs, it fails with MvccError `disk-full`, either now
    * or while it is read.
+   *
+   * The copy of a large store is streamed instead. It is verified while it is read, and damage makes it fail before
+   * its last bytes. It also fails if the store is replaced or closed.
    */
   async exportImage(signal?: AbortSignal, form?: ImageForm): Promise<StoreImage> {
     for (;;) {
@@ -481,13 +543,24 @@ export class MvccStore {
       while (this.#core.isPaused) await this.#core.batchEnded();
       try {
         const image = await this.#inBackground(() => exportStoreImage(this.#core, signal, form));
-        return { ...image, close: () => this.#inBackground(() => image.close()) };
+        const chunks =
+          image.isStreamed === true ? this.#reportingDamage(image.chunks) : image.chunks;
+        return { ...image, chunks, close: () => this.#inBackground(() => image.close()) };
       } catch (error) {
         if (!(error instanceof MvccError)) throw error;
         if (error.code === 'corrupt') this.#damageListener?.(error);
         // If a snapshot has replaced the database during the copy, try again with the new database.
         if (error.code !== 'replaced') throw error;
       }
+    }
+  }
+
+  async *#reportingDamage(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+    try {
+      yield* chunks;
+    } catch (error) {
+      if (error instanceof MvccError && error.code === 'corrupt') this.#damageListener?.(error);
+      throw error;
     }
   }
 
@@ -595,4 +668,10 @@ export class MvccStore {
       await this.#core.backend.close();
     }
   }
+}
+
+function indexFileProblem(error: unknown): string {
+  if (error instanceof MvccError) return 'it does not match the store';
+  if (!(error instanceof Error)) return String(error);
+  return 'code' in error && error.code === 'ENOENT' ? 'there is none' : error.message;
 }

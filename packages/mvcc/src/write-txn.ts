@@ -100,7 +100,7 @@ export class BatchTxn implements PausableTxn {
       const record = core.encoder.put(seq, key, value, main, sub, created, version, lease);
       core.append(seq, record);
       core.content.addPut(record);
-      core.index.setNewestBytes(entry, record.keyValue.length);
+      core.index.setNewestBytes(entry, record.keyValue.length, lease !== 0n);
       core.work.putBytes += key.length + value.length;
       const kv: StoredKeyValue = {
         key,

@@ -131,6 +131,9 @@ export interface MemberConfig {
   /** *Cluster-wide.* The limit on the total size of those results. Beyond it, the oldest are evicted early. The default is 16 MiB. */
   readonly idempotencyBytesMax?: number;
 
+  /** Whether a leader turns on the compression of stored values. The default is false. */
+  readonly compression?: boolean;
+
   /** Whether the member may, without an operator, compact history near the quota and clear NOSPACE. The default is false. */
   readonly autopilot?: boolean;
   /** The age up to which `autopilot` never compacts history. The default is 5 minutes. */

@@ -37,6 +37,8 @@ import type { Logger } from '../ports/logger.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import { receivedName, removeReceived } from '../snapshots/snapshot-inbox.js';
 
+const INDEX_FILE = 'key-index';
+
 export interface StoragePorts {
   readonly clock: Clock;
   readonly bootstrap: BootstrapNetwork;
@@ -100,6 +102,7 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
   const dirs = dataDirOf(config.dataDir, config.walDir);
   for (const directory of [dirs.memberDir, dirs.snapDir]) ports.fileSystem.makeDirectory(directory);
   const store = await MvccStore.open(await ports.openBackend(dirs.databasePath), {
+    indexFile: join(dirs.snapDir, INDEX_FILE),
     limits: {
       compactionRecordsMax: compactionPace(config).recordsMax,
       commitBatchesMax: ports.commitBatchesMax,
@@ -109,6 +112,11 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
       ),
     },
   });
+  if (store.indexFileProblem !== undefined) {
+    ports.logger.log('info', 'read every record, because the saved key index could not be used', {
+      reason: store.indexFileProblem,
+    });
+  }
   let logLock = noLock;
   try {
     // Create the WAL directory only now, so that a data directory whose store is refused is left unchanged.

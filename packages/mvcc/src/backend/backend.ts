@@ -97,6 +97,11 @@ export interface Backend {
    */
   appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void;
   /**
+   * Sets whether later transactions store their values compressed, which needs data format 4. Reads always return the
+   * bytes that were appended. A backend omits this method if it cannot compress, or decides that by itself.
+   */
+  compressValues?(isOn: boolean): void;
+  /**
    * Starts a bulk load, or returns undefined if the backend has nothing faster than `appendRecord`. Call it only
    * between transactions, on a store without records. No other method may be called until the loader is closed.
    */
@@ -179,6 +184,15 @@ export interface Backend {
     signal?: AbortSignal,
     form?: ImageForm,
     check?: ImageCheck,
+  ): Promise<BackendImage>;
+  /**
+   * Like `exportImage`, but the snapshot is produced while it is read, by the `streamDatabase` of `module`. The caller
+   * must not delete a record until it has closed the snapshot. Reading fails once the database is replaced or closed.
+   */
+  streamImage?(
+    rows: readonly RowAddress[],
+    signal: AbortSignal | undefined,
+    module: string,
   ): Promise<BackendImage>;
   /**
    * Checks that a file of this size may be written next to the database. Rejects with MvccError `disk-full` if the file

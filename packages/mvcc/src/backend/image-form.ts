@@ -13,6 +13,7 @@ export type StoreSource = Pick<
   Backend,
   'name' | 'scanRecords' | 'readRow' | 'scanRows' | 'bucketNames'
 > & {
+  readonly scanHeads?: Backend['scanHeads'];
   /** Reads the data format and the revision times. It is absent if the store can only have data format 1. */
   readonly formats?: Pick<BackendFormats, 'current' | 'scanTimes'>;
 };
@@ -25,7 +26,7 @@ export type VerifiableSource = StoreSource & Pick<Backend, 'scanHeads' | 'readRe
  * checksums.
  */
 export interface ImageCheck {
-  /** URL of an ES module that exports `verifyDatabase`, a {@link VerifyDatabase}. A worker thread loads it. */
+  /** URL of an ES module that exports `verifyDatabase`, a {@link VerifyDatabase}, and `streamDatabase`. A worker thread loads it. */
   readonly module: string;
   /** Verifies a store that is in memory, all at once. */
   readonly verify: (source: VerifiableSource) => void;
@@ -43,6 +44,8 @@ export interface ImageForm {
    * snapshot loads it, so none of its code runs on the main thread.
    */
   readonly module: string;
+  /** Whether that module also exports `streamDatabase`, a {@link StreamDatabase}. */
+  readonly canStream?: boolean;
   /** Returns the whole snapshot of a store that is in memory. */
   readonly copy: (source: StoreSource) => Uint8Array;
 }
@@ -55,3 +58,12 @@ export type CopyDatabase = (
   database: unknown,
   target: string,
 ) => Generator<number, void, undefined>;
+
+/** A streamed snapshot yields `sizing` every few milliseconds until it knows its size, then that size, and then its bytes. */
+export type StreamStep = 'sizing' | number | Uint8Array;
+
+/**
+ * Produces a snapshot from front to back. `live` is a better-sqlite3 connection to the store, and `skeleton` one to a
+ * copy of the store without its records. `streamedSource` reads the two as one store.
+ */
+export type StreamDatabase = (live: unknown, skeleton: unknown) => Generator<StreamStep, void>;

@@ -19,6 +19,8 @@ export const LEASE_FLAG = 2;
  * (value and lease), and the length of the tail.
  */
 export const PREFIX_BYTES = 12;
+/** The offset in a record of the length of its tail. */
+export const TAIL_LENGTH_AT = 8;
 /** An upper bound on the size of a record without its key and value. */
 const OVERHEAD_BYTES_MAX = 128;
 
@@ -110,7 +112,7 @@ export class RecordEncoder {
   #finish(start: number, keyValueStart: number, headEnd: number, end: number): EncodedRecord {
     const bytes = this.slab;
     writeUint32(bytes, start + 4, crc32cOfView(this.#view, headEnd, end));
-    writeUint32(bytes, start + 8, end - headEnd);
+    writeUint32(bytes, start + TAIL_LENGTH_AT, end - headEnd);
     const checksum = crc32cOfView(this.#view, start + 4, headEnd);
     writeUint32(bytes, start, checksum);
     this.#used = end;
@@ -202,7 +204,7 @@ export class HeadReader {
     if (end - start <= PREFIX_BYTES) return this.#fail('the record is cut short');
     this.checksum = readUint32(bytes, start);
     this.tailChecksum = readUint32(bytes, start + 4);
-    this.tailBytes = readUint32(bytes, start + 8);
+    this.tailBytes = readUint32(bytes, start + TAIL_LENGTH_AT);
     const flags = bytes[start + PREFIX_BYTES] ?? 0;
     this.isTombstone = (flags & TOMBSTONE_FLAG) !== 0;
     reader.reset(bytes, start + PREFIX_BYTES + 1, end);

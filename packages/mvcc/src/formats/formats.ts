@@ -19,7 +19,11 @@ export const DATA_FORMATS: readonly DataFormat[] = [
   { number: 1, release: '0.1.0', what: 'records, rows of buckets, the state row' },
   { number: 2, release: '0.2.0', what: 'the times at which revisions were written' },
   { number: 3, release: '0.2.0', what: 'users and roles, and log entries that name their user' },
-  { number: 4, release: '0.3.0', what: 'the stored set of features, and replicated tables' },
+  {
+    number: 4,
+    release: '0.3.0',
+    what: 'the stored set of features, replicated tables, and compressed values',
+  },
 ];
 
 /** The data format of a new store. */

@@ -18,6 +18,8 @@ import type { Probe } from './key-text.js';
 
 const HISTORY_WORD = 4;
 const NEWEST_BYTES_WORD = 5;
+/** The highest bit of that word says whether the newest record has a lease. */
+const LEASE_BIT = 1 << 31;
 /**
  * The offset, in 32-bit words, at which an index entry stores the length of its key, followed by the key's bytes.
  * `Probe` reads that layout.
@@ -78,11 +80,19 @@ export class KeyEntries {
   }
 
   newestBytes(entry: number): number {
-    return this.#pool.slab(entry).words[wordOf(entry) + NEWEST_BYTES_WORD] ?? 0;
+    return (this.#pool.slab(entry).words[wordOf(entry) + NEWEST_BYTES_WORD] ?? 0) & ~LEASE_BIT;
   }
 
-  setNewestBytes(entry: number, bytes: number): void {
-    this.#pool.slab(entry).words[wordOf(entry) + NEWEST_BYTES_WORD] = bytes;
+  hasLease(entry: number): boolean {
+    return (
+      ((this.#pool.slab(entry).words[wordOf(entry) + NEWEST_BYTES_WORD] ?? 0) & LEASE_BIT) !== 0
+    );
+  }
+
+  setNewestBytes(entry: number, bytes: number, hasLease: boolean): void {
+    this.#pool.slab(entry).words[wordOf(entry) + NEWEST_BYTES_WORD] = hasLease
+      ? bytes | LEASE_BIT
+      : bytes;
   }
 
   /** Returns the address of the block with the key's older revisions, or 0 if it has none. */

@@ -117,8 +117,19 @@ export class KeyIndex {
     return this.isNewest(entry, seq) ? this.#entries.newestBytes(entry) : 0;
   }
 
-  setNewestBytes(entry: number, bytes: number): void {
-    this.#entries.setNewestBytes(entry, bytes);
+  setNewestBytes(entry: number, bytes: number, hasLease: boolean = false): void {
+    this.#entries.setNewestBytes(entry, bytes, hasLease);
+  }
+
+  /** Whether the key's newest record has a lease. */
+  hasLease(entry: number): boolean {
+    return this.#entries.hasLease(entry);
+  }
+
+  /** Visits all revisions of a key, newest first. */
+  forEachRevision(entry: number, visit: (main: number, signedSeq: number) => void): void {
+    visit(this.#entries.main(entry), this.#entries.signedSeq(entry));
+    this.#histories.forEach(this.#entries.history(entry), visit);
   }
 
   /** Returns the key of an index entry. Each call allocates a new string. */
@@ -157,6 +168,7 @@ export class KeyIndex {
     created: number,
     version: number,
     keyValueBytes: number = 0,
+    hasLease: boolean = false,
   ): boolean {
     const entries = this.#entries;
     const histories = this.#histories;
@@ -170,14 +182,14 @@ export class KeyIndex {
       if (isLive && (created !== main || version !== 1)) {
         entries.setHistory(entry, histories.make(created, version, 0));
       }
-      entries.setNewestBytes(entry, keyValueBytes);
+      entries.setNewestBytes(entry, keyValueBytes, hasLease);
       tree.insertLocated(entry);
       return true;
     }
     const wasLive = entries.isLive(located);
     if (!wasLive && !isLive) return false;
     this.#append(located, main, signedSeq, created, version);
-    entries.setNewestBytes(located, keyValueBytes);
+    entries.setNewestBytes(located, keyValueBytes, hasLease);
     if (wasLive !== isLive) tree.addLive(isLive ? 1 : -1);
     return true;
   }

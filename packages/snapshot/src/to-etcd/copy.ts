@@ -1,7 +1,8 @@
 /** The module that the store's worker thread loads to write a copy of the store in etcd's file format. */
 import { FileSink } from '@kv/bolt/writing';
-import type { CopyDatabase } from '@kv/mvcc';
-import { SqliteSource, StoreContents } from '@kv/mvcc/copying';
+import type { CopyDatabase, StreamDatabase } from '@kv/mvcc';
+import { SqliteSource, StoreContents, streamedSource } from '@kv/mvcc/copying';
+import { streamContents } from './stream-database.js';
 import { writeDatabase } from './write-database.js';
 
 export const copyDatabase: CopyDatabase = function* (database, target) {
@@ -12,3 +13,6 @@ export const copyDatabase: CopyDatabase = function* (database, target) {
     sink.close();
   }
 };
+
+export const streamDatabase: StreamDatabase = (live, skeleton) =>
+  streamContents(new StoreContents(streamedSource(live, skeleton)));

@@ -11,6 +11,7 @@ export const databaseImage: ImageForm = {
     const path = createRequire(import.meta.url).resolve('@kv/snapshot/copy');
     return pathToFileURL(path).href;
   },
+  canStream: true,
   copy(source) {
     const file = new MemoryFile();
     for (const _ of writeDatabase(new StoreContents(source), file));

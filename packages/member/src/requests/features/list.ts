@@ -1,4 +1,5 @@
 /** Lists every feature that this release has. */
+import { compression } from './compression.js';
 import { featureSet, featureSwitches } from './feature-switches.js';
 import type { Feature } from './feature.js';
 import { idempotencyKeys } from './idempotency-keys.js';
@@ -14,4 +15,5 @@ export const FEATURES: readonly Feature[] = [
   featureSwitches,
   idempotencyKeys,
   repair,
+  compression,
 ];

@@ -5,6 +5,7 @@ import { linearizableRead } from '../linearizable-read.js';
 import { autoCompactor, type AutoCompactor } from './auto-compactor.js';
 import { CorruptionChecker } from './corruption-checker.js';
 import { CompactionDriver } from './driver.js';
+import { IndexKeeper } from './index-keeper.js';
 import { askHash } from './peer-hash.js';
 import { storeHasher, type StoreHasher } from './store-hash.js';
 
@@ -12,6 +13,7 @@ export interface MaintenanceTasks {
   readonly compaction: CompactionDriver;
   readonly autoCompactor: AutoCompactor;
   readonly hasher: StoreHasher;
+  readonly indexKeeper: IndexKeeper;
   readonly corruption: CorruptionChecker;
 }
 
@@ -38,6 +40,7 @@ export function assembleMaintenance(context: MemberContext): MaintenanceTasks {
       isLeader,
     }),
     hasher,
+    indexKeeper: new IndexKeeper({ store, clock, logger }),
     corruption: new CorruptionChecker({
       self: identity.memberId,
       clock,

@@ -19,9 +19,21 @@ export interface CompactionDriverOptions {
   readonly onError: (error: unknown) => void;
 }
 
+/**
+ * A compaction waits for a checkpoint each time that the store's write-ahead log has grown by this much. It rewrites pages much faster than
+ * a disk takes them, and each sync of the Raft log would have to wait for all of them.
+ */
+const CHECKPOINT_BYTES = 1024 * 1024;
+
 type CompactedStore = Pick<
   MvccStore,
-  'compactSlice' | 'gate' | 'finishedCompactRevision' | 'compactionHashes' | 'size' | 'work'
+  | 'compactSlice'
+  | 'checkpoint'
+  | 'gate'
+  | 'finishedCompactRevision'
+  | 'compactionHashes'
+  | 'size'
+  | 'work'
 >;
 
 export class CompactionDriver {
@@ -34,6 +46,8 @@ export class CompactionDriver {
   #timer: Timer | undefined;
   #idleWaiters: (() => void)[] = [];
   #closed = false;
+  /** The size of the store's write-ahead log after the last checkpoint. A long reader can keep it from being emptied. */
+  #keptLogBytes = 0;
   /**
    * The start time of the running compaction, and the store's count of removed records at that time. Undefined between
    * compactions.
@@ -93,7 +107,7 @@ export class CompactionDriver {
   }
 
   #slice(): void {
-    const { pauseMs, onError } = this.#options;
+    const { pauseMs } = this.#options;
     // The store asks writers to wait (backpressure), so try again after a pause.
     if (this.#store.gate() !== undefined) {
       this.#next(pauseMs);
@@ -101,16 +115,39 @@ export class CompactionDriver {
     }
     try {
       if (this.#removeSome()) {
-        this.#next(pauseMs);
+        if (this.#needsCheckpoint()) void this.#checkpoint();
+        else this.#next(pauseMs);
         return;
       }
     } catch (error) {
-      this.close();
-      onError(error);
+      this.#fail(error);
       return;
     }
     this.#timer = undefined;
     for (const callback of this.#idleWaiters.splice(0)) callback();
+  }
+
+  #needsCheckpoint(): boolean {
+    const { logBytes } = this.#store.size();
+    if (logBytes < this.#keptLogBytes) this.#keptLogBytes = 0;
+    return logBytes - this.#keptLogBytes > CHECKPOINT_BYTES;
+  }
+
+  /** Continues after a checkpoint. `#timer` stays set meanwhile, so the compaction counts as running. Never rejects. */
+  async #checkpoint(): Promise<void> {
+    try {
+      await this.#store.checkpoint();
+      if (this.#closed) return;
+      this.#keptLogBytes = this.#store.size().logBytes;
+      this.#next(this.#options.pauseMs);
+    } catch (error) {
+      if (!this.#closed) this.#fail(error);
+    }
+  }
+
+  #fail(error: unknown): void {
+    this.close();
+    this.#options.onError(error);
   }
 
   /** Runs one slice of the compaction. Returns false when nothing is left to remove. */

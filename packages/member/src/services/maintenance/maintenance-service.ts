@@ -312,14 +312,20 @@ export class MaintenanceService {
     call.onMessage((message) => {
       if (readRequest(call, () => SnapshotRequest.decode(message)) === undefined) return;
       const { metrics, storageVersion, clock, signal } = this.#parts;
+      const { store } = this.#parts;
       const isAwaited = (): boolean => this.#snapshots.hasWaiting;
+      const isCompacting = (): boolean => store.finishedCompactRevision < store.compactRevision;
       this.#snapshots.run(call, (done) => {
         if (signal.aborted) {
           call.fail(rpcErrorOf('stopped'));
           done();
           return;
         }
-        void streamSnapshot(call, this.#copies, storageVersion() ?? '', { clock, isAwaited })
+        void streamSnapshot(call, this.#copies, storageVersion() ?? '', {
+          clock,
+          isAwaited,
+          isCompacting,
+        })
           .then(metrics.snapshot())
           .then(done);
       });

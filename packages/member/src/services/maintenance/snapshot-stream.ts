@@ -1,20 +1,23 @@
 /**
  * `Maintenance.Snapshot`: streams the store as a database file in etcd's format, in chunks, followed by its SHA-256.
- * The file is a temporary copy beside the member's database, so a slow client delays neither writes nor compaction. The
- * copy is removed however the request ends.
+ * A small store is copied to a temporary file first, so a slow client delays neither writes nor compaction. A large one
+ * is converted while it is sent, and compaction waits meanwhile.
  */
 import { createHash } from 'node:crypto';
-import type { BackendImage, MvccStore } from '@kv/mvcc';
+import type { MvccStore, StoreImage } from '@kv/mvcc';
 import { SnapshotResponse } from '@kv/proto';
 import { databaseImage } from '@kv/snapshot';
 import { freeBytes, RpcCode, RpcError, singleUse, type StreamCall } from '@kv/rpc';
-import type { Clock } from '../../ports/clock.js';
+import type { Clock, Timer } from '../../ports/clock.js';
 import { errorOf } from '../../ports/errors.js';
 import { int64FromCounter } from '../../ports/int64.js';
 import { READER_STALL_MS } from '../../ports/request-limits.js';
 
 /** The size of a snapshot chunk, which equals etcd's snapshotSendBufferSize. */
 const CHUNK_BYTES = 32 * 1024;
+
+/** While a compaction waits for a streamed snapshot, its client must read at least this much in `READER_STALL_MS`: about 1 MB/s. */
+const HOLDING_BYTES_MIN = 64 * 1024 * 1024;
 
 export interface StallPolicy {
   readonly clock: Clock;
@@ -23,6 +26,8 @@ export interface StallPolicy {
    * reading cut off.
    */
   readonly isAwaited: () => boolean;
+  /** Returns whether a compaction has records left to remove. */
+  readonly isCompacting: () => boolean;
 }
 
 /** Copies the store and sends the copy. Resolves when the stream has ended and the copy is removed. Never rejects. */
@@ -33,7 +38,7 @@ export async function streamSnapshot(
   stallPolicy: StallPolicy,
 ): Promise<void> {
   const pace = new Pace(call, stallPolicy);
-  let copy: BackendImage | undefined;
+  let copy: StoreImage | undefined;
   try {
     copy = await store.exportImage(pace.signal, databaseImage);
     await send(call, copy, version, pace);
@@ -43,22 +48,24 @@ export async function streamSnapshot(
     // to the client.
     call.fail(new RpcError(RpcCode.unknown, errorOf(error).message, { cause: error }));
   } finally {
+    pace.close();
     await copy?.close();
   }
 }
 
 async function send(
   call: StreamCall,
-  copy: BackendImage,
+  copy: StoreImage,
   version: string,
   pace: Pace,
 ): Promise<void> {
   const hash = createHash('sha256');
   let remaining = copy.bytes;
+  if (copy.isStreamed === true) pace.demandProgress(() => remaining);
   for await (const part of copy.chunks) {
     hash.update(part);
     for (let from = 0; from < part.length; from += CHUNK_BYTES) {
-      if (call.cancelled) return;
+      pace.signal.throwIfAborted();
       const blob = part.subarray(from, from + CHUNK_BYTES);
       remaining -= blob.length;
       if (!call.write(singleUse(message(remaining, blob, version)))) await pace.drained();
@@ -83,13 +90,12 @@ function message(remaining: number, blob: Uint8Array, version: string): Uint8Arr
  */
 class Pace {
   #wake: () => void = () => undefined;
-  readonly #call: StreamCall;
   readonly #stallPolicy: StallPolicy;
   readonly #leaving = new AbortController();
+  #progressTimer: Timer | undefined;
 
   constructor(call: StreamCall, stallPolicy: StallPolicy) {
     this.#stallPolicy = stallPolicy;
-    this.#call = call;
     const wake = (): void => {
       this.#wake();
     };
@@ -100,13 +106,31 @@ class Pace {
     });
   }
 
-  /** A signal that is aborted when the client cancels the stream or disconnects. */
+  /** A signal that is aborted when the client cancels the stream, disconnects, or is too slow. */
   get signal(): AbortSignal {
     return this.#leaving.signal;
   }
 
+  /** Ends the snapshot if its client holds back a compaction by reading slowly. */
+  demandProgress(remaining: () => number): void {
+    const { clock, isCompacting } = this.#stallPolicy;
+    let before = remaining();
+    this.#progressTimer = clock.every(READER_STALL_MS, () => {
+      const sentBytes = before - remaining();
+      before = remaining();
+      if (sentBytes >= HOLDING_BYTES_MIN || !isCompacting()) return;
+      const what = `the snapshot has advanced by only ${sentBytes} bytes in ${READER_STALL_MS / 1000} s, and a compaction waits for it`;
+      this.#leaving.abort(new Error(what));
+      this.#wake();
+    });
+  }
+
+  close(): void {
+    this.#progressTimer?.cancel();
+  }
+
   drained(): Promise<void> {
-    if (this.#call.cancelled) return Promise.resolve();
+    if (this.signal.aborted) return Promise.resolve();
     const { clock, isAwaited } = this.#stallPolicy;
     return new Promise((resolve, reject) => {
       const timer = clock.every(READER_STALL_MS, () => {

@@ -59,7 +59,13 @@ export class StoreOffer {
     if (copy === undefined) return { type: 'waiting', reason: 'the leader is copying its store' };
     const { consistentIndex, bytes } = copy.image;
     const reason = this.#conditions.lacksAgreement(consistentIndex.index);
-    if (reason !== undefined) return { type: 'waiting', reason };
+    if (reason !== undefined) {
+      // Members are compared only between compactions, and a streamed copy holds a compaction back. The next copy is then a file.
+      const { store } = this.#context.storage;
+      const isCompacting = store.finishedCompactRevision < store.compactRevision;
+      if (isCompacting && copy.image.isStreamed === true) this.#drop();
+      return { type: 'waiting', reason };
+    }
     copy.isConfirmed = true;
     return { type: 'store', index: consistentIndex.index, term, bytes };
   }

@@ -27,6 +27,8 @@ export interface SharedChanges {
   readonly steps: readonly RecordStep[];
   readonly rows: readonly RowChange[];
   readonly times: readonly RevisionTime[];
+  /** Whether the values of the records are to be stored compressed. */
+  readonly compresses?: boolean;
 }
 
 export class Changes {
@@ -34,6 +36,7 @@ export class Changes {
   readonly times: RevisionTime[] = [];
   /** The total size of the appended records and the changed rows. */
   bytes = 0;
+  compresses = false;
   /** `#deletedFrom` and `#deletedTo` are the lowest and the highest sequence number that this transaction deletes. */
   #deletedFrom = Infinity;
   #deletedTo = -1;
@@ -96,7 +99,8 @@ export class Changes {
   }
 
   share(): SharedChanges {
-    return { steps: this.#steps, rows: [...this.#rows.values()], times: this.times };
+    const { times, compresses } = this;
+    return { steps: this.#steps, rows: [...this.#rows.values()], times, compresses };
   }
 }
 

@@ -8,14 +8,11 @@ import { invariant } from '@kv/wire';
 import type { MvccError } from '../../errors.js';
 import { AppendedPages } from './pages/appended-pages.js';
 import type { RecordLoader } from '../backend.js';
-import { writePointer } from './pages/page-format.js';
+import { setPageCount } from './pages/page-format.js';
 import { PointerMap } from './pages/pointer-map.js';
 import { RecordTree } from './pages/record-tree.js';
 import { engineError } from './sqlite-errors.js';
 import { WriteBehind } from './pages/write-behind.js';
-
-/** Offsets in the header of a database. */
-const HEADER = { changes: 24, pageCount: 28, countedAt: 92 };
 
 export class SqliteRecordLoader implements RecordLoader {
   readonly #name: string;
@@ -91,11 +88,7 @@ export class SqliteRecordLoader implements RecordLoader {
 
   #writeHeader(): void {
     const first = this.#read(1);
-    // Increment the file change counter, so that SQLite's connection discards its page cache.
-    const changes = new DataView(first.buffer).getUint32(HEADER.changes) + 1;
-    writePointer(first, HEADER.changes, changes);
-    writePointer(first, HEADER.countedAt, changes);
-    writePointer(first, HEADER.pageCount, this.#pages.pageCount);
+    setPageCount(first, this.#pages.pageCount);
     this.#write(1, first);
   }
 

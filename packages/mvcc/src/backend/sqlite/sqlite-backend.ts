@@ -29,6 +29,7 @@ import { SqliteConnection } from './sqlite-connection.js';
 import { SqliteContents } from './sqlite-contents.js';
 import { removeLeftoverCopies, SqliteCopies } from './sqlite-copies.js';
 import { prepareStatements } from './statements.js';
+import { TailCompressor } from './zstd.js';
 
 export interface SqliteBackendOptions {
   /** The page size of a new database in bytes. Default 4096. */
@@ -178,6 +179,7 @@ export class SqliteBackend extends SqliteContents implements Backend {
         database,
         prepareStatements(database),
         (error, doing) => engineError(error, path, doing),
+        new TailCompressor(),
       );
       return new SqliteBackend(connection, lock, options, copies);
     } catch (error) {
@@ -235,6 +237,15 @@ export class SqliteBackend extends SqliteContents implements Backend {
   ): Promise<BackendImage> {
     await this.writer?.idle();
     return this.#copies.make(this.size().inUseBytes, rows, signal, form, undefined, check);
+  }
+
+  async streamImage(
+    rows: readonly RowAddress[],
+    signal: AbortSignal | undefined,
+    module: string,
+  ): Promise<BackendImage> {
+    await this.writer?.idle();
+    return this.#copies.stream(rows, signal, module);
   }
 
   assertRoom(bytes: number): Promise<void> {

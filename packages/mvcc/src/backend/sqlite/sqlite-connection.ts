@@ -5,6 +5,7 @@
 import type { Database, Statement } from 'better-sqlite3';
 import type { RecordStep, SharedChanges } from './changes.js';
 import type { StatementName, Statements } from './statements.js';
+import type { TailCompressor } from './zstd.js';
 
 export class SqliteConnection {
   readonly name: string;
@@ -13,7 +14,10 @@ export class SqliteConnection {
   isWriting = false;
   /** If false, each read is a transaction of its own, so that this connection holds back no checkpoint. */
   holdsReads = true;
+  /** Whether appended records are stored with compressed values. */
+  compresses = false;
   readonly database: Database;
+  readonly #compressor: TailCompressor | undefined;
   readonly #statements: Statements;
   /** Converts an error of SQLite to the error that this connection throws. */
   readonly #errorOf: (error: unknown, doing: string) => unknown;
@@ -33,7 +37,9 @@ export class SqliteConnection {
     database: Database,
     statements: Statements,
     errorOf: (error: unknown, doing: string) => unknown,
+    compressor?: TailCompressor,
   ) {
+    this.#compressor = compressor;
     this.name = database.name;
     this.database = database;
     this.#statements = statements;
@@ -68,7 +74,9 @@ export class SqliteConnection {
 
   /** Queues a record for insertion. The caller must not change the bytes until the transaction ends. */
   appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void {
-    this.#pending.push(seq, head, tail);
+    if (this.#pending.length === 0) this.#compressor?.reset();
+    const compressor = this.compresses ? this.#compressor : undefined;
+    this.#pending.push(seq, head, compressor?.compress(tail) ?? tail);
     if (this.#pending.length === 3 * this.#statements.insertRecords.length) {
       this.attempt('insert', () => {
         this.#flush();
@@ -77,7 +85,8 @@ export class SqliteConnection {
   }
 
   /** Applies changes that were collected in memory to the open transaction. */
-  write({ steps, rows, times }: SharedChanges): void {
+  write({ steps, rows, times, compresses = false }: SharedChanges): void {
+    this.compresses = compresses;
     for (const step of steps) {
       if (step.type === 'append') this.#appendRecords(step);
       else this.change('deleteRecords', step.first, step.last);

@@ -6,9 +6,11 @@
  * transaction needs an operation that the writer thread does not support, the main thread takes that transaction back.
  */
 import { Buffer } from 'node:buffer';
+import { featureSetFormat } from '../../formats/formats.js';
 import type { BackendRow, BackendSize } from '../backend.js';
 import { listBuckets } from './bucket-names.js';
 import type { Changes } from './changes.js';
+import { expandRecords, STORED_PART } from './expand-records.js';
 import type { SqliteConnection } from './sqlite-connection.js';
 import { SqliteFormats } from './sqlite-formats.js';
 import { WriterHost } from './writer-host.js';
@@ -73,6 +75,11 @@ export class SqliteContents {
     this.#knownSize = undefined;
     this.#changes = this.writer?.begin();
     if (this.#changes === undefined) this.connection.begin();
+    else this.#changes.compresses = this.connection.compresses;
+  }
+
+  compressValues(isOn: boolean): void {
+    this.connection.compresses = isOn;
   }
 
   commit(): void {
@@ -111,15 +118,18 @@ export class SqliteContents {
   readRecord(seq: number): Uint8Array | undefined {
     const isHere = this.writer?.unwritten.deletes(seq) === true;
     const connection = isHere ? this.here() : this.stored();
-    const found = this.writer?.unwritten.readRecord(seq) ?? connection.query('readRecord', seq);
-    return found as Uint8Array | undefined;
+    const unwritten = this.writer?.unwritten.readRecord(seq);
+    if (unwritten !== undefined) return unwritten;
+    const found = connection.query('readRecord', seq) as Uint8Array | undefined;
+    return found && this.#expand(found);
   }
 
   readRecords(seqs: readonly number[]): Uint8Array {
     const connection = this.stored();
     const unwritten = this.writer?.unwritten;
     if (unwritten === undefined || !seqs.some((seq) => unwritten.changes(seq))) {
-      return (connection.query('readRecords', JSON.stringify(seqs)) ?? NOTHING) as Uint8Array;
+      const found = connection.query('readRecords', JSON.stringify(seqs)) ?? NOTHING;
+      return this.#expand(found as Uint8Array);
     }
     return Buffer.concat(seqs.map((seq) => this.readRecord(seq) ?? NOTHING));
   }
@@ -231,11 +241,23 @@ export class SqliteContents {
     const connection = isHere ? this.here() : this.stored();
     // Halve the number of records, starting at `countMax`, until they fit into `bytesMax`.
     const size = part === 'heads' ? 'headBytes' : 'recordBytes';
+    const storedMax =
+      part === 'records' && this.#mayBeCompressed ? STORED_PART * bytesMax : bytesMax;
     let count = countMax;
-    while (count > 1 && Number(connection.query(size, from, count)) > bytesMax) count >>= 1;
+    while (count > 1 && Number(connection.query(size, from, count)) > storedMax) count >>= 1;
     const found = connection.query(part === 'heads' ? 'scanHeads' : 'scanRecords', from, count);
-    if (found !== undefined) return found as Uint8Array;
+    if (found !== undefined) {
+      return part === 'heads' ? (found as Uint8Array) : this.#expand(found as Uint8Array, bytesMax);
+    }
     return this.writer?.unwritten.scan(from, countMax, bytesMax, part) ?? NOTHING;
+  }
+
+  get #mayBeCompressed(): boolean {
+    return this.formats.current >= featureSetFormat;
+  }
+
+  #expand(stored: Uint8Array, bytesMax?: number): Uint8Array {
+    return this.#mayBeCompressed ? expandRecords(stored, this.name, bytesMax) : stored;
   }
 
   #databaseSize(): BackendSize {

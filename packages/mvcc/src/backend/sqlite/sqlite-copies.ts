@@ -15,6 +15,7 @@ import type { FreeBytes } from '../disk-space.js';
 import type { ImageCheck, ImageForm } from '../image-form.js';
 import { Flusher, LARGE_COPY_BYTES_MIN, shrink } from './large-copies.js';
 import { CopyFile, verifyCopy, writeCopy } from './sqlite-image.js';
+import { StreamedImage } from './streamed-image.js';
 
 /**
  * Copies the store at `path` into the empty file `target`, and returns the values that the requested rows have in the
@@ -32,6 +33,7 @@ export class SqliteCopies {
   readonly #space: DiskSpace;
   #count = 0;
   readonly #files = new Set<CopyFile>();
+  readonly #streams = new Set<StreamedImage>();
   readonly #making = new Set<Promise<unknown>>();
   /** While this is set, no snapshot copy of the database is made, and every attempt fails with this error. */
   #stopped: MvccError | undefined;
@@ -55,7 +57,20 @@ export class SqliteCopies {
     imageCheck?: ImageCheck,
   ): Promise<BackendImage> {
     if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
-    const making = this.#makeOnce(bytes, rows, signal, form, write, imageCheck);
+    return this.#track(this.#makeOnce(bytes, rows, signal, form, write, imageCheck));
+  }
+
+  /** Begins a snapshot that is produced while it is read; see `Backend.streamImage`. */
+  stream(
+    rows: readonly RowAddress[],
+    signal: AbortSignal | undefined,
+    module: string,
+  ): Promise<BackendImage> {
+    if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
+    return this.#track(this.#streamOnce(rows, signal, module));
+  }
+
+  #track(making: Promise<BackendImage>): Promise<BackendImage> {
     this.#making.add(making);
     const ended = (): void => {
       this.#making.delete(making);
@@ -65,12 +80,13 @@ export class SqliteCopies {
   }
 
   /**
-   * Cancels the copies that are being written, which fail with `reason`, and refuses new ones. Finished copies stay
+   * Cancels the copies that are being written or streamed, which fail with `reason`, and refuses new ones. Finished copies stay
    * readable.
    */
   async stop(reason: MvccError): Promise<void> {
     this.#stopped = reason;
     await Promise.allSettled(this.#making);
+    await Promise.allSettled([...this.#streams].map((stream) => stream.close(reason)));
   }
 
   /** Allows snapshot copies to be made again, after the database has been replaced. */
@@ -145,6 +161,27 @@ export class SqliteCopies {
       throw this.#blameStore(error, target);
     } finally {
       room.release();
+    }
+  }
+
+  async #streamOnce(
+    rows: readonly RowAddress[],
+    signal: AbortSignal | undefined,
+    module: string,
+  ): Promise<BackendImage> {
+    const check = (): void => {
+      if (this.#stopped !== undefined) throw this.#stopped;
+      signal?.throwIfAborted();
+    };
+    check();
+    const skeleton = await this.#createFile();
+    const stream = new StreamedImage(this.#path, skeleton, () => this.#streams.delete(stream));
+    this.#streams.add(stream);
+    try {
+      return await stream.open(rows, module, check);
+    } catch (error) {
+      await stream.close();
+      throw error;
     }
   }
 

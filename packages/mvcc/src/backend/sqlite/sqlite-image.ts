@@ -144,7 +144,7 @@ export class CopyFile {
 }
 
 /** Rewords `disk-full` so that it refers to the copy. The store itself is unaffected and keeps working. */
-function copyError(error: unknown, target: string): MvccError {
+export function copyError(error: unknown, target: string): MvccError {
   const found = engineError(error, target, 'copying the database');
   if (found.code !== 'disk-full') return found;
   const what = `${dirname(target)}: no space left on device for a copy of the store`;

@@ -1,8 +1,10 @@
 /** Reads a store through a separate SQLite connection, for example in the worker thread that writes a snapshot. */
 import type { Database, Statement } from 'better-sqlite3';
 import { corruptError } from '../../errors.js';
+import { featureSetFormat } from '../../formats/formats.js';
 import type { BackendRow } from '../backend.js';
 import { listBuckets } from './bucket-names.js';
+import { expandRecords, STORED_PART } from './expand-records.js';
 import type { BackendFormats } from '../format-port.js';
 import type { VerifiableSource } from '../image-form.js';
 import { engineError } from './sqlite-errors.js';
@@ -30,21 +32,23 @@ export class SqliteSource implements VerifiableSource {
   readonly name: string;
   readonly formats: Pick<BackendFormats, 'current' | 'scanTimes'>;
   readonly #database: Database;
+  readonly #belowSeq: number;
   readonly #heads: Scan;
   readonly #records: Scan;
   readonly #seqFrom: Statement;
 
   /**
    * Wraps the connection that a `CopyDatabase` function receives. It is typed `unknown` because other packages do not
-   * depend on better-sqlite3.
+   * depend on better-sqlite3. `name` replaces its path in errors, and scans end before the record `belowSeq`.
    */
-  static of(database: unknown): SqliteSource {
-    return new SqliteSource(database as Database);
+  static of(database: unknown, name?: string, belowSeq: number = Infinity): SqliteSource {
+    return new SqliteSource(database as Database, name, belowSeq);
   }
 
-  /** The caller must keep a transaction open on the connection, so that all reads see the same state. */
-  private constructor(database: Database) {
-    this.name = database.name;
+  /** The caller must keep a transaction open on the connection, or ensure otherwise that all reads see the same state. */
+  private constructor(database: Database, name: string | undefined, belowSeq: number) {
+    this.name = name ?? database.name;
+    this.#belowSeq = belowSeq;
     this.#database = database;
     this.formats = new SqliteFormats(database, {
       prepareRead: () => undefined,
@@ -65,13 +69,18 @@ export class SqliteSource implements VerifiableSource {
   }
 
   scanRecords(from: number, countMax: number, bytesMax: number): Uint8Array {
-    return this.#attempt(() => this.#scan(this.#records, from, countMax, bytesMax));
+    return this.#attempt(() => {
+      if (!this.#mayBeCompressed) return this.#scan(this.#records, from, countMax, bytesMax);
+      const stored = this.#scan(this.#records, from, countMax, STORED_PART * bytesMax);
+      return expandRecords(stored, this.name, bytesMax);
+    });
   }
 
   readRecords(seqs: readonly number[]): Uint8Array {
     return this.#attempt(() => {
       const found = this.#database.prepare(sql.readRecords).pluck().get(JSON.stringify(seqs));
-      return (found ?? NOTHING) as Uint8Array;
+      const stored = (found ?? NOTHING) as Uint8Array;
+      return this.#mayBeCompressed ? expandRecords(stored, this.name) : stored;
     });
   }
 
@@ -100,9 +109,14 @@ export class SqliteSource implements VerifiableSource {
     });
   }
 
+  get #mayBeCompressed(): boolean {
+    return this.formats.current >= featureSetFormat;
+  }
+
   #scan(scan: Scan, from: number, countMax: number, bytesMax: number): Uint8Array {
     for (let first = from; ;) {
-      const last = first + scan.span - 1;
+      if (first >= this.#belowSeq) return NOTHING;
+      const last = Math.min(first + scan.span, this.#belowSeq) - 1;
       const [count, bytes] = scan.measure.get(first, last) as [number, number];
       const isTooMuch = count > countMax || bytes > bytesMax;
       if (isTooMuch && scan.span > 1) {

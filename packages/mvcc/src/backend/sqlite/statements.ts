@@ -9,7 +9,8 @@ export const INSERT_RECORDS_MAX = 8;
 
 // A scan returns many rows as one blob, because a call and an object per row would cost more than reading the row.
 // SQLite concatenates blobs as text, but changes no byte: the database's encoding is UTF-8, so nothing is converted.
-const WINDOW = 'FROM record WHERE seq >= ? ORDER BY seq LIMIT ?';
+// The limit is an expression, because SQLite compiles a statement again each time that a bare parameter of LIMIT is bound.
+const WINDOW = 'FROM record WHERE seq >= ? ORDER BY seq LIMIT ? + 0';
 const concat = (parts: string, from: string): string =>
   `SELECT CAST(group_concat(run, '') AS BLOB) FROM (SELECT ${parts} AS run ${from})`;
 

@@ -5,7 +5,8 @@
 import Database from 'better-sqlite3';
 import type { BackendRow } from '../backend.js';
 import type { RevisionTime } from '../format-port.js';
-import { revisionTimesFormat } from '../../formats/formats.js';
+import { featureSetFormat, revisionTimesFormat } from '../../formats/formats.js';
+import { expandRecords } from './expand-records.js';
 import { engineError } from './sqlite-errors.js';
 import { SqliteSource } from './sqlite-source.js';
 
@@ -48,8 +49,21 @@ export class StoreFile implements Disposable {
     return this.#attempt('reading records', () => {
       let count = countMax;
       while (count > 1 && Number(this.#sizes.get(after, count)) > bytesMax) count >>= 1;
-      return this.#records.all(after, count) as FileRecord[];
+      const stored = this.#records.all(after, count) as FileRecord[];
+      return this.format < featureSetFormat ? stored : this.#expand(stored, bytesMax);
     });
+  }
+
+  #expand(stored: readonly FileRecord[], bytesMax: number): FileRecord[] {
+    const records: FileRecord[] = [];
+    let bytes = 0;
+    for (const { seq, head, tail } of stored) {
+      const plain = expandRecords(Buffer.concat([head, tail]), this.#database.name);
+      bytes += plain.length;
+      if (bytes > bytesMax && records.length > 0) break;
+      records.push({ seq, head, tail: plain.subarray(head.length) });
+    }
+    return records;
   }
 
   bucketNames(): string[] {

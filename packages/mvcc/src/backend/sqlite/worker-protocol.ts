@@ -3,6 +3,8 @@
  * import our modules.
  */
 
+import type { StreamStep } from '../image-form.js';
+
 /** The `workerData` of a storage worker. */
 export interface WorkerInput {
   readonly path: string;
@@ -30,9 +32,14 @@ export type WorkerRequest =
        * an SQLite database.
        */
       readonly module: string | undefined;
+      /** Whether to leave the records out of the copy. */
+      readonly isSkeleton?: boolean;
     }
   /** Writes the next part of the copy. */
   | { readonly type: 'export-more' }
+  /** Begins a streamed snapshot with the `streamDatabase` of `module`. `skeleton` is the path of a copy without records. */
+  | { readonly type: 'stream'; readonly module: string; readonly skeleton: string }
+  | { readonly type: 'stream-more' }
   /** Begins to verify the database. `module` is the URL of the module that does so (see `ImageCheck`). */
   | { readonly type: 'verify'; readonly module: string }
   /** Continues the verification. */
@@ -60,6 +67,8 @@ export type WorkerReply =
   | { readonly type: 'exporting'; readonly bytes: number }
   /** The database copy is complete. `rows` are the values that the requested bucket rows have in it. */
   | { readonly type: 'exported'; readonly rows: readonly (Uint8Array | undefined)[] }
+  /** The next step of a streamed snapshot, or undefined after the last one. */
+  | { readonly type: 'streamed'; readonly step: StreamStep | undefined }
   /** No damage was found so far, and there is more to verify. */
   | { readonly type: 'verifying' }
   | { readonly type: 'verified' }

@@ -8,7 +8,7 @@ import { getPriority, setPriority } from 'node:os';
 import { workerData } from 'node:worker_threads';
 import { serveRequests } from '@kv/threads/worker';
 import type { Database } from 'better-sqlite3';
-import type { CopyDatabase, VerifyDatabase } from '../image-form.js';
+import type { CopyDatabase, StreamDatabase, VerifyDatabase } from '../image-form.js';
 import type { WorkerInput, WorkerReply, WorkerRequest } from './worker-protocol.js';
 
 type ExportRequest = Extract<WorkerRequest, { readonly type: 'export' }>;
@@ -36,8 +36,8 @@ const input = workerData as WorkerInput;
 const copyPriority = Math.min(19, getPriority() + input.copyNiceness);
 const SqliteEngine = createRequire(import.meta.url)(input.engine) as Engine;
 
-function open(): Database {
-  const database = new SqliteEngine(input.path, { fileMustExist: true, timeout: 1000 });
+function open(path: string): Database {
+  const database = new SqliteEngine(path, { fileMustExist: true, timeout: 1000 });
   database.pragma('synchronous = NORMAL');
   database.pragma('wal_autocheckpoint = 0');
   database.pragma('cache_size = -2000');
@@ -50,6 +50,9 @@ function open(): Database {
 let copying: Generator<number, readonly (Uint8Array | undefined)[]> | undefined;
 /** The remaining steps of the verification that is under way. */
 let verifying: ReturnType<VerifyDatabase> | undefined;
+/** The streamed snapshot that this worker is producing, and its connection to the copy without records. */
+let streaming: ReturnType<StreamDatabase> | undefined;
+let skeleton: Database | undefined;
 /** The remaining batches of the running scan of record heads (records without their values). */
 let reading: Generator<Uint8Array, undefined> | undefined;
 
@@ -77,6 +80,17 @@ async function handle(database: Database, request: WorkerRequest): Promise<Worke
     case 'export-more':
       if (copying === undefined) throw new Error('no copy is being made');
       return copyMore(copying);
+    case 'stream': {
+      const { streamDatabase } = (await import(request.module)) as {
+        readonly streamDatabase: StreamDatabase;
+      };
+      skeleton = open(request.skeleton);
+      streaming = streamDatabase(database, skeleton);
+      return { type: 'streamed', step: 'sizing' };
+    }
+    case 'stream-more':
+      if (streaming === undefined) throw new Error('nothing is being streamed');
+      return { type: 'streamed', step: streaming.next().value ?? undefined };
     case 'verify': {
       giveWay();
       const { verifyDatabase } = (await import(request.module)) as {
@@ -95,6 +109,7 @@ async function handle(database: Database, request: WorkerRequest): Promise<Worke
       if (reading === undefined) throw new Error('no heads are being read');
       return { type: 'heads', heads: reading.next().value };
     case 'close':
+      skeleton?.close();
       database.close();
       return { type: 'closed' };
   }
@@ -158,7 +173,7 @@ function verifyMore(steps: NonNullable<typeof verifying>): WorkerReply {
  */
 function* copyTo(
   database: Database,
-  { target, rows }: ExportRequest,
+  { target, rows, isSkeleton = false }: ExportRequest,
 ): Generator<number, readonly (Uint8Array | undefined)[]> {
   prepareTarget(database, target);
   database.prepare('ATTACH ? AS image').run(target);
@@ -174,8 +189,9 @@ function* copyTo(
     .pluck()
     .all() as string[];
   for (const name of tables) {
-    if (name === 'record') yield* copyRecords(database, size);
-    else database.exec(`INSERT INTO image."${name}" SELECT * FROM main."${name}"`);
+    if (name !== 'record')
+      database.exec(`INSERT INTO image."${name}" SELECT * FROM main."${name}"`);
+    else if (!isSkeleton) yield* copyRecords(database, size);
     yield size();
   }
   const found = findRows(database, rows);
@@ -251,5 +267,5 @@ function* copyRecords(database: Database, size: () => number): Generator<number,
   }
 }
 
-const connection = open();
+const connection = open(input.path);
 serveRequests((request: WorkerRequest) => handle(connection, request));

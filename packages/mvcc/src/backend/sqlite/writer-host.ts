@@ -62,7 +62,11 @@ export class WriterHost {
     const workerData: WriterInput = {
       path,
       engine: createRequire(import.meta.url).resolve('better-sqlite3'),
-      modules: { connection: addressOf('sqlite-connection'), statements: addressOf('statements') },
+      modules: {
+        connection: addressOf('sqlite-connection'),
+        statements: addressOf('statements'),
+        zstd: addressOf('zstd'),
+      },
       settings,
       left: this.#left,
       failedLeft: FAILED_LEFT,

@@ -7,7 +7,7 @@ export interface WriterInput {
   /** The resolved path of better-sqlite3, so that both threads load the same copy of the library. */
   readonly engine: string;
   /** The URLs of the modules of this package that the writer thread imports. */
-  readonly modules: { readonly connection: string; readonly statements: string };
+  readonly modules: Readonly<Record<'connection' | 'statements' | 'zstd', string>>;
   /** The pragmas of the writer thread's connection. */
   readonly settings: readonly string[];
   /**

@@ -11,6 +11,7 @@ import type { SharedChanges } from './changes.js';
 import type * as connections from './sqlite-connection.js';
 import type * as sql from './statements.js';
 import type { WriterInput, WriterRequest } from './writer-protocol.js';
+import type * as zstd from './zstd.js';
 
 type Engine = new (
   path: string,
@@ -21,10 +22,16 @@ const { path, engine, modules, settings, left, failedLeft, failures } = workerDa
 const SqliteEngine = createRequire(import.meta.url)(engine) as Engine;
 const { prepareStatements } = (await import(modules.statements)) as typeof sql;
 const { SqliteConnection } = (await import(modules.connection)) as typeof connections;
+const { TailCompressor } = (await import(modules.zstd)) as typeof zstd;
 
 const database = new SqliteEngine(path, { fileMustExist: true, timeout: 1000 });
 for (const setting of settings) database.pragma(setting);
-const connection = new SqliteConnection(database, prepareStatements(database), (error) => error);
+const connection = new SqliteConnection(
+  database,
+  prepareStatements(database),
+  (error) => error,
+  new TailCompressor(),
+);
 let hasFailed = false;
 
 function write(changes: SharedChanges): void {

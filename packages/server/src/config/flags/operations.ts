@@ -200,6 +200,14 @@ export const FEATURE_FLAGS = [
         : undefined,
   },
   {
+    name: 'compression',
+    type: 'bool',
+    default: 'false',
+    text: 'Compress values in the SQLite store. Set it on all members. Once the feature is on, a release without it refuses the data directory.',
+    isOwn: true,
+    fields: { member: 'compression' },
+  },
+  {
     name: 'autopilot',
     type: 'bool',
     default: 'false',

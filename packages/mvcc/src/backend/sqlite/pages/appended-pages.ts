@@ -4,7 +4,7 @@ import type { PointerMap } from './pointer-map.js';
 import type { WriteBehind } from './write-behind.js';
 
 export interface AppendedPagesOptions {
-  readonly file: WriteBehind;
+  readonly file: Pick<WriteBehind, 'take' | 'write'>;
   readonly pageBytes: number;
   /** The number of pages that the file has before anything is appended. */
   readonly pageCount: number;

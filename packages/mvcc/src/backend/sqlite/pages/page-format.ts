@@ -39,3 +39,15 @@ export function writePointer(bytes: Uint8Array, at: number, page: number): void 
   bytes[at + 2] = page >>> 8;
   bytes[at + 3] = page;
 }
+
+/** Offsets in the header of a database. */
+const HEADER = { changes: 24, pageCount: 28, countedAt: 92 };
+
+/** Records a new number of pages in the first page of a database. */
+export function setPageCount(first: Uint8Array, pageCount: number): void {
+  // Increment the file change counter, so that an open connection discards its page cache.
+  const changes = new DataView(first.buffer, first.byteOffset).getUint32(HEADER.changes) + 1;
+  writePointer(first, HEADER.changes, changes);
+  writePointer(first, HEADER.countedAt, changes);
+  writePointer(first, HEADER.pageCount, pageCount);
+}

@@ -46,6 +46,11 @@ export class RecordTree {
     this.bytes = this.#leaf.bytes;
   }
 
+  /** Whether all records so far are in one leaf. */
+  get hasOneLeaf(): boolean {
+    return this.#leaves.pages.length === 0;
+  }
+
   /**
    * Reserves room for a record and returns its offset in `bytes`. The caller must write the record's head (key and
    * revisions) and then its tail (value) there before any other call. `seq` must increase.

@@ -1,0 +1,79 @@
+/**
+ * Turns records as SQLite stores them back into the records that were appended, by expanding their compressed tails (`zstd.ts`).
+ *
+ * Damage is passed on instead of being reported. The checksums of a record are those of its plain bytes, so the store finds the damage
+ * as it does in any other record.
+ */
+import { Buffer } from 'node:buffer';
+import { readUint32 } from '../../codec/fixed-integers.js';
+import { HeadReader } from '../../codec/record.js';
+import { MvccError } from '../../errors.js';
+import { copyBytes } from './copy-bytes.js';
+import { COMPRESSED_MARK, FRAME_AT, HAS_ZSTD, Zstd } from './zstd.js';
+
+/** A scan of a store with compressed tails reads this part of its limit in stored bytes, so that it seldom reads more than it can return. */
+export const STORED_PART: number = 1 / 4;
+
+const head = new HeadReader();
+const zstd = new Zstd('expand');
+
+/**
+ * `run` holds whole records, one after another. The result has at most `bytesMax` bytes, but at least the first record. `where` names the
+ * store in errors.
+ */
+export function expandRecords(
+  run: Uint8Array,
+  where: string,
+  bytesMax: number = Infinity,
+): Uint8Array {
+  // Four numbers for each compressed tail: where it starts and ends in `run`, and where it starts and ends in the result.
+  const tails: number[] = [];
+  let end = 0;
+  let plainEnd = 0;
+  while (end < run.length) {
+    const isParsed = head.parse(run, end, run.length);
+    const { headEnd, tailBytes } = head;
+    const isMarked = isParsed && tailBytes > 0 && run[headEnd] === COMPRESSED_MARK;
+    const next = headEnd + (isMarked ? FRAME_AT + readUint32(run, headEnd + 1) : tailBytes);
+    // The head of a compressed record is verified first, because its length of the tail decides how much is allocated.
+    if (!isParsed || next > run.length || (isMarked && !head.read(run, end, run.length))) {
+      plainEnd += run.length - end;
+      end = run.length;
+      break;
+    }
+    const plainHeadEnd = plainEnd + headEnd - end;
+    if (end > 0 && plainHeadEnd + tailBytes > bytesMax) break;
+    plainEnd = plainHeadEnd + tailBytes;
+    end = next;
+    if (isMarked) tails.push(headEnd, next, plainHeadEnd, plainEnd);
+  }
+  if (tails.length === 0) return end === run.length ? run : run.subarray(0, end);
+  if (!HAS_ZSTD) {
+    const what = `${where} has compressed values, which need Node 22.15, 23.8 or newer; this is Node ${process.versions.node}`;
+    throw new MvccError('old-engine', what);
+  }
+  return expandTails(run.subarray(0, end), tails, Buffer.allocUnsafeSlow(plainEnd));
+}
+
+function expandTails(run: Uint8Array, tails: readonly number[], plain: Buffer): Buffer {
+  let copied = 0;
+  let written = 0;
+  for (let i = 0; i < tails.length; i += 4) {
+    const start = tails[i] ?? 0;
+    const plainStart = tails[i + 2] ?? 0;
+    copyBytes(run, copied, start, plain, written);
+    copied = tails[i + 1] ?? 0;
+    written = tails[i + 3] ?? 0;
+    const bytes = zstd.convert(
+      run,
+      start + FRAME_AT,
+      copied,
+      plain,
+      plainStart,
+      written - plainStart,
+    );
+    if (bytes === undefined) plain.fill(0, plainStart, written);
+  }
+  copyBytes(run, copied, run.length, plain, written);
+  return plain;
+}

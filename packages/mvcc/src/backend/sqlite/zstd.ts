@@ -1,0 +1,157 @@
+/**
+ * Compresses and expands single values with Node's zstd, into memory of the caller. This file imports only Node's modules, because the
+ * writer thread loads it under Node's type stripping.
+ *
+ * `zstdCompressSync` and its inverse create a stream and a context for each call, which costs several times as much as the work on a few
+ * kilobytes. So this file keeps one stream for each direction and calls its native handle, as those functions do. The handle is not
+ * documented, so the functions are the fallback.
+ */
+import zlib from 'node:zlib';
+
+/** Levels from -2 up take twice as long, and save a fifth more of text. */
+const LEVEL = -3;
+
+interface NativeStream {
+  readonly destroyed: boolean;
+  /** After a write: the output's room that is left, and the input that is left. */
+  readonly _writeState?: Uint32Array;
+  readonly _handle?: {
+    writeSync?: (
+      flush: number,
+      input: Uint8Array,
+      inputAt: number,
+      inputBytes: number,
+      output: Uint8Array,
+      outputAt: number,
+      outputBytes: number,
+    ) => void;
+  } | null;
+  on(event: 'error', listener: () => void): unknown;
+  close(): void;
+}
+
+/** Node has zstd from versions 22.15 and 23.8 on. */
+export const HAS_ZSTD: boolean = 'createZstdCompress' in zlib;
+
+/** The most bytes that compressing `bytes` bytes can produce. */
+export const frameBytesMax = (bytes: number): number => bytes + (bytes >>> 7) + 128;
+
+export class Zstd {
+  readonly #isCompressing: boolean;
+  readonly #usesHandle: boolean;
+  #stream: NativeStream | undefined;
+
+  constructor(direction: 'compress' | 'expand', usesHandle: boolean = true) {
+    this.#isCompressing = direction === 'compress';
+    this.#usesHandle = usesHandle;
+  }
+
+  /**
+   * Converts one whole value or frame, `input[start, end)`, into at most `room` bytes at `output[at]`. Returns the length of the result, or
+   * undefined if it does not fit or the frame is damaged.
+   */
+  convert(
+    input: Uint8Array,
+    start: number,
+    end: number,
+    output: Uint8Array,
+    at: number,
+    room: number,
+  ): number | undefined {
+    const stream = (this.#stream ??= this.#open());
+    const { _handle: handle, _writeState: left } = stream;
+    if (!this.#usesHandle || handle?.writeSync === undefined || left === undefined) {
+      return this.#convertSlowly(input.subarray(start, end), output, at, room);
+    }
+    const { ZSTD_e_end: finish, ZSTD_e_flush: flush } = zlib.constants;
+    handle.writeSync(
+      this.#isCompressing ? finish : flush,
+      input,
+      start,
+      end - start,
+      output,
+      at,
+      room,
+    );
+    // A compressed frame is complete only if room is left, and an expanded value only if it fills its room.
+    const isComplete = this.#isCompressing ? left[0] !== 0 : left[0] === 0;
+    if (!stream.destroyed && isComplete && left[1] === 0) return room - (left[0] ?? 0);
+    // The context may be in the middle of a frame.
+    stream.close();
+    this.#stream = undefined;
+    return undefined;
+  }
+
+  #open(): NativeStream {
+    const stream: NativeStream = this.#isCompressing
+      ? zlib.createZstdCompress(compressionOptions())
+      : zlib.createZstdDecompress();
+    // `convert` reports the failure.
+    stream.on('error', () => undefined);
+    return stream;
+  }
+
+  #convertSlowly(
+    input: Uint8Array,
+    output: Uint8Array,
+    at: number,
+    room: number,
+  ): number | undefined {
+    try {
+      const result = this.#isCompressing
+        ? zlib.zstdCompressSync(input, compressionOptions())
+        : zlib.zstdDecompressSync(input, { maxOutputLength: room });
+      if (this.#isCompressing ? result.length >= room : result.length !== room) return undefined;
+      output.set(result, at);
+      return result.length;
+    } catch {
+      return undefined;
+    }
+  }
+}
+
+function compressionOptions(): zlib.ZstdOptions {
+  return { params: { [zlib.constants.ZSTD_c_compressionLevel]: LEVEL } };
+}
+
+/**
+ * A compressed tail (the part of a record with the value) is this mark, the length of the frame in four bytes, and a zstd frame. A plain
+ * tail begins with a protobuf tag, which is never 0.
+ */
+export const COMPRESSED_MARK = 0;
+export const FRAME_AT = 5;
+
+/** Smaller tails would save too few bytes for the time that compressing takes. */
+const TAIL_BYTES_MIN = 384;
+/** A tail stays plain unless it shrinks to this part, because each read has to expand it. */
+const KEPT_PART_MAX = 7 / 8;
+const SCRATCH_BYTES = 128 * 1024;
+
+/** Compresses the tails of records for their insertion. */
+export class TailCompressor {
+  readonly #zstd = new Zstd('compress');
+  #scratch: Buffer | undefined;
+  #used = 0;
+
+  /** Returns the form in which the tail is stored. It is valid until `reset`. */
+  compress(tail: Uint8Array): Uint8Array {
+    if (tail.length < TAIL_BYTES_MIN || !HAS_ZSTD) return tail;
+    const room = frameBytesMax(tail.length);
+    const fits = this.#used + FRAME_AT + room <= SCRATCH_BYTES;
+    const into = fits
+      ? (this.#scratch ??= Buffer.allocUnsafeSlow(SCRATCH_BYTES))
+      : Buffer.allocUnsafeSlow(FRAME_AT + room);
+    const at = fits ? this.#used : 0;
+    const bytes = this.#zstd.convert(tail, 0, tail.length, into, at + FRAME_AT, room);
+    if (bytes === undefined || FRAME_AT + bytes > KEPT_PART_MAX * tail.length) return tail;
+    into[at] = COMPRESSED_MARK;
+    into.writeUInt32BE(bytes, at + 1);
+    if (fits) this.#used += FRAME_AT + bytes;
+    return into.subarray(at, at + FRAME_AT + bytes);
+  }
+
+  /** Allows the memory of all earlier results to be reused. */
+  reset(): void {
+    this.#used = 0;
+  }
+}
