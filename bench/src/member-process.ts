@@ -22,7 +22,8 @@ export interface MemberOptions {
 }
 
 const READY_LINE = 'ready to serve client requests';
-const START_MS_MAX = 120_000;
+/** A new member is ready only once it has received the store, which can have many gigabytes. */
+const START_MS_MAX = 600_000;
 
 /** All that differs from the defaults: room for the big store, and TLS where it is measured. */
 const flagsOf = (member: MemberOptions): string[] => [
@@ -105,8 +106,8 @@ export class MemberProcess {
     });
   }
 
-  /** Asks it to end, and waits for that. */
-  async stop(): Promise<void> {
+  /** Sends it a signal that ends it, and waits for that. */
+  async stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
     const child = this.#process;
     this.#process = undefined;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -115,7 +116,7 @@ export class MemberProcess {
         resolve();
       }),
     );
-    child.kill('SIGTERM');
+    child.kill(signal);
     await exited;
   }
 

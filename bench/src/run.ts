@@ -102,13 +102,13 @@ export class Run {
   }
 
   /** The baseline takes our ports, because it never runs at the same time. */
-  #openSide(name: Contender, access: Access): Side {
+  #openSide(name: Contender, access: Access, flags: readonly string[] = []): Side {
     if (this.isAbandoned()) throw new Error('the run was interrupted');
     const { options, reference } = this.#context;
     const { members, baseline = '' } = options;
     const executable = { ours: join(root, 'bin', 'etcd'), etcd: reference.etcd, baseline }[name];
     const firstPort = options.firstPort + (name === 'etcd' ? PORTS_PER_SIDE : 0);
-    const side = new Side({ name, executable, members, firstPort, access });
+    const side = new Side({ name, executable, members, firstPort, access, flags });
     this.#sides.add(side);
     return side;
   }
@@ -204,7 +204,8 @@ export class Run {
     if (!isChosen(options, 'kubernetes')) return;
     for (const isTls of { off: [false], on: [true], both: [false, true] }[options.tls]) {
       await this.#guarded(isTls ? 'kubernetes with TLS' : 'kubernetes', async () => {
-        const open = (name: Contender): Side => this.#openSide(name, isTls ? 'tls' : 'plain');
+        const open = (name: Contender): Side =>
+          this.#openSide(name, isTls ? 'tls' : 'plain', name === 'ours' ? ['--compression'] : []);
         const { rows, note } = await compareKubernetes({ options, isTls, open, say });
         this.rows.push(...rows);
         this.notes.push(note);

@@ -64,7 +64,7 @@ export async function compareKubernetes({
     rows.push(...rowsBesideBaseline({ section: title, members, ours, theirs: measured.baseline }));
   }
   const note =
-    `${section}: ${figure(nodesFor(pods))} nodes, ${figure(plan.saturationWrites)} writes at saturation, a steady rate of ${figure(plan.steadyPerSecond)} writes/s; ` +
+    `${section}: ${figure(nodesFor(pods))} nodes, ours with --compression, ${figure(plan.saturationWrites)} writes at saturation, a steady rate of ${figure(plan.steadyPerSecond)} writes/s; ` +
     `checked ${figure(total.events)} watch events, ${figure(total.listed)} listed objects and the expiry of ${figure(total.expired)} keys`;
   return { rows, note };
 }

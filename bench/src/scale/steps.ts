@@ -1,0 +1,175 @@
+/** The measurements on a store that is loaded with objects. Each prints its figures, and rejects if the store has lost a write. */
+import { createHash } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import {
+  clusterService,
+  CompactionRequest,
+  kvService,
+  maintenanceService,
+  MemberAddRequest,
+  SnapshotRequest,
+  SnapshotResponse,
+  StatusRequest,
+} from '@kv/proto';
+import { Random } from '../kubernetes/random.js';
+import { p99Within } from '../kubernetes/round.js';
+import { compact } from '../maintenance.js';
+import { MemberProcess } from '../member-process.js';
+import { figure } from '../report.js';
+import { RpcClient } from '../rpc-client.js';
+import type { Side, SideOptions } from '../side.js';
+import { checkObjects, everyNth } from './load.js';
+import type { Objects } from './objects.js';
+import { SteadyWriter } from './writer.js';
+
+export interface Scale {
+  readonly side: Side;
+  readonly options: SideOptions;
+  readonly objects: Objects;
+  readonly perSecond: number;
+  readonly say: (line: string) => void;
+}
+
+const MEBIBYTE = 1024 * 1024;
+const DIGEST_BYTES = 32;
+/** The number of objects that are read back after a restart or a join. */
+const SAMPLES = 20_000;
+
+const sampleOf = ({ count }: Objects): Iterable<number> =>
+  everyNth(count, Math.ceil(count / SAMPLES));
+
+export async function timed(work: () => Promise<unknown>): Promise<string> {
+  const startedMs = performance.now();
+  await work();
+  return `${figure((performance.now() - startedMs) / 1000)} s`;
+}
+
+/** Reads a snapshot into its checksum, and checks every `remaining_bytes`. Returns its size. */
+async function checksumSnapshot(side: Side): Promise<number> {
+  const hash = createHash('sha256');
+  const seen = { bytes: 0, total: Number.NaN, isRight: false };
+  await side.client.serverStream(
+    maintenanceService.snapshot,
+    SnapshotRequest.create(),
+    (message) => {
+      const { blob, remainingBytes } = SnapshotResponse.decode(message);
+      if (seen.bytes === seen.total) {
+        seen.isRight = blob.length === DIGEST_BYTES && hash.digest().equals(blob);
+        return;
+      }
+      hash.update(blob);
+      seen.bytes += blob.length;
+      const total = seen.bytes + Number(remainingBytes);
+      seen.total = Number.isNaN(seen.total) || seen.total === total ? total : -1;
+    },
+  );
+  if (!seen.isRight) throw new Error('the snapshot has a wrong size or checksum');
+  return seen.bytes;
+}
+
+/** Writes steadily: first alone, then through a compaction, and then through a backup. */
+export async function writeThroughMaintenance(
+  { side, objects, perSecond, say }: Scale,
+  seconds: number,
+): Promise<void> {
+  const writer = new SteadyWriter(side.url, objects, perSecond, 1);
+  const during = async (what: string, work: () => Promise<unknown>): Promise<void> => {
+    const fromMs = performance.now();
+    const took = await timed(work);
+    const toMs = performance.now();
+    // The writes that were in flight at the end count too.
+    await delay(1000);
+    if (writer.failure !== undefined)
+      throw new Error('a write has failed', { cause: writer.failure });
+    const done = writer.timings.filter(({ doneMs }) => doneMs >= fromMs && doneMs <= toMs).length;
+    const p99 = figure(p99Within(writer.timings, fromMs, toMs));
+    say(`${what}: ${took}, ${figure((1000 * done) / (toMs - fromMs))} writes/s, p99 ${p99} ms`);
+  };
+  try {
+    await during('writes alone', () => delay(seconds * 1000));
+    await during('a compaction', () => compact(side));
+    await during('a backup', async () => {
+      say(`the backup has ${figure((await checksumSnapshot(side)) / MEBIBYTE)} MiB`);
+    });
+  } finally {
+    writer.close();
+  }
+  await side.revision();
+  await checkObjects(side.client, objects, writer.inFlight, writer.inFlight);
+}
+
+export async function restart({ side, objects, say }: Scale): Promise<void> {
+  const stopping = await timed(() => side.stop());
+  say(`stop: ${stopping}; start: ${await timed(() => side.start())}`);
+  await checkObjects(side.client, objects, sampleOf(objects));
+}
+
+/** Kills the member under load at random times, of which every third comes soon after the start of a compaction. */
+export async function killRepeatedly(
+  { side, objects, perSecond, say }: Scale,
+  kills: number,
+): Promise<void> {
+  const random = new Random(1);
+  const startsMs: number[] = [];
+  let writes = 0;
+  for (let kill = 1; kill <= kills; kill++) {
+    const writer = new SteadyWriter(side.url, objects, perSecond, kill + 1);
+    if (kill % 3 === 0) {
+      const revision = BigInt(await side.revision());
+      await side.client.unary(kvService.compact, CompactionRequest.create({ revision }));
+    }
+    await delay(100 + random.below(1500));
+    const { failure } = writer;
+    await side.leader.stop('SIGKILL');
+    writer.close();
+    if (failure !== undefined) throw new Error('a write has failed', { cause: failure });
+    writes += writer.timings.length;
+    await side.stop();
+    startsMs.push(await side.start());
+    await checkObjects(side.client, objects, writer.touched, writer.inFlight);
+  }
+  await checkObjects(side.client, objects, sampleOf(objects));
+  const starts = `${figure(Math.min(...startsMs) / 1000)} to ${figure(Math.max(...startsMs) / 1000)} s`;
+  say(`${kills} kills lost none of ${figure(writes)} acknowledged writes; start: ${starts}`);
+}
+
+/** Adds a learner, and measures the time from its start until it has the leader's revision. */
+export async function joinMember({ side, options, objects, say }: Scale): Promise<void> {
+  const urlOf = (offset: number): string => `http://127.0.0.1:${options.firstPort + offset}`;
+  const dataDir = mkdtempSync(join(tmpdir(), 'kv-bench-'));
+  const learner = new MemberProcess({
+    name: 'm2',
+    executable: options.executable,
+    dataDir,
+    clientUrl: urlOf(2),
+    peerUrl: urlOf(3),
+    initialCluster: `m1=${urlOf(1)},m2=${urlOf(3)}`,
+    flags: [...(options.flags ?? []), '--initial-cluster-state=existing'],
+  });
+  await side.client.unary(
+    clusterService.memberAdd,
+    MemberAddRequest.create({ peerURLs: [urlOf(3)], isLearner: true }),
+  );
+  const revision = await side.revision();
+  let client: RpcClient | undefined;
+  try {
+    const took = await timed(async () => {
+      await learner.start();
+      const opened = (client = new RpcClient(urlOf(2)));
+      const status = (): Promise<bigint | undefined> =>
+        opened
+          .unary(maintenanceService.status, StatusRequest.create())
+          .then(({ header }) => header?.revision);
+      while (Number(await status()) < revision) await delay(100);
+    });
+    say(`a new member joins: ${took}`);
+    if (client !== undefined) await checkObjects(client, objects, sampleOf(objects));
+  } finally {
+    client?.close();
+    await learner.stop('SIGKILL');
+    rmSync(dataDir, { recursive: true, force: true });
+  }
+}
