@@ -112,7 +112,7 @@ export class CallReader<T, Call extends UnaryCall | StreamCall = UnaryCall>
   ready(nowMs?: number): number | undefined {
     const startedMs = this.#scheduler.begin('short', this.#call.peer, nowMs);
     if (startedMs === undefined) {
-      this.#scheduler.enqueue(this.#call, 'short', this);
+      this.#scheduler.enqueueCall(this.#call, 'short', this);
       return undefined;
     }
     return this.#scheduler.finish('short', startedMs, this.run());

@@ -156,6 +156,18 @@ describe('a full standing share', () => {
       expect(shed).not.toContain('h:1');
     },
   );
+
+  it('keeps a new connection during a flood of connections from another host', async () => {
+    const { shed, open } = setUp();
+    for (let n = 0; n < LIMIT / (8 * KIB); n++) {
+      const account = open(n === 0 ? 'polite:1' : `rude:${n}`);
+      account.reserve(8 * KIB);
+      account.setIdle(true);
+    }
+    await reviewed();
+    expect(shed).toContain('rude:1');
+    expect(shed).not.toContain('polite:1');
+  });
 });
 
 it('always equals the sum of its open accounts, keeps its limits, and returns to zero', async () => {

@@ -215,18 +215,23 @@ class Books {
   }
 
   /**
-   * Evicts idle state, oldest first. Recent state is taken from clients that hoard it before any other client loses some. By age alone, a
-   * flood of empty streams would push out another client's new connection before its first request has been read.
+   * Evicts idle state, oldest first. Recent state is taken from clients that hoard it, then from large hosts, and only then from anyone. By
+   * age alone, a flood of empty streams or connections would push out another client's new connection before its first request arrives.
    */
   #evictIdle(asking: Ledger, bytes: number): void {
     const wantedBytes = bytes + EVICTED_PART * this.#shareBytes;
-    for (const sparedBytes of [HOARDED_BYTES, 0]) {
+    const idleBytesMax = IDLE_PART * this.#shareBytes;
+    const choices: readonly ((client: Client) => boolean)[] = [
+      (client) => client.idleBytes > HOARDED_BYTES,
+      (client) => client.host.reservedBytes > idleBytesMax,
+      () => true,
+    ];
+    for (const isChosen of choices) {
       for (const ledger of this.#idle) {
         const isOld = this.#ticks - (ledger.idleTick ?? 0) >= IDLE_TICKS;
-        if (this.#fits(wantedBytes) || !(isOld || this.#idleBytes > IDLE_PART * this.#shareBytes))
-          return;
+        if (this.#fits(wantedBytes) || !(isOld || this.#idleBytes > idleBytesMax)) return;
         if (ledger === asking) continue;
-        if (isOld || ledger.client.idleBytes > sparedBytes) this.#evict(ledger);
+        if (isOld || isChosen(ledger.client)) this.#evict(ledger);
       }
     }
   }

@@ -26,9 +26,11 @@ export interface Work {
   refuse?(): void;
 }
 
-interface Entry {
+export interface Entry {
   readonly work: Work;
   readonly sinceMs: number;
+  isQueued: boolean;
+  previous: Entry | undefined;
   next: Entry | undefined;
 }
 
@@ -51,10 +53,16 @@ export class WorkQueue extends Share {
     return this.#first === undefined;
   }
 
+  /** The place of the work that was added last, by which `remove` finds it. */
+  get newest(): Entry | undefined {
+    return this.#last;
+  }
+
   add(work: Work, nowMs: number): void {
-    const entry: Entry = { work, sinceMs: nowMs, next: undefined };
-    if (this.#last === undefined) this.#first = entry;
-    else this.#last.next = entry;
+    const previous = this.#last;
+    const entry: Entry = { work, sinceMs: nowMs, isQueued: true, previous, next: undefined };
+    if (previous === undefined) this.#first = entry;
+    else previous.next = entry;
     this.#last = entry;
     this.#waiting[this.kind] += 1;
     this.#connection.count(work.bytes);
@@ -62,26 +70,40 @@ export class WorkQueue extends Share {
 
   take(): Work | undefined {
     const entry = this.#first;
-    if (entry === undefined) return undefined;
-    this.#first = entry.next;
-    if (this.#first === undefined) this.#last = undefined;
+    this.remove(entry);
+    return entry?.work;
+  }
+
+  /**
+   * Drops work without running it, unless it has left the queue already. The work of a cancelled call must be dropped at
+   * once, because it keeps the call and its connection alive, and the transport no longer counts their memory.
+   */
+  remove(entry: Entry | undefined): void {
+    if (entry?.isQueued !== true) return;
+    const { previous, next } = entry;
+    if (previous === undefined) this.#first = next;
+    else previous.next = next;
+    if (next === undefined) this.#last = previous;
+    else next.previous = previous;
+    entry.isQueued = false;
+    entry.previous = undefined;
+    entry.next = undefined;
     this.#waiting[this.kind] -= 1;
     this.#connection.count(-entry.work.bytes);
-    return entry.work;
   }
 
   /** Refuses the work that was queued at or before this time. Work that cannot be refused stays, in its order. */
   refuseUntil(untilMs: number): void {
-    const kept: Entry[] = [];
-    const refused: Work[] = [];
-    if ((this.#first?.sinceMs ?? Infinity) > untilMs) return;
-    for (let entry = this.#first; entry !== undefined; entry = this.#first) {
-      this.take();
-      if (entry.sinceMs <= untilMs && entry.work.refuse !== undefined) refused.push(entry.work);
-      else kept.push(entry);
+    const refused: Entry[] = [];
+    for (
+      let entry = this.#first;
+      entry !== undefined && entry.sinceMs <= untilMs;
+      entry = entry.next
+    ) {
+      if (entry.work.refuse !== undefined) refused.push(entry);
     }
-    for (const { work, sinceMs } of kept) this.add(work, sinceMs);
-    for (const work of refused) work.refuse?.();
+    for (const entry of refused) this.remove(entry);
+    for (const { work } of refused) work.refuse?.();
   }
 }
 

@@ -76,7 +76,7 @@ export class CostlyWrites {
     else if (!scheduler.mustWait('costly')) this.#propose(draft, waiter, costUs);
     else {
       const operations = Math.min(costUs / OPERATION_US, draft.data.length / 4);
-      scheduler.enqueue(call, 'costly', {
+      scheduler.enqueueCall(call, 'costly', {
         bytes: QUEUED_BYTES + draft.data.length + Math.ceil(operations) * OPERATION_BYTES,
         run: () => {
           // Estimate again: while this write waited, other writes may have emptied or filled its key ranges.

@@ -43,7 +43,7 @@ export function scheduled(
   return (call) => {
     const startedMs = scheduler.begin(kind, call.peer);
     if (startedMs === undefined) {
-      scheduler.enqueue(call, kind, new QueuedCall(call, later));
+      scheduler.enqueueCall(call, kind, new QueuedCall(call, later));
       return;
     }
     handler(call);

@@ -5,7 +5,7 @@
  */
 import type { Metadata, Peer, RpcError, StreamCall } from '@kv/rpc';
 import { rpcErrorOf } from '../status.js';
-import type { Work, WorkKind, WorkQueue } from './client-queues.js';
+import type { Entry, Work, WorkKind, WorkQueue } from './client-queues.js';
 import { QUEUED_BYTES, type HandlerFailed } from './scheduled-call.js';
 import { park, unpark } from './parked-bytes.js';
 import type { Scheduler } from './scheduler.js';
@@ -30,6 +30,8 @@ export class ScheduledStream implements StreamCall {
    * stream's user changes, so that they keep their order.
    */
   #queue: WorkQueue | undefined;
+  /** The places of the waiting messages in that queue, oldest first. */
+  #entries: (Entry | undefined)[] | undefined;
 
   constructor(inner: StreamCall, scheduler: Scheduler, kind: WorkKind, failed: HandlerFailed) {
     this.#inner = inner;
@@ -75,6 +77,7 @@ export class ScheduledStream implements StreamCall {
       bytes,
       run: () => {
         this.#waitingBytes -= bytes;
+        this.#entries?.shift();
         this.#deliver(deliver);
       },
       refuse: () => {
@@ -84,7 +87,23 @@ export class ScheduledStream implements StreamCall {
     if (this.#waitingBytes > 0 && this.#queue !== undefined) this.#queue.add(work, 0);
     else this.#queue = this.#scheduler.enqueue(this, this.#kind, work);
     this.#waitingBytes += bytes;
+    if (this.#entries === undefined) {
+      this.#entries = [];
+      this.#inner.onCancel(() => {
+        this.#onCancel();
+      });
+    }
+    this.#entries.push(this.#queue.newest);
     if (this.#waitingBytes >= WAITING_BYTES_MAX) this.#inner.pause();
+  }
+
+  #onCancel(): void {
+    this.#dropWaiting();
+    this.#handlerCancel?.();
+  }
+
+  #dropWaiting(): void {
+    for (const entry of this.#entries?.splice(0) ?? []) this.#queue?.remove(entry);
   }
 
   #deliver(deliver: () => void): void {
@@ -126,7 +145,9 @@ export class ScheduledStream implements StreamCall {
 
   onCancel(callback: () => void): void {
     this.#handlerCancel = callback;
-    this.#inner.onCancel(callback);
+    this.#inner.onCancel(() => {
+      this.#onCancel();
+    });
   }
 
   onDrain(callback: () => void): void {
@@ -139,11 +160,13 @@ export class ScheduledStream implements StreamCall {
 
   end(): void {
     this.#hasEnded = true;
+    this.#dropWaiting();
     this.#inner.end();
   }
 
   fail(error: RpcError): void {
     this.#hasEnded = true;
+    this.#dropWaiting();
     this.#inner.fail(error);
   }
 }

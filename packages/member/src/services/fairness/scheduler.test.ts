@@ -244,6 +244,29 @@ describe('while the log takes no more proposals', () => {
     expect(write.end).toEqual({ type: 'ok' });
   });
 
+  it('drops the work of cancelled calls and streams at once, and keeps the order of the rest', () => {
+    const world = new World();
+    world.isBlocked = true;
+    const owner = client('a:1');
+    const ran: number[] = [];
+    const writes = [0, 1, 2, 3, 4].map((n) => world.call(owner, 'write', () => ran.push(n)));
+    const call = Object.assign(new FakeStreamCall(), owner);
+    const stream = new ScheduledStream(call, world.scheduler, 'write', () => expect.unreachable());
+    stream.onMessage(() => expect.unreachable());
+    let isHandlerTold = false;
+    stream.onCancel(() => (isHandlerTold = true));
+    for (let n = 0; n < 3; n++) call.send(new Uint8Array(1));
+    expect(world.scheduler.waiting).toBe(8);
+
+    call.cancel();
+    for (const n of [0, 2, 4]) writes[n]?.cancel();
+    expect([world.scheduler.waiting, isHandlerTold]).toEqual([2, true]);
+    world.isBlocked = false;
+    world.scheduler.unblock();
+    world.iterate();
+    expect([ran, world.budget.usedBytes]).toEqual([[1, 3], 0]);
+  });
+
   it('refuses a write after the request timeout, without running it', () => {
     const world = new World();
     world.isBlocked = true;

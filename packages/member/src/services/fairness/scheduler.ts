@@ -175,6 +175,15 @@ export class Scheduler {
     return queue;
   }
 
+  /** Queues the work of a call, and drops it without running it if the call is cancelled first. This replaces the call's cancel callback. */
+  enqueueCall(call: Client & Pick<UnaryCall, 'onCancel'>, kind: WorkKind, work: Work): void {
+    const queue = this.enqueue(call, kind, work);
+    const entry = queue.newest;
+    call.onCancel(() => {
+      queue.remove(entry);
+    });
+  }
+
   /**
    * Runs one step of a long request later, when it is this client's turn, and charges the client for the time that it takes. A step should
    * take at most a millisecond, and must not throw. It runs even if the call has been cancelled, so that it can release what it holds.
