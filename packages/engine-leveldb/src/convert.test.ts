@@ -2,11 +2,19 @@
  * A store changes its engine and keeps all that it holds, whatever interrupts it. Method: a store of the shared workload, taken from SQLite to
  * LevelDB and back; each step ended as a crash would end it.
  */
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { convertStore, findEngine, openStore, type EngineName } from '@kv/engine';
-import { featureSetFormat, MvccStore } from '@kv/mvcc';
+import {
+  COMPRESSION_FEATURE,
+  encodeFeatureSet,
+  featureSetFormat,
+  featureSetKey,
+  MvccStore,
+  type Key,
+  type LeaseId,
+} from '@kv/mvcc';
 import { applyEntries } from '@kv/mvcc/testing';
 import { afterAll, beforeEach, expect, it } from 'vitest';
 import * as engine from './index.js';
@@ -71,6 +79,24 @@ it('takes a replicated table to another engine and back', async () => {
     );
     expect(rows).toEqual([[[0, 255], [7]]]);
   }
+});
+
+it('compresses the values when it converts a store with that feature to SQLite', async () => {
+  const store = await MvccStore.open(await openStore(path));
+  const txn = store.begin();
+  const features = { enabled: [COMPRESSION_FEATURE], disabled: [], purgeIndex: 0 };
+  txn.bucket('meta').put(featureSetKey, encodeFeatureSet(features));
+  store.raiseFormat(featureSetFormat);
+  txn.beginRequest();
+  txn.put('large' as Key, new Uint8Array(10_000_000), 0n as LeaseId);
+  txn.endRequest();
+  txn.end();
+  await store.close();
+  const hash = await hashOf();
+  for (const to of ['leveldb', 'sqlite', 'leveldb', 'sqlite'] as const)
+    await convertStore(path, to, { load });
+  expect(await hashOf()).toBe(hash);
+  expect(statSync(path).size).toBeLessThan(1_000_000);
 });
 
 it.each(['copying', 'comparing', 'replacing'])(

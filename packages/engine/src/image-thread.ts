@@ -1,13 +1,14 @@
 /** The worker thread that writes a copy of a store as an SQLite database. `writeImage` starts it, and sends it the store in parts. */
 import { getPriority, setPriority } from 'node:os';
 import { isMainThread, workerData } from 'node:worker_threads';
-import { SqliteBackend } from '@kv/mvcc';
+import { followCompression, SqliteBackend } from '@kv/mvcc';
 import { copyNiceness } from '@kv/mvcc/backend';
 import { serveRequests } from '@kv/threads/worker';
 import { takePart, type ImageRequest, type ImageTask } from './image-protocol.js';
 
 /** Writes one part in a transaction, and returns the size of the copy so far. */
 async function write(backend: SqliteBackend, request: ImageRequest): Promise<number> {
+  if (request.type === 'runs') followCompression(backend);
   backend.begin();
   takePart(backend, request);
   backend.commit();

@@ -24,7 +24,7 @@ export async function sendStore(
   const found = new Map<string, Uint8Array>();
   const { format } = decodeState(snapshot.state ?? new Uint8Array(0), 'the store');
   await send({ type: 'format', format });
-  await sendRuns(snapshot, send);
+  // The rows come first, because the set of features among them says whether the copy compresses its values.
   await sendRows(
     snapshot,
     (place, value) => {
@@ -32,6 +32,7 @@ export async function sendStore(
     },
     send,
   );
+  await sendRuns(snapshot, send);
   await send({ type: 'end' });
   return places.map((place) => found.get(place));
 }

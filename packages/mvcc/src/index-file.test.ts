@@ -126,13 +126,24 @@ it('reads only newer records, and leaves a lost older record to the scrub', asyn
   const again = await SqliteBackend.open(path);
   const scans = vi.spyOn(again, 'scanHeads');
   const reopened = await MvccStore.open(again, { limits, indexFile: `${path}.index` });
-  expect([reopened.counts.liveKeys, reopened.needsIndexFile]).toEqual([5000, false]);
+  expect(reopened).toMatchObject({ hasLoadedIndexFile: true, needsIndexFile: false });
+  expect(reopened.counts.liveKeys).toBe(5000);
   expect(scans.mock.calls.map(([from]) => from)).toEqual([5001]);
   expect(() => {
     for (const pass = reopened.scrub(); pass.step() === 'more';);
   }).toThrow(expect.objectContaining({ code: 'corrupt' }));
   await reopened.close();
   await expect(open(path, false)).rejects.toMatchObject({ code: 'corrupt' });
+});
+
+it('removes the file of a store that has become small', async () => {
+  const path = folder.path();
+  const indexFile = `${path}.index`;
+  writeFileSync(indexFile, 'outdated');
+  await using store = await MvccStore.open(await SqliteBackend.open(path), { indexFile });
+  expect([store.hasLoadedIndexFile, store.needsIndexFile]).toEqual([false, true]);
+  await store.saveIndexFile(signal);
+  expect([existsSync(indexFile), store.needsIndexFile]).toEqual([false, false]);
 });
 
 it('keeps the earlier file and no draft if saving is cancelled', async () => {

@@ -89,4 +89,4 @@ export { isTableName } from './tables.js';
 export type { RowReplacer, RowStamp, TableName, TableReader, TableWriter } from './tables.js';
 export { verifyStore } from './verification.js';
 export { valueOf } from './codec/record.js';
-export { COMPRESSION_FEATURE } from './compression.js';
+export { COMPRESSION_FEATURE, followCompression } from './compression.js';

@@ -5,6 +5,7 @@
  * Its methods are synchronous, except for those that open, checkpoint, copy, defragment, replace or close the database.
  * A store has a single owner, and must not be shared between threads.
  */
+import { existsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { invariant } from '@kv/wire';
 import type {
@@ -67,6 +68,7 @@ const UNSAVED_RECORDS_PART: number = 1 / 16;
 export class MvccStore {
   /** Why the index file could not be used when the store was opened, if the store is large enough to have one. */
   readonly indexFileProblem: string | undefined;
+  readonly hasLoadedIndexFile: boolean;
   readonly #indexFile: string | undefined;
   #core: StoreCore;
   #newest: NewestView;
@@ -94,6 +96,10 @@ export class MvccStore {
   ) {
     this.#indexFile = indexFile;
     this.indexFileProblem = indexFileProblem;
+    this.hasLoadedIndexFile = core.savedIndex !== undefined;
+    // A file that was not used counts as outdated, so that it is replaced, or removed if the store has become small.
+    if (indexFile !== undefined && existsSync(indexFile))
+      core.savedIndex ??= { nextSeq: 0, compaction: '' };
     this.#core = core;
     this.#newest = new NewestView(core);
     this.#compactor = new Compactor(core);

@@ -101,7 +101,17 @@ interface OpenedLog {
 export async function openStorage(config: MemberConfig, ports: StoragePorts): Promise<Storage> {
   const dirs = dataDirOf(config.dataDir, config.walDir);
   for (const directory of [dirs.memberDir, dirs.snapDir]) ports.fileSystem.makeDirectory(directory);
-  const store = await MvccStore.open(await ports.openBackend(dirs.databasePath), {
+  const backend = await ports.openBackend(dirs.databasePath);
+  if (config.compression === true && backend.compressValues === undefined) {
+    ports.logger.log(
+      'warn',
+      '--compression has no effect on the store of this member, whose engine is not SQLite',
+      {
+        hint: 'the flag still raises the data format of the cluster; remove it unless other members use SQLite',
+      },
+    );
+  }
+  const store = await MvccStore.open(backend, {
     indexFile: join(dirs.snapDir, INDEX_FILE),
     limits: {
       compactionRecordsMax: compactionPace(config).recordsMax,
@@ -112,6 +122,7 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
       ),
     },
   });
+  if (store.hasLoadedIndexFile) ports.logger.log('info', 'loaded the saved key index');
   if (store.indexFileProblem !== undefined) {
     ports.logger.log('info', 'read every record, because the saved key index could not be used', {
       reason: store.indexFileProblem,

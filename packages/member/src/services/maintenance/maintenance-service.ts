@@ -39,6 +39,7 @@ import { CallWaiter, type AnswerOutcome } from '../call-waiter.js';
 import { downgrade } from './downgrade.js';
 import type { ResponseHeaders } from '../header.js';
 import { counterFromInt64, int64FromCounter } from '../../ports/int64.js';
+import type { Logger } from '../../ports/logger.js';
 import type { CompactionDriver } from './driver.js';
 import type { MaintenanceMetrics } from './maintenance-metrics.js';
 import { draftRequest, readRequest } from '../request-bytes.js';
@@ -67,6 +68,7 @@ export interface MaintenanceParts {
   readonly quota: Quota;
   readonly metrics: MaintenanceMetrics;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly scheduler: Scheduler;
   readonly memberId: MemberId;
   /** Aborted when the member stops. */
@@ -312,7 +314,7 @@ export class MaintenanceService {
     call.onMessage((message) => {
       if (readRequest(call, () => SnapshotRequest.decode(message)) === undefined) return;
       const { metrics, storageVersion, clock, signal } = this.#parts;
-      const { store } = this.#parts;
+      const { store, logger } = this.#parts;
       const isAwaited = (): boolean => this.#snapshots.hasWaiting;
       const isCompacting = (): boolean => store.finishedCompactRevision < store.compactRevision;
       this.#snapshots.run(call, (done) => {
@@ -323,6 +325,7 @@ export class MaintenanceService {
         }
         void streamSnapshot(call, this.#copies, storageVersion() ?? '', {
           clock,
+          logger,
           isAwaited,
           isCompacting,
         })

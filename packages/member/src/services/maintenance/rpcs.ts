@@ -28,6 +28,7 @@ function create(parts: Dependencies): MaintenanceService {
     readIndex: replica.readIndex,
     headers,
     quota: parts.quota,
+    logger: ports.logger,
     metrics: new MaintenanceMetrics(ports.clock, ports.metrics, ports.logger),
     clock: ports.clock,
     memberId: headers.memberId,

@@ -15,6 +15,7 @@ it.each([
   const call = new FakeStreamCall();
   vi.spyOn(call, 'write').mockReturnValue(false);
   const fail = vi.spyOn(call, 'fail');
+  const log = vi.fn();
   const close = vi.fn(() => Promise.resolve());
   const image = {
     bytes: 100_000,
@@ -25,6 +26,7 @@ it.each([
   const store = { exportImage: () => Promise.resolve(image as unknown as StoreImage) };
   const sending = streamSnapshot(call, store, '', {
     clock,
+    logger: { enabled: () => true, log },
     isAwaited: () => false,
     isCompacting: () => isCompacting,
   });
@@ -33,6 +35,7 @@ it.each([
   await clock.advance(62_000);
   expect(close.mock.calls.length > 0).toBe(isEnded);
   if (isEnded) expect(fail.mock.calls[0]?.[0].message).toContain('a compaction waits for it');
+  expect(log).toHaveBeenCalledTimes(isEnded ? 1 : 0);
   call.cancel();
   await sending;
   expect(close).toHaveBeenCalledOnce();

@@ -11,6 +11,7 @@ import { freeBytes, RpcCode, RpcError, singleUse, type StreamCall } from '@kv/rp
 import type { Clock, Timer } from '../../ports/clock.js';
 import { errorOf } from '../../ports/errors.js';
 import { int64FromCounter } from '../../ports/int64.js';
+import type { Logger } from '../../ports/logger.js';
 import { READER_STALL_MS } from '../../ports/request-limits.js';
 
 /** The size of a snapshot chunk, which equals etcd's snapshotSendBufferSize. */
@@ -21,6 +22,7 @@ const HOLDING_BYTES_MIN = 64 * 1024 * 1024;
 
 export interface StallPolicy {
   readonly clock: Clock;
+  readonly logger: Logger;
   /**
    * Returns whether another snapshot request is waiting for this one to finish. Only then is a client that has stopped
    * reading cut off.
@@ -46,7 +48,16 @@ export async function streamSnapshot(
   } catch (error) {
     // If the client has left, failing the call has no effect. Any other error, such as one from the disk, is reported
     // to the client.
-    call.fail(new RpcError(RpcCode.unknown, errorOf(error).message, { cause: error }));
+    const { message } = errorOf(error);
+    const remote = call.peer.address;
+    if (!call.cancelled)
+      stallPolicy.logger.log('warn', 'failed to send a snapshot to a client', {
+        remote,
+        error: message,
+      });
+    call.fail(
+      error instanceof RpcError ? error : new RpcError(RpcCode.unknown, message, { cause: error }),
+    );
   } finally {
     pace.close();
     await copy?.close();
@@ -120,7 +131,7 @@ class Pace {
       before = remaining();
       if (sentBytes >= HOLDING_BYTES_MIN || !isCompacting()) return;
       const what = `the snapshot has advanced by only ${sentBytes} bytes in ${READER_STALL_MS / 1000} s, and a compaction waits for it`;
-      this.#leaving.abort(new Error(what));
+      this.#leaving.abort(new RpcError(RpcCode.unavailable, what));
       this.#wake();
     });
   }
