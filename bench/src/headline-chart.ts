@@ -1,9 +1,9 @@
-/** Draws the README's table of speeds as a bar chart. The table is the only source, so the picture cannot disagree with it. */
+/** Draws the README's table of figures as a bar chart. The table is the only source, so the picture cannot disagree with it. */
 
 interface Bar {
   readonly workload: string;
   readonly verdict: string;
-  /** Our speed as a multiple of etcd's. */
+  /** How many times better our figure is than etcd's. */
   readonly ratio: number;
 }
 
@@ -14,14 +14,14 @@ const TOP = 34;
 const ROW_HEIGHT = 32;
 
 /** These colors are readable on both white and dark backgrounds. */
-const COLORS = { text: '#7d8590', faster: '#2f81f7', slower: '#db6d28' };
+const COLORS = { text: '#7d8590', better: '#2f81f7', worse: '#db6d28' };
 
 function barsOf(readme: string): Bar[] {
-  const rows = readme.matchAll(/^\| (.+?) +\|.+\| +\**(([\d.]+)x (faster|slower))\** \|$/gm);
+  const rows = readme.matchAll(/^\| (.+?) +\|.+\| +\**(([\d.]+)x (better|worse))\** \|$/gm);
   return [...rows].map(([, workload = '', verdict = '', factor, direction]) => ({
     workload,
     verdict,
-    ratio: direction === 'faster' ? Number(factor) : 1 / Number(factor),
+    ratio: direction === 'better' ? Number(factor) : 1 / Number(factor),
   }));
 }
 
@@ -33,7 +33,7 @@ export function headlineChart(readme: string): string {
   const rows = bars.flatMap(({ workload, verdict, ratio }, row) => {
     const y = TOP + row * ROW_HEIGHT;
     const width = Math.round(ratio * unit);
-    const color = ratio < 1 ? COLORS.slower : COLORS.faster;
+    const color = ratio < 1 ? COLORS.worse : COLORS.better;
     return [
       `<text x="${LABEL_WIDTH - 10}" y="${y + 15}" text-anchor="end">${workload}</text>`,
       `<rect x="${LABEL_WIDTH}" y="${y}" width="${width}" height="20" rx="3" fill="${color}"/>`,
