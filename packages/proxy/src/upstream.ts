@@ -51,6 +51,8 @@ const WINDOW_BYTES: number = 1024 * 1024;
 const UNANSWERED_BYTES_MAX: number = 64 * 1024;
 /** What a request and its response take beside the request's bytes. */
 const MESSAGE_BYTES = 128;
+/** A message up to this size is covered by what the transport charges for a stream. */
+const SMALL_BYTES = 1024;
 /** A request waits as the proxy's copy, and again in its frame. */
 const COPIES_OF_REQUEST = 2;
 
@@ -127,23 +129,28 @@ export class Upstream {
       ended.abort();
       drained?.();
     };
-    const account = this.#budget.open({
-      client: call.peer.address,
-      what: 'a stream',
-      shed: () => {
-        call.fail(SHED);
-        end();
-      },
-    });
+    const shed = (): void => {
+      call.fail(SHED);
+      end();
+    };
+    const account = this.#budget.open({ client: call.peer.address, what: 'a stream', shed });
+    // The upstream call keeps its latest request and response alive while it waits, which it may do for any time.
+    const kept = { request: 0, response: 0 };
+    const keep = (what: keyof typeof kept, bytes: number): boolean => {
+      if (bytes <= Math.max(kept[what], SMALL_BYTES)) return true;
+      const hasRoom = account.reserve(bytes - kept[what]);
+      kept[what] = bytes;
+      if (!hasRoom) shed();
+      return hasRoom;
+    };
     call.onMessage((message) => {
       const request = inside(new Uint8Array(message));
       const bytes = MESSAGE_BYTES + COPIES_OF_REQUEST * request.length;
-      // The one request of a server stream may go unanswered for any time.
       if (method.kind === 'bidi') {
         unanswered.push(bytes);
         state.unansweredBytes += bytes;
         account.hold(state.unansweredBytes);
-      }
+      } else if (!keep('request', bytes)) return;
       if (stream === undefined) early.push(request);
       else stream.send(request);
       if (state.unansweredBytes >= UNANSWERED_BYTES_MAX) call.pause();
@@ -163,6 +170,7 @@ export class Upstream {
       for (const message of early.splice(0)) stream.send(message);
       if (state.isFinished) stream.finish();
       for await (const answer of stream) {
+        keep('response', answer.length);
         signal.throwIfAborted();
         if (!call.write(outside(answer)) && !call.cancelled) {
           // Meanwhile a member that streams fills its window.

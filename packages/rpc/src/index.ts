@@ -14,6 +14,7 @@ export type {
   UnaryCall,
   UnaryHandler,
 } from './server/handler.js';
+export { consume } from './server/consume.js';
 export { acceptBursts } from './server/accept-bursts.js';
 export { MemoryBudget } from './server/memory-budget.js';
 export type { BudgetAccount, BudgetHolder, MemoryBudgetOptions } from './server/memory-budget.js';

@@ -5,13 +5,21 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { RawClient } from '@kv/client/raw';
-import { KeyValue, kvService, leaseService, RangeRequest, RangeResponse } from '@kv/proto';
+import {
+  KeyValue,
+  electionService,
+  kvService,
+  leaseService,
+  RangeRequest,
+  RangeResponse,
+} from '@kv/proto';
 import { WatchCreateRequest, WatchResponse, watchService } from '@kv/proto';
 import { Http2Transport, replyInParts, RpcCode, RpcError } from '@kv/rpc';
 import type { Method, StreamCall, UnaryCall } from '@kv/rpc';
 import { freePorts } from '@kv/rpc/testing';
 import { afterEach, expect, it, vi } from 'vitest';
 import { runProxy } from '../index.js';
+import { rawMethod } from '../upstream.js';
 
 const MIB = 1024 * 1024;
 const WAIT_MS = 120_000;
@@ -46,6 +54,10 @@ class ScriptedMember {
         {
           name: 'etcdserverpb.Lease',
           methods: { LeaseKeepAlive: this.#answering(() => Buffer.alloc(1000)) },
+        },
+        {
+          name: 'v3electionpb.Election',
+          methods: { Observe: this.#answering(() => Buffer.alloc(MIB)) },
         },
         { name: 'etcdserverpb.Watch', methods: { Watch: this.#answering(created) } },
       ],
@@ -233,6 +245,17 @@ it('a client that does not read its renewals is not read, and loses none', async
   let received = 0;
   for await (const bytes of stream) if ((received += bytes) === count * 1000) break;
   expect(member.messages).toBe(count);
+});
+
+it('the last response of a stream that waits is counted', async () => {
+  const { client, metric } = await bench();
+  const stream = await client.stream(rawMethod(electionService.observe));
+  stream.send(new Uint8Array(0));
+  stream.finish();
+  await stream[Symbol.asyncIterator]().next();
+  expect(await metric('kv_client_memory_used_bytes')).toBeGreaterThan(MIB);
+  stream.cancel();
+  await vi.waitUntil(async () => (await metric('kv_client_memory_used_bytes')) < MIB / 4, WAIT_MS);
 });
 
 const creation = (key: Buffer, watchId = 0n) => ({

@@ -116,6 +116,18 @@ describe('a full standing share', () => {
     },
   );
 
+  it('keeps a new connection while a flood of connections with a few streams each displaces itself', async () => {
+    const { shed, open } = setUp();
+    const bytes = 80 * KIB;
+    for (let port = 0; port * bytes < 2 * LIMIT; port++) {
+      if (port === 500) expect(open('h:newcomer').reserve(20 * KIB)).toBe(true);
+      fill(open(`h:${port}`), bytes);
+    }
+    await reviewed();
+    expect(shed).toContain('h:501');
+    expect(shed).not.toContain('h:newcomer');
+  });
+
   it('lets a large client grow at the cost of a host that has much more', async () => {
     const { shed, open } = setUp();
     for (let port = 0; port < 32; port++) fill(open(`flood:${port}`), MIB);

@@ -71,6 +71,12 @@ export async function* readMessages(
 ): AsyncGenerator<Uint8Array> {
   let scanner = new JsonScanner();
   const value = new ByteCollector();
+  // The message must not be a variable of the generator, which would keep it alive, and uncounted, until the next one.
+  const parseNext = async (pieceBytes: number): Promise<Uint8Array> => {
+    const message = await parse(table, value.take(), pacer);
+    pacer.holdRequest(pieceBytes + message.length);
+    return message;
+  };
   for await (const given of body) {
     const piece = bufferOf(given);
     for (let start = 0; start < piece.length; start += STEP_CHARS) {
@@ -85,9 +91,7 @@ export async function* readMessages(
         from = to;
         if (end === undefined) continue;
         scanner = new JsonScanner();
-        const message = await parse(table, value.take(), pacer);
-        pacer.holdRequest(piece.length + message.length);
-        yield message;
+        yield await parseNext(piece.length);
       }
     }
     // Discard whitespace between values, so that it does not accumulate.

@@ -3,9 +3,8 @@
  * method in-process. A streaming method responds with one line of JSON per message, each flushed immediately. A large
  * response is converted as it arrives, no faster than the client reads.
  */
-import { RpcCode, RpcError } from '@kv/rpc';
+import { RpcCode, RpcError, consume } from '@kv/rpc';
 import type { CallerStream, InProcessCalls, InProcessOptions, MemoryBudget } from '@kv/rpc';
-import { consume } from '../http/consume.js';
 import type { HttpHandler, HttpReply, HttpRequest } from '../http/exchange.js';
 import { Pacer, STEP_BYTES } from '../http/pacer.js';
 import { readMessage, readMessages } from './body.js';
@@ -177,7 +176,7 @@ function streamOf(stream: CallerStream, message: Uint8Array): CallerStream {
  */
 async function sendAll(stream: CallerStream, messages: AsyncIterable<Uint8Array>): Promise<void> {
   try {
-    for await (const message of messages) await stream.send(message);
+    await consume(messages, (message) => stream.send(message));
   } catch {
     // Treat any error as the end of the body.
   }

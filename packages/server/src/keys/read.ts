@@ -1,8 +1,7 @@
 /** GET and HEAD below `/kv/`. They return the raw value of one key, or a list of keys as newline-delimited JSON. */
 import { isUtf8 } from 'node:buffer';
 import { KeyValue, RangeRequest, kvService } from '@kv/proto';
-import { RpcError } from '@kv/rpc';
-import { consume } from '../http/consume.js';
+import { RpcError, consume } from '@kv/rpc';
 import { replyText } from '../http/answers.js';
 import type { HttpReply } from '../http/exchange.js';
 import { conditionsOf, statusOfRead, tagOf } from './conditions.js';

@@ -3,9 +3,8 @@
  * The first message of a request holds its method, path and headers, and the others hold its body. Each message of the
  * reply begins with a byte that marks it as the head, a piece of the body, or the last piece.
  */
-import { RpcCode, RpcError } from '@kv/rpc';
+import { RpcCode, RpcError, consume } from '@kv/rpc';
 import type { Peer, Service, StreamCall, StreamHandler } from '@kv/rpc';
-import { consume } from '../http/consume.js';
 import type { HttpHandler, HttpReply, HttpRequest } from '../http/exchange.js';
 import { CLIENT_GONE } from '../http/exchange.js';
 

@@ -109,10 +109,7 @@ async function campaign(
   const lease = await leaseOf(client, request.lease);
   const position = await joinQueue(client, queue, lease, value);
   await leaveOnFailure(client, position, abandoned, async () => {
-    const { found } = position;
-    if (found !== undefined && Buffer.compare(found.value, value) !== 0) {
-      await change(client, position, lease, value);
-    }
+    if (position.hasOtherValue) await change(client, position, lease, value);
     if (position.isFirst) return;
     const header = await waitUntilFirst(client, queue, position);
     if (header === undefined) throw notLeader();

@@ -12,6 +12,12 @@ interface Proclaimed {
   readonly kv: KeyValue;
 }
 
+/** A leader's key, and the first revision whose changes of it have not been sent. */
+interface Leader {
+  readonly key: Uint8Array;
+  readonly startRevision: bigint;
+}
+
 /**
  * Serves one `Observe` stream. If the election's keys can no longer be read or watched, the stream ends without an
  * error, as in etcd.
@@ -54,40 +60,48 @@ class Observer {
    */
   async run(): Promise<never> {
     for (;;) {
-      const first = await this.#first();
-      if (first === undefined) continue;
-      await this.#write(first);
-      await this.#follow(first);
+      const leader = await this.#announce();
+      if (leader !== undefined) await this.#follow(leader);
     }
   }
 
   /**
-   * Returns the current leader or, if there is none, waits for the first candidate. Returns undefined if the watch
-   * ended first, so that the caller must try again.
+   * Sends the current leader or, if there is none, the first candidate. Returns undefined if the watch ended first, so that the caller must
+   * try again. The result has no view of the leader's value, which would stay alive, and uncounted, for as long as that leader lasts.
    */
+  async #announce(): Promise<Leader | undefined> {
+    const first = await this.#first();
+    if (first === undefined) return undefined;
+    await this.#write(first);
+    const startRevision = (first.header?.revision ?? 0n) + 1n;
+    return { key: Uint8Array.from(first.kv.key), startRevision };
+  }
+
   async #first(): Promise<Proclaimed | undefined> {
     const { header, kvs } = await this.#client.range(firstOf(this.#queue));
     if (kvs[0] !== undefined) return { header, kv: kvs[0] };
     const startRevision = header?.revision ?? 0n;
-    for await (const response of this.#client.watch({ ...this.#queue, startRevision })) {
+    let first: Proclaimed | undefined;
+    await this.#client.watch({ ...this.#queue, startRevision }, (response) => {
       const kv = response.events.find(({ type }) => type === Event_EventType.PUT)?.kv;
-      if (kv === undefined || response.header === undefined) continue;
+      if (kv === undefined || response.header === undefined) return 'continue';
       // A watch response can hold events of several revisions, so report the revision of this put instead of the
       // response's.
-      return { header: { ...response.header, revision: kv.modRevision }, kv };
-    }
-    return undefined;
+      first = { header: { ...response.header, revision: kv.modRevision }, kv };
+      return 'done';
+    });
+    return first;
   }
 
   /** Streams each value that this leader proclaims, until its key is deleted. */
-  async #follow({ header: first, kv: { key } }: Proclaimed): Promise<void> {
-    const startRevision = (first?.revision ?? 0n) + 1n;
-    for await (const { header, events } of this.#client.watch({ key, startRevision })) {
+  #follow(leader: Leader): Promise<void> {
+    return this.#client.watch(leader, async ({ header, events }) => {
       for (const { type, kv } of events) {
-        if (type === Event_EventType.DELETE) return;
+        if (type === Event_EventType.DELETE) return 'done';
         if (kv !== undefined) await this.#write({ header, kv });
       }
-    }
+      return 'continue';
+    });
   }
 
   /** Sends one response, and waits for the stream to drain if its buffer is full. */

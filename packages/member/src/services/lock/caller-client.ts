@@ -12,7 +12,7 @@ import {
   type UnaryMethod,
   type WatchResponse,
 } from '@kv/proto';
-import { RpcCode, RpcError, openStreamAccount } from '@kv/rpc';
+import { RpcCode, RpcError, consume, openStreamAccount } from '@kv/rpc';
 import type { InProcessCalls, MemoryBudget, StreamCall, UnaryCall } from '@kv/rpc';
 import { errorOf } from '../../ports/errors.js';
 import { failedWith, rpcErrorOf } from '../status.js';
@@ -23,6 +23,8 @@ import { failedWith, rpcErrorOf } from '../status.js';
  */
 const WAITING_BYTES = 4096;
 const REQUEST_COPIES = 6;
+
+type WatchStep = 'continue' | 'done';
 
 export class CallerClient {
   readonly #calls: InProcessCalls;
@@ -93,20 +95,24 @@ export class CallerClient {
   }
 
   /**
-   * Yields the responses of a watch. It ends silently if the server cancels the watch; the caller's next read reveals
-   * the cause. Throws if the client leaves or the member stops.
+   * Passes each response of a watch to `use`, until that returns `'done'`. It also ends if the server cancels the watch; the caller's next
+   * read reveals the cause. Throws if the client leaves or the member stops. No response stays alive while it waits for the next.
    */
-  async *watch(request: Partial<WatchCreateRequest>): AsyncGenerator<WatchResponse, void> {
+  async watch(
+    request: Partial<WatchCreateRequest>,
+    use: (response: WatchResponse) => WatchStep | Promise<WatchStep>,
+  ): Promise<void> {
     const { path, request: requests, response: responses } = watchService.watch;
     const { metadata, peer } = this.#call;
     const stream = this.#calls.stream(path, { metadata, peer, signal: this.cancelSignal });
     const value = { ...WatchCreateRequest.create(), ...request };
     await stream.send(requests.encode({ requestUnion: { $case: 'createRequest', value } }));
-    for await (const message of stream) {
+    let isDone = false;
+    const useMessage = async (message: Uint8Array): Promise<void> => {
       const response = responses.decode(message);
-      if (response.canceled) return;
-      yield response;
-    }
+      isDone = response.canceled || (await use(response)) === 'done';
+    };
+    await consume(stream, useMessage, () => isDone);
   }
 }
 

@@ -30,8 +30,10 @@ const LEASE_TTL = 60n;
 
 export interface TakenPosition extends Position {
   readonly header: ResponseHeader | undefined;
-  /** The existing key, if an earlier request with the same lease had already joined the queue. */
-  readonly found: KeyValue | undefined;
+  /** False if an earlier request with the same lease had already joined the queue. */
+  readonly isNew: boolean;
+  /** Whether that earlier request left another value in the key. The value itself may be large, so it is not kept. */
+  readonly hasOtherValue: boolean;
   /** Whether the key is at the head of the queue. */
   readonly isFirst: boolean;
 }
@@ -67,7 +69,9 @@ export async function joinQueue(
   const found = result.succeeded ? undefined : kvOf(result, 0);
   const createRevision = found?.createRevision ?? result.header?.revision ?? 0n;
   const isFirst = (kvOf(result, 1)?.createRevision ?? createRevision) === createRevision;
-  return { key, createRevision, header: result.header, found, isFirst };
+  const isNew = found === undefined;
+  const hasOtherValue = !isNew && Buffer.compare(found.value, value) !== 0;
+  return { key, createRevision, header: result.header, isNew, hasOtherValue, isFirst };
 }
 
 /**
@@ -105,9 +109,9 @@ async function waitForPredecessors(
     const before = kvs[0];
     if (before === undefined) return;
     const startRevision = header?.revision ?? 0n;
-    for await (const { events } of client.watch({ key: before.key, startRevision })) {
-      if (events.some(({ type }) => type === Event_EventType.DELETE)) break;
-    }
+    await client.watch({ key: before.key, startRevision }, ({ events }) =>
+      events.some(({ type }) => type === Event_EventType.DELETE) ? 'done' : 'continue',
+    );
   }
 }
 
@@ -124,7 +128,7 @@ export async function leaveOnFailure<T>(
   try {
     const result = await work();
     // Keep a key that existed before this request, because it belongs to an earlier request with the same lease.
-    if (client.cancelSignal.aborted && position.found === undefined) abandoned.add(position);
+    if (client.cancelSignal.aborted && position.isNew) abandoned.add(position);
     return result;
   } catch (error) {
     abandoned.add(position);

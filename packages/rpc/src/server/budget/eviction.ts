@@ -14,9 +14,17 @@ const NEWCOMER_PART = 1 / 32;
 /** Clients up to this size count as equal: one watcher more or less says nothing about them. */
 const EQUAL_BYTES = 128 * 1024;
 
+/** A new connection with its first few requests takes less than this. */
+const ARRIVAL_BYTES = 32 * 1024;
+
 /** 0 for small clients, and one more for each doubling. */
 function sizeClass(bytes: number): number {
   return bytes <= EQUAL_BYTES ? 0 : Math.ceil(Math.log2(bytes / EQUAL_BYTES));
+}
+
+/** Higher ranks lose their state first. */
+function rankOf({ reservedBytes }: Client): number {
+  return reservedBytes <= ARRIVAL_BYTES ? -1 : sizeClass(reservedBytes);
 }
 
 /** The clients that may lose state so that `asking` gets `bytes` more, in the order in which they should. */
@@ -46,7 +54,7 @@ export function victimsFor(
   return others
     .slice(from)
     .filter(mayLose)
-    .sort((a, b) => sizeClass(b.reservedBytes) - sizeClass(a.reservedBytes));
+    .sort((a, b) => rankOf(b) - rankOf(a));
 }
 
 function largestHost(clients: Clients, first: Host): Host {

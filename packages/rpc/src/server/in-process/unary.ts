@@ -51,7 +51,10 @@ export class InProcessUnary extends InProcessCall implements UnaryCall {
   }
 
   protected override over(error: RpcError | undefined): void {
-    if (error === undefined) this.#outcome.replied(this.#response);
+    // The handler may keep the call for longer than the caller keeps the response.
+    const response = this.#response;
+    this.#response = NO_MESSAGE;
+    if (error === undefined) this.#outcome.replied(response);
     else this.#outcome.failed(error);
   }
 }
