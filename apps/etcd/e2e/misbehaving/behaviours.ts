@@ -54,11 +54,11 @@ export class RudeClient {
   }
 
   /** Keeps `count` connections open, and replaces any that the member closes. */
-  connections(count: number, use: (socket: Socket) => void): void {
+  connections(count: number, use: (socket: Socket) => void, localAddress = '127.0.0.1'): void {
     let open = 0;
     this.every(50, () => {
       for (let made = 0; open < count && made < 200; made++) {
-        const socket = connect(this.#port, '127.0.0.1');
+        const socket = connect({ port: this.#port, host: '127.0.0.1', localAddress });
         open += 1;
         this.#sockets.add(socket);
         socket.setNoDelay(true);
@@ -225,7 +225,9 @@ export const behaviours: Readonly<Record<string, (client: RudeClient) => void>> 
         socket.resume().write(httpHead(client, '/version')),
       'closed at once': () => (socket) => socket.once('connect', () => socket.resetAndDestroy()),
     });
-    client.connections(4000, begin);
+    // Only this flood has an address of its own. A member cannot tell its connections from a new one that shares their address, and may
+    // close that one too: see "What is not protected" in docs/reference/limits.md.
+    client.connections(4000, begin, '127.0.0.2');
   },
   'pipelines HTTP requests': (client) => {
     const { path, body } = client.choose(httpRequests);

@@ -171,6 +171,7 @@ describe('a full standing share', () => {
 
   it('keeps a new connection during a flood of connections from another host', async () => {
     const { shed, open } = setUp();
+    fill(open('polite:2'), 8 * MIB);
     for (let n = 0; n < LIMIT / (8 * KIB); n++) {
       const account = open(n === 0 ? 'polite:1' : `rude:${n}`);
       account.reserve(8 * KIB);

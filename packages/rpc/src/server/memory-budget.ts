@@ -193,6 +193,7 @@ class Books {
   #countIdle({ client }: Ledger, bytes: number): void {
     this.#idleBytes += bytes;
     client.idleBytes += bytes;
+    client.host.idleBytes += bytes;
   }
 
   #addHolding(ledger: Ledger): void {
@@ -215,7 +216,7 @@ class Books {
   }
 
   /**
-   * Evicts idle state, oldest first. Recent state is taken from clients that hoard it, then from large hosts, and only then from anyone. By
+   * Evicts idle state, oldest first. Recent state is taken from clients that hoard it, then from hosts that do, and only then from anyone. By
    * age alone, a flood of empty streams or connections would push out another client's new connection before its first request arrives.
    */
   #evictIdle(asking: Ledger, bytes: number): void {
@@ -223,7 +224,7 @@ class Books {
     const idleBytesMax = IDLE_PART * this.#shareBytes;
     const choices: readonly ((client: Client) => boolean)[] = [
       (client) => client.idleBytes > HOARDED_BYTES,
-      (client) => client.host.reservedBytes > idleBytesMax,
+      (client) => client.host.idleBytes > idleBytesMax / 2,
       () => true,
     ];
     for (const isChosen of choices) {

@@ -39,7 +39,7 @@ export interface Heap {
 
 let gc: ((options: { readonly type: CollectionType }) => void) | undefined;
 
-const OWN_HEAP: Heap = {
+export const OWN_HEAP: Heap = {
   bufferBytes: () => getHeapStatistics().external_memory,
   collect: (type) => {
     if (gc === undefined) {
@@ -61,7 +61,10 @@ export function collectYoungGarbage(): void {
  * Starts polling this thread's buffer memory, and forces a collection whenever it has grown. That costs CPU time, so it
  * is meant for a process with little memory.
  */
-export function limitDeadBuffers(heap: Heap = OWN_HEAP): void {
+export function limitDeadBuffers(
+  heap: Heap = OWN_HEAP,
+  majorGrowthBytes: number = MAJOR_GROWTH_BYTES,
+): void {
   Buffer.poolSize = POOL_BYTES;
   // The least memory since the last collection of each type. V8 frees buffers a little after it has found them dead.
   let minorFloorBytes = Infinity;
@@ -74,7 +77,7 @@ export function limitDeadBuffers(heap: Heap = OWN_HEAP): void {
     const hasGrown = bytes - minorFloorBytes > MINOR_GROWTH_BYTES;
     minorFloorBytes = hasGrown ? bytes : Math.min(minorFloorBytes, bytes);
     majorFloorBytes = Math.min(majorFloorBytes, bytes);
-    if (bytes - majorFloorBytes > MAJOR_GROWTH_BYTES && startedMs >= majorAllowedAtMs) {
+    if (bytes - majorFloorBytes > majorGrowthBytes && startedMs >= majorAllowedAtMs) {
       heap.collect('major');
       majorFloorBytes = bytes;
       majorAllowedAtMs = startedMs + (1 + WORK_PER_PAUSE) * (performance.now() - startedMs);

@@ -3,7 +3,7 @@
  * The first message of a request holds its method, path and headers, and the others hold its body. Each message of the
  * reply begins with a byte that marks it as the head, a piece of the body, or the last piece.
  */
-import { RpcCode, RpcError, consume } from '@kv/rpc';
+import { RpcCode, RpcError, consume, singleUse } from '@kv/rpc';
 import type { Peer, Service, StreamCall, StreamHandler } from '@kv/rpc';
 import type { HttpHandler, HttpReply, HttpRequest } from '../http/exchange.js';
 import { CLIENT_GONE } from '../http/exchange.js';
@@ -28,6 +28,9 @@ interface ReplyHead {
 
 const Part = { head: 0, piece: 1, last: 2 } as const;
 
+/** A part of this size is freed as soon as it has been forwarded. Under a flood, the garbage collector would come too late. */
+const LARGE_PART_BYTES = 16 * 1024;
+
 const withoutMetadata = { get: () => undefined, getBinary: () => undefined };
 
 function part(kind: number, bytes: Uint8Array | string): Uint8Array {
@@ -35,7 +38,13 @@ function part(kind: number, bytes: Uint8Array | string): Uint8Array {
   const whole = new Uint8Array(1 + body.length);
   whole[0] = kind;
   whole.set(body, 1);
-  return whole;
+  return whole.length < LARGE_PART_BYTES ? whole : singleUse(whole);
+}
+
+/** Returns what follows the first byte of a part. A part that shares its memory with others is copied, so that it does not keep them alive. */
+function contentOf(message: Uint8Array): Buffer {
+  const { buffer, length } = message;
+  return buffer.byteLength === length ? Buffer.from(buffer, 1) : Buffer.from(message.subarray(1));
 }
 
 /**
@@ -123,7 +132,7 @@ class HttpCall implements StreamCall {
 
   write(message: Uint8Array): boolean {
     if (this.#ended) return false;
-    const bytes = Buffer.from(message.subarray(1));
+    const bytes = contentOf(message);
     if (message[0] === Part.head) {
       const { status, headers } = JSON.parse(bytes.toString()) as ReplyHead;
       this.#hasStarted = true;

@@ -13,14 +13,17 @@ import { Listener } from '../transport/listener.js';
 import { forwardedHandler, HTTP_SERVICE, SWITCHING_PROTOCOLS } from './http-calls.js';
 import type { HttpTarget } from './http-calls.js';
 import type { BoundAddress, IoRequest, LogNotice, ServingSetup, ThreadSetup } from './protocol.js';
-import { limitDeadBuffers } from './dead-buffers.js';
+import { MAJOR_GROWTH_BYTES, OWN_HEAP, limitDeadBuffers } from './dead-buffers.js';
 
 /** With a share of the memory budget up to this size (a heap of about 384 MiB), the thread forces garbage collections. */
 const LITTLE_BUDGET_BYTES = 64 * 1024 * 1024;
 
 const { listener: options, isDebugging, budget: shared } = workerData as ThreadSetup;
 const budget = shared && new ThreadBudget(shared.port, shared.limitBytes);
-if (shared !== undefined && shared.limitBytes <= LITTLE_BUDGET_BYTES) limitDeadBuffers();
+if (shared !== undefined && shared.limitBytes <= LITTLE_BUDGET_BYTES) {
+  // This thread's heap is small, so its full collections are cheap and can come sooner than those of the main thread.
+  limitDeadBuffers(OWN_HEAP, MAJOR_GROWTH_BYTES / 2);
+}
 const logger: Logger = {
   enabled: (level) => level !== 'debug' || isDebugging,
   log(level, message, fields) {

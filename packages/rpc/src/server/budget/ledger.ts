@@ -16,6 +16,8 @@ export interface BudgetHolder {
 export interface Host {
   readonly name: string;
   reservedBytes: number;
+  /** The standing state that this host's clients do not use. */
+  idleBytes: number;
   clients: number;
 }
 
@@ -58,7 +60,7 @@ export class Clients {
     if (known !== undefined) return known;
     const portAt = address.lastIndexOf(':');
     const name = portAt < 0 ? address : address.slice(0, portAt);
-    const host = this.hosts.get(name) ?? { name, reservedBytes: 0, clients: 0 };
+    const host = this.hosts.get(name) ?? { name, reservedBytes: 0, idleBytes: 0, clients: 0 };
     this.hosts.set(name, host);
     host.clients += 1;
     const client: Client = {
