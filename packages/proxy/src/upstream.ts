@@ -56,6 +56,11 @@ const SMALL_BYTES = 1024;
 /** A request waits as the proxy's copy, and again in its frame. */
 const COPIES_OF_REQUEST = 2;
 
+const NO_ROOM = new RpcError(
+  RpcCode.unavailable,
+  'the proxy has no memory for another stream with large messages; close some streams, or give the proxy more memory',
+);
+
 export class Upstream {
   readonly client: RawClient;
   readonly #budget: MemoryBudget;
@@ -140,7 +145,10 @@ export class Upstream {
       if (bytes <= Math.max(kept[what], SMALL_BYTES)) return true;
       const hasRoom = account.reserve(bytes - kept[what]);
       kept[what] = bytes;
-      if (!hasRoom) shed();
+      if (!hasRoom) {
+        call.fail(NO_ROOM);
+        end();
+      }
       return hasRoom;
     };
     call.onMessage((message) => {

@@ -3,11 +3,12 @@
  * and time that the test tells.
  */
 import { Duplex } from 'node:stream';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { CLIENT_PREFACE } from '../http2/frame.js';
 import { singleUse } from '../http2/single-use.js';
 import type { Connection } from './connection.js';
 import type { RequestSink } from './connection-host.js';
+import { InputPacer } from './input-pacer.js';
 import { Http2Stream } from './stream.js';
 import { defaultConnectionLimits } from './limits.js';
 import type { ConnectionLimits } from './limits.js';
@@ -326,6 +327,21 @@ it('bytes that come after the end are thrown away', async () => {
   expect(problems).toEqual([]);
   expect(socket.readableLength).toBe(0);
   session.cut();
+});
+
+it('bytes that come after the end do not wait for a turn', () => {
+  const pacer = new InputPacer(
+    () => 0,
+    () => undefined,
+  );
+  const waits = vi.spyOn(pacer, 'wait');
+  pacer.spend(1000);
+  const events = { onClose: () => undefined, onProblem: () => undefined };
+  const options = { limits: defaultConnectionLimits, nowMs: 0 };
+  const session = new SocketSession(new SlowSocket(), requests(), options, events, pacer);
+  session.connection.end(undefined);
+  session.receive(Buffer.alloc(64 * 1024));
+  expect(waits).not.toHaveBeenCalled();
 });
 
 it('gives the memory of a message for one use back once the socket has taken all of it, and not before', async () => {

@@ -84,6 +84,8 @@ export class SocketSession implements ConnectionHost {
 
   /** Takes what was read from the socket: by this object, or by others before it was made. */
   receive(chunk: Buffer): void {
+    // After the end the socket is read without pause. Its bytes would pile up behind the input that waits for its turn.
+    if (this.connection.ended) return;
     this.#input.offer(chunk);
     if (this.#input.waitingBytes > 0) this.#throttle();
   }

@@ -35,7 +35,7 @@ import {
   waitQueueOf,
   type Position,
 } from '../lock/wait-queue.js';
-import { leaseOf, leaveOnFailure, joinQueue, waitUntilFirst } from '../lock/queueing.js';
+import { leaseOf, waitUntilFirst, whileQueued } from '../lock/queueing.js';
 import { readRequest } from '../request-bytes.js';
 import { observe } from './observe.js';
 
@@ -107,15 +107,13 @@ async function campaign(
   const name = Uint8Array.from(request.name);
   const value = Uint8Array.from(request.value);
   const lease = await leaseOf(client, request.lease);
-  const position = await joinQueue(client, queue, lease, value);
-  await leaveOnFailure(client, position, abandoned, async () => {
+  return whileQueued(client, { queue, lease, value }, abandoned, async (position) => {
     if (position.hasOtherValue) await change(client, position, lease, value);
-    if (position.isFirst) return;
-    const header = await waitUntilFirst(client, queue, position);
-    if (header === undefined) throw notLeader();
+    if (!position.isFirst && (await waitUntilFirst(client, queue, position)) === undefined)
+      throw notLeader();
+    const key = { name, key: position.key, rev: position.createRevision, lease };
+    return CampaignResponse.encode({ header: position.header, leader: key }).finish();
   });
-  const key = { name, key: position.key, rev: position.createRevision, lease };
-  return CampaignResponse.encode({ header: position.header, leader: key }).finish();
 }
 
 async function proclaim(client: CallerClient, request: ProclaimRequest): Promise<Uint8Array> {

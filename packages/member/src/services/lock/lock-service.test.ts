@@ -122,6 +122,36 @@ describe('a caller who goes', () => {
     expect(stateOf(last)).toBe('x/3');
   });
 
+  it.each(Array.from({ length: 30 }, (_, n) => n + 1))(
+    'and asks again with the same lease never loses a lock that it was given (seed %i)',
+    async (seed) => {
+      let state = 7919 * seed;
+      const random = (below: number): number => (state = (state * 48_271) % 2_147_483_647) % below;
+      m = await MemoryMember.open();
+      for (const id of [1n, 2n]) await grant(id);
+      let isBlocked = random(2) === 0;
+      if (isBlocked) await lock('x', 1n);
+      const request = LockRequest.encode({ name: bytes('x'), lease: 2n }).finish();
+      const calls: FakeUnaryCall[] = [];
+      const unlocking: Promise<unknown>[] = [];
+      for (let step = 0; step < 8; step++) {
+        const action = random(8);
+        if (action < 3) calls.push(m.begin(lockService.lock, request));
+        else if (action < 6) calls[random(calls.length + 1)]?.cancel();
+        else if (action < 7) await m.clock.settle();
+        else if (isBlocked) {
+          isBlocked = false;
+          unlocking.push(unlock('x/1'));
+        }
+      }
+      await Promise.all([...unlocking, unlock('x/1')]);
+      await m.clock.settle();
+      const answered = calls.filter(({ cancelled }) => !cancelled).map(stateOf);
+      expect(answered).toEqual(answered.map(() => 'x/2'));
+      expect(await keysNow()).toEqual(answered.length > 0 ? ['x/2'] : []);
+    },
+  );
+
   it('leaves the line while there are users, and so does one who loses the right to stand there', async () => {
     const world = await openWithUsers({ some: ['rw x-y'] }, { ann: ['some'], bob: ['some'] });
     m = world.member;

@@ -21,7 +21,7 @@ import { readRequest } from '../request-bytes.js';
 import type { AbandonedPositions } from './abandoned-positions.js';
 import { respondWith, CallerClient } from './caller-client.js';
 import { waitQueueOf } from './wait-queue.js';
-import { leaseOf, leaveOnFailure, joinQueue, waitUntilFirst } from './queueing.js';
+import { leaseOf, waitUntilFirst, whileQueued } from './queueing.js';
 
 export interface LockServiceParts {
   /**
@@ -44,14 +44,12 @@ export function lockHandlers({
   async function lock(client: CallerClient, request: LockRequest): Promise<Uint8Array> {
     const queue = waitQueueOf(request.name);
     const lease = await leaseOf(client, request.lease);
-    const position = await joinQueue(client, queue, lease, NO_VALUE);
-    const header = await leaveOnFailure(client, position, abandoned, async () => {
-      if (position.isFirst) return position.header;
-      const header = await waitUntilFirst(client, queue, position);
+    return whileQueued(client, { queue, lease, value: NO_VALUE }, abandoned, async (position) => {
+      const { key, isFirst } = position;
+      const header = isFirst ? position.header : await waitUntilFirst(client, queue, position);
       if (header === undefined) throw new RpcError(RpcCode.unknown, 'mutex: session is expired');
-      return header;
+      return LockResponse.encode({ header, key }).finish();
     });
-    return LockResponse.encode({ header, key: position.key }).finish();
   }
 
   return {

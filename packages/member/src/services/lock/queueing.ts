@@ -38,6 +38,13 @@ export interface TakenPosition extends Position {
   readonly isFirst: boolean;
 }
 
+/** What a request puts into a wait queue. */
+export interface Candidate {
+  readonly queue: WaitQueue;
+  readonly lease: bigint;
+  readonly value: Uint8Array;
+}
+
 /** Returns the caller's lease, or grants a new one if the caller passed 0. */
 export async function leaseOf(client: CallerClient, lease: bigint): Promise<bigint> {
   if (lease !== 0n) return lease;
@@ -49,13 +56,11 @@ export async function leaseOf(client: CallerClient, lease: bigint): Promise<bigi
  * Adds a key for the lease at the end of a lock's or election's wait queue. If the lease already has a key there,
  * returns that key's position.
  */
-export async function joinQueue(
+async function joinQueue(
   client: CallerClient,
-  queue: WaitQueue,
-  lease: bigint,
-  value: Uint8Array,
+  { queue, lease, value }: Candidate,
+  key: Uint8Array,
 ): Promise<TakenPosition> {
-  const key = Buffer.concat([queue.key, utf8(lease.toString(16))]);
   const first = rangeOp({ ...firstOf(queue), keysOnly: true });
   const put = PutRequest.create({ key, value, lease });
   const result = await client.call(
@@ -116,23 +121,30 @@ async function waitForPredecessors(
 }
 
 /**
- * Runs the work that waits for a position to reach the head of the queue. The position's key is deleted if the work
- * fails, or if the caller has left by the time it succeeds.
+ * Joins the queue, and runs the work that waits for the position to reach its head. The position's key is deleted if the work fails, or if
+ * the caller has left by the time it succeeds.
  */
-export async function leaveOnFailure<T>(
+export async function whileQueued<T>(
   client: CallerClient,
-  position: TakenPosition,
+  candidate: Candidate,
   abandoned: AbandonedPositions,
-  work: () => Promise<T>,
+  work: (position: TakenPosition) => Promise<T>,
 ): Promise<T> {
+  const key = Buffer.concat([candidate.queue.key, utf8(candidate.lease.toString(16))]);
+  const claim = abandoned.claim(key);
+  let position: TakenPosition | undefined;
   try {
-    const result = await work();
+    position = await joinQueue(client, candidate, key);
+    const result = await work(position);
+    if (!client.cancelSignal.aborted) claim.hold(position);
     // Keep a key that existed before this request, because it belongs to an earlier request with the same lease.
-    if (client.cancelSignal.aborted && position.isNew) abandoned.add(position);
+    else if (position.isNew) claim.abandon(position);
     return result;
   } catch (error) {
-    abandoned.add(position);
+    if (position !== undefined) claim.abandon(position);
     throw error;
+  } finally {
+    claim.release();
   }
 }
 

@@ -5,8 +5,11 @@ import { RpcCode } from '../../errors.js';
 import type { RpcError } from '../../errors.js';
 import { HeaderMetadata } from '../grpc/metadata.js';
 import type { Metadata, Method, Peer, StreamCall, UnaryCall } from '../handler.js';
+import { MemoryBudget } from '../memory-budget.js';
 import { CallForwarder } from './call-forwarder.js';
 import { CallReceiver } from './call-receiver.js';
+import { Link } from './link.js';
+import { RecordKind } from './records.js';
 import { describeServices } from './service-description.js';
 
 const nothing = (): void => undefined;
@@ -59,6 +62,25 @@ it('refuses new calls while the thread with the handlers is far behind', () => {
   expect(errors.length).toBeGreaterThan(0);
   expect(errors.length).toBeLessThan(10);
   expect(errors[0]?.code).toBe(RpcCode.resourceExhausted);
+});
+
+it('bounds the responses of many clients in a link that is not read, and still takes a small one', () => {
+  const { port1 } = new MessageChannel();
+  const budget = new MemoryBudget({ limitBytes: 16 << 20 });
+  const link = new Link({ port: port1, flush: 'turn', onRecord: nothing, budget });
+  closers.push(() => {
+    link.close();
+  });
+  const response = new Uint8Array(1 << 20);
+  for (let n = 0; n < 100; n++) {
+    if (link.isOverrunBy(`h:${n}`, response.length)) continue;
+    link.out.write(RecordKind.reply, n, response);
+    link.count(`h:${n}`, response.length);
+    link.send();
+  }
+  expect(link.unreadBytes).toBeGreaterThan(budget.limitBytes);
+  expect(link.unreadBytes).toBeLessThan(1.2 * budget.limitBytes);
+  expect(link.isOverrunBy('polite:1', 1000)).toBe(false);
 });
 
 it('tells who calls and with which metadata, also after more of them than the other thread keeps', async () => {

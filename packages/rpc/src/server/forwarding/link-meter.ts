@@ -15,6 +15,9 @@ interface Entry {
   readonly end: number;
 }
 
+const LINK_PART = 1 / 2;
+const LITTLE_BYTES = 64 * 1024;
+
 const nothing = (): void => undefined;
 
 export class LinkMeter {
@@ -26,11 +29,17 @@ export class LinkMeter {
     this.#budget = budget;
   }
 
-  /** Whether the budget is exceeded, and this client has more in the link than a connection should have in transit. */
-  isOverrunBy(client: string): boolean {
+  /**
+   * Whether the budget is exceeded, and this client may not add a message of `bytes`: it has more in the link than a connection should have
+   * in transit, or the link takes much of the budget and the client more than a little. Without the second rule, hundreds of connections
+   * could each add one large message.
+   */
+  isOverrunBy(client: string, bytes: number, linkBytes: number): boolean {
     const { usedBytes, limitBytes } = this.#budget;
     if (usedBytes <= limitBytes) return false;
-    return (this.#tallies.get(client)?.bytes ?? 0) > CONNECTION_PART * limitBytes;
+    const ownBytes = this.#tallies.get(client)?.bytes ?? 0;
+    if (ownBytes > CONNECTION_PART * limitBytes) return true;
+    return linkBytes > LINK_PART * limitBytes && ownBytes + bytes > LITTLE_BYTES;
   }
 
   /** A message of a client was written, and ends at position `end`. */

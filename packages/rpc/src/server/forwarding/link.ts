@@ -87,8 +87,11 @@ export class Link {
   }
 
   /** Whether the next response for this client must be abandoned, as `ConnectionMemory.isOverrun` explains. */
-  isOverrunBy(client: string): boolean {
-    return this.unreadBytes > UNCOUNTED_BYTES && this.#meter?.isOverrunBy(client) === true;
+  isOverrunBy(client: string, bytes: number): boolean {
+    const { unreadBytes } = this;
+    return (
+      unreadBytes > UNCOUNTED_BYTES && this.#meter?.isOverrunBy(client, bytes, unreadBytes) === true
+    );
   }
 
   /** Sends what was written to {@link out}, soon. */

@@ -135,7 +135,7 @@ export abstract class ReceivedCall {
   /** Writes a message or a part. Returns whether the handler may write more. */
   protected send(bytes: Uint8Array): boolean {
     const outflow = this.#outflow;
-    if (outflow === undefined || !this.#mayWrite()) return false;
+    if (outflow === undefined || !this.#mayWrite(bytes)) return false;
     outflow.sentBytes += bytes.length;
     this.#write(RecordKind.write, bytes);
     return outflow.buffer.wrote(this.outflowBytes, outflow.isHeldBack);
@@ -151,12 +151,12 @@ export abstract class ReceivedCall {
 
   /** Ends the call by its handler, with this record. */
   protected endWith(kind: typeof RecordKind.reply | typeof RecordKind.end, body: Uint8Array): void {
-    if (this.#mayWrite() && this.#end()) this.#write(kind, body);
+    if (this.#mayWrite(body) && this.#end()) this.#write(kind, body);
   }
 
-  #mayWrite(): boolean {
+  #mayWrite({ length }: Uint8Array): boolean {
     if (!this.open) return false;
-    if (!this.context.link.isOverrunBy(this.peer.address)) return true;
+    if (!this.context.link.isOverrunBy(this.peer.address, length)) return true;
     const onCancel = this.#onCancel;
     this.fail(shedError);
     this.#state = 'cancelled';
