@@ -152,21 +152,28 @@ export class SortedReferences {
   }
 
   *#rankByValue(from: number, to: number, meter: WorkMeter): Steps<void> {
-    const view = this.#view;
     const pivotSlot = this.#order[(from + to) >>> 1] ?? 0;
     for (let at = from; at < to;) {
-      // Load the pivot value again for each group of records, normally from the record cache, so that a paused sort
-      // holds no value in memory.
-      const pivot = view.load(this.#entries[pivotSlot] ?? 0, this.#seqs[pivotSlot] ?? 0, meter);
-      const pivotValue = valueOf(pivot);
-      const group = new RecordGroup(view, Infinity, LARGE_RECORD_BYTES / 4);
-      this.fill(group, at, to);
-      for (const kv of view.loadGroup(group, false, meter)) {
-        this.#ranks[this.#order[at++] ?? 0] =
-          this.#sign * rankAgainstPivot(valueOf(kv), pivotValue);
-      }
+      at = this.#rankGroup(pivotSlot, at, to, meter);
       if (meter.isSpent) yield;
     }
+  }
+
+  /**
+   * Ranks one group of records, and returns the position after it. A paused sort must hold no value in memory. So the pivot is loaded again
+   * for each group, normally from the record cache, and this is not part of the generator, whose variables would keep the values alive.
+   */
+  #rankGroup(pivotSlot: number, from: number, to: number, meter: WorkMeter): number {
+    const view = this.#view;
+    const pivot = view.load(this.#entries[pivotSlot] ?? 0, this.#seqs[pivotSlot] ?? 0, meter);
+    const pivotValue = valueOf(pivot);
+    const group = new RecordGroup(view, Infinity, LARGE_RECORD_BYTES / 4);
+    this.fill(group, from, to);
+    let at = from;
+    for (const kv of view.loadGroup(group, false, meter)) {
+      this.#ranks[this.#order[at++] ?? 0] = this.#sign * rankAgainstPivot(valueOf(kv), pivotValue);
+    }
+    return at;
   }
 }
 

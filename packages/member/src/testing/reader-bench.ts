@@ -45,7 +45,10 @@ export class ReaderBench {
     this.reads = new LongReads({
       store,
       budget: this.budget,
-      scheduler: { step: (_client, step) => void this.steps.push(step) },
+      scheduler: {
+        step: (_client, step) => void this.steps.push(step),
+        addResponseTime: () => undefined,
+      },
       clock,
       logger: silentLogger,
       collectYoungGarbage: () => undefined,

@@ -77,7 +77,7 @@ export class ScheduledStream implements StreamCall {
       bytes,
       run: () => {
         this.#waitingBytes -= bytes;
-        this.#entries?.shift();
+        this.#onTaken();
         this.#deliver(deliver);
       },
       refuse: () => {
@@ -87,14 +87,20 @@ export class ScheduledStream implements StreamCall {
     if (this.#waitingBytes > 0 && this.#queue !== undefined) this.#queue.add(work, 0);
     else this.#queue = this.#scheduler.enqueue(this, this.#kind, work);
     this.#waitingBytes += bytes;
-    if (this.#entries === undefined) {
-      this.#entries = [];
-      this.#inner.onCancel(() => {
-        this.#onCancel();
-      });
+    if (this.#entries !== undefined) this.#entries.push(this.#queue.newest);
+    else {
+      this.#entries = [this.#queue.newest];
+      this.#inner.onCancel(this.#onCancel.bind(this));
     }
-    this.#entries.push(this.#queue.newest);
     if (this.#waitingBytes >= WAITING_BYTES_MAX) this.#inner.pause();
+  }
+
+  /** Most streams are idle most of the time, so they keep nothing for waiting messages while they have none. */
+  #onTaken(): void {
+    this.#entries?.shift();
+    if (this.#entries?.length !== 0) return;
+    this.#entries = undefined;
+    if (this.#handlerCancel !== undefined) this.#inner.onCancel(this.#handlerCancel);
   }
 
   #onCancel(): void {
@@ -103,7 +109,8 @@ export class ScheduledStream implements StreamCall {
   }
 
   #dropWaiting(): void {
-    for (const entry of this.#entries?.splice(0) ?? []) this.#queue?.remove(entry);
+    for (const entry of this.#entries ?? []) this.#queue?.remove(entry);
+    this.#entries = undefined;
   }
 
   #deliver(deliver: () => void): void {
@@ -145,9 +152,8 @@ export class ScheduledStream implements StreamCall {
 
   onCancel(callback: () => void): void {
     this.#handlerCancel = callback;
-    this.#inner.onCancel(() => {
-      this.#onCancel();
-    });
+    // While messages wait, the inner call has a callback that drops them first.
+    if (this.#entries === undefined) this.#inner.onCancel(callback);
   }
 
   onDrain(callback: () => void): void {

@@ -204,6 +204,20 @@ describe('a saturated member', () => {
     expect(50 * deletions).toBeLessThan(1.2 * (world.usedMs.get('cheap') ?? 0));
   });
 
+  it('ends a slice by the time that responses will take to send', () => {
+    const world = new World();
+    let built = 0;
+    for (let n = 0; n < 100; n++) {
+      world.call(client('a:1'), 'short', () => {
+        built += 1;
+        world.scheduler.addResponseTime(1);
+      });
+    }
+    expect(built).toBe(SLICE_MS);
+    world.iterate();
+    expect(built).toBe(2 * SLICE_MS);
+  });
+
   it.each([
     ['another identity', client('b:1')],
     ['another connection', client('a:2')],

@@ -92,6 +92,8 @@ export class Scheduler {
   #urgentUsedMs = 0;
   /** The extra cost that `addCost` has reported for the work that is currently running. */
   #addedMs = 0;
+  /** The time that `addResponseTime` has reported for that work. */
+  #responseMs = 0;
   #isSliceDue = false;
   #hasSkipped = false;
   #forgotAtMs = 0;
@@ -162,6 +164,14 @@ export class Scheduler {
   }
 
   /**
+   * Counts the time that sending the response of the running work will take, which happens in this iteration but after the work has
+   * returned. Otherwise one time slice could build a hundred large responses before the first of them counts against the memory budget.
+   */
+  addResponseTime(costMs: number): void {
+    this.#responseMs += costMs;
+  }
+
+  /**
    * Queues work for a client, and returns the queue. The caller may add more work to that queue directly for as long as
    * this work waits in it.
    */
@@ -203,7 +213,9 @@ export class Scheduler {
 
   #charge(kind: WorkKind, tookMs: number): number {
     if (!isWrite(kind)) this.otherWorkMs += tookMs;
-    return (kind === 'write' ? WRITE_COST_FACTOR * tookMs : tookMs) + OVERHEAD_MS;
+    const extraMs = OVERHEAD_MS + this.#responseMs;
+    this.#responseMs = 0;
+    return (kind === 'write' ? WRITE_COST_FACTOR * tookMs : tookMs) + extraMs;
   }
 
   #sliceSoon(): void {

@@ -20,6 +20,10 @@ import { encodeResponse, responseSize, type FullOpOutcome } from './kv-encode.js
 import { LongRead } from './long-read.js';
 import type { LongReads } from './long-reads.js';
 
+/** Sending a pair of this size or more takes longer than reading it from the cache. */
+const LARGE_PAIR_BYTES = 64 * 1024;
+const SENT_BYTES_PER_MS = 1_000_000;
+
 export class KvReader {
   readonly #reads: LongReads;
   readonly #store: MvccStore;
@@ -105,6 +109,9 @@ export class KvReader {
       const kvs = kv === undefined ? [] : [kv];
       if (this.#traffic.isOn) {
         this.#traffic.count('read', call, query.range, 1, kv?.encoded.length ?? 0);
+      }
+      if (kv !== undefined && kv.encoded.length >= LARGE_PAIR_BYTES) {
+        this.#reads.ports.scheduler.addResponseTime(kv.encoded.length / SENT_BYTES_PER_MS);
       }
       this.#reply(call, { type: 'range', revision, kvs, count: kvs.length, more: false });
       return this.#metrics.read('Range', true, arrivedMs, startedMs, call, command);

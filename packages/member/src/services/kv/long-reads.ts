@@ -9,7 +9,7 @@ import type { Scheduler } from '../fairness/scheduler.js';
 export interface LongReadPorts {
   readonly store: MvccStore;
   readonly budget: MemoryBudget;
-  readonly scheduler: Pick<Scheduler, 'step'>;
+  readonly scheduler: Pick<Scheduler, 'step' | 'addResponseTime'>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly collectYoungGarbage: () => void;

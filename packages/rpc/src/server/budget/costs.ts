@@ -4,7 +4,7 @@ import { RpcCode, RpcError } from '../../errors.js';
 /** An open stream with the state of its handler, without its headers. */
 export const STREAM_BYTES = 3584;
 /** A unary call, without its headers and messages. */
-export const CALL_BYTES = 512;
+export const CALL_BYTES = 1024;
 /** The HTTP/2 state of a connection. The listener charges its socket. */
 export const CONNECTION_BYTES: number = 8 * 1024;
 /** A queued message, beside its bytes. Without this, empty messages would be free. */

@@ -78,8 +78,8 @@ it('bounds the responses of many clients in a link that is not read, and still t
     link.count(`h:${n}`, response.length);
     link.send();
   }
-  expect(link.unreadBytes).toBeGreaterThan(budget.limitBytes);
-  expect(link.unreadBytes).toBeLessThan(1.2 * budget.limitBytes);
+  expect(link.unreadBytes).toBeGreaterThan(0.5 * budget.limitBytes);
+  expect(link.unreadBytes).toBeLessThan(0.6 * budget.limitBytes);
   expect(link.isOverrunBy('polite:1', 1000)).toBe(false);
 });
 

@@ -15,6 +15,7 @@ interface Entry {
   readonly end: number;
 }
 
+/** The link is full at this part of the budget, which is all that the other thread may hold. */
 const LINK_PART = 1 / 2;
 const LITTLE_BYTES = 64 * 1024;
 
@@ -30,16 +31,15 @@ export class LinkMeter {
   }
 
   /**
-   * Whether the budget is exceeded, and this client may not add a message of `bytes`: it has more in the link than a connection should have
-   * in transit, or the link takes much of the budget and the client more than a little. Without the second rule, hundreds of connections
-   * could each add one large message.
+   * Whether this client may not add a message of `bytes`. Either the link is full and the client has more than a little in it, or the budget
+   * is exceeded and the client has more than a connection should have in transit. Without the first rule, hundreds of connections could each
+   * add one large message.
    */
   isOverrunBy(client: string, bytes: number, linkBytes: number): boolean {
     const { usedBytes, limitBytes } = this.#budget;
-    if (usedBytes <= limitBytes) return false;
     const ownBytes = this.#tallies.get(client)?.bytes ?? 0;
-    if (ownBytes > CONNECTION_PART * limitBytes) return true;
-    return linkBytes > LINK_PART * limitBytes && ownBytes + bytes > LITTLE_BYTES;
+    if (linkBytes > LINK_PART * limitBytes && ownBytes + bytes > LITTLE_BYTES) return true;
+    return usedBytes > limitBytes && ownBytes > CONNECTION_PART * limitBytes;
   }
 
   /** A message of a client was written, and ends at position `end`. */
