@@ -26,6 +26,8 @@ const NEARLY_FULL_FRACTION = 0.75;
 const COLLECTION_INTERVAL_MS = 10_000;
 /** With little memory, freed memory is returned to the system once the process is this many times as large as its heap limit. */
 const TRIM_ABOVE_HEAP_LIMITS = 1.25;
+/** From this multiple on, any further growth forces a full collection. */
+const COLLECT_ABOVE_HEAP_LIMITS = 1.5;
 
 /**
  * Creates the memory gauge of this process. It observes garbage collections until the process exits, and also adjusts
@@ -33,7 +35,6 @@ const TRIM_ABOVE_HEAP_LIMITS = 1.25;
  */
 export function memoryGauge(): MemoryGauge {
   let heapBytes = 0;
-  if (HAS_LITTLE_MEMORY) limitDeadBuffers();
   new PerformanceObserver((list) => {
     limitYoungGeneration();
     const isFull = list.getEntries().some((entry) => {
@@ -52,6 +53,7 @@ export function memoryGauge(): MemoryGauge {
     getHeapStatistics().heap_size_limit,
   );
   if (HAS_LITTLE_MEMORY) {
+    limitDeadBuffers({ residentBytes: COLLECT_ABOVE_HEAP_LIMITS * heapLimitBytes });
     void findAllocator().then((allocator) => {
       if (allocator) limitFreedMemory(allocator, TRIM_ABOVE_HEAP_LIMITS * heapLimitBytes);
     });

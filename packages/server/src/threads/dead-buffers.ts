@@ -18,6 +18,8 @@ export const MINOR_GROWTH_BYTES: number = 8 * 1024 * 1024;
  */
 export const MAJOR_GROWTH_BYTES: number = 32 * 1024 * 1024;
 
+export const RESIDENT_GROWTH_BYTES: number = 8 * 1024 * 1024;
+
 /** After a full collection, the thread works for at least this many times as long before the next one is forced. */
 const WORK_PER_PAUSE = 3;
 
@@ -34,13 +36,16 @@ const POOL_BYTES = 8 * 1024;
 /** The heap of one thread. */
 export interface Heap {
   bufferBytes(): number;
+  /** The resident memory of the whole process. */
+  residentBytes(): number;
   collect(type: CollectionType): void;
 }
 
 let gc: ((options: { readonly type: CollectionType }) => void) | undefined;
 
-export const OWN_HEAP: Heap = {
+const OWN_HEAP: Heap = {
   bufferBytes: () => getHeapStatistics().external_memory,
+  residentBytes: () => process.memoryUsage.rss(),
   collect: (type) => {
     if (gc === undefined) {
       // `--expose-gc` applies to the whole process and is left set. Clearing it could hide `gc` from another thread
@@ -57,32 +62,46 @@ export function collectYoungGarbage(): void {
   OWN_HEAP.collect('minor');
 }
 
+export interface DeadBufferLimits {
+  /** Replaces {@link MAJOR_GROWTH_BYTES}. */
+  readonly majorGrowthBytes?: number;
+  /**
+   * Above this size of the process, a full collection is also forced whenever the process has grown by {@link RESIDENT_GROWTH_BYTES}. The
+   * garbage of each heap and thread is bounded, but their peaks can coincide.
+   */
+  readonly residentBytes?: number;
+}
+
 /**
  * Starts polling this thread's buffer memory, and forces a collection whenever it has grown. That costs CPU time, so it
  * is meant for a process with little memory.
  */
-export function limitDeadBuffers(
-  heap: Heap = OWN_HEAP,
-  majorGrowthBytes: number = MAJOR_GROWTH_BYTES,
-): void {
+export function limitDeadBuffers(limits: DeadBufferLimits = {}, heap: Heap = OWN_HEAP): void {
+  const { majorGrowthBytes = MAJOR_GROWTH_BYTES, residentBytes = Infinity } = limits;
   Buffer.poolSize = POOL_BYTES;
   // The least memory since the last collection of each type. V8 frees buffers a little after it has found them dead.
   let minorFloorBytes = Infinity;
   let majorFloorBytes = Infinity;
+  let residentFloorBytes = Infinity;
   let majorAllowedAtMs = 0;
   let periodMs = IDLE_PERIOD_MS;
   const look = (): void => {
     const bytes = heap.bufferBytes();
+    const resident = heap.residentBytes();
     const startedMs = performance.now();
     const hasGrown = bytes - minorFloorBytes > MINOR_GROWTH_BYTES;
     minorFloorBytes = hasGrown ? bytes : Math.min(minorFloorBytes, bytes);
     majorFloorBytes = Math.min(majorFloorBytes, bytes);
-    if (bytes - majorFloorBytes > majorGrowthBytes && startedMs >= majorAllowedAtMs) {
+    residentFloorBytes = Math.min(residentFloorBytes, resident);
+    const isLarge =
+      resident > residentBytes && resident - residentFloorBytes > RESIDENT_GROWTH_BYTES;
+    if ((isLarge || bytes - majorFloorBytes > majorGrowthBytes) && startedMs >= majorAllowedAtMs) {
       heap.collect('major');
       majorFloorBytes = bytes;
+      residentFloorBytes = resident;
       majorAllowedAtMs = startedMs + (1 + WORK_PER_PAUSE) * (performance.now() - startedMs);
     } else if (hasGrown) heap.collect('minor');
-    periodMs = hasGrown ? BUSY_PERIOD_MS : Math.min(IDLE_PERIOD_MS, periodMs + 1);
+    periodMs = hasGrown || isLarge ? BUSY_PERIOD_MS : Math.min(IDLE_PERIOD_MS, periodMs + 1);
     setTimeout(look, periodMs).unref();
   };
   look();

@@ -1,4 +1,5 @@
 /** An I/O thread (`--io-threads`). It owns a listening socket, handles TLS, HTTP and HTTP/2, and forwards each call to the main thread. */
+import { getHeapStatistics } from 'node:v8';
 import { workerData } from 'node:worker_threads';
 import type { MessagePort } from 'node:worker_threads';
 import { CallForwarder, ThreadBudget } from '@kv/rpc';
@@ -13,16 +14,20 @@ import { Listener } from '../transport/listener.js';
 import { forwardedHandler, HTTP_SERVICE, SWITCHING_PROTOCOLS } from './http-calls.js';
 import type { HttpTarget } from './http-calls.js';
 import type { BoundAddress, IoRequest, LogNotice, ServingSetup, ThreadSetup } from './protocol.js';
-import { MAJOR_GROWTH_BYTES, OWN_HEAP, limitDeadBuffers } from './dead-buffers.js';
+import { MAJOR_GROWTH_BYTES, limitDeadBuffers } from './dead-buffers.js';
 
 /** With a share of the memory budget up to this size (a heap of about 384 MiB), the thread forces garbage collections. */
 const LITTLE_BUDGET_BYTES = 64 * 1024 * 1024;
 
+/** The thread collects more often once the process is this many times as large as its heap limit. */
+const COLLECT_ABOVE_HEAP_LIMITS = 1.4;
+
 const { listener: options, isDebugging, budget: shared } = workerData as ThreadSetup;
 const budget = shared && new ThreadBudget(shared.port, shared.limitBytes);
 if (shared !== undefined && shared.limitBytes <= LITTLE_BUDGET_BYTES) {
+  const residentBytes = COLLECT_ABOVE_HEAP_LIMITS * getHeapStatistics().heap_size_limit;
   // This thread's heap is small, so its full collections are cheap and can come sooner than those of the main thread.
-  limitDeadBuffers(OWN_HEAP, MAJOR_GROWTH_BYTES / 2);
+  limitDeadBuffers({ majorGrowthBytes: MAJOR_GROWTH_BYTES / 2, residentBytes });
 }
 const logger: Logger = {
   enabled: (level) => level !== 'debug' || isDebugging,
