@@ -59,7 +59,9 @@ async function uncountedBytes(): Promise<number> {
 /** Opens a gRPC call that ends with the test, and reads whatever it receives. */
 function grpc(path: string, message: Uint8Array): { receivedBytes: number } {
   const session = connect(`http://${address}`).on('error', () => undefined);
-  onTestFinished(() => void session.destroy());
+  onTestFinished(() => {
+    session.destroy();
+  });
   const seen = { receivedBytes: 0 };
   session
     .request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })

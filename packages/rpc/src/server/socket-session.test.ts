@@ -337,7 +337,12 @@ it('bytes that come after the end do not wait for a turn', () => {
   const waits = vi.spyOn(pacer, 'wait');
   pacer.spend(1000);
   const events = { onClose: () => undefined, onProblem: () => undefined };
-  const options = { limits: defaultConnectionLimits, nowMs: 0 };
+  const options = {
+    limits: defaultConnectionLimits,
+    keepalive: { keepaliveIntervalMs: 0, keepaliveTimeoutMs: 0, keepaliveMinTimeMs: 0 },
+    concurrentStreamsMax: 1000,
+    nowMs: 0,
+  };
   const session = new SocketSession(new SlowSocket(), requests(), options, events, pacer);
   session.connection.end(undefined);
   session.receive(Buffer.alloc(64 * 1024));
