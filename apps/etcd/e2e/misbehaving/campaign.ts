@@ -77,22 +77,24 @@ export class Campaign {
     this.#operator = new Channel(addressOf(leader));
   }
 
-  /** Starts the cluster and its clients. The third member handles its connections in an I/O thread. */
+  /** Starts the cluster and its clients. The leader handles its connections in an I/O thread, which is the case that needs most memory. */
   static async open({ keys, largeValues, args }: CampaignOptions): Promise<Campaign> {
     const flags = ['--quota-backend-bytes=8000000000', '--auth-token-ttl=100000', ...args];
     const cluster = await Cluster.unstarted(flags);
     const rude = fork(new URL('rude-process.ts', import.meta.url), { execArgv: [] });
     try {
       const env = { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` };
-      for (const [n, member] of cluster.members.entries()) {
+      const leader = cluster.members[2] as ClusterMember;
+      for (const member of cluster.members) {
         member.env = env;
-        member.start(`--io-threads=${n === 2 ? 1 : 0}`);
+        member.start(`--io-threads=${member === leader ? 1 : 0}`);
       }
       await Promise.all([
         once(rude, 'message'),
         ...cluster.members.map(({ process }) => process.ready()),
       ]);
-      const campaign = new Campaign(cluster, await cluster.leader(), rude);
+      await cluster.lead(leader);
+      const campaign = new Campaign(cluster, leader, rude);
       await campaign.#fill(keys, largeValues);
       return campaign;
     } catch (error) {
