@@ -55,7 +55,8 @@ export class RecordEncoder {
   /** The offset in `slab` at which the most recently encoded record begins. */
   start = 0;
   #used = 0;
-  #view = new DataView(this.slab.buffer);
+  #buffer = this.slab.buffer;
+  #view = new DataView(this.#buffer);
 
   /** Encodes the record of a put. `value` is copied. */
   put(
@@ -105,7 +106,8 @@ export class RecordEncoder {
   #reserve(bytes: number): void {
     if (this.#used + bytes <= this.slab.length) return;
     this.slab = new Uint8Array(Math.max(SLAB_BYTES, bytes));
-    this.#view = new DataView(this.slab.buffer);
+    this.#buffer = this.slab.buffer;
+    this.#view = new DataView(this.#buffer);
     this.#used = 0;
   }
 
@@ -117,10 +119,11 @@ export class RecordEncoder {
     writeUint32(bytes, start, checksum);
     this.#used = end;
     this.start = start;
+    // `subarray` would take nearly twice as long as the constructor.
     return {
-      head: bytes.subarray(start, headEnd),
-      tail: bytes.subarray(headEnd, end),
-      keyValue: bytes.subarray(keyValueStart, end),
+      head: new Uint8Array(this.#buffer, start, headEnd - start),
+      tail: new Uint8Array(this.#buffer, headEnd, end - headEnd),
+      keyValue: new Uint8Array(this.#buffer, keyValueStart, end - keyValueStart),
       checksum,
     };
   }
