@@ -24,6 +24,8 @@ export interface Clock {
    * time, as in the simulator.
    */
   idleMs?(): number;
+  /** Blocks the thread for some tens of microseconds, so that the kernel runs another one that waits for the same core. */
+  yieldCore?(): void;
   /** Calls `callback` once, no earlier than `delayMs` from now. The timer does not keep the process alive. */
   after(delayMs: number, callback: () => void): Timer;
   /** Calls `callback` every `periodMs`. The timer does not keep the process alive. */
@@ -32,11 +34,17 @@ export interface Clock {
   soon(callback: () => void): void;
 }
 
+/** Nothing notifies this cell, so a wait on it lasts until its timeout. */
+const NEVER = new Int32Array(new SharedArrayBuffer(4));
+
 /** The real clock, backed by Node's timers. */
 export const systemClock: Clock = Object.freeze({
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
   idleMs: () => performance.nodeTiming.idleTime,
+  yieldCore(): void {
+    Atomics.wait(NEVER, 0, 0, 0.01);
+  },
   after(delayMs: number, callback: () => void): Timer {
     const timer = setTimeout(callback, delayMs);
     timer.unref();

@@ -26,7 +26,7 @@ export function assembleFairness(context: MemberContext, access: Access): Fairne
       const identity = access.isEnabled ? access.identities.known(client) : undefined;
       return typeof identity === 'object' ? identity.user : undefined;
     },
-    isBlocked: (kind) => proposals.isFull(kind),
+    isBlocked: (kind, extra) => proposals.isFull(kind, extra),
     isRaftDue: () => context.replica.isLoopDue,
     requestTimeoutMs: context.config.requestTimeoutMs,
   });

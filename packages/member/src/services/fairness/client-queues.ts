@@ -53,6 +53,10 @@ export class WorkQueue extends Share {
     return this.#first === undefined;
   }
 
+  get hasOneEntry(): boolean {
+    return this.#first !== undefined && this.#first === this.#last;
+  }
+
   /** The place of the work that was added last, by which `remove` finds it. */
   get newest(): Entry | undefined {
     return this.#last;

@@ -60,10 +60,13 @@ export class ProposalWindow {
     this.#bytesMax = Math.min(WINDOW_BYTES_MAX, BUDGET_PART * budget.limitBytes);
   }
 
-  isFull(kind: WriteKind): boolean {
+  /** `extra` raises the limit on the number of proposals, but not those on their bytes and their time. */
+  isFull(kind: WriteKind, extra: number = 0): boolean {
     if (kind === 'costly' && this.applyMs >= WINDOW_APPLY_MS) return true;
     const { size, bytes } = this.#pending;
-    return this.#size.isReachedBy(size) || bytes >= this.#bytesMax || this.#proposer.isBacklogged;
+    return (
+      this.#size.isReachedBy(size - extra) || bytes >= this.#bytesMax || this.#proposer.isBacklogged
+    );
   }
 
   /** Reports the current memory of the pending proposals to the memory budget. */

@@ -11,7 +11,7 @@ import { rpcErrorOf } from '../status.js';
 import type { WorkKind } from './client-queues.js';
 import { scheduled } from './scheduled-call.js';
 import { ScheduledStream } from './scheduled-stream.js';
-import { Scheduler, URGENT_SLICE_MS, type Client } from './scheduler.js';
+import { PASSING_WRITES_MAX, Scheduler, URGENT_SLICE_MS, type Client } from './scheduler.js';
 import { SLICE_MS } from './slice-length.js';
 
 const TIMEOUT_MS = 7000;
@@ -19,7 +19,10 @@ const TIMEOUT_MS = 7000;
 class World {
   nowMs = 0;
   isBlocked = false;
+  /** Whether only the number of proposals blocks writes, so that a few more are allowed. */
+  hasHeadroom = false;
   isRaftDue = false;
+  yields = 0;
   readonly errors: unknown[] = [];
   readonly usedMs = new Map<string, number>();
   readonly budget: MemoryBudget;
@@ -31,6 +34,7 @@ class World {
     const clock: Clock = {
       monotonicMs: () => this.nowMs,
       wallMs: () => this.nowMs,
+      yieldCore: () => (this.yields += 1),
       soon: (callback) => this.#soon.push(callback),
       after: (delayMs, callback) => {
         this.#timers.push({ dueMs: this.nowMs + delayMs, callback });
@@ -43,7 +47,7 @@ class World {
       clock,
       budget: this.budget,
       userOf: ({ metadata }) => metadata.get('user'),
-      isBlocked: () => this.isBlocked,
+      isBlocked: (_kind, extra = 0) => this.isBlocked && !(this.hasHeadroom && extra > 0),
       isRaftDue: () => this.isRaftDue,
       requestTimeoutMs: TIMEOUT_MS,
     });
@@ -125,6 +129,18 @@ describe('a step of a long request', () => {
     expect(iterations()).toEqual([1, 1, 1, 1]);
     world.isRaftDue = true;
     expect(iterations()).toEqual([0, 1, 0, 1]);
+  });
+
+  it('yields the core after a response, and at most once in a slice', () => {
+    const world = new World();
+    world.list('list', client('a:1'), 1);
+    world.shares();
+    expect(world.yields).toBe(0);
+    for (let n = 0; n < 5 * SLICE_MS; n++) {
+      world.call(client('b:1'), 'short', () => undefined);
+      world.iterate();
+    }
+    expect(world.yields).toBe(5);
   });
 
   it('holds back no queued request for the Raft loop', () => {
@@ -256,6 +272,27 @@ describe('while the log takes no more proposals', () => {
     world.scheduler.unblock();
     world.iterate();
     expect(write.end).toEqual({ type: 'ok' });
+  });
+
+  it('lets a few single writes pass, and no more until the others have had their turn', () => {
+    const world = new World();
+    world.isBlocked = world.hasHeadroom = true;
+    const write = (address: string) => world.call(client(address), 'write', () => undefined);
+    const done = (calls: FakeUnaryCall[]) => calls.filter(({ end }) => end?.type === 'ok').length;
+    for (let round = 0; round < 2; round++) {
+      const heavy = [write('a:1'), write('a:1')];
+      const light = Array.from({ length: 2 * PASSING_WRITES_MAX }, (_, n) => {
+        const call = write(`b:${n}`);
+        world.iterate();
+        return call;
+      });
+      expect([done(heavy), done(light)]).toEqual([0, PASSING_WRITES_MAX]);
+      world.isBlocked = false;
+      world.scheduler.unblock();
+      world.iterate();
+      expect([done(heavy), done(light)]).toEqual([2, light.length]);
+      world.isBlocked = true;
+    }
   });
 
   it('drops the work of cancelled calls and streams at once, and keeps the order of the rest', () => {

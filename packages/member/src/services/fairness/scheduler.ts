@@ -33,6 +33,12 @@ const WRITE_COST_FACTOR = 4;
  */
 const OVERHEAD_MS = 0.002;
 
+/**
+ * A write that is the only one of its connection may be proposed although the window is full, which saves it the time of one sync. Only
+ * this many may do so until the window has had room again, so that they cannot keep it closed for the others.
+ */
+export const PASSING_WRITES_MAX = 32;
+
 /** The interval at which writes that wait for room in the proposal window are checked for a timeout. */
 const BLOCKED_CHECK_MS = 20;
 
@@ -54,9 +60,9 @@ export interface SchedulerParts {
   readonly userOf: (client: Client) => string | undefined;
   /**
    * Returns whether so many proposals are in flight that writes of this kind must wait. They then stay in the
-   * scheduler's queues, where their order is still fair.
+   * scheduler's queues, where their order is still fair. With `extra`, that many more proposals are allowed.
    */
-  readonly isBlocked: (kind: WriteKind) => boolean;
+  readonly isBlocked: (kind: WriteKind, extra?: number) => boolean;
   /** Returns whether the Raft loop is about to run, for example to write a proposal to the log or to apply it. */
   readonly isRaftDue: () => boolean;
   /** A write that has waited this long for room in the proposal window is refused. */
@@ -87,6 +93,8 @@ export class Scheduler {
    */
   readonly #blocked: Record<WriteKind, Set<WorkQueue>> = { write: new Set(), costly: new Set() };
   #blockedTimer: Timer | undefined;
+  /** The writes that have passed the full window since it last had room. */
+  #passed = 0;
   /** The time used by requests that ran on arrival, without queueing, since queued work was last served. */
   #usedMs = 0;
   #urgentUsedMs = 0;
@@ -96,6 +104,9 @@ export class Scheduler {
   #responseMs = 0;
   #isSliceDue = false;
   #hasSkipped = false;
+  /** Whether a request has run on arrival since the thread last yielded its core. */
+  #hasAnswered = false;
+  #yieldedAtMs = -Infinity;
   #forgotAtMs = 0;
 
   constructor(parts: SchedulerParts) {
@@ -139,6 +150,7 @@ export class Scheduler {
     startedMs: number,
     nowMs: number = this.#parts.clock.monotonicMs(),
   ): number {
+    this.#hasAnswered = true;
     const costMs = this.#charge(kind, nowMs - startedMs);
     if (kind === 'urgent') this.#urgentUsedMs += costMs;
     else this.#usedMs += costMs;
@@ -230,6 +242,7 @@ export class Scheduler {
     this.#usedMs = 0;
     this.#urgentUsedMs = 0;
     this.#sliceLength.update(this.#parts.clock.monotonicMs());
+    if (this.#passed > 0 && !this.#parts.isBlocked('write')) this.#passed = 0;
     for (const kind of WRITE_KINDS) {
       const blocked = this.#blocked[kind];
       if (blocked.size === 0 || this.#parts.isBlocked(kind)) continue;
@@ -238,6 +251,7 @@ export class Scheduler {
     }
     if (this.#urgent.isBusy) this.#serve(this.#urgent, URGENT_SLICE_MS);
     if (this.#ordinary.isBusy && !this.#letsRaftGoFirst()) {
+      this.#letLocalClientRun();
       this.#serve(this.#ordinary, this.#sliceLength.ms);
     }
     // Clear the flag only now, so that the next time slice is scheduled after the Raft loop, which the work above may
@@ -259,6 +273,20 @@ export class Scheduler {
     return this.#hasSkipped;
   }
 
+  /**
+   * Linux often wakes a client of the same machine on the core that wrote its response, because it expects the writer to sleep next. A
+   * member that goes on with a long request would keep that client waiting for milliseconds, so it yields first, at most once in a slice.
+   */
+  #letLocalClientRun(): void {
+    if (!this.#hasAnswered || this.#waiting.step !== this.waiting) return;
+    const { clock } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.#yieldedAtMs < SLICE_MS) return;
+    this.#hasAnswered = false;
+    this.#yieldedAtMs = nowMs;
+    clock.yieldCore?.();
+  }
+
   #serve(queues: ClientQueues, sliceMs: number): void {
     const { clock, isBlocked } = this.#parts;
     const waiting = this.#waiting;
@@ -266,7 +294,12 @@ export class Scheduler {
     for (let usedMs = 0; usedMs < sliceMs;) {
       const queue = queues.next();
       if (queue === undefined) return;
-      if (isWrite(queue.kind) && !queue.isEmpty && isBlocked(queue.kind)) {
+      if (
+        isWrite(queue.kind) &&
+        !queue.isEmpty &&
+        isBlocked(queue.kind) &&
+        !this.#letsPass(queue)
+      ) {
         queue.served(0, false);
         this.#blocked[queue.kind].add(queue);
         continue;
@@ -283,6 +316,13 @@ export class Scheduler {
       // request then waits for one step only.
       if (queue.kind === 'step' && waiting.short === 0 && waiting.write === 0) return;
     }
+  }
+
+  #letsPass({ kind, hasOneEntry }: WorkQueue): boolean {
+    if (kind !== 'write' || !hasOneEntry || this.#passed === PASSING_WRITES_MAX) return false;
+    if (this.#parts.isBlocked(kind, PASSING_WRITES_MAX)) return false;
+    this.#passed += 1;
+    return true;
   }
 
   #watchBlocked(): void {

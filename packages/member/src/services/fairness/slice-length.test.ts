@@ -35,6 +35,23 @@ describe.each(['write', 'short'] as const)('the length of a slice of %s work', (
     expect(length.ms).toBe(BULK_SLICE_MS);
   });
 
+  it('is short at once when a new connection joins a busy one, and long again if it sends as much', () => {
+    const length = afterRequests([5000], kind);
+    for (let i = 0; i < 100; i++) length.count(kind, peer(0));
+    expect(length.ms).toBe(BULK_SLICE_MS);
+    length.count(kind, peer(1));
+    expect(length.ms).toBe(SLICE_MS);
+    for (let i = 0; i < 100; i++) length.count(kind, peer(1));
+    length.update(2 * COMPARISON_PERIOD_MS);
+    expect(length.ms).toBe(BULK_SLICE_MS);
+  });
+
+  it('stays long while many connections take turns with single requests', () => {
+    const length = afterRequests([1, 1, 2, 1], kind);
+    length.count(kind, peer(4));
+    expect(length.ms).toBe(BULK_SLICE_MS);
+  });
+
   it('is short at once after a request of another kind on the same connection', () => {
     const length = afterRequests([5000], kind);
     length.count(kind === 'write' ? 'short' : 'write', peer(0));

@@ -39,7 +39,9 @@ export class SliceLength {
   /** Slices start short, and become long only after a period has shown a bulk load. */
   ms: number = SLICE_MS;
   /** The requests of the current comparison period, by the address of their connection. */
-  readonly #arrivals = new Map<string, Arrivals>();
+  #arrivals = new Map<string, Arrivals>();
+  /** The connections of the previous period, if one of them sent so much that a single request would have been light beside it. */
+  #busyPeriod: ReadonlyMap<string, Arrivals> | undefined;
   /** The connection that sent the latest request, and its count. A busy client sends many requests in a row. */
   #latestPeer: Peer | undefined;
   #latest: Arrivals = { count: 0 };
@@ -58,10 +60,8 @@ export class SliceLength {
       this.#latestKind = kind;
     }
     if (peer !== this.#latestPeer) {
-      let arrivals = this.#arrivals.get(peer.address);
-      if (arrivals === undefined) this.#arrivals.set(peer.address, (arrivals = { count: 0 }));
       this.#latestPeer = peer;
-      this.#latest = arrivals;
+      this.#latest = this.#arrivals.get(peer.address) ?? this.#addConnection(peer);
     }
     this.#latest.count += 1;
   }
@@ -77,20 +77,31 @@ export class SliceLength {
     this.#hasSeenOtherWork = false;
     this.#comparedAtMs ??= nowMs;
     if (nowMs - this.#comparedAtMs < COMPARISON_PERIOD_MS) return;
-    if (this.#hasLightConnection()) this.#shortUntilMs = nowMs + STAY_SHORT_MS;
-    this.#arrivals.clear();
+    const { least, most } = this.#extremes();
+    if (least * LIGHT_RATIO < most) this.#shortUntilMs = nowMs + STAY_SHORT_MS;
+    this.#busyPeriod = LIGHT_RATIO < most ? this.#arrivals : undefined;
+    this.#arrivals = new Map();
     this.#latestPeer = undefined;
     this.#comparedAtMs = nowMs;
     this.ms = nowMs < this.#shortUntilMs ? SLICE_MS : BULK_SLICE_MS;
   }
 
-  #hasLightConnection(): boolean {
+  /** A newcomer beside a busy connection is taken for light until the period ends, so that its next requests need not wait for the comparison. */
+  #addConnection({ address }: Peer): Arrivals {
+    if (this.#busyPeriod?.has(address) === false) this.ms = SLICE_MS;
+    const arrivals = { count: 0 };
+    this.#arrivals.set(address, arrivals);
+    return arrivals;
+  }
+
+  /** The numbers of requests from the lightest and the busiest connection of this period. */
+  #extremes(): { least: number; most: number } {
     let least = Infinity;
     let most = 0;
     for (const { count } of this.#arrivals.values()) {
       least = Math.min(least, count);
       most = Math.max(most, count);
     }
-    return least * LIGHT_RATIO < most;
+    return { least, most };
   }
 }

@@ -23,12 +23,12 @@ function saturatedMember(isBulkLoad = false, busyMax = 1) {
     () => isBulkLoad,
   );
   /**
-   * Simulates one second of load. `spare` says whether the main thread idles or serves reads while it has no write to
+   * Simulates one second of load, or `steps` times 10 ms. `spare` says whether the main thread idles or serves reads while it has no write to
    * work on.
    */
-  return (commitMs: number, spare: 'idleMs' | 'readMs' = 'idleMs') => {
+  return (commitMs: number, spare: 'idleMs' | 'readMs' = 'idleMs', steps = 100) => {
     let [window, busy] = [0, 0];
-    for (let step = 0; step < 100; step++) {
+    for (let step = 0; step < steps; step++) {
       for (window = 1; !size.isReachedBy(window);) window++;
       busy = Math.min(busyMax, window / commitMs / WRITES_PER_MS_MAX);
       time.nowMs += 10;
@@ -53,6 +53,12 @@ it.each(['idleMs', 'readMs'] as const)('follows the time of a commit up and down
     expect(busy).toBeGreaterThan(0.75);
     expect(window).toBeLessThanOrEqual(commitMs * WRITES_PER_MS_MAX);
   }
+});
+
+it('hardly grows because of one stall of the disk', () => {
+  const run = saturatedMember();
+  run(2);
+  expect(run(1000, 'idleMs', 4).window).toBeLessThan(1.25 * WINDOW_PROPOSALS_MIN);
 });
 
 it('allows large batches during a bulk load', () => {

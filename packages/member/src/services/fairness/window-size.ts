@@ -2,7 +2,7 @@
  * Decides the size of the proposal window: how many proposals a member keeps in flight. Too few leave the member idle
  * while it waits for its disk and its peers. Too many form a queue in the log, behind which every other client's write
  * must wait. The right number is the smallest that keeps the main thread busy, so the window shrinks while the thread
- * has no time to spare, and grows in proportion when it has.
+ * has no time to spare, and grows gradually when it has.
  */
 import type { Clock } from '../../ports/clock.js';
 
@@ -16,7 +16,7 @@ export const WINDOW_PROPOSALS_MAX = 4000;
  * The lower bound for the number of proposals allowed in flight. Smaller batches cost noticeably more CPU time for each
  * write.
  */
-export const WINDOW_PROPOSALS_MIN = 256;
+export const WINDOW_PROPOSALS_MIN = 320;
 
 /** The lower bound during a bulk load, when no light client waits behind the queue in the log. */
 export const BULK_WINDOW_PROPOSALS_MIN = 2000;
@@ -28,6 +28,12 @@ export const BULK_WINDOW_PROPOSALS_MIN = 2000;
 const BUSY_TARGET = 0.8;
 
 const PERIOD_MS = 20;
+
+/**
+ * The most that the window grows in a period. One stall of the disk leaves the thread idle for a period, and growth in proportion would
+ * then put thousands of writes in front of the next light client's.
+ */
+const GROWTH_MAX = 1.1;
 
 export class WindowSize {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'idleMs'>;
@@ -67,7 +73,7 @@ export class WindowSize {
     if (elapsedMs < PERIOD_MS || clock.idleMs === undefined) return;
     const spareMs = clock.idleMs() + this.#otherWorkMs();
     const busy = Math.max(0, 1 - (spareMs - this.#spareMs) / elapsedMs);
-    const wanted = (this.#size * BUSY_TARGET) / busy;
+    const wanted = this.#size * Math.min(GROWTH_MAX, BUSY_TARGET / busy);
     this.#size = Math.min(WINDOW_PROPOSALS_MAX, Math.max(WINDOW_PROPOSALS_MIN, wanted));
     this.#adjustedAtMs = nowMs;
     this.#spareMs = spareMs;
