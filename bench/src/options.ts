@@ -9,6 +9,7 @@ export const SUITE_NAMES = [
   'durability',
   'shapes',
   'start',
+  'idle',
   'requests',
   'access',
   'tool',

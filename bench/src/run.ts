@@ -16,6 +16,7 @@ import { compareDisturbances } from './suites/disturbance.js';
 import { checkDurability } from './suites/durability.js';
 import { compareFairness } from './suites/fairness.js';
 import { compareFirstSeconds } from './suites/first-second.js';
+import { compareIdleCosts } from './suites/idle.js';
 import { compareKubernetes } from './suites/kubernetes.js';
 import type { Contender } from './suites/kubernetes.js';
 import { requestWorkloads } from './suites/requests.js';
@@ -81,6 +82,7 @@ export class Run {
     }
     await this.#zooKeeper();
     await this.#start();
+    await this.#idle();
     const larger = requestWorkloads().filter((w) => isChosen(options, 'requests', w.name));
     if (larger.length > 0 && this.#hasH2load('requests')) await this.#workloads(larger);
     for (const access of ['tls', 'users'] as const) {
@@ -167,6 +169,14 @@ export class Run {
     if (!isChosen(options, 'start') || !this.#hasH2load('start')) return;
     await this.#guarded('first second', async () => {
       this.rows.push(await compareFirstSeconds(() => this.#open(), options.rounds, say));
+    });
+  }
+
+  async #idle(): Promise<void> {
+    const { options } = this.#context;
+    if (!isChosen(options, 'idle')) return;
+    await this.#guarded('idle', async () => {
+      this.rows.push(...(await compareIdleCosts(() => this.#open(), options.rounds)));
     });
   }
 

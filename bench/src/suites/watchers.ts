@@ -1,92 +1,15 @@
 /** Ten thousand watchers that wait: what they weigh, what they cost the puts of others, and that each of them is still served. */
-import { WatchCreateRequest, WatchRequest, watchService } from '@kv/proto';
-import type { WatchResponse } from '@kv/proto';
 import type { Comparison } from '../comparison.js';
 import type { LoadGenerator } from '../generators.js';
-import { fillByTxns, keyOf } from '../loader.js';
+import { IdleWatchers } from '../idle-watchers.js';
+import { fillByTxns } from '../loader.js';
 import { compare, inTurn } from '../rounds.js';
 import type { Setting } from '../rounds.js';
-import { RpcClient } from '../rpc-client.js';
 import type { Side } from '../side.js';
 
-const CONNECTIONS = 10;
-const STREAMS_PER_CONNECTION = 10;
-const WATCHERS_PER_STREAM = 100;
-const WATCHERS = CONNECTIONS * STREAMS_PER_CONNECTION * WATCHERS_PER_STREAM;
+const WATCHERS = 10_000;
 const SECTION = `${WATCHERS.toLocaleString('en-US')} watchers that wait, each on a key of its own`;
 const SHAPE = { connections: 100, streams: 1 };
-const WAIT_MS_MAX = 60_000;
-
-/** Watches keys 0 to `watchers` - 1 of the loader. */
-class IdleWatchers {
-  created = 0;
-  events = 0;
-  readonly #clients: RpcClient[] = [];
-  #failure: Error | undefined;
-  #wake: () => void = () => undefined;
-
-  static async open(side: Side): Promise<IdleWatchers> {
-    const made = new IdleWatchers();
-    for (let i = 0; i < CONNECTIONS; i += 1) {
-      const client = new RpcClient(side.url);
-      made.#clients.push(client);
-      for (let j = 0; j < STREAMS_PER_CONNECTION; j += 1) {
-        made.#openStream(client, (i * STREAMS_PER_CONNECTION + j) * WATCHERS_PER_STREAM);
-      }
-    }
-    await made.until(() => made.created === WATCHERS, 'watchers are created');
-    return made;
-  }
-
-  /** Resolves when the condition holds; rejects after `WAIT_MS_MAX` or when a watch was cancelled. */
-  async until(condition: () => boolean, what: string): Promise<void> {
-    const deadline = setTimeout(() => {
-      this.#fail(
-        new Error(
-          `not all ${what}: ${String(this.created)} created, ${String(this.events)} events`,
-        ),
-      );
-    }, WAIT_MS_MAX);
-    try {
-      while (!condition()) {
-        if (this.#failure !== undefined) throw this.#failure;
-        await new Promise<void>((resolve) => {
-          this.#wake = resolve;
-        });
-      }
-    } finally {
-      clearTimeout(deadline);
-    }
-  }
-
-  close(): void {
-    for (const client of this.#clients) client.close();
-  }
-
-  #openStream(client: RpcClient, firstKey: number): void {
-    const call = client.bidi(watchService.watch, (response) => {
-      this.#onResponse(response);
-    });
-    for (let i = 0; i < WATCHERS_PER_STREAM; i += 1) {
-      const createRequest = WatchCreateRequest.create({ key: keyOf(firstKey + i) });
-      call.send(
-        WatchRequest.create({ requestUnion: { $case: 'createRequest', value: createRequest } }),
-      );
-    }
-  }
-
-  #onResponse({ created, canceled, cancelReason, events }: WatchResponse): void {
-    if (canceled) this.#fail(new Error(`a watch was cancelled: ${cancelReason}`));
-    if (created) this.created += 1;
-    this.events += events.length;
-    this.#wake();
-  }
-
-  #fail(error: Error): void {
-    this.#failure ??= error;
-    this.#wake();
-  }
-}
 
 interface Weighed {
   readonly watchers: IdleWatchers;
@@ -95,7 +18,7 @@ interface Weighed {
 
 async function openAndWeigh(side: Side): Promise<Weighed> {
   const before = side.leader.residentBytes();
-  const opened = await IdleWatchers.open(side);
+  const opened = await IdleWatchers.open(side, WATCHERS);
   return { watchers: opened, grownMiB: (side.leader.residentBytes() - before) / 2 ** 20 };
 }
 

@@ -175,3 +175,9 @@ describe('a request thread', () => {
     expect(stdout).toBe('replied\nok\ndone\n');
   });
 });
+
+it('the listed buffers of a reply are moved to the owner', async () => {
+  const thread = start();
+  expect(await thread.request(['move'])).toEqual(Uint8Array.of(1, 2, 3));
+  expect(await thread.request(['movedLength'])).toBe(0);
+});

@@ -5,7 +5,11 @@ import { workerData } from 'node:worker_threads';
 import { notifyOwner, serveRequests } from '@kv/threads/worker';
 import { WireError } from '@kv/wire';
 
+const moved = new Uint8Array([1, 2, 3]);
+
 const actions = {
+  move: () => moved,
+  movedLength: () => moved.length,
   echo: (value) => value,
   workerData: () => workerData,
   notify: async (notice, iterations = 0) => {
@@ -40,4 +44,4 @@ const actions = {
   },
 };
 
-serveRequests(([name, ...args]) => actions[name](...args));
+serveRequests(([name, ...args]) => actions[name](...args), (reply) => (reply === moved ? [moved.buffer] : []));

@@ -59,7 +59,10 @@ export type CopyDatabase = (
   target: string,
 ) => Generator<number, void, undefined>;
 
-/** A streamed snapshot yields `sizing` every few milliseconds until it knows its size, then that size, and then its bytes. */
+/**
+ * A streamed snapshot yields `sizing` every few milliseconds until it knows its size, then that size, and then its bytes. Each
+ * chunk has a buffer of its own, which moves to another thread.
+ */
 export type StreamStep = 'sizing' | number | Uint8Array;
 
 /**

@@ -43,7 +43,7 @@ import { LateRoutes } from './late-routes.js';
 import { resumeLeaseTimes, saveLeaseTimes } from './lease-times.js';
 import { adoptEtcd } from './adopt-etcd.js';
 import { backupPort } from './backup.js';
-import { allOf, hasConnectedClients, openListeners } from './listeners.js';
+import { allOf, openListeners } from './listeners.js';
 import type { Listeners } from './listeners.js';
 import { systemResolver } from './names.js';
 import { repairHost } from './repair-host.js';
@@ -296,10 +296,9 @@ export class Daemon {
     for (const { address } of this.#listeners.peer) {
       logger.log('info', 'serving peer traffic', { address });
     }
-    // Once the member can serve, finishing the warm-up would only delay the clients that are already connected.
+    // The warm-up uses only the time in which the member waits for its cluster. Clients gain less from the rest than it would delay them.
     let isReady = false;
-    const isInTheWay = (): boolean => isReady && hasConnectedClients(this.#listeners);
-    const warm = this.#options.warmsUp ? warmUp(logger, isInTheWay) : undefined;
+    const warm = this.#options.warmsUp ? warmUp(logger, () => isReady) : undefined;
     const ready = isStandalone
       ? readyAlone(member, config.dataDir).then(() => resumeLeaseTimes(member, config.dataDir))
       : member.ready;

@@ -260,10 +260,3 @@ export async function openListeners(
     throw error;
   }
 }
-
-/** Returns whether a client is connected to the main thread. The connections of I/O threads are not visible here. */
-export function hasConnectedClients({ client, clientHttp }: Listeners): boolean {
-  return [...client, ...clientHttp].some(
-    (listener) => listener instanceof Listener && listener.hasConnections,
-  );
-}

@@ -17,6 +17,15 @@ import type { Family, Sample } from './exposition.js';
  */
 export const CHUNK_CHARACTERS: number = 32 * 1024;
 
+/** How often the event loop's delay is sampled. With prom-client's default of 10 ms, the samples take half of an idle member's CPU time. */
+const LAG_SAMPLE_MS = 100;
+/**
+ * These metrics include the time between two samples. Dashboards and alerts expect the default's 10 ms there, so the rest is
+ * subtracted.
+ */
+const SAMPLED_LAG = /^nodejs_eventloop_lag_(min|max|mean|p\d+)_seconds$/;
+const EXTRA_LAG_SECONDS = (LAG_SAMPLE_MS - 10) / 1000;
+
 type ProcessMetric = Awaited<ReturnType<Registry['getMetricsAsJSON']>>[number];
 
 export class PrometheusMetrics implements Metrics {
@@ -30,7 +39,7 @@ export class PrometheusMetrics implements Metrics {
   constructor(options: { readonly withProcess: boolean } = { withProcess: false }) {
     if (!options.withProcess) return;
     this.#process = new Registry();
-    collectDefaultMetrics({ register: this.#process });
+    collectDefaultMetrics({ register: this.#process, eventLoopMonitoringPrecision: LAG_SAMPLE_MS });
     this.#scrapes = scrapeCounts(this);
   }
 
@@ -184,7 +193,10 @@ function processText(metric: ProcessMetric, form: ExpositionForm): string {
       typeof value === 'number' && label === 'le' ? formatBound(value, form) : String(value),
     );
     const names = labels.map(([label]) => label);
-    return line(name, labelText(names, values), sample.value);
+    const value = SAMPLED_LAG.test(name)
+      ? Math.max(0, sample.value - EXTRA_LAG_SECONDS)
+      : sample.value;
+    return line(name, labelText(names, values), value);
   });
   return lines.length === 0 ? '' : head(metric.name, metric.help, type, form) + lines.join('');
 }

@@ -82,6 +82,14 @@ describe('a scraper', () => {
     expect(plain.body.toString()).toContain('handler_requests_total{code="200"} 1\n');
   });
 
+  it('shows an event loop delay from which the longer sampling interval is subtracted', async () => {
+    const metrics = new PrometheusMetrics({ withProcess: true });
+    const leastDelay = async (): Promise<number> =>
+      Number(/^nodejs_eventloop_lag_min_seconds (\S+)/m.exec(await metrics.expose())?.[1]);
+    // A scrape without a sample shows a huge minimum, and a sample without the subtraction at least 0.099.
+    await expect.poll(leastDelay, { interval: 350, timeout: 10_000 }).toBeLessThan(0.08);
+  });
+
   it('of thousands of series yields to the event loop after each small chunk', async () => {
     const metrics = new PrometheusMetrics();
     const counter = metrics.counter('a_total', 'As.', ['x']);

@@ -110,15 +110,6 @@ describe('a listener', () => {
     expect(await early).toBe('hello');
   });
 
-  it('reports a client that waits, until that client gives up', async () => {
-    const listener = await open();
-    expect(listener.hasConnections).toBe(false);
-    const socket = dial(listener);
-    await expect.poll(() => listener.hasConnections).toBe(true);
-    socket.destroy();
-    await expect.poll(() => listener.hasConnections).toBe(false);
-  });
-
   it('keeps a thousand clients that come together waiting, instead of turning them away', async (context) => {
     const setting = '/proc/sys/net/core/somaxconn';
     const most = existsSync(setting) ? Number(readFileSync(setting, 'latin1')) : 0;

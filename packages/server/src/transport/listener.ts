@@ -241,11 +241,6 @@ export class Listener implements AsyncDisposable {
     return `${host}:${address.port.toString()}`;
   }
 
-  /** Whether a connection is open, including one that waits for `serve`. */
-  get hasConnections(): boolean {
-    return this.#sockets.size > 0;
-  }
-
   /** Whether the listener is configured for TLS. */
   get secure(): boolean {
     return this.#tls !== undefined;

@@ -21,7 +21,7 @@ export function* streamContents(contents: StoreContents): Generator<StreamStep, 
   for (size of writeDatabase(sizesOnly, { write: keepMetaPages })) yield 'sizing';
   yield size;
 
-  const chunks = [metaPages];
+  const chunks = [metaPages.slice()];
   const write = (bytes: Uint8Array, at: number): void => {
     if (at > 0) chunks.push(new Uint8Array(bytes));
     else invariant(Buffer.compare(bytes, metaPages) === 0, 'both passes lay out the same file');

@@ -267,5 +267,11 @@ function* copyRecords(database: Database, size: () => number): Generator<number,
   }
 }
 
+/** The chunks of a stream move to the main thread, which saves copying each of them twice. */
+function chunksOf(reply: WorkerReply): ArrayBuffer[] {
+  const isChunk = reply.type === 'streamed' && reply.step instanceof Uint8Array;
+  return isChunk && reply.step.buffer instanceof ArrayBuffer ? [reply.step.buffer] : [];
+}
+
 const connection = open(input.path);
-serveRequests((request: WorkerRequest) => handle(connection, request));
+serveRequests((request: WorkerRequest) => handle(connection, request), chunksOf);
