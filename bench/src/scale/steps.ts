@@ -1,5 +1,4 @@
 /** The measurements on a store that is loaded with objects. Each prints its figures, and rejects if the store has lost a write. */
-import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,19 +9,18 @@ import {
   kvService,
   maintenanceService,
   MemberAddRequest,
-  SnapshotRequest,
-  SnapshotResponse,
   StatusRequest,
 } from '@kv/proto';
 import { Random } from '../kubernetes/random.js';
-import { p99Within } from '../kubernetes/round.js';
 import { compact } from '../maintenance.js';
 import { MemberProcess } from '../member-process.js';
 import { figure } from '../report.js';
 import { RpcClient } from '../rpc-client.js';
 import type { Side, SideOptions } from '../side.js';
+import { quantile } from '../statistics.js';
 import { checkObjects, everyNth } from './load.js';
 import type { Objects } from './objects.js';
+import { checksumSnapshot } from './snapshot.js';
 import { SteadyWriter } from './writer.js';
 
 export interface Scale {
@@ -34,7 +32,6 @@ export interface Scale {
 }
 
 const MEBIBYTE = 1024 * 1024;
-const DIGEST_BYTES = 32;
 /** The number of objects that are read back after a restart or a join. */
 const SAMPLES = 20_000;
 
@@ -47,29 +44,6 @@ export async function timed(work: () => Promise<unknown>): Promise<string> {
   return `${figure((performance.now() - startedMs) / 1000)} s`;
 }
 
-/** Reads a snapshot into its checksum, and checks every `remaining_bytes`. Returns its size. */
-async function checksumSnapshot(side: Side): Promise<number> {
-  const hash = createHash('sha256');
-  const seen = { bytes: 0, total: Number.NaN, isRight: false };
-  await side.client.serverStream(
-    maintenanceService.snapshot,
-    SnapshotRequest.create(),
-    (message) => {
-      const { blob, remainingBytes } = SnapshotResponse.decode(message);
-      if (seen.bytes === seen.total) {
-        seen.isRight = blob.length === DIGEST_BYTES && hash.digest().equals(blob);
-        return;
-      }
-      hash.update(blob);
-      seen.bytes += blob.length;
-      const total = seen.bytes + Number(remainingBytes);
-      seen.total = Number.isNaN(seen.total) || seen.total === total ? total : -1;
-    },
-  );
-  if (!seen.isRight) throw new Error('the snapshot has a wrong size or checksum');
-  return seen.bytes;
-}
-
 /** Writes steadily: first alone, then through a compaction, and then through a backup. */
 export async function writeThroughMaintenance(
   { side, objects, perSecond, say }: Scale,
@@ -77,22 +51,21 @@ export async function writeThroughMaintenance(
 ): Promise<void> {
   const writer = new SteadyWriter(side.url, objects, perSecond, 1);
   const during = async (what: string, work: () => Promise<unknown>): Promise<void> => {
-    const fromMs = performance.now();
+    const [fromMs, before] = [performance.now(), writer.latenciesMs.length];
     const took = await timed(work);
-    const toMs = performance.now();
+    const [toMs, done] = [performance.now(), writer.latenciesMs.length - before];
     // The writes that were in flight at the end count too.
     await delay(1000);
     if (writer.failure !== undefined)
       throw new Error('a write has failed', { cause: writer.failure });
-    const done = writer.timings.filter(({ doneMs }) => doneMs >= fromMs && doneMs <= toMs).length;
-    const p99 = figure(p99Within(writer.timings, fromMs, toMs));
+    const p99 = figure(quantile(writer.latenciesMs.slice(before), 0.99));
     say(`${what}: ${took}, ${figure((1000 * done) / (toMs - fromMs))} writes/s, p99 ${p99} ms`);
   };
   try {
     await during('writes alone', () => delay(seconds * 1000));
     await during('a compaction', () => compact(side));
     await during('a backup', async () => {
-      say(`the backup has ${figure((await checksumSnapshot(side)) / MEBIBYTE)} MiB`);
+      say(`the backup has ${figure((await checksumSnapshot(side.url)) / MEBIBYTE)} MiB`);
     });
   } finally {
     writer.close();
@@ -126,10 +99,10 @@ export async function killRepeatedly(
     await side.leader.stop('SIGKILL');
     writer.close();
     if (failure !== undefined) throw new Error('a write has failed', { cause: failure });
-    writes += writer.timings.length;
+    writes += writer.latenciesMs.length;
     await side.stop();
     startsMs.push(await side.start());
-    await checkObjects(side.client, objects, writer.touched, writer.inFlight);
+    await checkObjects(side.client, objects, writer.touched(), writer.inFlight);
   }
   await checkObjects(side.client, objects, sampleOf(objects));
   const starts = `${figure(Math.min(...startsMs) / 1000)} to ${figure(Math.max(...startsMs) / 1000)} s`;

@@ -1,7 +1,6 @@
 /** Updates random objects at a steady rate, with Kubernetes' transaction. A latency counts from the time at which its write was due. */
 import { kvService, TxnResponse } from '@kv/proto';
 import { Connection } from '../kubernetes/connection.js';
-import type { Timing } from '../kubernetes/control-plane.js';
 import { Random } from '../kubernetes/random.js';
 import { encodeTransaction } from '../kubernetes/transaction.js';
 import type { Objects } from './objects.js';
@@ -10,12 +9,14 @@ const IN_FLIGHT_MAX = 2000;
 const MESSAGE_HEAD_BYTES = 5;
 
 export class SteadyWriter {
-  readonly timings: Timing[] = [];
-  /** The objects whose writes have no response yet, and all that were chosen. */
+  /** The objects whose writes have no response yet. */
   readonly inFlight: Set<number> = new Set();
-  readonly touched: Set<number> = new Set();
   /** The first error. No write begins after it. */
   failure: unknown;
+  // A run has millions of writes. As objects, they would make this process collect garbage for longer than the latencies that it measures.
+  #latenciesMs = new Float64Array(1024);
+  #acknowledged = 0;
+  readonly #isTouched: Uint8Array;
   readonly #objects: Objects;
   readonly #connection: Connection;
   readonly #random: Random;
@@ -23,6 +24,7 @@ export class SteadyWriter {
 
   constructor(url: string, objects: Objects, perSecond: number, seed: number) {
     this.#objects = objects;
+    this.#isTouched = new Uint8Array(objects.count);
     this.#random = new Random(seed);
     this.#connection = new Connection(url, (error) => {
       this.failure ??= error;
@@ -38,10 +40,29 @@ export class SteadyWriter {
     }, 1);
   }
 
+  /** The latencies of the acknowledged writes, in the order of their responses. */
+  get latenciesMs(): Float64Array {
+    return this.#latenciesMs.subarray(0, this.#acknowledged);
+  }
+
+  /** Yields the objects for which a write was sent. */
+  *touched(): Generator<number, void> {
+    for (let n = 0; (n = this.#isTouched.indexOf(1, n)) >= 0; n++) yield n;
+  }
+
   /** Stops at once. The writes that are in flight may or may not be applied. */
   close(): void {
     clearInterval(this.#timer);
     this.#connection.close();
+  }
+
+  #addLatency(ms: number): void {
+    if (this.#acknowledged === this.#latenciesMs.length) {
+      const larger = new Float64Array(2 * this.#acknowledged);
+      larger.set(this.#latenciesMs);
+      this.#latenciesMs = larger;
+    }
+    this.#latenciesMs[this.#acknowledged++] = ms;
   }
 
   #write(dueMs: number): void {
@@ -59,7 +80,7 @@ export class SteadyWriter {
     const { message, value } = encodeTransaction({ object, isDelete: false }, 0n);
     objects.fill(value, n, version);
     this.inFlight.add(n);
-    this.touched.add(n);
+    this.#isTouched[n] = 1;
     const parts: Buffer[] = [];
     this.#connection.call(kvService.txn.path, message, {
       take: (bytes, start, end) => parts.push(Buffer.from(bytes.subarray(start, end))),
@@ -71,7 +92,7 @@ export class SteadyWriter {
         objects.modRevisions[n] = Number(header?.revision);
         objects.versions[n] = version;
         this.inFlight.delete(n);
-        this.timings.push({ dueMs, doneMs: performance.now() });
+        this.#addLatency(performance.now() - dueMs);
       },
     });
   }

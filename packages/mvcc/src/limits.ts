@@ -36,8 +36,8 @@ export interface MvccLimits {
   /** The number of finished compactions whose hashes are kept. etcd keeps 10. */
   readonly compactionHashesMax: number;
   /**
-   * When a store with at least this many records is opened, a worker thread reads ahead while the index is built.
-   * Smaller stores do without it, because the thread takes 50 ms to start.
+   * When a store with at least this many records is opened, a worker thread reads ahead while the index is built, and another
+   * one verifies a received snapshot. Smaller stores do without them, because a thread takes 50 ms to start.
    */
   readonly readAheadRecordsMin: number;
   /**

@@ -4,7 +4,36 @@
  */
 import type { Key, LeaseId } from './model.js';
 import type { ConsistentIndex } from './options.js';
+import { hasRecords, recover, runWithYields } from './recovery.js';
 import type { StoreCore } from './store-core.js';
+import { fullCheck } from './store-image.js';
+import { verifyRecords } from './verification.js';
+
+/**
+ * Like `recover`, but also verifies the values. Otherwise a damaged value would be installed, and would stop this member when a client
+ * reads it. A large database is verified in a worker thread while this one builds the key index.
+ */
+export async function recoverVerified(core: StoreCore): Promise<Map<Key, LeaseId>> {
+  const { backend, limits } = core;
+  if (backend.verifyInThread === undefined || !hasRecords(core, limits.readAheadRecordsMin)) {
+    const leases = await recover(core);
+    await runWithYields(verifyRecords(backend, core.state));
+    return leases;
+  }
+  const cancel = new AbortController();
+  const verifying = backend.verifyInThread(fullCheck, cancel.signal);
+  // Avoid an unhandled rejection. The error is thrown when the index is complete.
+  const ended = verifying.catch(() => undefined);
+  try {
+    const leases = await recover(core);
+    await verifying;
+    return leases;
+  } finally {
+    cancel.abort();
+    // The caller may delete the file, so the worker must have closed it.
+    await ended;
+  }
+}
 
 export class PreparedStore {
   /** The path of the database file. */

@@ -50,10 +50,10 @@ export async function recover(core: StoreCore, indexFile?: string): Promise<Map<
   return restoreIndex(core, indexFile);
 }
 
-/** Whether the store is large enough for an index file. It is false if the state row is unreadable, which `recover` then reports. */
-export function wantsIndexFile({ backend, limits }: StoreCore): boolean {
+/** Whether the store has at least `count` records. It is false if the state row is unreadable, which `recover` then reports. */
+export function hasRecords({ backend }: StoreCore, count: number): boolean {
   try {
-    return readState(backend).records.count >= limits.indexFileRecordsMin;
+    return readState(backend).records.count >= count;
   } catch {
     return false;
   }

@@ -14,7 +14,7 @@ import type { StoreCore } from './store-core.js';
 import { StoreState } from './store-state.js';
 import { runToCompletion, verifyStore } from './verification.js';
 
-const fullCheck: ImageCheck = {
+export const fullCheck: ImageCheck = {
   // The module is resolved by its package name, because a worker thread runs compiled code only.
   get module() {
     return pathToFileURL(createRequire(import.meta.url).resolve('@kv/mvcc/copying')).href;

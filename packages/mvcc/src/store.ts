@@ -43,16 +43,15 @@ import type {
   StoreImage,
   StoreWork,
 } from './options.js';
-import { PreparedStore } from './prepared-store.js';
+import { PreparedStore, recoverVerified } from './prepared-store.js';
 import { NewestView, PastView, RevisionPin } from './read-view.js';
 import { raiseFormat } from './raise-format.js';
 import { visitRecordSizes, type SizeVisitor } from './record-sizes.js';
-import { runWithYields, recover, wantsIndexFile } from './recovery.js';
+import { recover, hasRecords } from './recovery.js';
 import { StoreScrub, type ScrubPass } from './scrub.js';
 import { confStateKey, StoreCore } from './store-core.js';
 import { exportStoreImage } from './store-image.js';
 import type { TableName, TableReader } from './tables.js';
-import { verifyRecords } from './verification.js';
 import type { Steps } from './work-meter.js';
 import { BatchTxn } from './write-txn.js';
 
@@ -118,7 +117,7 @@ export class MvccStore {
     try {
       let leases: ReadonlyMap<Key, LeaseId> | undefined;
       let problem: string | undefined;
-      if (indexFile !== undefined && wantsIndexFile(core)) {
+      if (indexFile !== undefined && hasRecords(core, core.limits.indexFileRecordsMin)) {
         try {
           leases = await recover(core, indexFile);
         } catch (error) {
@@ -596,10 +595,7 @@ export class MvccStore {
     try {
       const { newestFormat } = this;
       if (core.format > newestFormat) throw newerFormatError(path, core.format, newestFormat);
-      const leases = await recover(core);
-      // Verify the values too, because opening a store reads only the keys and revisions of its records. Otherwise a
-      // damaged value would be installed, and would stop this member when a client reads it.
-      await runWithYields(verifyRecords(backend, core.state));
+      const leases = await recoverVerified(core);
       const { consistentIndex: index, term } = core.state;
       const confState = new Bucket(core, 'meta').get(confStateKey);
       return new PreparedStore(path, { index, term }, confState, core, leases);

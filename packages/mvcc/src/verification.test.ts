@@ -117,6 +117,44 @@ describe('a damaged file of SQLite', () => {
     expect(outcomes.size).toBe(2);
   }, 3_600_000);
 
+  it('is refused by a receiver that verifies in a thread, whenever one that does not refuses it', async () => {
+    const receive = async (content: Buffer, readAheadRecordsMin: number): Promise<string> => {
+      const file = path();
+      writeFileSync(file, content);
+      const limits = { readAheadRecordsMin };
+      await using receiver = await MvccStore.open(new MemoryBackend(), { limits });
+      const backend = await SqliteBackend.open(file, { locked: false });
+      if (readAheadRecordsMin === 1) {
+        backend.readRecords = () => expect.fail('the main thread reads no value');
+      }
+      return await receiver.prepare(file, backend).then(
+        () => 'accepted',
+        (error: unknown) => String((error as { code?: string }).code),
+      );
+    };
+    expect(await receive(intact, 1)).toBe('accepted');
+    for (let seed = 1; seed <= 4 * seeds; seed++) {
+      const file = path();
+      writeFileSync(file, intact);
+      const database = new Database(file);
+      const column = seed % 2 === 0 ? 'head' : 'tail';
+      const rows = database
+        .prepare<[], [number, Buffer]>(`SELECT seq, ${column} FROM record WHERE length(tail) > 0`)
+        .raw()
+        .all();
+      const random = seededRandom(seed);
+      const [seq, part] = rows[random(rows.length)] ?? expect.fail('the store has records');
+      const at = random(part.length);
+      part[at] = (part[at] ?? 0) ^ (1 << random(8));
+      database.prepare(`UPDATE record SET ${column} = ? WHERE seq = ?`).run(part, seq);
+      database.close();
+      const damaged = readFileSync(file);
+      expect([await receive(damaged, Infinity), await receive(damaged, 1)], `seed ${seed}`).toEqual(
+        ['corrupt', 'corrupt'],
+      );
+    }
+  }, 3_600_000);
+
   it('is refused when the name of a bucket is no longer valid UTF-8', async () => {
     const file = path();
     const damaged = intact.toString('latin1').replaceAll('authauthEnabled', 'a\xf5thauthEnabled');

@@ -130,6 +130,11 @@ export interface Backend {
    * if reading ahead would not be faster.
    */
   headsAhead?(from: number, countMax: number, bytesMax: number): AsyncIterable<Uint8Array>;
+  /**
+   * Verifies every record and row in a worker thread. The caller must not write meanwhile. Rejects with MvccError `corrupt`, or with the
+   * reason of `signal`. Without this method, the store verifies them on the main thread.
+   */
+  verifyInThread?(check: ImageCheck, signal: AbortSignal): Promise<void>;
   /** Like `scanHeads`, but returns whole records: each head is followed by its tail, which holds the value. */
   scanRecords(from: number, countMax: number, bytesMax: number): Uint8Array;
 

@@ -22,6 +22,7 @@ import { headsAhead } from './heads-ahead.js';
 import { checkIdentity } from './identity.js';
 import type { ImageCheck, ImageForm } from '../image-form.js';
 import { LockFile } from './lock-file.js';
+import { verifyCopy } from './sqlite-image.js';
 import { SqliteRecordLoader } from './record-loader.js';
 import { prepareSchema } from './schema.js';
 import { configureConnection, configureNewFile, writerSettings } from './settings.js';
@@ -197,6 +198,13 @@ export class SqliteBackend extends SqliteContents implements Backend {
 
   headsAhead(from: number, countMax: number, bytesMax: number): AsyncIterable<Uint8Array> {
     return headsAhead(this.name, from, countMax, bytesMax);
+  }
+
+  verifyInThread(check: ImageCheck, signal: AbortSignal): Promise<void> {
+    return verifyCopy(this.name, check, () => {
+      signal.throwIfAborted();
+      return Promise.resolve();
+    });
   }
 
   async checkpoint(commitOpen: () => void = () => undefined): Promise<void> {

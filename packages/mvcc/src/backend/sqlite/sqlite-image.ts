@@ -57,6 +57,9 @@ export async function writeCopy(
   }
 }
 
+/** With half of this, a verification spends a quarter of its time in full garbage collections. */
+const VERIFYING_HEAP_MEBIBYTES = 64;
+
 /**
  * Verifies the complete database copy at `path` in a worker thread. `check` can cancel the verification by throwing.
  * Rejects with MvccError `corrupt` if the copy is damaged.
@@ -66,7 +69,7 @@ export async function verifyCopy(
   { module }: ImageCheck,
   check: CopyPlan['check'],
 ): Promise<void> {
-  const worker = new WorkerHost(path);
+  const worker = new WorkerHost(path, VERIFYING_HEAP_MEBIBYTES);
   try {
     let reply = await worker.ask({ type: 'verify', module });
     while (reply.type === 'verifying') {

@@ -7,7 +7,7 @@ import { DRIVE_CACHE_SETTINGS } from './drive-cache.js';
 import { engineError, resultCode } from './sqlite-errors.js';
 import type { WorkerInput, WorkerReply, WorkerRequest } from './worker-protocol.js';
 
-/** The limit of the worker's JavaScript heap. SQLite's page cache is not included. */
+/** The default limit of the worker's JavaScript heap. SQLite's page cache is not included. */
 const HEAP_MEBIBYTES_MAX = 32;
 
 export class WorkerHost {
@@ -15,7 +15,7 @@ export class WorkerHost {
   readonly #thread: RequestThread<WorkerRequest, WorkerReply>;
 
   /** Starts the worker, which opens the existing database at `path`. */
-  constructor(path: string) {
+  constructor(path: string, heapMebibytesMax: number = HEAP_MEBIBYTES_MAX) {
     this.#path = path;
     // Load the worker from TypeScript when this file runs from source, as in tests, and otherwise from compiled code.
     const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
@@ -29,7 +29,7 @@ export class WorkerHost {
       module: new URL(`./worker.${extension}`, import.meta.url),
       name: 'the storage worker',
       workerData,
-      resourceLimits: { maxOldGenerationSizeMb: HEAP_MEBIBYTES_MAX, maxYoungGenerationSizeMb: 4 },
+      resourceLimits: { maxOldGenerationSizeMb: heapMebibytesMax, maxYoungGenerationSizeMb: 4 },
     });
   }
 
