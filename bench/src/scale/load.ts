@@ -37,7 +37,7 @@ export function loadObjects(client: RpcClient, objects: Objects): Promise<void> 
   });
 }
 
-/** Rejects unless these objects have their acknowledged values. A write to one of `uncertain` may have been applied without a response. */
+/** Rejects unless the store has exactly the objects, and those with these numbers have their acknowledged values. A write to one of `uncertain` may have been applied without a response. */
 export async function checkObjects(
   client: RpcClient,
   objects: Objects,
@@ -53,6 +53,16 @@ export async function checkObjects(
   const { count } = await client.unary(kvService.range, RangeRequest.create(all));
   if (Number(count) !== objects.count)
     throw new Error(`the store has ${count} of ${objects.count} objects`);
+  await checkValues(client, objects, numbers, uncertain);
+}
+
+/** Like `checkObjects`, for a store that may have other keys too. */
+export async function checkValues(
+  client: RpcClient,
+  objects: Objects,
+  numbers: Iterable<number>,
+  uncertain: ReadonlySet<number> = new Set(),
+): Promise<void> {
   await inParallel(numbers, 64, async (n) => {
     const key = objects.keyOf(n);
     const request = RangeRequest.create({ key: Buffer.from(key), serializable: true });

@@ -13,8 +13,8 @@ import { joinMember, killRepeatedly, restart, timed, writeThroughMaintenance } f
 const USAGE = `Loads one member with objects of 3 kB on average, and measures it in the given steps.
 
   --objects 1000000                    how many
-  --steps maintenance,restart,join     in order; also "kills". A join must come last.
-  --rate 5000                          writes per second during the maintenance and the kills
+  --steps maintenance,restart,join     in order; also "kills". A join or the kills must come last.
+  --rate 5000                          writes per second during the maintenance
   --seconds 30                         of writes before the compaction
   --kills 100
   --etcd                               measures etcd instead
@@ -73,9 +73,11 @@ async function main(): Promise<void> {
     kills: () => killRepeatedly(scale, numberOf('kills')),
     join: () => joinMember(scale),
   };
-  const steps = names.map((name) => {
+  const steps = names.map((name, n) => {
     const step = known[name];
     if (step === undefined) throw new Error(`--steps: ${name} is not a step`);
+    const changesCluster = name === 'join' || name === 'kills';
+    if (changesCluster && n < names.length - 1) throw new Error(`--steps: ${name} must come last`);
     return step;
   });
   const sizes = (): void => {

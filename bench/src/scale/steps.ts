@@ -3,22 +3,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import {
-  clusterService,
-  CompactionRequest,
-  kvService,
-  maintenanceService,
-  MemberAddRequest,
-  StatusRequest,
-} from '@kv/proto';
-import { Random } from '../kubernetes/random.js';
+import { clusterService, maintenanceService, MemberAddRequest, StatusRequest } from '@kv/proto';
 import { compact } from '../maintenance.js';
 import { MemberProcess } from '../member-process.js';
 import { figure } from '../report.js';
 import { RpcClient } from '../rpc-client.js';
 import type { Side, SideOptions } from '../side.js';
 import { quantile } from '../statistics.js';
-import { checkObjects, everyNth } from './load.js';
+import { KillCampaign } from './kills.js';
+import { checkObjects, checkValues, everyNth } from './load.js';
 import type { Objects } from './objects.js';
 import { checksumSnapshot } from './snapshot.js';
 import { SteadyWriter } from './writer.js';
@@ -81,32 +74,18 @@ export async function restart({ side, objects, say }: Scale): Promise<void> {
 }
 
 /** Kills the member under load at random times, of which every third comes soon after the start of a compaction. */
-export async function killRepeatedly(
-  { side, objects, perSecond, say }: Scale,
-  kills: number,
-): Promise<void> {
-  const random = new Random(1);
+export async function killRepeatedly({ side, objects, say }: Scale, kills: number): Promise<void> {
+  const campaign = await KillCampaign.begin(side);
   const startsMs: number[] = [];
-  let writes = 0;
-  for (let kill = 1; kill <= kills; kill++) {
-    const writer = new SteadyWriter(side.url, objects, perSecond, kill + 1);
-    if (kill % 3 === 0) {
-      const revision = BigInt(await side.revision());
-      await side.client.unary(kvService.compact, CompactionRequest.create({ revision }));
-    }
-    await delay(100 + random.below(1500));
-    const { failure } = writer;
-    await side.leader.stop('SIGKILL');
-    writer.close();
-    if (failure !== undefined) throw new Error('a write has failed', { cause: failure });
-    writes += writer.latenciesMs.length;
-    await side.stop();
-    startsMs.push(await side.start());
-    await checkObjects(side.client, objects, writer.touched(), writer.inFlight);
-  }
-  await checkObjects(side.client, objects, sampleOf(objects));
+  for (let kill = 1; kill <= kills; kill++) startsMs.push(await campaign.kill(kill % 3 === 0));
+  const count = await campaign.finish();
+  if (count !== objects.count)
+    throw new Error(`the store has ${count} of ${objects.count} objects`);
+  await checkValues(side.client, objects, sampleOf(objects));
   const starts = `${figure(Math.min(...startsMs) / 1000)} to ${figure(Math.max(...startsMs) / 1000)} s`;
-  say(`${kills} kills lost none of ${figure(writes)} acknowledged writes; start: ${starts}`);
+  say(
+    `${kills} kills lost none of ${figure(campaign.acknowledged)} acknowledged writes; start: ${starts}`,
+  );
 }
 
 /** Adds a learner, and measures the time from its start until it has the leader's revision. */

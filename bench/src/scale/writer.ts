@@ -16,7 +16,6 @@ export class SteadyWriter {
   // A run has millions of writes. As objects, they would make this process collect garbage for longer than the latencies that it measures.
   #latenciesMs = new Float64Array(1024);
   #acknowledged = 0;
-  readonly #isTouched: Uint8Array;
   readonly #objects: Objects;
   readonly #connection: Connection;
   readonly #random: Random;
@@ -24,7 +23,6 @@ export class SteadyWriter {
 
   constructor(url: string, objects: Objects, perSecond: number, seed: number) {
     this.#objects = objects;
-    this.#isTouched = new Uint8Array(objects.count);
     this.#random = new Random(seed);
     this.#connection = new Connection(url, (error) => {
       this.failure ??= error;
@@ -43,11 +41,6 @@ export class SteadyWriter {
   /** The latencies of the acknowledged writes, in the order of their responses. */
   get latenciesMs(): Float64Array {
     return this.#latenciesMs.subarray(0, this.#acknowledged);
-  }
-
-  /** Yields the objects for which a write was sent. */
-  *touched(): Generator<number, void> {
-    for (let n = 0; (n = this.#isTouched.indexOf(1, n)) >= 0; n++) yield n;
   }
 
   /** Stops at once. The writes that are in flight may or may not be applied. */
@@ -80,7 +73,6 @@ export class SteadyWriter {
     const { message, value } = encodeTransaction({ object, isDelete: false }, 0n);
     objects.fill(value, n, version);
     this.inFlight.add(n);
-    this.#isTouched[n] = 1;
     const parts: Buffer[] = [];
     this.#connection.call(kvService.txn.path, message, {
       take: (bytes, start, end) => parts.push(Buffer.from(bytes.subarray(start, end))),
