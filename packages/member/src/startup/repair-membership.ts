@@ -8,21 +8,18 @@
  * The repair need not be synced. It is repeated at each start until we take a snapshot of our own, which checkpoints the store first.
  */
 import type { MvccStore } from '@kv/mvcc';
-import type { ConfState, Entry } from '@kv/raft';
-import { decodeConfChange } from '@kv/raft/codec';
-import { bufferOver, textOf, utf8 } from '../ports/buffer.js';
+import type { ConfState } from '@kv/raft';
+import { textOf, utf8 } from '../ports/buffer.js';
 import type { MemberId } from '../ports/ids.js';
 import { hexOf } from '../ports/int64.js';
 import type { Logger } from '../ports/logger.js';
 import { memberToJson } from '../ports/member-record.js';
-import { decodeCommand } from '../requests/entry-codec.js';
 import { confStateFromJson, confStateOf, confStateToJson } from '../state/conf-state.js';
 import { assertReachable, rosterOf } from '../state/etcd-roster.js';
-import { contextOf, Membership, type Roster, type WriteBuckets } from '../state/membership.js';
+import { Membership, type Roster } from '../state/membership.js';
 import { decodeV2Store } from '../state/v2-store.js';
 import type { LogStart } from './log-start.js';
-
-const UNSTORED: WriteBuckets = () => ({ put: () => undefined, delete: () => undefined });
+import { replayMembership } from './replay-membership.js';
 
 /** Returns the membership as of the store's consistent index. Throws MemberError `damaged_data`, and then has changed nothing. */
 export function repairMembership(store: MvccStore, log: LogStart, logger: Logger): Membership {
@@ -55,25 +52,19 @@ export function repairMembership(store: MvccStore, log: LogStart, logger: Logger
 }
 
 function rebuild({ snapshot, entries }: LogStart, stored: Membership, recorded: ConfState): Roster {
-  // With a limit of 0 learners, `check` reports every added learner as one too many. `replay` then decides from the
-  // stored membership whether that addition succeeded.
-  const replayed = new Membership(0);
+  let base: Roster = { members: [], removed: [] };
   if (snapshot !== undefined) {
     const { confState } = snapshot.meta;
     const v2 = decodeV2Store(snapshot.data);
     if (v2 === undefined) return withPromotions(stored, [...confState.voters, ...recorded.voters]);
     const described = { members: [...v2.members, ...stored.members()], removed: v2.removed };
-    replayed.replace(rosterOf(confState, described), UNSTORED);
+    base = rosterOf(confState, described);
   }
-  const wasAdded = (id: MemberId): boolean =>
-    stored.find(id) !== undefined ||
-    stored.isRemoved(id) ||
-    [...recorded.voters, ...recorded.learners].includes(id);
-  for (const entry of entries) replay(entry, replayed, wasAdded);
-  const removed = new Set([...replayed.removedIds(), ...stored.removedIds()]);
+  const { members, removed } = replayMembership(base, entries, stored, recorded);
+  const allRemoved = new Set([...removed, ...stored.removedIds()]);
   return {
-    members: replayed.members(),
-    removed: [...removed].filter((id) => replayed.find(id) === undefined),
+    members,
+    removed: [...allRemoved].filter((id) => members.every((member) => member.id !== id)),
   };
 }
 
@@ -88,23 +79,6 @@ function withPromotions(stored: Membership, voters: readonly MemberId[]): Roster
     .members()
     .map((member) => (voters.includes(member.id) ? { ...member, isLearner: false } : member));
   return { members, removed: stored.removedIds() };
-}
-
-function replay(entry: Entry, membership: Membership, wasAdded: (id: MemberId) => boolean): void {
-  if (entry.type === 'confChange') {
-    const change = decodeConfChange(entry.data);
-    const context = contextOf(change);
-    const problem = membership.check(change.type, change.nodeId, context);
-    // The limit on learners is a flag, which may have had another value when the entry was first applied. So accept a
-    // learner if the store shows that it was added.
-    if (problem === undefined || (problem === 'tooManyLearners' && wasAdded(change.nodeId))) {
-      membership.apply(change.type, change.nodeId, context, UNSTORED);
-    }
-  } else if (entry.type === 'normal' && entry.data.length > 0) {
-    const command = decodeCommand(bufferOver(entry.data));
-    if (command.type !== 'memberAttributesSet') return;
-    membership.setAttributes(command.memberId, command.name, command.clientUrls, UNSTORED);
-  }
 }
 
 function textOfRoster({ members, removed }: Roster): string {
