@@ -59,6 +59,8 @@ function assembleSnapshotter(environment: MemberEnvironment, replica: Replica): 
       snapshotCount: config.snapshotCount,
       maxSnapshots: config.maxSnapshots,
       maxWals: config.maxWals,
+      budgetBytes: ports.budget.limitBytes,
+      recoveredBytes: storage.recovered.entriesBytes,
       clock: ports.clock,
       logger: ports.logger,
       metrics: ports.metrics,

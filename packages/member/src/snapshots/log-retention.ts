@@ -27,8 +27,9 @@ const KEPT_BYTES_MAX: number = 64 * 1024 * 1024;
 const HELD_BYTES_MAX: number = 256 * 1024 * 1024;
 const HELD_ENTRIES_MAX = 1_000_000;
 
-/** The minimum number of entries between two snapshot marks, the remembered points at which the log can be cut. */
+/** A snapshot mark, a remembered point at which the log can be cut, is set after this many entries or bytes. */
 const MARK_ENTRIES = 500;
+const MARK_BYTES: number = 8 * 1024 * 1024;
 /**
  * The maximum number of snapshot marks (points at which the log can be cut) that are remembered; beyond it, the oldest
  * is dropped. This many marks span more entries than are ever retained.
@@ -96,6 +97,7 @@ export class LogRetention {
   #laggingFrom: LogIndex = NO_ENTRY;
   /** The points at which the log can be cut, in ascending order of index. */
   #marks: SnapshotMark[] = [];
+  #bytesSinceMark = 0;
   #backupFrom: LogIndex | undefined;
   #repairFrom: LogIndex = NO_ENTRY;
   /** The applied batches that are still in memory, oldest first. Elements before `#head` have been discarded. */
@@ -127,6 +129,11 @@ export class LogRetention {
     return this.#backupFrom;
   }
 
+  /** Whether no other member and no backup can need the log. */
+  get isAlone(): boolean {
+    return this.#isAlone;
+  }
+
   /** Recomputes which entries lagging members still need. Called once per heartbeat interval. */
   tick(): void {
     const { others, takesSnapshots, isConnected } = this.#parts;
@@ -152,7 +159,13 @@ export class LogRetention {
    */
   applied(last: AppliedPoint, entries: number, bytes: number): LogIndex | undefined {
     this.#applied = last;
-    if (!this.#isAlone && last.index - (this.#marks.at(-1)?.index ?? 0) >= MARK_ENTRIES) {
+    this.#bytesSinceMark += bytes;
+    const entriesSinceMark = last.index - (this.#marks.at(-1)?.index ?? 0);
+    if (
+      !this.#isAlone &&
+      (entriesSinceMark >= MARK_ENTRIES || this.#bytesSinceMark >= MARK_BYTES)
+    ) {
+      this.#bytesSinceMark = 0;
       if (this.#marks.length === MARKS_MAX) this.#marks.shift();
       this.#marks.push({ ...last, confState: this.#parts.confState() });
     }

@@ -178,10 +178,12 @@ export class SnapshotInbox {
     const fields = { 'remote-peer-id': message.from, 'snapshot-index': index };
     const watch = metrics.receiving(message.from);
     const startedMs = clock.monotonicMs();
+    logger.log('info', 'receiving database snapshot', { ...fields, bytes: announced });
     try {
       const bytes = await this.#save(chunks, announced);
       await this.#keep(isDatabase ? await this.#convert(message, bytes) : RECEIVING, index);
       metrics.saved(clock.monotonicMs() - startedMs);
+      logger.log('info', 'verifying database snapshot', fields);
       await this.#prepare(message);
       watch.ended('success');
       logger.log('info', 'received and saved database snapshot', {

@@ -53,7 +53,7 @@ beforeEach(async () => {
       clock,
       logger: silentLogger,
       metrics: noMetrics,
-      retention: { findCut: unused, cut: unused },
+      retention: { findCut: unused, cut: unused, isAlone: true },
       onError: (error) => {
         throw error;
       },

@@ -25,21 +25,19 @@ import { doublingBuckets } from '../ports/metric-buckets.js';
 import type { Histogram, Metrics } from '../ports/metrics.js';
 import type { LogRetention, SnapshotMark } from './log-retention.js';
 
-/**
- * The minimum time between two snapshots, unless the WAL has grown by {@link LOG_BYTES_MAX}. Each snapshot costs up to
- * four syncs.
- */
+/** The minimum time between two snapshots that `snapshotCount` asks for. Each snapshot costs up to four syncs. */
 const INTERVAL_MIN_MS = 2000;
 /**
- * Once the WAL has grown by this many bytes, the next snapshot does not wait for the minimum interval. This limits how
- * much a restart has to replay.
+ * Once the WAL has grown by this many bytes, a snapshot is due, however few entries that were. A start reads all entries
+ * since the last snapshot into memory. A member whose memory budget is smaller uses that size, down to the minimum.
  */
 const LOG_BYTES_MAX: number = 256 * 1024 * 1024;
+const LOG_BYTES_MIN: number = 64 * 1024 * 1024;
 /**
- * The number of WAL bytes that may be kept for lagging members. Beyond it the WAL is cut anyway, and those members need
- * a snapshot (see `log-retention.ts`).
+ * For lagging members, the WAL may grow to this many times that size. Beyond it the WAL is cut anyway, and those members
+ * need a snapshot (see `log-retention.ts`).
  */
-const HELD_LOG_BYTES_MAX: number = 512 * 1024 * 1024;
+const HELD_LOG_FACTOR = 2;
 /**
  * A checkpoint starts when SQLite's write-ahead log holds this many bytes that are not in the database file yet. Puts
  * wait while a checkpoint writes to the disk. With four times this limit, their p99 latency was 25 % higher and
@@ -74,10 +72,14 @@ export interface SnapshotterParts {
   /** The number of snapshot files to keep. 0 keeps all of them. */
   readonly maxSnapshots: number;
   readonly maxWals: number;
+  /** The size of the memory budget for client requests, as a measure of the process's memory. */
+  readonly budgetBytes?: number | undefined;
+  /** The bytes of the entries that the WAL had after its snapshot when it was opened. */
+  readonly recoveredBytes?: number;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly retention: Pick<LogRetention, 'findCut' | 'cut'>;
+  readonly retention: Pick<LogRetention, 'findCut' | 'cut' | 'isAlone'>;
   /** Called when a disk operation has failed. The member must then stop. */
   readonly onError: (error: Error) => void;
 }
@@ -93,7 +95,9 @@ export class Snapshotter {
   dueFrom: number;
   /** When the Raft WAL's `bytesWritten` reaches this value, the size of SQLite's write-ahead log is checked again. */
   lookFrom = 0;
-  #recordedBytes = 0;
+  /** The WAL's `bytesWritten` at the last snapshot. It is negative if that snapshot is from before the start. */
+  #recordedBytes: number;
+  readonly #logBytesMax: number;
   #lastMs: number;
   readonly #fileTime: Histogram;
   /**
@@ -112,6 +116,11 @@ export class Snapshotter {
     this.#parts = parts;
     this.#recorded = recorded;
     this.dueFrom = recorded + parts.snapshotCount;
+    this.#recordedBytes = -(parts.recoveredBytes ?? 0);
+    this.#logBytesMax = Math.max(
+      LOG_BYTES_MIN,
+      Math.min(LOG_BYTES_MAX, parts.budgetBytes ?? Infinity),
+    );
     this.#lastMs = parts.clock.monotonicMs();
     this.#checkpointMs = this.#lastMs;
     this.#fileTime = parts.metrics.histogram(
@@ -133,13 +142,12 @@ export class Snapshotter {
    */
   applied(last: LogIndex): void {
     const { bytesWritten } = this.#parts.wal;
-    if (bytesWritten >= this.lookFrom) {
-      this.lookFrom = bytesWritten + STORE_LOG_CHECK_BYTES;
-      this.#keepStoreLogShort();
-    }
-    if (last < this.dueFrom || !this.#isIdle() || !this.#snapshotIsDue()) return;
-    const at = this.#findCut();
+    // A snapshot comes first and includes a checkpoint. Under constant writes, checkpoints would otherwise never leave it a turn.
+    const at = this.#isIdle() && this.#snapshotIsDue(last) ? this.#findCut() : undefined;
     if (at !== undefined) this.#start(() => this.#snapshot(at));
+    if (bytesWritten < this.lookFrom) return;
+    this.lookFrom = bytesWritten + STORE_LOG_CHECK_BYTES;
+    this.#keepStoreLogShort();
   }
 
   /** Starts a checkpoint if one is due. Called once per heartbeat interval. */
@@ -238,21 +246,24 @@ export class Snapshotter {
     await this.#running;
   }
 
-  #snapshotIsDue(): boolean {
+  #snapshotIsDue(last: LogIndex): boolean {
     const { clock, wal } = this.#parts;
-    const grown = wal.bytesWritten - this.#recordedBytes;
-    return clock.monotonicMs() - this.#lastMs >= INTERVAL_MIN_MS || grown >= LOG_BYTES_MAX;
+    if (wal.bytesWritten - this.#recordedBytes >= this.#logBytesMax) return true;
+    return last >= this.dueFrom && clock.monotonicMs() - this.#lastMs >= INTERVAL_MIN_MS;
   }
 
   /**
-   * Returns the log position up to which to discard the WAL, or undefined if that would discard fewer than
-   * `snapshotCount` entries.
+   * Returns the log position up to which to discard the WAL, or undefined if that would discard too little: fewer than
+   * `snapshotCount` entries, unless the WAL is large and nothing needs it, or it has reached its limit.
    */
   #findCut(): SnapshotMark | undefined {
     const { wal, retention, snapshotCount } = this.#parts;
     const grown = wal.bytesWritten - this.#recordedBytes;
-    const mark = retention.findCut(grown >= HELD_LOG_BYTES_MAX);
-    return mark !== undefined && mark.index - this.#recorded >= snapshotCount ? mark : undefined;
+    const isFull = grown >= HELD_LOG_FACTOR * this.#logBytesMax;
+    const mark = retention.findCut(isFull);
+    const entriesMin =
+      isFull || (grown >= this.#logBytesMax && retention.isAlone) ? 1 : snapshotCount;
+    return mark !== undefined && mark.index - this.#recorded >= entriesMin ? mark : undefined;
   }
 
   #start(work: () => Promise<void>): void {

@@ -65,6 +65,7 @@ export interface StoragePorts {
  */
 export interface RecoveredSummary extends Pick<Recovered, 'hardState' | 'snapshot'> {
   readonly entriesCount: number;
+  readonly entriesBytes: number;
 }
 
 export interface Storage {
@@ -153,7 +154,8 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
         : found;
       const log = StableLog.fromRecovered(recovered, confStateOf(stored.members()));
       const { hardState, snapshot, entries } = recovered;
-      const summary = { hardState, snapshot, entriesCount: entries.length };
+      const entriesBytes = entries.reduce((bytes, { data }) => bytes + data.length, 0);
+      const summary = { hardState, snapshot, entriesCount: entries.length, entriesBytes };
       return { dirs, identity, store, wal, logLock, log, recovered: summary, introduced };
     } catch (error) {
       await wal.close();
