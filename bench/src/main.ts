@@ -76,6 +76,12 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 }
 await run.all();
 if (!run.isAbandoned()) {
+  if (run.rows.length + run.notes.length + run.problems.length === 0) {
+    say(
+      `nothing was measured: --only ${options.only.join(',')} matches no suite or workload for these options`,
+    );
+    process.exit(2);
+  }
   publish();
   process.exit(run.problems.length > 0 ? 1 : 0);
 }

@@ -81,7 +81,7 @@ function benchCommand(): Command {
     .addOption(preset('--seconds <number>', 'seconds', 'length of one round'))
     .addOption(preset('--keys <number>', 'keys', 'keys of the big store'))
     .addOption(preset('--members <1|3>', 'members', `3: ${cluster}`))
-    .addOption(preset('--pods <number>', 'pods', 'kubernetes: pods in the store'))
+    .addOption(preset('--pods <number>', 'pods', 'kubernetes: pods in the store, 1000 to 500000'))
     .option(
       '--rate <number>',
       `kubernetes: writes/s of the steady phases (default: ${RATES.single}, or ${RATES.cluster} with three members)`,

@@ -25,25 +25,35 @@ const MEBIBYTE = 1024 * 1024;
 const OBJECT_BYTES = 3000;
 const SPARE_DISK_BYTES = 10e9;
 
-const { values } = parseArgs({
-  options: {
-    objects: { type: 'string', default: '1000000' },
-    steps: { type: 'string', default: 'maintenance,restart,join' },
-    rate: { type: 'string', default: '5000' },
-    seconds: { type: 'string', default: '30' },
-    kills: { type: 'string', default: '100' },
-    etcd: { type: 'boolean', default: false },
-    port: { type: 'string', default: '42400' },
-    help: { type: 'boolean', default: false },
-  },
-});
+class UsageError extends Error {}
 
+const OPTIONS = {
+  objects: { type: 'string', default: '1000000' },
+  steps: { type: 'string', default: 'maintenance,restart,join' },
+  rate: { type: 'string', default: '5000' },
+  seconds: { type: 'string', default: '30' },
+  kills: { type: 'string', default: '100' },
+  etcd: { type: 'boolean', default: false },
+  port: { type: 'string', default: '42400' },
+  help: { type: 'boolean', default: false },
+} as const;
+
+function readArguments(): ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'] {
+  try {
+    return parseArgs({ options: OPTIONS }).values;
+  } catch (error) {
+    console.error(error instanceof Error ? error.message : error);
+    return process.exit(2);
+  }
+}
+
+const values = readArguments();
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
 function numberOf(name: 'objects' | 'rate' | 'seconds' | 'kills' | 'port'): number {
   const value = Number(values[name]);
   if (Number.isSafeInteger(value) && value > 0) return value;
-  throw new Error(`--${name} is ${values[name]}, not a positive whole number`);
+  throw new UsageError(`--${name} is ${values[name]}, not a positive whole number`);
 }
 
 function checkDisk(objects: number, members: number): void {
@@ -51,7 +61,7 @@ function checkDisk(objects: number, members: number): void {
   // etcd's pages are partly empty, and our values are compressed.
   const bytes = members * objects * OBJECT_BYTES * (values.etcd ? 1.6 : 0.45) + SPARE_DISK_BYTES;
   if (bavail * bsize < bytes)
-    throw new Error(`${tmpdir()} needs ${figure(bytes / 1e9)} GB of free space`);
+    throw new UsageError(`${tmpdir()} needs ${figure(bytes / 1e9)} GB of free space`);
 }
 
 async function main(): Promise<void> {
@@ -75,9 +85,10 @@ async function main(): Promise<void> {
   };
   const steps = names.map((name, n) => {
     const step = known[name];
-    if (step === undefined) throw new Error(`--steps: ${name} is not a step`);
+    if (step === undefined) throw new UsageError(`--steps: ${name} is not a step`);
     const changesCluster = name === 'join' || name === 'kills';
-    if (changesCluster && n < names.length - 1) throw new Error(`--steps: ${name} must come last`);
+    if (changesCluster && n < names.length - 1)
+      throw new UsageError(`--steps: ${name} must come last`);
     return step;
   });
   const sizes = (): void => {
@@ -100,7 +111,7 @@ async function main(): Promise<void> {
 if (values.help) say(USAGE);
 else {
   await main().catch((error: unknown) => {
-    console.error(error);
-    process.exitCode = 1;
+    console.error(error instanceof UsageError ? error.message : error);
+    process.exitCode = error instanceof UsageError ? 2 : 1;
   });
 }

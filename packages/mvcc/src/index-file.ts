@@ -17,6 +17,7 @@ import { invariant } from '@kv/wire';
 import { VarintReader } from './codec/head-numbers.js';
 import { BlockWriter, readBlocks } from './index-file-blocks.js';
 import type { Key, LeaseId } from './model.js';
+import { MvccError } from './errors.js';
 import type { StoreCore } from './store-core.js';
 import type { Digest, StoreState } from './store-state.js';
 
@@ -64,7 +65,7 @@ export async function writeIndexFile(
     records: { count: records.count, sum: records.sum },
     puts: { count: core.content.puts.count, sum: core.content.puts.sum },
   };
-  await core.backend.assertRoom?.(BYTES_PER_REVISION * header.records.count);
+  await assertRoom(core, BYTES_PER_REVISION * header.records.count);
   const draft = draftOf(path);
   try {
     await using file = await open(draft, 'w', 0o600);
@@ -242,4 +243,18 @@ function loadKey(
     index.load(block, start, end, main, signedSeq, created, version, bytes, leaseBytes > 0);
   }
   invariant(!numbers.failed, 'a block of the index file ends after a whole key');
+}
+
+/** The backend's own error would speak of a copy of the store. */
+async function assertRoom({ backend }: StoreCore, bytesMax: number): Promise<void> {
+  try {
+    await backend.assertRoom?.(bytesMax);
+  } catch (error) {
+    if (!(error instanceof MvccError) || error.code !== 'disk-full') throw error;
+    const message = error.message.replace(
+      'a copy of the store: it takes',
+      'the key index: it may take',
+    );
+    throw new MvccError('disk-full', message, { cause: error });
+  }
 }
