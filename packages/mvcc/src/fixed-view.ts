@@ -176,8 +176,12 @@ export class FixedView {
     const { index } = this.#core;
     const kvs: StoredKeyValue[] = [];
     const keys = { at: (i: number) => index.key(slots[i] ?? 0) };
-    this.#core.loadMany(seqs, keys, kvs, mayCache ? slots[0] : undefined);
-    for (const kv of kvs) meter.spend(COST_US.record + kv.encoded.length * COST_US.byte);
+    const cached = this.#core.loadMany(seqs, keys, kvs, mayCache ? slots[0] : undefined);
+    let bytes = 0;
+    for (const kv of kvs) bytes += kv.encoded.length;
+    meter.spend(
+      cached * COST_US.cached + (kvs.length - cached) * COST_US.record + bytes * COST_US.byte,
+    );
     return kvs;
   }
 

@@ -68,15 +68,16 @@ export class PairLoader {
   /**
    * Like `load`, for many records, whose pairs are appended to `into` in order. `keys` is consulted only for records
    * that are not cached. If `firstEntry`, the index entry of the first key, is given, it identifies this group of
-   * records, whose pairs are cached when the group is read a second time.
+   * records, whose pairs are cached when the group is read a second time. Returns how many pairs were in that cache.
    */
   loadMany(
     seqs: readonly number[],
     keys: Pick<readonly Key[], 'at'>,
     into: StoredKeyValue[],
     firstEntry?: number,
-  ): void {
+  ): number {
     const first = into.length;
+    let cached = seqs.length;
     const isRepeated = firstEntry !== undefined && this.#core.cache.isRepeated(firstEntry);
     const loaded: WantedRecord[] = [];
     const stored: WantedRecord[] = [];
@@ -85,6 +86,7 @@ export class PairLoader {
       const seq = seqs[i] ?? 0;
       let kv = this.#core.cache.get(seq);
       if (kv === undefined) {
+        cached--;
         const wanted = { seq, key: keys.at(i), position: first + i };
         kv = this.#loadRecent(seq, wanted.key, copies);
         if (kv === undefined) stored.push(wanted);
@@ -100,6 +102,7 @@ export class PairLoader {
       // Cache a copy. Otherwise one cached pair would keep alive the buffer of all records that were read with it.
       this.#core.cache.put(seq, { ...kv, encoded: Buffer.from(new Uint8Array(kv.encoded).buffer) });
     }
+    return cached;
   }
 
   #loadAllStored(wanted: readonly WantedRecord[], into: StoredKeyValue[]): void {

@@ -207,8 +207,8 @@ export class StoreCore {
     keys: Pick<readonly Key[], 'at'>,
     into: StoredKeyValue[],
     firstEntry?: number,
-  ): void {
-    this.#pairs.loadMany(seqs, keys, into, firstEntry);
+  ): number {
+    return this.#pairs.loadMany(seqs, keys, into, firstEntry);
   }
 
   /**

@@ -18,6 +18,8 @@ export const COST_US = {
   lookup: 0.7,
   /** The fixed cost of reading or writing one record, excluding its bytes. */
   record: 3,
+  /** What replaces `record` for a pair that is found in the cache. */
+  cached: 0.1,
   /** The cost of reading, verifying and copying one byte of a record. */
   byte: 0.001,
   /** The cost of one comparison in a sort. */
