@@ -29,6 +29,21 @@ const TRIM_ABOVE_HEAP_LIMITS = 1.25;
 /** From this multiple on, any further growth forces a full collection. */
 const COLLECT_ABOVE_HEAP_LIMITS = 1.5;
 
+/** The buffers are measured again once the thread has worked for this long. In an idle member that takes a second or two. */
+const WORK_MS_PER_MEASUREMENT = 5;
+
+/** Asking V8 at every tick would take a tenth of an idle member's CPU time, although nothing has changed. */
+function bufferMeter(): () => number {
+  let last = { bytes: 0, workedMs: -Infinity };
+  return () => {
+    const workedMs = performance.now() - performance.nodeTiming.idleTime;
+    if (workedMs - last.workedMs >= WORK_MS_PER_MEASUREMENT) {
+      last = { bytes: getHeapStatistics().external_memory, workedMs };
+    }
+    return last.bytes;
+  };
+}
+
 /**
  * Creates the memory gauge of this process. It observes garbage collections until the process exits, and also adjusts
  * the heap flags after them.
@@ -42,10 +57,10 @@ export function memoryGauge(): MemoryGauge {
       return detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
     });
     if (!isFull) return;
-    const { used_heap_size: usedBytes, external_memory: bufferBytes } = getHeapStatistics();
+    const { used_heap_size: usedBytes, external_memory: externalBytes } = getHeapStatistics();
     heapBytes = usedBytes;
     letHeapGrow(heapBytes);
-    countBuffers(bufferBytes);
+    countBuffers(externalBytes);
   }).observe({ entryTypes: ['gc'] });
   const processLimitBytes = processMemoryLimit();
   const heapLimitBytes = heapLimit(
@@ -58,9 +73,10 @@ export function memoryGauge(): MemoryGauge {
       if (allocator) limitFreedMemory(allocator, TRIM_ABOVE_HEAP_LIMITS * heapLimitBytes);
     });
   }
+  const bufferBytes = bufferMeter();
   let collectedAtMs = 0;
   return () => {
-    const { external_memory: externalBytes } = getHeapStatistics();
+    const externalBytes = bufferBytes();
     const use = nearestLimit({ heapBytes, heapLimitBytes, externalBytes, processLimitBytes });
     const nowMs = performance.now();
     const isDue = nowMs - collectedAtMs > COLLECTION_INTERVAL_MS;

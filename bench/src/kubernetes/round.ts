@@ -17,6 +17,8 @@ export interface Plan {
   readonly steadyPerSecond: number;
   /** The steady phase is longer if its compaction needs more time. */
   readonly steadySeconds: number;
+  /** Release 0.2.0 refuses a response of more than 64 MiB. Without pages of 10,000, their figure is NaN. */
+  readonly skipsLargePages?: boolean;
 }
 
 interface SaturationFigures {
@@ -147,7 +149,7 @@ async function lists(side: Side, plane: ControlPlane, plan: Plan): Promise<ListF
   const usage = await usageOf(side, async () => {
     timings = await plane.writeSteadily(plan.steadyPerSecond, async () => {
       seconds.smallPagesSeconds = await list(500);
-      seconds.largePagesSeconds = await list(10_000);
+      seconds.largePagesSeconds = plan.skipsLargePages === true ? NaN : await list(10_000);
       seconds.streamSeconds = await list('stream');
     });
   });

@@ -46,7 +46,8 @@ export async function compareKubernetes({
     for (const contender of round % 2 === 0 ? contenders : contenders.toReversed()) {
       const load = loadAverage();
       await using side = open(contender);
-      const { figures, checked } = await runRound(side, plan, round + 1).catch((cause: unknown) => {
+      const own = { ...plan, skipsLargePages: contender === 'baseline' };
+      const { figures, checked } = await runRound(side, own, round + 1).catch((cause: unknown) => {
         const message = cause instanceof Error ? cause.message : String(cause);
         throw new Error(`${contender}: ${message}`, { cause });
       });
