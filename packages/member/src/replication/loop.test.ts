@@ -102,7 +102,7 @@ beforeEach(async () => {
     wal: log as unknown as Wal,
     logLock: noLock,
     log: StableLog.fromRecovered(recovered),
-    recovered: { ...recovered, entriesCount: recovered.entries.length },
+    recovered: { ...recovered, entriesBytes: 0, entriesCount: recovered.entries.length },
     introduced: [],
   };
   const observer = new ApplyMetrics(clock, silentLogger, noMetrics, 100);
