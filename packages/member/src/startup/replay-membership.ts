@@ -2,7 +2,7 @@
  * Computes the members that result from log entries which the store has already applied.
  *
  * The log does not say whether a learner was refused as one too many, because that limit is a flag, which may have had another value at the
- * time. The store is the witness: a learner was accepted only if the store knows its ID. A refused ID can also be added again, since IDs
+ * time. A learner was therefore accepted only if the store knows its ID. A refused ID can also be added again, since IDs
  * repeat within a second. The attempt that succeeded is then the one that leads to the stored members.
  */
 import type { ConfChange, ConfState, Entry } from '@kv/raft';

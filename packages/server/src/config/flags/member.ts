@@ -45,7 +45,7 @@ export const MEMBER_FLAGS = [
     name: 'snapshot-count',
     type: 'u64',
     default: '10000',
-    text: 'Number of log entries that the member applies between two snapshots, unless they fill 256 MiB of the WAL first. With 0, the default is used.',
+    text: 'Number of log entries that the member applies between two snapshots, unless they reach the size limit of the WAL first. With 0, the default is used.',
     fields: { member: 'snapshotCount' },
     convert: (count: bigint, notes: Note[]): number =>
       countOrDefault('snapshot-count', count, 10_000, notes),
