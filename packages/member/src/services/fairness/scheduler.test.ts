@@ -11,7 +11,13 @@ import { rpcErrorOf } from '../status.js';
 import type { WorkKind } from './client-queues.js';
 import { scheduled } from './scheduled-call.js';
 import { ScheduledStream } from './scheduled-stream.js';
-import { PASSING_WRITES_MAX, Scheduler, URGENT_SLICE_MS, type Client } from './scheduler.js';
+import {
+  PASSING_WRITES_MAX,
+  Scheduler,
+  TURN_REQUESTS_MAX,
+  URGENT_SLICE_MS,
+  type Client,
+} from './scheduler.js';
 import { SLICE_MS } from './slice-length.js';
 
 const TIMEOUT_MS = 7000;
@@ -152,6 +158,40 @@ describe('a step of a long request', () => {
     world.isBlocked = false;
     world.iterate();
     expect(call.end?.type).toBe('ok');
+  });
+});
+
+describe("a connection's turn", () => {
+  /** Queues 40 writes of each of two connections, and returns the lengths of the first turns. */
+  function turnsOf(run: (world: World, ran: number) => void): number[] {
+    const world = new World();
+    let order = '';
+    world.isBlocked = true;
+    for (const name of 'ab'.repeat(40)) {
+      world.call(client(`host:${name}`), 'write', () => {
+        order += name;
+        run(world, order.length);
+      });
+    }
+    world.isBlocked = false;
+    for (let n = 0; n < 10; n++) world.iterate();
+    return (order.match(/a+|b+/g) ?? []).slice(0, 3).map((turn) => turn.length);
+  }
+
+  it('has several cheap requests, so that their responses share a socket write', () => {
+    expect(turnsOf(() => undefined)).toEqual(Array(3).fill(TURN_REQUESTS_MAX));
+  });
+
+  it('has one request that takes long', () => {
+    expect(
+      turnsOf((world) => {
+        world.spend('any', 0.25);
+      }),
+    ).toEqual([1, 1, 1]);
+  });
+
+  it('ends when the proposal window is full', () => {
+    expect(turnsOf((world, ran) => (world.isBlocked = ran >= 3))).toEqual([3]);
   });
 });
 

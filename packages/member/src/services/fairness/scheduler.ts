@@ -39,6 +39,13 @@ const OVERHEAD_MS = 0.002;
  */
 export const PASSING_WRITES_MAX = 32;
 
+/**
+ * A connection's turn has up to this many small requests, or as many as cost `TURN_MS`. Their responses then share one socket write, and
+ * the client's next requests one packet. With turns of one request, 100 connections with 10 puts each take 60 % more CPU time.
+ */
+export const TURN_REQUESTS_MAX = 16;
+const TURN_MS = 0.5;
+
 /** The interval at which writes that wait for room in the proposal window are checked for a timeout. */
 const BLOCKED_CHECK_MS = 20;
 
@@ -290,7 +297,7 @@ export class Scheduler {
   #serve(queues: ClientQueues, sliceMs: number): void {
     const { clock, isBlocked } = this.#parts;
     const waiting = this.#waiting;
-    let startedMs = clock.monotonicMs();
+    this.startedMs = clock.monotonicMs();
     for (let usedMs = 0; usedMs < sliceMs;) {
       const queue = queues.next();
       if (queue === undefined) return;
@@ -304,18 +311,33 @@ export class Scheduler {
         this.#blocked[queue.kind].add(queue);
         continue;
       }
-      this.#addedMs = 0;
-      this.startedMs = startedMs;
-      queue.take()?.run();
-      const nowMs = clock.monotonicMs();
-      const costMs = this.#charge(queue.kind, nowMs - startedMs);
-      queue.served(costMs + this.#addedMs, !queue.isEmpty);
-      usedMs += costMs;
-      startedMs = nowMs;
+      usedMs += this.#serveTurn(queue, Math.min(TURN_MS, sliceMs - usedMs));
       // If only steps of long requests are left, yield to the event loop after each step. That is cheap, and a new
       // request then waits for one step only.
       if (queue.kind === 'step' && waiting.short === 0 && waiting.write === 0) return;
     }
+  }
+
+  /** Runs the next work of a queue, and returns the time that this counts for in the slice. */
+  #serveTurn(queue: WorkQueue, turnMs: number): number {
+    const { clock, isBlocked } = this.#parts;
+    const { kind } = queue;
+    let left = kind === 'write' || kind === 'short' ? TURN_REQUESTS_MAX : 1;
+    let costMs = 0;
+    this.#addedMs = 0;
+    do {
+      const { startedMs } = this;
+      queue.take()?.run();
+      this.startedMs = clock.monotonicMs();
+      costMs += this.#charge(kind, this.startedMs - startedMs);
+    } while (
+      --left > 0 &&
+      costMs + this.#addedMs < turnMs &&
+      !queue.isEmpty &&
+      !(kind === 'write' && isBlocked(kind))
+    );
+    queue.served(costMs + this.#addedMs, !queue.isEmpty);
+    return costMs;
   }
 
   #letsPass({ kind, hasOneEntry }: WorkQueue): boolean {

@@ -21,18 +21,59 @@ function afterRequests(counts: number[], kind: WorkKind = 'write') {
   return length;
 }
 
+/** Returns for each period whether the slices after it are long. `countsOf` gives the requests of each connection. */
+function bulkAfter(periods: number, countsOf: (period: number) => number[]) {
+  const length = new SliceLength();
+  length.update(0);
+  return Array.from({ length: periods }, (_, period) => {
+    for (const [port, count] of countsOf(period).entries()) {
+      for (let i = 0; i < count; i++) length.count('write', peer(port));
+    }
+    length.update((period + 1) * COMPARISON_PERIOD_MS);
+    return length.isBulk;
+  });
+}
+
+const SECOND = STAY_SHORT_MS / COMPARISON_PERIOD_MS;
+
+describe('a bulk load', () => {
+  it('is interrupted for only one period by a single request', () => {
+    const bulk = bulkAfter(6, (period) => [5000, period === 2 ? 1 : 0]);
+    expect(bulk).toEqual([true, true, false, true, true, true]);
+  });
+
+  it.each([1, 4, 15])('yields to a client that sends a request every %i periods', (every) => {
+    const last = 6 * every;
+    const bulk = bulkAfter(last + SECOND + 1, (period) => [
+      1000,
+      period <= last && period % every === 0 ? 1 : 0,
+    ]);
+    expect(bulk.slice(4 * every, -1)).not.toContain(true);
+    expect(bulk.at(-1)).toBe(true);
+  });
+
+  it('yields to a connection that was busy and has become light', () => {
+    const bulk = bulkAfter(6, (period) => [1000, period < 2 ? 1000 : 2]);
+    expect(bulk).toEqual([true, true, true, false, false, false]);
+  });
+
+  it('continues while the periods cut through the bursts of equal connections', () => {
+    const bulk = bulkAfter(40, (period) =>
+      Array.from({ length: 100 }, (_, port) =>
+        period === 0 ? 20 : ([0, 1, 20, 40, 10][(port + period) % 5] ?? 0),
+      ),
+    );
+    expect(bulk).not.toContain(false);
+  });
+});
+
 describe.each(['write', 'short'] as const)('the length of a slice of %s work', (kind) => {
   it.each([[[5000]], [[100, 60, 130]]])('is long after the requests %j', (counts) => {
     expect(afterRequests(counts, kind).ms).toBe(BULK_SLICE_MS);
   });
 
-  it('is short beside a connection that sends little, until a while after it has gone', () => {
-    const length = afterRequests([5000, 3], kind);
-    expect(length.ms).toBe(SLICE_MS);
-    length.update(STAY_SHORT_MS);
-    expect(length.ms).toBe(SLICE_MS);
-    length.update(COMPARISON_PERIOD_MS + STAY_SHORT_MS);
-    expect(length.ms).toBe(BULK_SLICE_MS);
+  it('is short beside a connection that sends little', () => {
+    expect(afterRequests([5000, 3], kind).ms).toBe(SLICE_MS);
   });
 
   it('is short at once when a new connection joins a busy one, and long again if it sends as much', () => {

@@ -20,35 +20,45 @@ export const SLICE_MS = 4;
 export const BULK_SLICE_MS = 16;
 
 /**
- * After a client that sends few requests was seen, time slices stay short for this long, so that its next request is
- * served quickly too.
+ * The longest time for which slices stay short after a light client was seen, so that its next request is served quickly too. The time
+ * starts at one period and doubles with each sighting, so a single request, such as a probe, slows a bulk load only briefly.
  */
 export const STAY_SHORT_MS = 1000;
 
 /** The length of the periods over which the connections' numbers of requests are compared. */
 export const COMPARISON_PERIOD_MS = 50;
 
-/** A connection counts as light if the busiest connection sends more than this many times as many requests. */
+/** A connection is light in a period if the connection of an average request sends more than this many times as many requests. */
 const LIGHT_RATIO = 4;
 
 interface Arrivals {
+  /** The connection's requests in the current period. */
   count: number;
+  /** The end of the last period in which it sent something. */
+  seenAtMs: number;
+  /**
+   * Whether it was light in that period, or is new. One of a hundred equal connections is light by chance in most periods, for example
+   * because the period ends within its burst, but rarely the same one twice in a row.
+   */
+  isSuspect: boolean;
 }
 
 export class SliceLength {
   /** Slices start short, and become long only after a period has shown a bulk load. */
   ms: number = SLICE_MS;
-  /** The requests of the current comparison period, by the address of their connection. */
-  #arrivals = new Map<string, Arrivals>();
-  /** The connections of the previous period, if one of them sent so much that a single request would have been light beside it. */
-  #busyPeriod: ReadonlyMap<string, Arrivals> | undefined;
+  /** The connections that have sent something within `STAY_SHORT_MS`, by their address. */
+  readonly #arrivals = new Map<string, Arrivals>();
+  /** Whether a single request would have been light in the previous period. */
+  #wasBusy = false;
   /** The connection that sent the latest request, and its count. A busy client sends many requests in a row. */
   #latestPeer: Peer | undefined;
-  #latest: Arrivals = { count: 0 };
+  #latest: Arrivals = { count: 0, seenAtMs: 0, isSuspect: false };
   #latestKind: WorkKind | undefined;
   #hasSeenOtherWork = false;
   #comparedAtMs: number | undefined;
-  #shortUntilMs = -Infinity;
+  /** When a light client or other work was last seen, and for how long slices stay short after that. */
+  #sightedAtMs = -Infinity;
+  #stayShortMs = 0;
 
   get isBulk(): boolean {
     return this.ms === BULK_SLICE_MS;
@@ -73,35 +83,55 @@ export class SliceLength {
   }
 
   update(nowMs: number): void {
-    if (this.#hasSeenOtherWork) this.#shortUntilMs = nowMs + STAY_SHORT_MS;
-    this.#hasSeenOtherWork = false;
     this.#comparedAtMs ??= nowMs;
     if (nowMs - this.#comparedAtMs < COMPARISON_PERIOD_MS) return;
-    const { least, most } = this.#extremes();
-    if (least * LIGHT_RATIO < most) this.#shortUntilMs = nowMs + STAY_SHORT_MS;
-    this.#busyPeriod = LIGHT_RATIO < most ? this.#arrivals : undefined;
-    this.#arrivals = new Map();
-    this.#latestPeer = undefined;
     this.#comparedAtMs = nowMs;
-    this.ms = nowMs < this.#shortUntilMs ? SLICE_MS : BULK_SLICE_MS;
+    const hasLightClient = this.#compare(nowMs);
+    if (hasLightClient || this.#hasSeenOtherWork) {
+      const isRepeated = nowMs - this.#sightedAtMs <= STAY_SHORT_MS;
+      this.#stayShortMs = isRepeated
+        ? Math.min(STAY_SHORT_MS, 2 * this.#stayShortMs)
+        : COMPARISON_PERIOD_MS;
+      this.#sightedAtMs = nowMs;
+    }
+    this.#hasSeenOtherWork = false;
+    this.ms = nowMs < this.#sightedAtMs + this.#stayShortMs ? SLICE_MS : BULK_SLICE_MS;
   }
 
   /** A newcomer beside a busy connection is taken for light until the period ends, so that its next requests need not wait for the comparison. */
   #addConnection({ address }: Peer): Arrivals {
-    if (this.#busyPeriod?.has(address) === false) this.ms = SLICE_MS;
-    const arrivals = { count: 0 };
+    if (this.#wasBusy) this.ms = SLICE_MS;
+    const arrivals = { count: 0, seenAtMs: 0, isSuspect: true };
     this.#arrivals.set(address, arrivals);
     return arrivals;
   }
 
-  /** The numbers of requests from the lightest and the busiest connection of this period. */
-  #extremes(): { least: number; most: number } {
-    let least = Infinity;
-    let most = 0;
-    for (const { count } of this.#arrivals.values()) {
-      least = Math.min(least, count);
-      most = Math.max(most, count);
+  /** Ends a period, and returns whether it had a light client. */
+  #compare(nowMs: number): boolean {
+    const usual = this.#usualCount();
+    let hasLightClient = false;
+    for (const [address, arrivals] of this.#arrivals) {
+      if (arrivals.count > 0) {
+        const isLight = arrivals.count * LIGHT_RATIO < usual;
+        hasLightClient ||= isLight && arrivals.isSuspect;
+        arrivals.isSuspect = isLight;
+        arrivals.count = 0;
+        arrivals.seenAtMs = nowMs;
+      } else if (nowMs - arrivals.seenAtMs > STAY_SHORT_MS) this.#arrivals.delete(address);
     }
-    return { least, most };
+    this.#wasBusy = LIGHT_RATIO < usual;
+    this.#latestPeer = undefined;
+    return hasLightClient;
+  }
+
+  /** The number of requests that a request's connection has sent in this period, averaged over all requests. */
+  #usualCount(): number {
+    let requests = 0;
+    let sum = 0;
+    for (const { count } of this.#arrivals.values()) {
+      requests += count;
+      sum += count * count;
+    }
+    return requests === 0 ? 0 : sum / requests;
   }
 }
