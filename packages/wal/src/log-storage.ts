@@ -31,7 +31,8 @@ export class StableLog implements LogStorage {
   ) {
     this.#hardState = hardState;
     this.#confState = confState;
-    this.#before = before;
+    // Copied, because the recovered snapshot has a shape for which V8 keeps discarding the optimized code of every reader.
+    this.#before = { index: before.index, term: before.term };
     this.#packed = new PackedEntries(this.firstIndex());
     for (const entry of entries) this.#packed.push(entry);
   }
