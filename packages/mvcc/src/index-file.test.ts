@@ -157,3 +157,14 @@ it('keeps the earlier file and no draft if saving is cancelled', async () => {
   expect(readFileSync(`${path}.index`)).toEqual(before);
   expect(existsSync(`${path}.index-new`)).toBe(false);
 });
+
+it('writes nothing on a nearly full disk, and says that the key index did not fit', async () => {
+  const path = folder.path();
+  const backend = await SqliteBackend.open(path, { freeBytes: () => Promise.resolve(1024 * 1024) });
+  await using store = await MvccStore.open(backend, { limits, indexFile: `${path}.index` });
+  applyMixed(store, 1, 20);
+  await expect(store.saveIndexFile(signal)).rejects.toThrow(
+    /no space left on device for the key index: it may take .* 1\.0 MiB are free/,
+  );
+  expect([existsSync(`${path}.index`), existsSync(`${path}.index-new`)]).toEqual([false, false]);
+});
