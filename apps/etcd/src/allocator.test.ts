@@ -1,4 +1,5 @@
 // Goal: freed buffers do not stay resident in a member with little memory, and a member that stays small pays nothing.
+import { execFileSync } from 'node:child_process';
 import { afterEach, expect, it, vi } from 'vitest';
 import { findAllocator, limitFreedMemory } from './allocator.js';
 
@@ -44,5 +45,26 @@ it.skipIf(ffi === undefined || header.glibcVersionRuntime === undefined)(
     allocator?.trim();
     expect(before - process.memoryUsage.rss()).toBeGreaterThan(40 * MIB);
     expect(buffers.at(-1)?.at(-1)).toBe(1);
+  },
+);
+
+it.skipIf(ffi === undefined || header.glibcVersionRuntime === undefined)(
+  'lets large responses reuse the memory of those before them without page faults',
+  () => {
+    // The setting lasts as long as the process, so the test starts one.
+    const faults = (setUp: string): number => {
+      const script = `
+        import { keepSpareMemory } from '${new URL('../dist/allocator.js', import.meta.url).href}';
+        ${setUp};
+        const before = process.resourceUsage().minorPageFault;
+        for (let round = 0; round < 100; round++) {
+          const responses = Array.from({ length: 10 }, () => Buffer.allocUnsafe(300_000).fill(1));
+          for (const { buffer } of responses) buffer.transfer(0);
+        }
+        process.stdout.write(String(process.resourceUsage().minorPageFault - before));`;
+      return Number(execFileSync(process.execPath, ['--input-type=module', '-e', script]));
+    };
+    const pages = (100 * 10 * 300_000) / 4096;
+    expect(faults('await keepSpareMemory()')).toBeLessThan(pages / 20);
   },
 );

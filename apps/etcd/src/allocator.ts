@@ -1,5 +1,5 @@
 /**
- * Makes glibc return freed memory to the system. Buffers are allocated with `malloc`, which by itself shrinks its heap
+ * Controls when glibc returns freed memory to the system. Buffers are allocated with `malloc`, which by itself shrinks its heap
  * only from the end, so a single live buffer keeps everything below it resident. V8's heap cannot reuse that memory. A
  * flood that fills buffers, followed by one that fills V8's heap, would thus need the sum of both peaks.
  */
@@ -12,6 +12,16 @@ export const TRIM_GROWTH_BYTES: number = 16 * 1024 * 1024;
 const CHECKS_PER_TRIM = 20;
 
 const CHECK_INTERVAL_MS = 50;
+
+/** The numbers of two parameters of mallopt(3). */
+const M_TRIM_THRESHOLD = -1;
+const M_MMAP_THRESHOLD = -3;
+
+/** The free memory that may stay at the end of a heap. It is enough for the large responses of one event-loop iteration. */
+const SPARE_BYTES = 8 * 1024 * 1024;
+
+/** Smaller blocks come from the heap. That includes the largest request and the parts of a response. */
+const MAPPED_BYTES_MIN = 2 * 1024 * 1024;
 
 export interface Allocator {
   residentBytes(): number;
@@ -31,6 +41,29 @@ export async function findAllocator(): Promise<Allocator | undefined> {
   } catch {
     // The C library has no such function, or this Node has no `node:ffi` or does not permit its use.
     return undefined;
+  }
+}
+
+/**
+ * Lets glibc keep a few freed mebibytes. By default it shrinks the heap as soon as two large responses have been freed, and the next ones
+ * then pay a page fault for every 4 KiB: a quarter of the CPU time of a 300 kB range. Resolves with whether the C library agreed.
+ */
+export async function keepSpareMemory(): Promise<boolean> {
+  try {
+    const { dlopen } = await importFfi();
+    const libc = dlopen(null, {
+      // Only glibc has this function, and other libraries number the parameters differently.
+      gnu_get_libc_version: { return: 'pointer', arguments: [] },
+      mallopt: { return: 'i32', arguments: ['i32', 'i32'] },
+    });
+    // Setting either threshold stops glibc from adjusting the other, so both must be set.
+    return (
+      libc.functions.mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES_MIN) === 1 &&
+      libc.functions.mallopt(M_TRIM_THRESHOLD, SPARE_BYTES) === 1
+    );
+  } catch {
+    // As above, the member works without it.
+    return false;
   }
 }
 

@@ -10,7 +10,7 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import { limitDeadBuffers, type MemoryGauge } from '@kv/server';
 import { heapLimit, nearestLimit, provokeCollection } from '@kv/server/daemon';
-import { findAllocator, limitFreedMemory } from './allocator.js';
+import { findAllocator, keepSpareMemory, limitFreedMemory } from './allocator.js';
 import { countBuffers, HAS_LITTLE_MEMORY, letHeapGrow, limitYoungGeneration } from './heap.js';
 import { processMemoryLimit } from './memory-limit.js';
 
@@ -72,7 +72,7 @@ export function memoryGauge(): MemoryGauge {
     void findAllocator().then((allocator) => {
       if (allocator) limitFreedMemory(allocator, TRIM_ABOVE_HEAP_LIMITS * heapLimitBytes);
     });
-  }
+  } else void keepSpareMemory();
   const bufferBytes = bufferMeter();
   let collectedAtMs = 0;
   return () => {

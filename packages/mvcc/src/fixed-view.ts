@@ -132,6 +132,45 @@ export class FixedView {
     return resume;
   }
 
+  /**
+   * Like `walk`, but appends up to `matchesMax` records to `into`, which takes half as long as visiting them. The key that it returns
+   * may be one that does not exist in this view.
+   */
+  collect(
+    start: Key,
+    end: Key | undefined,
+    meter: WorkMeter,
+    matchesMax: number,
+    { seqs, slots }: IndexMatches,
+  ): Key | undefined {
+    this.#assertUsable();
+    const { index } = this.#core;
+    meter.spend(COST_US.lookup);
+    const visitsMax = Math.max(1, meter.leftUs / COST_US.visit);
+    let visits = 0;
+    let resume: Key | undefined;
+    index.walk(start, end, (entry) => {
+      if (visits >= visitsMax || seqs.length === matchesMax) {
+        resume = index.key(entry);
+        return false;
+      }
+      visits++;
+      const seq = this.#seqOf(entry);
+      if (seq > 0) {
+        seqs.push(seq);
+        slots.push(entry);
+      }
+      return true;
+    });
+    meter.spend(visits * COST_US.visit);
+    return resume;
+  }
+
+  /** Whether the store has any record of 16 KiB or more. */
+  get hasLargeRecords(): boolean {
+    return !this.#core.large.isEmpty;
+  }
+
   counterOf(entry: number, seq: number, counter: Counter, meter: WorkMeter): number {
     const { index } = this.#core;
     if (index.isNewest(entry, seq)) {
@@ -179,9 +218,9 @@ export class FixedView {
     const cached = this.#core.loadMany(seqs, keys, kvs, mayCache ? slots[0] : undefined);
     let bytes = 0;
     for (const kv of kvs) bytes += kv.encoded.length;
-    meter.spend(
-      cached * COST_US.cached + (kvs.length - cached) * COST_US.record + bytes * COST_US.byte,
-    );
+    // Cached pairs are neither read nor verified, but only copied into the response.
+    const byteUs = cached === kvs.length ? COST_US.byte / 2 : COST_US.byte;
+    meter.spend(cached * COST_US.cached + (kvs.length - cached) * COST_US.record + bytes * byteUs);
     return kvs;
   }
 

@@ -21,6 +21,10 @@ export class LargeRecords {
     return this.#bytes;
   }
 
+  get isEmpty(): boolean {
+    return this.#bytes.size === 0;
+  }
+
   delete(seq: number): void {
     this.#bytes.delete(seq);
   }

@@ -258,19 +258,41 @@ export class RangeReader {
   }
 
   /**
+   * Returns the next group without examining each record, if that is possible: none can be filtered out, lie beyond the limit, or be too
+   * large for the group. `next` does not use this, because a stream's last chunk depends on finding the end with the last pair.
+   */
+  #nextPlainGroup(meter: WorkMeter): IndexMatches | undefined {
+    const view = this.#view;
+    const start = this.#position;
+    const isPlain = this.#sorted === undefined && !this.#isFiltered && !view.hasLargeRecords;
+    if (!isPlain || start === undefined) return undefined;
+    const { limit } = this.#query;
+    const group = new RecordGroup(view, Infinity, this.#smallBytes);
+    if (limit > 0 && this.#matched + group.smallRecordsMax >= limit) return undefined;
+    this.#position = view.collect(start, this.#end, meter, group.smallRecordsMax, group);
+    this.#matched += group.seqs.length;
+    this.#walked += group.seqs.length;
+    this.#isWalkOver = this.#position === undefined;
+    return group;
+  }
+
+  /**
    * Adds the next group of records to the computed size of the response, and appends their pairs to `kept` if that is
    * given. Returns the memory that the loaded pairs take.
    */
   #measureGroup(kept: StoredKeyValue[] | undefined, meter: WorkMeter): number {
-    let group: IndexMatches = this.#nextGroup(meter, Infinity, Infinity);
+    let group = this.#nextPlainGroup(meter) ?? this.#nextGroup(meter, Infinity, Infinity);
     this.pairCount += group.seqs.length;
     if (kept === undefined && !this.#query.keysOnly) group = this.#measureKnown(group, meter);
+    const kvs = this.#load(group, kept !== undefined, meter);
+    let fieldBytes = 0;
     let memoryBytes = 0;
-    for (const kv of this.#load(group, kept !== undefined, meter)) {
-      this.fieldBytes += lengthFieldSize(PAIR_FIELD, kv.encoded.length);
+    for (const kv of kvs) {
+      fieldBytes += lengthFieldSize(PAIR_FIELD, kv.encoded.length);
       memoryBytes += memoryOf(kv);
-      kept?.push(kv);
     }
+    this.fieldBytes += fieldBytes;
+    kept?.push(...kvs);
     return memoryBytes;
   }
 

@@ -38,6 +38,11 @@ export class RecordGroup implements IndexMatches {
     this.#recordsMax = Math.min(recordsMax, GROUP_RECORDS_MAX);
   }
 
+  /** The number of records below 16 KiB that fill an empty group. */
+  get smallRecordsMax(): number {
+    return Math.max(1, Math.min(this.#recordsMax, Math.floor(this.#bytesLeft / this.#smallBytes)));
+  }
+
   /** Adds a record to the group. Returns false, and adds nothing, if it does not fit. The first record always fits. */
   add(entry: number, seq: number): boolean {
     const { length } = this.seqs;

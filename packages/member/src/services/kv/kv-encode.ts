@@ -4,6 +4,7 @@
  * into a single buffer.
  */
 import type { StoredKeyValue } from '@kv/mvcc';
+import { singleUse } from '@kv/rpc';
 import {
   assertNever,
   lengthFieldSize,
@@ -27,6 +28,15 @@ import { bareHeaderSize, writeBareHeader, type ResponseHeaders } from '../header
  * response inside a transaction.
  */
 export type Header = ResponseHeaders | 'bare';
+
+/** A message of this size or more is freed as soon as it is sent, so that the next one reuses its memory while that is in the CPU's cache. */
+const FREED_BYTES_MIN = 64 * 1024;
+
+function allocateMessage(size: number): Buffer {
+  const bytes = allocate(size);
+  if (size >= FREED_BYTES_MIN) singleUse(bytes);
+  return bytes;
+}
 
 function headerSize(header: Header, revision: number): number {
   return header === 'bare' ? bareHeaderSize(revision) : header.fieldSize(revision);
@@ -224,7 +234,7 @@ export function encodeResponse(
   outcome: FullOpOutcome,
   size: number,
 ): Buffer {
-  const bytes = allocate(size);
+  const bytes = allocateMessage(size);
   return finished(bytes, writeBody(bytes, 0, headers, outcome));
 }
 
@@ -254,7 +264,7 @@ export function pieceSize(piece: Piece): number {
 }
 
 export function encodePieces(pieces: readonly Piece[], size: number): Buffer {
-  const bytes = allocate(size);
+  const bytes = allocateMessage(size);
   let at = 0;
   for (const piece of pieces) {
     if (piece instanceof Uint8Array) {
@@ -274,7 +284,7 @@ export function encodeRangeChunk(
 ): Buffer {
   const header = last === undefined ? 0 : last.headers.fieldSize(last.revision);
   const body = header + rangeBodySize(chunk);
-  const bytes = allocate(lengthFieldSize(1, body));
+  const bytes = allocateMessage(lengthFieldSize(1, body));
   let at = writeLengthPrefix(bytes, 0, 1, body);
   if (last !== undefined) at = last.headers.writeField(bytes, at, last.revision);
   return finished(bytes, writeRangeBody(bytes, at, chunk));
