@@ -111,6 +111,12 @@ export class WorkQueue extends Share {
   }
 }
 
+/**
+ * A connection whose queued work stays within this size, such as one small request, needs no account in the memory budget. That is little
+ * beside the memory that is counted for the connection itself, and an account costs as much time as the request.
+ */
+const UNCOUNTED_BYTES_MAX = 1024;
+
 class Connection extends Share {
   readonly queues: Partial<Record<WorkKind, WorkQueue>> = {};
   readonly #budget: MemoryBudget;
@@ -136,6 +142,7 @@ class Connection extends Share {
       this.#account = undefined;
       return;
     }
+    if (this.#account === undefined && this.#bytes <= UNCOUNTED_BYTES_MAX) return;
     this.#account ??= this.#budget.open({
       client: this.#address,
       what: 'requests that wait for their turn',
