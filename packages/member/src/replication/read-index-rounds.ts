@@ -10,7 +10,7 @@
  * This class starts no timers. The replica reports ticks and changes of leader by calling its methods.
  */
 import type { LogIndex } from '@kv/raft';
-import { invariant } from '@kv/wire';
+import { invariant, LinkedList } from '@kv/wire';
 import { bufferOver } from '../ports/buffer.js';
 import { READ_INDEX_RETRY_MS, WAITING_READS_MAX } from '../ports/request-limits.js';
 
@@ -57,7 +57,7 @@ export class ReadIndexRounds {
   #waiting: Reader[] = [];
   #round: Round | undefined;
   /** The rounds that have a read index and are waiting for this member to apply the log up to it. */
-  readonly #applying = new Set<Round>();
+  #applying = new LinkedList<Round>();
   readonly #prefix: number;
   #nextContext: number;
   #stopped = false;
@@ -122,9 +122,10 @@ export class ReadIndexRounds {
     const number = contextNumber(this.#prefix, context);
     if (number < round.firstContext || number > round.lastContext) return;
     this.#roundEnded();
-    this.#applying.add(round);
+    const link = this.#applying.add(round);
     this.#ports.whenApplied(index, () => {
-      if (!this.#applying.delete(round)) return;
+      if (this.#stopped) return;
+      this.#applying.remove(link);
       let nowMs: number | undefined;
       for (const reader of round.readers) {
         const endedMs = reader.ready(nowMs);
@@ -163,8 +164,8 @@ export class ReadIndexRounds {
   stop(): void {
     this.#stopped = true;
     if (this.#round !== undefined) this.#failRound('stopped');
-    const left = [...[...this.#applying].flatMap((round) => round.readers), ...this.#waiting];
-    this.#applying.clear();
+    const left = [...this.#applying.values().flatMap((round) => round.readers), ...this.#waiting];
+    this.#applying = new LinkedList();
     this.#waiting = [];
     this.wantsRound = false;
     for (const reader of left) reader.failed('stopped');

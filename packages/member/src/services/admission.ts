@@ -14,7 +14,7 @@ import {
   type UnaryCall,
   type UnaryHandler,
 } from '@kv/rpc';
-import { utf8Decoder } from '@kv/wire';
+import { LinkedList, utf8Decoder, type Link } from '@kv/wire';
 import type { Clock, Timer } from '../ports/clock.js';
 import { errorOf } from '../ports/errors.js';
 import type { Logger } from '../ports/logger.js';
@@ -125,9 +125,9 @@ export class Admission {
    * The open streams whose clients sent the `hasleader` metadata. They are aborted when the member has been without a
    * leader for too long.
    */
-  readonly #leaderRequiring = new Set<GuardedStream>();
+  readonly #leaderRequiring = new LinkedList<GuardedStream>();
   /** All open streams, so that `close` can abort them. */
-  readonly #streams = new Set<GuardedStream>();
+  readonly #streams = new LinkedList<GuardedStream>();
   #timer: Timer | undefined;
   #leaderlessChecks = 0;
 
@@ -150,7 +150,7 @@ export class Admission {
   /** Aborts all open streams with `server stopped`. */
   close(): void {
     this.#timer?.cancel();
-    for (const stream of [...this.#streams]) stream.abort(rpcErrorOf('stopped'));
+    for (const stream of this.#streams.values()) stream.abort(rpcErrorOf('stopped'));
   }
 
   /** Returns the service in the form that transports serve, with each handler wrapped in its checks. */
@@ -264,20 +264,23 @@ export class Admission {
     rule: Rule,
     streamAudit: StreamAudit | undefined,
   ): StreamCall {
-    const ended = (stream: GuardedStream): void => {
-      this.#streams.delete(stream);
-      this.#leaderRequiring.delete(stream);
+    const links: Partial<Record<'open' | 'leader', Link<GuardedStream>>> = {};
+    const ended = (): void => {
+      this.#streams.remove(links.open);
+      this.#leaderRequiring.remove(links.leader);
     };
     const stream = new IdentifiedStream(call, ended, this.#parts.access, rule, streamAudit);
-    this.#streams.add(stream);
+    // A call that was cancelled before has ended already, and would never be removed.
+    if (call.cancelled) return stream;
+    links.open = this.#streams.add(stream);
     if (mayRequireLeader && call.metadata.get('hasleader') === 'true')
-      this.#leaderRequiring.add(stream);
+      links.leader = this.#leaderRequiring.add(stream);
     return stream;
   }
 
   #checkLeader(): void {
     this.#leaderlessChecks = this.#parts.hasLeader() ? 0 : this.#leaderlessChecks + 1;
     if (this.#leaderlessChecks < LEADERLESS_CHECKS_MAX) return;
-    for (const stream of [...this.#leaderRequiring]) stream.abort(rpcErrorOf('noLeader'));
+    for (const stream of this.#leaderRequiring.values()) stream.abort(rpcErrorOf('noLeader'));
   }
 }

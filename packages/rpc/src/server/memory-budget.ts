@@ -9,6 +9,7 @@
  *   with it, so standing state is never shed for bytes in transit. It has a share of the budget. When that is full, idle state makes
  *   room, then the clients that `budget/eviction.ts` chooses; if there are none, the reservation is refused.
  */
+import type { Link } from '@kv/wire';
 import { victimsFor } from './budget/eviction.js';
 import { Clients } from './budget/ledger.js';
 import type { BudgetHolder, Client, Ledger } from './budget/ledger.js';
@@ -105,9 +106,7 @@ class Books {
   }
 
   open(holder: BudgetHolder): Account {
-    const account = new Account(this, holder, this.#clients.of(holder.client));
-    account.client.ledgers.add(account);
-    return account;
+    return new Account(this, holder, this.#clients.of(holder.client));
   }
 
   whenRoom(callback: () => void): () => void {
@@ -249,7 +248,7 @@ class Books {
     const wantedBytes = bytes + EVICTED_PART * this.#shareBytes;
     for (const victim of victims) {
       // The newest first, so that a large client loses its last streams and keeps its connection.
-      for (const ledger of [...victim.ledgers].reverse()) {
+      for (const ledger of victim.ledgers.values().reverse()) {
         if (this.#fits(wantedBytes)) return;
         if (ledger.reservedBytes > 0 && ledger.holder.isPinned !== true) this.#evict(ledger);
       }
@@ -307,6 +306,7 @@ class Books {
 class Account implements BudgetAccount, Ledger {
   readonly holder: BudgetHolder;
   readonly client: Client;
+  readonly link: Link<Ledger>;
   heldBytes = 0;
   reservedBytes = 0;
   progressTick = 0;
@@ -318,6 +318,7 @@ class Account implements BudgetAccount, Ledger {
     this.#books = books;
     this.holder = holder;
     this.client = client;
+    this.link = client.ledgers.add(this);
   }
 
   get shouldWait(): boolean {

@@ -1,4 +1,5 @@
 /** What a memory budget records about each account, and about the connection and the host that the account belongs to. */
+import { LinkedList, type Link } from '@kv/wire';
 
 /** Something that holds memory for a client. */
 export interface BudgetHolder {
@@ -27,7 +28,7 @@ export interface Client {
   readonly address: string | undefined;
   readonly host: Host;
   /** Oldest first. */
-  readonly ledgers: Set<Ledger>;
+  readonly ledgers: LinkedList<Ledger>;
   heldBytes: number;
   reservedBytes: number;
   /** The part of `reservedBytes` that the client does not use. */
@@ -39,6 +40,8 @@ export interface Client {
 export interface Ledger {
   readonly holder: BudgetHolder;
   readonly client: Client;
+  /** Its place among the client's ledgers. */
+  readonly link: Link<Ledger>;
   heldBytes: number;
   reservedBytes: number;
   /** The budget's tick at the last progress, or when the account began to hold bytes. */
@@ -66,7 +69,7 @@ export class Clients {
     const client: Client = {
       address: portAt < 0 ? undefined : address,
       host,
-      ledgers: new Set(),
+      ledgers: new LinkedList(),
       heldBytes: 0,
       reservedBytes: 0,
       idleBytes: 0,
@@ -80,8 +83,8 @@ export class Clients {
   /** Removes a closed ledger, and with the last one its client. */
   remove(ledger: Ledger): void {
     const { client } = ledger;
-    client.ledgers.delete(ledger);
-    if (client.ledgers.size > 0) return;
+    client.ledgers.remove(ledger.link);
+    if (!client.ledgers.isEmpty) return;
     this.all.delete(client);
     if (client.address !== undefined) this.#byAddress.delete(client.address);
     client.host.clients -= 1;
