@@ -9,3 +9,18 @@ it.each(['noLeader', 'deadline'] as const)('the hint for %s works without a lead
   expect(hint).toContain('kvctl endpoint status');
   expect(hint).not.toContain('--cluster');
 });
+
+it.each([
+  ['MemberPromote', true],
+  ['MemberAdd', true],
+  ['MemberList', false],
+])('points to the member list after a deadline of %s: %s', (method, isChange) => {
+  const methodPath = `/etcdserverpb.Cluster/${method}`;
+  const hint = remedyOf(new KvError('deadline', 'failed', { outcome: 'definite', methodPath }));
+  expect(hint?.includes('kvctl member list')).toBe(isChange);
+});
+
+it('names the flag that allows more learners', () => {
+  const error = new KvError('tooManyLearners', 'failed', { outcome: 'definite' });
+  expect(remedyOf(error)).toContain('--max-learners');
+});

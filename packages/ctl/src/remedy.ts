@@ -39,6 +39,8 @@ const SENTENCES: Readonly<Partial<Record<KvError['code'], string>>> = {
     'After this change too few voters would be connected for a majority: remove a lost member first, and wait a few seconds after a member has started.',
   learnerNotReady:
     'Start the learner if it is not running, wait until `kvctl endpoint status --cluster` shows that it has caught up, and try again.',
+  tooManyLearners:
+    'Promote or remove the learner that `kvctl member list` shows, or raise --max-learners of the members.',
   peerUrlExists:
     'A member with this peer URL exists already, perhaps from an earlier attempt: see `kvctl member list`.',
   memberNotFound:
@@ -50,11 +52,16 @@ const OWN_LIMIT =
   'Split the request, or raise the limit of kvctl with --max-request-bytes; members have a separate flag of the same name.';
 const NO_CONNECTION =
   'No connection was made: check --endpoints. Use the client port of a member, usually 2379, and not its peer port. A member that has just started accepts clients only once its cluster has a leader.';
+const MEMBER_CHANGE_UNKNOWN =
+  'The change may have been made, or lost to another one at the same time: see `kvctl member list` before you repeat it. `kvctl endpoint status` shows whether the cluster has a leader.';
+const MEMBER_CHANGE_PATH = /^\/etcdserverpb\.Cluster\/Member(Add|Remove|Update|Promote)$/;
 const ROOT_NEEDED = 'This needs a user with the role root.';
 
 /** Where one code has several causes. */
 function sentenceFor({ code, message, methodPath, reason }: KvError): string | undefined {
   if (code === 'deadline' && reason === 'noConnection') return NO_CONNECTION;
+  if (code === 'deadline' && MEMBER_CHANGE_PATH.test(methodPath ?? ''))
+    return MEMBER_CHANGE_UNKNOWN;
   if (code === 'requestTooLarge' && message.startsWith('trying to send')) return OWN_LIMIT;
   if (code === 'permissionDenied' && methodPath?.startsWith('/etcdserverpb.Maintenance/') === true)
     return ROOT_NEEDED;
