@@ -49,22 +49,27 @@ it.skipIf(ffi === undefined || header.glibcVersionRuntime === undefined)(
 );
 
 it.skipIf(ffi === undefined || header.glibcVersionRuntime === undefined)(
-  'lets large responses reuse the memory of those before them without page faults',
+  'lets large responses reuse the memory of those before them, unless the operator has set a threshold',
   () => {
-    // The setting lasts as long as the process, so the test starts one.
-    const faults = (setUp: string): number => {
+    // The setting lasts as long as the process, so each case starts one.
+    const faults = (env: NodeJS.ProcessEnv): number => {
       const script = `
         import { keepSpareMemory } from '${new URL('../dist/allocator.js', import.meta.url).href}';
-        ${setUp};
+        await keepSpareMemory(process.env);
         const before = process.resourceUsage().minorPageFault;
         for (let round = 0; round < 100; round++) {
           const responses = Array.from({ length: 10 }, () => Buffer.allocUnsafe(300_000).fill(1));
           for (const { buffer } of responses) buffer.transfer(0);
         }
         process.stdout.write(String(process.resourceUsage().minorPageFault - before));`;
-      return Number(execFileSync(process.execPath, ['--input-type=module', '-e', script]));
+      return Number(execFileSync(process.execPath, ['--input-type=module', '-e', script], { env }));
     };
     const pages = (100 * 10 * 300_000) / 4096;
-    expect(faults('await keepSpareMemory()')).toBeLessThan(pages / 20);
+    expect(faults({})).toBeLessThan(pages / 20);
+    expect(faults({ MALLOC_MMAP_THRESHOLD_: '65536' })).toBeGreaterThan(pages / 2);
+    expect(faults({ MALLOC_TRIM_THRESHOLD_: '65536' })).toBeGreaterThan(pages / 2);
+    expect(faults({ GLIBC_TUNABLES: 'glibc.malloc.mmap_threshold=65536' })).toBeGreaterThan(
+      pages / 2,
+    );
   },
 );

@@ -46,9 +46,15 @@ export async function findAllocator(): Promise<Allocator | undefined> {
 
 /**
  * Lets glibc keep a few freed mebibytes. By default it shrinks the heap as soon as two large responses have been freed, and the next ones
- * then pay a page fault for every 4 KiB: a quarter of the CPU time of a 300 kB range. Resolves with whether the C library agreed.
+ * then pay a page fault for every 4 KiB: a quarter of the CPU time of a 300 kB range.
+ * A threshold that the operator has set in the environment stays in force.
  */
-export async function keepSpareMemory(): Promise<boolean> {
+export async function keepSpareMemory(env: NodeJS.ProcessEnv): Promise<void> {
+  const isTuned =
+    'MALLOC_MMAP_THRESHOLD_' in env ||
+    'MALLOC_TRIM_THRESHOLD_' in env ||
+    /glibc\.malloc\.(mmap|trim)_threshold=/.test(env['GLIBC_TUNABLES'] ?? '');
+  if (isTuned) return;
   try {
     const { dlopen } = await importFfi();
     const libc = dlopen(null, {
@@ -57,13 +63,10 @@ export async function keepSpareMemory(): Promise<boolean> {
       mallopt: { return: 'i32', arguments: ['i32', 'i32'] },
     });
     // Setting either threshold stops glibc from adjusting the other, so both must be set.
-    return (
-      libc.functions.mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES_MIN) === 1 &&
-      libc.functions.mallopt(M_TRIM_THRESHOLD, SPARE_BYTES) === 1
-    );
+    libc.functions.mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES_MIN);
+    libc.functions.mallopt(M_TRIM_THRESHOLD, SPARE_BYTES);
   } catch {
-    // As above, the member works without it.
-    return false;
+    // The C library is not glibc, or this Node cannot call it. Large responses then only take more CPU time.
   }
 }
 

@@ -72,7 +72,7 @@ export function memoryGauge(): MemoryGauge {
     void findAllocator().then((allocator) => {
       if (allocator) limitFreedMemory(allocator, TRIM_ABOVE_HEAP_LIMITS * heapLimitBytes);
     });
-  } else void keepSpareMemory();
+  } else void keepSpareMemory(process.env);
   const bufferBytes = bufferMeter();
   let collectedAtMs = 0;
   return () => {
