@@ -60,6 +60,7 @@ export type {
   SnapshotImage,
 } from './ports/peer-transport.js';
 export { PeerFeatures } from './ports/peer-features.js';
+export type { StartPhase, StartProgress } from './ports/start-progress.js';
 export type { Random } from './ports/random.js';
 export type { SignedTokens, TokenClaims, VerifiedClaims } from './ports/signed-tokens.js';
 export type { RevisionAnswer, RevisionSource } from './ports/revision-source.js';

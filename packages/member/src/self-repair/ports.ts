@@ -2,6 +2,7 @@
 import type { MemberPorts } from '../member-ports.js';
 import type { Lost } from '../ports/errors.js';
 import type { ClusterId } from '../ports/ids.js';
+import type { StartProgress } from '../ports/start-progress.js';
 
 export interface RepairHost {
   /** Returns a text that nobody can guess, and never the same one twice. */
@@ -19,6 +20,8 @@ export interface RepairHost {
   readonly logIn?: (clientUrls: readonly string[]) => Promise<string>;
   /** Resolves with the address of the configured backup if it has files of this cluster. */
   readonly findBackup?: (clusterId: ClusterId) => Promise<string | undefined>;
+  /** Receives what the member is doing or waiting for, whenever that may have changed. */
+  readonly report?: (progress: StartProgress) => void;
 }
 
 export type SelfRepairPorts = MemberPorts & { readonly host: RepairHost };
