@@ -174,6 +174,9 @@ importers:
 
   apps/etcd:
     dependencies:
+      '@kv/cli':
+        specifier: workspace:*
+        version: link:../../packages/cli
       '@kv/console':
         specifier: workspace:*
         version: link:../../packages/console
@@ -220,6 +223,9 @@ importers:
 
   apps/etcdctl:
     dependencies:
+      '@kv/cli':
+        specifier: workspace:*
+        version: link:../../packages/cli
       '@kv/ctl':
         specifier: workspace:*
         version: link:../../packages/ctl
@@ -248,6 +254,9 @@ importers:
 
   apps/etcdutl:
     dependencies:
+      '@kv/cli':
+        specifier: workspace:*
+        version: link:../../packages/cli
       '@kv/ctl':
         specifier: workspace:*
         version: link:../../packages/ctl

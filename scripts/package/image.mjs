@@ -38,7 +38,7 @@ export function layFiles(folder, lower, upper) {
     renameSync(join(there, name), join(lower, home, name));
   }
   for (const [name, program] of Object.entries(programs)) {
-    const text = `#!${home}/node\nimport('${home}/${program}/dist/main.js');\n`;
+    const text = `#!${home}/node --disable-sigusr1\nimport('${home}/${program}/dist/main.js');\n`;
     writeFileSync(join(upper, 'usr/local/bin', name), text, { mode: 0o755 });
   }
 }

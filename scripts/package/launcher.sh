@@ -12,4 +12,5 @@ done
 lib=$(cd "${self%/*}/../lib" && pwd -P) || exit 1
 # Node needs a library that Debian does not always have.
 export LD_LIBRARY_PATH="${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$lib/system"
-exec "$lib/node" "$lib/PROGRAM/dist/main.js" "$@"
+# Without the option, SIGUSR1 would open Node's debugger to every local user.
+exec "$lib/node" --disable-sigusr1 "$lib/PROGRAM/dist/main.js" "$@"

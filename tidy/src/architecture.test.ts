@@ -84,8 +84,8 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/testing': ['@kv/member', '@kv/server', '@kv/client', '@kv/rpc', '@kv/wal', '@kv/mvcc'],
   '@kv/embedded': ['@kv/threads', '@kv/server', '@kv/client', '@kv/rpc/client'],
-  '@kv/etcd': ['@kv/console', '@kv/server', '@kv/proxy'],
-  '@kv/etcdctl': ['@kv/ctl'],
+  '@kv/etcd': ['@kv/cli/signals', '@kv/console', '@kv/server', '@kv/proxy'],
+  '@kv/etcdctl': ['@kv/cli/signals', '@kv/ctl'],
   '@kv/sim': [
     '@kv/backup',
     '@kv/engine',
@@ -96,7 +96,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/utl',
     '@kv/wal',
   ],
-  '@kv/etcdutl': ['@kv/ctl', '@kv/utl'],
+  '@kv/etcdutl': ['@kv/cli/signals', '@kv/ctl', '@kv/utl'],
 };
 
 /** Which packages may use a library from outside: the ports stay ports. */

@@ -1,5 +1,8 @@
 #!/usr/bin/env node
 /** kvutl: from the process to `@kv/utl` and back. */
+import { ignoreStraySignals } from '@kv/cli/signals';
+
+ignoreStraySignals();
 
 /** On older versions of Node, a hook changes how CommonJS packages are loaded. */
 const NODE_WITH_HOOKS = 26;

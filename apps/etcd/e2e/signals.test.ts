@@ -1,0 +1,113 @@
+/**
+ * Goal: the programs survive the signals that etcd survives, and SIGUSR1 opens no debugger. Method: send every such signal to a member, to
+ * both proxies and to a running `kvctl watch`, started as npm's links start them, and then write a key through all of them.
+ */
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { freePorts } from '@kv/rpc/testing';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.js';
+import type { DaemonOptions } from './daemon-process.js';
+
+const SURVIVED: readonly NodeJS.Signals[] = [
+  'SIGUSR1',
+  'SIGUSR2',
+  'SIGPIPE',
+  'SIGALRM',
+  'SIGCHLD',
+  'SIGCONT',
+  'SIGURG',
+  'SIGXCPU',
+  'SIGXFSZ',
+  'SIGVTALRM',
+  'SIGPROF',
+  'SIGWINCH',
+  'SIGIO',
+  'SIGPWR',
+];
+const TIMEOUT_MS = 120_000;
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const kvctl = join(root, 'apps/etcdctl/dist/main.js');
+/** The option only moves the debugger to a free port. It does not open it. */
+const env = { NODE_OPTIONS: '--inspect-port=127.0.0.1:0' };
+
+function launch(options: DaemonOptions): DaemonProcess {
+  const started = new DaemonProcess({ env, ...options });
+  onTestFinished(() => started.end());
+  return started;
+}
+
+function folder(): string {
+  const directory = temporaryDirectory();
+  onTestFinished(() => {
+    directory.remove();
+  });
+  return directory.path;
+}
+
+it.runIf(process.platform === 'linux')(
+  'a member, both proxies and kvctl go on working after every signal that etcd ignores',
+  async () => {
+    const member = launch({ args: memberArgs(folder()) });
+    const address = await member.ready();
+    const [viaGateway = '', viaBoth = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    const gateway = launch({ args: ['gateway', 'start', `--listen-addr=${viaGateway}`, `--endpoints=${address}`] });
+    await gateway.line('ready to proxy client requests');
+    const proxy = launch({ args: ['grpc-proxy', 'start', `--listen-addr=${viaBoth}`, `--endpoints=${viaGateway}`] });
+    await proxy.line('started gRPC proxy');
+    const watch = launch({
+      program: process.execPath,
+      args: [kvctl, `--endpoints=${viaBoth}`, 'watch', '--rev=1', 'k'],
+    });
+    const isDelivered = async (value: string): Promise<void> => {
+      await fetch(`http://${address}/kv/k`, { method: 'PUT', body: value });
+      await vi.waitUntil(() => watch.stdout.includes(value), TIMEOUT_MS / 4);
+    };
+    await isDelivered('before');
+    const programs = [member, gateway, proxy, watch];
+    for (const program of programs) for (const signal of SURVIVED) program.kill(signal);
+    await isDelivered('after');
+    for (const { child, stderr } of programs) {
+      expect([child.exitCode, child.signalCode]).toEqual([null, null]);
+      expect(stderr).not.toContain('Debugger listening');
+    }
+  },
+  TIMEOUT_MS,
+);
+
+it.each(['etcd', 'kvctl', 'kvutl'])(
+  'the launcher of %s opens no debugger on a SIGUSR1 that arrives before the program is loaded',
+  (name) => {
+    const early = encodeURIComponent("process.kill(process.pid, 'SIGUSR1')");
+    const NODE_OPTIONS = `${env.NODE_OPTIONS} --import="data:text/javascript,${early}"`;
+    const { status, stderr } = spawnSync(join(root, 'bin', name), ['--help'], {
+      env: { PATH: process.env['PATH'], NODE_OPTIONS },
+      encoding: 'utf8',
+    });
+    expect(stderr).not.toContain('Debugger listening');
+    expect(status).toBe(0);
+  },
+  TIMEOUT_MS,
+);
+
+it('closes a debugger that was opened while Node was starting without a launcher', () => {
+  const program = `
+    import { open, url } from 'node:inspector';
+    import { ignoreStraySignals } from '@kv/cli/signals';
+    open(0, '127.0.0.1');
+    ignoreStraySignals();
+    const timer = setInterval(() => url() === undefined && clearInterval(timer), 20);`;
+  const { status } = spawnSync(process.execPath, ['--input-type=module'], {
+    cwd: join(root, 'apps/etcd'),
+    env: {},
+    input: program,
+    timeout: TIMEOUT_MS / 4,
+  });
+  expect(status).toBe(0);
+}, TIMEOUT_MS);
+
+it.each(['launcher.sh', 'image.mjs'])('the artifacts made from %s disable the debugger too', (file) => {
+  expect(readFileSync(join(root, 'scripts/package', file), 'utf8')).toMatch(/node"? --disable-sigusr1/);
+});
