@@ -15,7 +15,7 @@ import { assembleIdempotency, type IdempotencyParts } from './services/idempoten
 import { assembleIntegrity, type IntegrityParts } from './services/integrity/assemble.js';
 import { assembleLeases, type LeaseParts } from './services/lease/assemble.js';
 import { assembleMaintenance, type MaintenanceTasks } from './services/maintenance/assemble.js';
-import { assembleRepair, type RepairParts } from './services/repair/assemble.js';
+import { assembleRepair, type RepairParts } from './founding-and-repair/cluster-io/assemble.js';
 import { assembleSpace, type SpaceTasks } from './services/space/assemble.js';
 import { Traffic } from './services/top/traffic.js';
 import { assembleWatch } from './services/watch/assemble.js';

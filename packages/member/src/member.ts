@@ -5,7 +5,9 @@ import { invariant } from '@kv/wire';
 import type { Timer } from './ports/clock.js';
 import { describeIdentity } from './startup/founding.js';
 import { findStorageVersion } from './state/storage-version.js';
-import { isRepairable } from './self-repair/damage.js';
+import { isRepairable } from './founding-and-repair/member-io/damage.js';
+import { sealFounding } from './founding-and-repair/founding-file.js';
+import { bootstrap } from './founding-and-repair/member-io/bootstrap.js';
 import { REMOVED_LINGER_MS } from './services/cluster/limits.js';
 import { backupSource } from './services/maintenance/backup-source.js';
 import { initialCheck } from './services/maintenance/initial-check.js';
@@ -27,7 +29,7 @@ import type { BackupSource } from './ports/backup-source.js';
 import type { RevisionAnswer, RevisionSource } from './ports/revision-source.js';
 import { handOver } from './replication/leader-transfer.js';
 import { isDisabledIn, isReadyFor, revisionTimes } from './requests/features.js';
-import { openStorage, type Storage } from './startup/storage.js';
+import { openStorage, type Beginning, type Storage } from './startup/storage.js';
 
 export type { MemberHandle, MemberView } from './member-handle.js';
 export type { MemberPorts } from './member-ports.js';
@@ -73,9 +75,11 @@ export class Member implements MemberHandle, RevisionSource {
    */
   static async load(config: MemberConfig, ports: MemberPorts = {}): Promise<Member> {
     const resolved = withDefaults(ports);
-    const storage = await openStorage(config, resolved);
+    const begin = (): Promise<Beginning> => bootstrap(config, resolved);
+    const storage = await openStorage(config, { ...resolved, begin });
     try {
-      return new Member(config, resolved, storage);
+      const nonces = await sealFounding(resolved.fileSystem, storage.dirs.memberDir);
+      return new Member(config, resolved, storage, nonces);
     } catch (error) {
       await storage.wal.close();
       storage.logLock.release();
@@ -84,7 +88,12 @@ export class Member implements MemberHandle, RevisionSource {
     }
   }
 
-  private constructor(config: MemberConfig, ports: ResolvedPorts, storage: Storage) {
+  private constructor(
+    config: MemberConfig,
+    ports: ResolvedPorts,
+    storage: Storage,
+    foundingNonces: readonly string[],
+  ) {
     this.#config = config;
     this.#ports = ports;
     this.#storage = storage;
@@ -124,6 +133,7 @@ export class Member implements MemberHandle, RevisionSource {
       spaceReport: () => spaceReport(this.#parts.quota),
       integrityReport: (report) => this.#parts.integrity.comparison.answer(report),
       repair: this.#parts.repair,
+      foundingNonces,
       downgradeEnabled: async () => {
         await this.linearizableRead(signal);
         return membership.downgrade.enabled;

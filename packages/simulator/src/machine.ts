@@ -393,7 +393,7 @@ export class Machine {
       listener.setAside?.(this, lost);
     });
     const repair = new SelfRepair(config, { ...ports, host });
-    const bootstrap = { ...ports.bootstrap, rejoin: () => repair.rejoin() };
+    const bootstrap = { ...ports.bootstrap, decide: () => repair.decide() };
     return repair.prepare(process.failure).then(() => Member.open(config, { ...ports, bootstrap }));
   }
 

@@ -5,6 +5,7 @@
  * The routes are `GET /members`, `/members/hashkv` and `/downgrade/enabled`, and `POST /members/promote/<decimal id>`,
  * `/leases` and `/leases/internal`. The routes below `/kv/` are our own additions.
  */
+import { encodeRepairMessage, STANDING_PATH } from '../founding-and-repair/protocol.js';
 import { bufferOver, utf8 } from '../ports/buffer.js';
 import { errorOf } from '../ports/errors.js';
 import type { MemberId } from '../ports/ids.js';
@@ -47,6 +48,10 @@ export async function answerPeer(
   signal: AbortSignal,
 ): Promise<PeerReply> {
   const { method, path } = question;
+  if (path === STANDING_PATH && method === 'GET') {
+    const { clusterId, foundingNonces: nonces = [] } = api;
+    return reply('application/json', encodeRepairMessage({ type: 'founded', clusterId, nonces }));
+  }
   if (!api.isStarted() && path !== HASH_PATH && path !== MEMBERS_PATH) {
     return refusal(503, 'this member is not ready');
   }

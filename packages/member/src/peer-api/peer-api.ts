@@ -6,7 +6,7 @@ import type { MemberRecord } from '../ports/member-record.js';
 import type { Promotion } from '../services/cluster/promotion.js';
 import type { PurgeReport } from '../services/features/purge-report.js';
 import type { Report } from '../services/integrity/report.js';
-import type { RepairApi } from '../services/repair/assemble.js';
+import type { RepairApi } from '../founding-and-repair/cluster-io/assemble.js';
 import type { StoreHasher } from '../services/maintenance/store-hash.js';
 import type { StatusReport } from '../services/members/status-report.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
@@ -31,6 +31,8 @@ export interface PeerApi {
   readonly hasher: StoreHasher;
   /** Responds to a member that asks for a repair. */
   readonly repair?: RepairApi;
+  /** Identifies the data directories of the strict founding in which this member took part. */
+  readonly foundingNonces?: readonly string[];
   /** Returns all members in ascending order of id. */
   members(): readonly MemberRecord[];
   /** Returns whether the cluster has removed the member with this id. */

@@ -36,6 +36,11 @@ export interface BootstrapNetwork {
   /** Resolves a host name to its first IP address. Rejects if it has none. */
   resolve(host: string): Promise<string>;
   /**
+   * If present, it alone decides how a member without a WAL begins, and `join` and `rejoin` are not called. It resolves with the member's
+   * identity in a running cluster, or with undefined if the member founds the cluster of its configuration. `SelfRepair.decide` implements it.
+   */
+  readonly decide?: () => Promise<Joining | undefined>;
+  /**
    * If present, a member without a WAL gets its identity from this function, and ignores the initial cluster of its configuration. It is
    * called while the data directory is locked. The identity must be one that has never voted or acknowledged an entry.
    */

@@ -47,6 +47,11 @@ export interface MemberConfig {
   /** *Cluster-wide.* A token from which the ids of the founding members and of the cluster are derived. */
   readonly initialClusterToken: string;
   readonly initialClusterState: 'new' | 'existing';
+  /**
+   * *Cluster-wide.* Whether a founding waits until every member of the initial cluster has responded that it is empty. It needs a
+   * `SelfRepair`, through which the member responds to the others. The default is false.
+   */
+  readonly strictFounding?: boolean;
   readonly forceNewCluster: boolean;
 
   /** The interval between the leader's heartbeats, which is also the length of a Raft tick. */

@@ -6,12 +6,19 @@ import { bootstrapProblem } from './initial-cluster.js';
 import { MemberError } from '../ports/errors.js';
 import { hexOf } from '../ports/int64.js';
 import type { MemberConfig } from '../ports/member-config.js';
-import type { BootstrapPorts } from './bootstrap.js';
-import type { Joining } from '../ports/bootstrap-network.js';
+import type { Clock } from '../ports/clock.js';
+import type { Logger } from '../ports/logger.js';
+import type { BootstrapNetwork, Joining } from '../ports/bootstrap-network.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import { describeCluster, findCluster, type RemoteCluster } from './remote-cluster.js';
 import { findDifference } from './same-urls.js';
 import { isCompatible } from './version-window.js';
+
+interface BootstrapPorts {
+  readonly network: BootstrapNetwork;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
 
 /** The timeout for requesting the member list from one peer URL. etcd uses the same value. */
 const ASK_MS_MAX = 10_000;

@@ -13,8 +13,7 @@ import { toIndex } from '@kv/raft';
 import { confStateOf } from '../state/conf-state.js';
 import { compactionPace } from './compaction-pace.js';
 import { dataDirOf, type DataDir } from './data-dir.js';
-import { bootstrap } from './bootstrap.js';
-import type { BootstrapNetwork } from '../ports/bootstrap-network.js';
+import type { Joining } from '../ports/bootstrap-network.js';
 import { noLock, type Lock } from './log-lock.js';
 import { otherPlace, recordedPlace, recordPlace } from './log-place.js';
 import {
@@ -25,7 +24,6 @@ import {
   type Identity,
 } from './founding.js';
 import type { MemberRecord } from '../ports/member-record.js';
-import type { Clock } from '../ports/clock.js';
 import type { Membership } from '../state/membership.js';
 import { forceNewCluster } from './force-new.js';
 import { logStartOf } from './log-start.js';
@@ -39,9 +37,14 @@ import { receivedName, removeReceived } from '../snapshots/snapshot-inbox.js';
 
 const INDEX_FILE = 'key-index';
 
+/** How the WAL of a new member begins. */
+export type Beginning =
+  | { readonly type: 'founding'; readonly founding: Founding }
+  | { readonly type: 'joining'; readonly joining: Joining };
+
 export interface StoragePorts {
-  readonly clock: Clock;
-  readonly bootstrap: BootstrapNetwork;
+  /** Decides how a member without a WAL begins. It is called while the data directory is locked. */
+  begin(): Promise<Beginning>;
   readonly fileSystem: FileSystem;
   readonly logger: Logger;
   readonly walSegmentBytes: number;
@@ -220,7 +223,7 @@ async function openLog(
   let introduced: readonly MemberRecord[] = [];
   if (!logExists(dirs.walDir, fileSystem)) {
     checkNoLogIsLost(dirs, store, fileSystem);
-    introduced = await createLog(config, dirs, ports, options);
+    introduced = await createLog(await ports.begin(), dirs, options);
     // Scripts pass the flag at every start, so it is no error. During a recovery, however, it means that the path is wrong.
     if (config.forceNewCluster) {
       logger.log(
@@ -301,17 +304,12 @@ function checkNoLogIsLost(dirs: DataDir, store: MvccStore, fileSystem: FileSyste
   );
 }
 
-/**
- * Bootstraps a new member and creates its WAL. Returns the other members if it is joining a cluster, and an empty list
- * if it is founding one.
- */
+/** Creates the WAL of a new member. Returns the other members if it is joining a cluster, and an empty list if it is founding one. */
 async function createLog(
-  config: MemberConfig,
+  beginning: Beginning,
   dirs: DataDir,
-  { bootstrap: network, clock, logger }: StoragePorts,
   options: WalOptions,
 ): Promise<readonly MemberRecord[]> {
-  const beginning = await bootstrap(config, { network, clock, logger });
   const identity = beginning.type === 'founding' ? beginning.founding : beginning.joining;
   const wal = await Wal.create(dirs.walDir, encodeIdentity(identity), options);
   try {

@@ -2,6 +2,10 @@
  * `@kv/member/internals`: the parts of a member that `@kv/simulator` inspects, or modifies to plant a defect. This entry point is not a
  * public API and may change in any release, which is why the simulator depends on exactly one version of this package.
  */
+export { Repairer } from '../founding-and-repair/cluster-io/repairer.js';
+export { repairConditions } from '../founding-and-repair/cluster-machine/conditions.js';
+export { MemberMachine } from '../founding-and-repair/member-machine/machine.js';
+export { placeRules } from '../founding-and-repair/rules.js';
 export { LOST_LEADER } from '../replication/fast-failover.js';
 export { Proposer } from '../replication/proposer.js';
 export { ReadIndexRounds } from '../replication/read-index-rounds.js';
@@ -20,8 +24,6 @@ export { IntegrityMonitor } from '../services/integrity/integrity-monitor.js';
 export { Scrubber } from '../services/integrity/scrubber.js';
 export { LeaseEngine } from '../services/lease/lease-engine.js';
 export { CallerClient } from '../services/lock/caller-client.js';
-export { RepairConditions } from '../services/repair/conditions.js';
-export { RepairRequests } from '../services/repair/repair-requests.js';
 export { dataDirOf } from '../startup/data-dir.js';
 export { restoreOn } from '../startup/restore.js';
 export { KeptResults } from '../state/kept-results.js';

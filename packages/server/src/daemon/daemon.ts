@@ -178,11 +178,7 @@ export class Daemon {
       const host = repairHost(found, daemon, peerHttp);
       const repair = new SelfRepair(found, { logger, bootstrap: network, host });
       await repair.prepare(options.failure);
-      const bootstrap = {
-        ...network,
-        rejoin: () => repair.rejoin(),
-        ...(joiner && { join: () => joiner.join(repair) }),
-      };
+      const bootstrap = { ...network, decide: () => repair.decide(joiner) };
       const audit = auditPort(daemon, logger);
       const tracing = await tracingPort(daemon, logger);
       const member = await openMember(found, {

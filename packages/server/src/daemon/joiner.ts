@@ -10,7 +10,6 @@ import type {
   Member,
   MemberConfig,
   MemberId,
-  SelfRepair,
 } from '@kv/member';
 import { ClusterClient } from '../join/cluster-client.js';
 import type { JoinSettings } from '../join/credentials.js';
@@ -21,7 +20,14 @@ import { becomeVoter } from '../join/promotion.js';
 import { recordFile } from '../join/record-file.js';
 import { StartError } from './start-error.js';
 
+/** Why a join has ended, and what it has learned about the cluster. */
+type JoinFailure = Partial<Pick<UrlInUseError, 'clusterId' | 'peerUrls' | 'memberId'>> & {
+  readonly error: Error;
+};
+
 export class Joiner {
+  /** The addresses of `--join`. */
+  readonly addresses: readonly string[];
   readonly #config: MemberConfig;
   readonly #network: Pick<BootstrapNetwork, 'get'>;
   readonly #logger: Logger;
@@ -37,6 +43,7 @@ export class Joiner {
     network: Pick<BootstrapNetwork, 'get'>,
     logger: Logger,
   ) {
+    this.addresses = settings.addresses;
     this.#config = config;
     this.#network = network;
     this.#logger = logger;
@@ -60,8 +67,8 @@ export class Joiner {
     };
   }
 
-  /** See `BootstrapNetwork.join`. If the cluster knows this member already, `repair` may get it a new ID. */
-  async join(repair: Pick<SelfRepair, 'rejoin'>): Promise<Joining> {
+  /** Adds the member as a learner. After a failure, the member's state machine decides whether a repair can help. */
+  async run(): Promise<Joining | JoinFailure> {
     const { name, initialAdvertisePeerUrls: peerUrls, maxLearners, dataDir } = this.#config;
     const logger = this.#logger;
     try {
@@ -77,15 +84,12 @@ export class Joiner {
       );
     } catch (error) {
       if (!(error instanceof JoinError)) throw error;
-      // A former member may have no credentials for a join any more, and may need none for a repair.
-      const repaired = await repair.rejoin(error instanceof UrlInUseError ? error : {});
-      if (repaired !== undefined) return repaired;
       const { message, hint } = error;
-      throw new StartError(
-        'failed to join the cluster',
-        message,
-        hint === undefined ? {} : { hint },
-      );
+      const title = 'failed to join the cluster';
+      const failure = { error: new StartError(title, message, hint === undefined ? {} : { hint }) };
+      if (!(error instanceof UrlInUseError)) return failure;
+      const { clusterId, peerUrls, memberId } = error;
+      return { ...failure, clusterId, peerUrls, memberId };
     } finally {
       this.#cluster.close();
     }

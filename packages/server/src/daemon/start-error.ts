@@ -40,14 +40,17 @@ export const PERMISSION_HINT: string =
   'the user that runs this member must be able to read and write that path, and everything in the data directory: check the owner and ' +
   'the mode, especially after a restore or a copy as root';
 
+const SET_ASIDE_HINT =
+  'If the data directory has the folder member/set-aside, you may delete it: it holds only the damaged data of earlier repairs';
+
 /** Advice for the operator, indexed by error class and code. The error's own message says what happened and where. */
 const HINTS: Readonly<Record<string, string>> = {
   'Error.EACCES': PERMISSION_HINT,
-  'MvccError.disk-full':
-    'free some space on the disk of the data directory, then start again; nothing that was acknowledged is lost',
+  'Error.ENOSPC': `free some space on the disk of the data directory, then start again. ${SET_ASIDE_HINT}`,
+  'MvccError.disk-full': `free some space on the disk of the data directory, then start again; nothing that was acknowledged is lost. ${SET_ASIDE_HINT}`,
   'WalError.no-space':
     'free some space on the disk of the log, then start again; nothing that was acknowledged is lost. The cause may also be a disk quota or a file ' +
-    'size limit',
+    `size limit. ${SET_ASIDE_HINT}`,
   'MvccError.io': 'check the disk and the permissions of the data directory, then start again',
   'WalError.io': 'check the disk and the permissions of the log, then start again',
   'WalError.sync-failed':
@@ -124,7 +127,8 @@ function hintByMessage(error: unknown): string | undefined {
 
 /** Returns advice for the operator about an error, or undefined if there is none. */
 export function hintFor(error: unknown): string | undefined {
-  if (error instanceof StartError && error.hint !== undefined) return error.hint;
+  if (error instanceof Error && 'hint' in error && typeof error.hint === 'string')
+    return error.hint;
   const special = hintByMessage(error);
   if (special !== undefined) return special;
   return codesOf(error)

@@ -2,7 +2,13 @@
 import { hexOf } from '@kv/member';
 import type { MemberRecord } from '@kv/member';
 import { isLocal } from './addresses.js';
-import { JoinError, UrlInUseError, type Candidate, type JoinRecord } from './ports.js';
+import {
+  JoinError,
+  UrlInUseError,
+  type Candidate,
+  type JoinRecord,
+  type MemberList,
+} from './ports.js';
 
 export const sameUrls = (a: readonly string[], b: readonly string[]): boolean =>
   a.toSorted().join() === b.toSorted().join();
@@ -30,13 +36,14 @@ export function findOwnLearner(
   return found?.isLearner === true && !hasStarted(found) ? found : undefined;
 }
 
-/** Returns why the candidate must not become a member beside `others`, or undefined if it may. */
+/** Returns why the candidate must not become a member beside these, or undefined if it may. */
 export function findObstacle(
   { name, peerUrls }: Candidate,
-  others: readonly MemberRecord[],
+  cluster: MemberList,
 ): JoinError | undefined {
+  const { members: others } = cluster;
   const holder = others.find((member) => member.peerUrls.some((url) => peerUrls.includes(url)));
-  if (holder !== undefined) return urlInUse(holder, others);
+  if (holder !== undefined) return urlInUse(holder, cluster);
   const namesake = others.find((member) => member.name === name);
   if (namesake !== undefined) {
     return new JoinError(
@@ -54,19 +61,19 @@ export function findObstacle(
   return undefined;
 }
 
-function urlInUse(holder: MemberRecord, members: readonly MemberRecord[]): JoinError {
+function urlInUse(holder: MemberRecord, cluster: MemberList): JoinError {
   const remove = `run "kvctl member remove ${hexOf(holder.id)}" and start this member again: it then joins with a new ID`;
   if (hasStarted(holder)) {
     return new UrlInUseError(
       `member ${describeMember(holder)} has this peer URL and has run before, but this data directory has none of its data`,
       `check --data-dir, and that its disk is mounted. If the data is lost, ${remove}`,
-      members,
+      cluster,
       holder.id,
     );
   }
   return new UrlInUseError(
     `member ${describeMember(holder)} has this peer URL, but was not added from this data directory`,
     `--join adds the member itself, so it needs no "kvctl member add". Check --data-dir. If it is right, ${remove}`,
-    members,
+    cluster,
   );
 }

@@ -71,6 +71,7 @@ export class JoinError extends Error {
 
 /** A member of the cluster has the candidate's peer URL. It may be the candidate itself, before it lost its data. */
 export class UrlInUseError extends JoinError {
+  readonly clusterId: ClusterId;
   /** The peer URLs of all members. */
   readonly peerUrls: readonly string[];
   /** The member that has the URL. It is undefined if an operator has added that member and it has not started. */
@@ -79,10 +80,11 @@ export class UrlInUseError extends JoinError {
   constructor(
     message: string,
     hint: string,
-    members: readonly MemberRecord[],
+    { clusterId, members }: MemberList,
     memberId?: MemberRecord['id'],
   ) {
     super(message, hint);
+    this.clusterId = clusterId;
     this.memberId = memberId;
     this.peerUrls = members.flatMap((member) => member.peerUrls);
   }

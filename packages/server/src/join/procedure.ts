@@ -132,7 +132,7 @@ class Procedure {
     this.#checkClusterId(url, cluster);
     const own = findOwnLearner(this.#record, cluster.members);
     const others = cluster.members.filter((member) => member !== own);
-    const obstacle = findObstacle(this.#candidate, others);
+    const obstacle = findObstacle(this.#candidate, { ...cluster, members: others });
     const learners = others.filter(({ isLearner }) => isLearner);
     // A member applies the log with its own --max-learners. With more learners than that, it would reject an addition that the others accept.
     const hasPlace = learners.length < this.#candidate.maxLearners;

@@ -1,6 +1,6 @@
 /**
  * The feature `repair`: the repair that is in progress, and the recent repairs of each member. Only the leader writes this state, and a new
- * leader resumes from it. `services/repair/` uses it, and DESIGN.md ("Repair") has the safety argument.
+ * leader resumes from it. `founding-and-repair/` uses it, and DESIGN.md ("Repair") has the safety argument.
  */
 import { featureSetFormat, releaseOf, type TableName } from '@kv/mvcc';
 import { textOf, utf8 } from '../../ports/buffer.js';
@@ -17,6 +17,8 @@ export interface Repair {
   /** The id that the member gives up, or undefined if it keeps its id and its log. */
   readonly replacedId: MemberId | undefined;
   readonly peerUrls: readonly string[];
+  /** The member's name, which its new id lacks until it has started. Release 0.3.0 does not record it. */
+  readonly name?: string;
   /** Whether the member was a voter and has to become one again. */
   readonly promotes: boolean;
   /** How often the member has begun this repair. It is above 1 if the member crashed or was damaged again meanwhile. */
@@ -36,6 +38,8 @@ export interface RepairState {
   readonly version: number;
   readonly current: Repair | undefined;
   readonly histories: readonly RepairHistory[];
+  /** The digest of the token with which the cluster was founded, once a leader has known it. Release 0.3.0 preserves it without using it. */
+  readonly clusterToken?: string;
 }
 
 export const REPAIR_TABLE: TableName = 'table/repair';

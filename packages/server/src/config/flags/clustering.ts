@@ -33,6 +33,14 @@ export const CLUSTERING_FLAGS = [
     convert: (state: string): 'new' | 'existing' => (state === 'existing' ? 'existing' : 'new'),
   },
   {
+    name: 'strict-founding',
+    type: 'bool',
+    default: 'false',
+    text: 'Found the cluster only when every member of --initial-cluster has responded that it is empty, and --backup-dir has no backup of it. The same flags are then safe at every start. Set it on all members.',
+    isOwn: true,
+    fields: { member: 'strictFounding' },
+  },
+  {
     name: 'initial-cluster-token',
     type: 'string',
     default: 'etcd-cluster',

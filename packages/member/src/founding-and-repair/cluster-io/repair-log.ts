@@ -10,8 +10,8 @@ import {
   SET_REPAIR_STATE,
   type RepairState,
 } from '../../requests/features/repair.js';
-import type { Reconfiguration } from '../cluster/reconfiguration.js';
-import type { MemberContext } from '../context.js';
+import type { Reconfiguration } from '../../services/cluster/reconfiguration.js';
+import type { MemberContext } from '../../services/context.js';
 
 /** Raft ignores a membership change while another is in progress, and then there is no outcome to wait for. */
 const CHANGE_MS_MAX = 3000;

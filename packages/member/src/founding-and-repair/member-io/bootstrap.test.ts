@@ -3,14 +3,16 @@
  * Method: a fake network with a fixed response for each URL, and a fake clock.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { MemberId } from '../ports/ids.js';
-import { silentLogger } from '../ports/logger.js';
-import { defaultMemberConfig, type MemberConfig } from '../ports/member-config.js';
-import { FakeClock } from '../testing/time/fake-clock.js';
-import { bootstrap, type Bootstrap } from './bootstrap.js';
-import type { BootstrapNetwork, LookupAnswer } from '../ports/bootstrap-network.js';
-import { foundingOf } from './founding.js';
-import { memberToJson, type MemberRecord } from '../ports/member-record.js';
+import type { MemberId } from '../../ports/ids.js';
+import { defaultMemberConfig, type MemberConfig } from '../../ports/member-config.js';
+import { FakeClock } from '../../testing/time/fake-clock.js';
+import { FaultyDisk } from '@kv/wal/testing';
+import { withDefaults } from '../../member-ports.js';
+import type { Beginning } from '../../startup/storage.js';
+import { bootstrap } from './bootstrap.js';
+import type { BootstrapNetwork, LookupAnswer } from '../../ports/bootstrap-network.js';
+import { foundingOf } from '../../startup/founding.js';
+import { memberToJson, type MemberRecord } from '../../ports/member-record.js';
 
 const CLUSTER = 'cdf818194e3a8c32';
 let answers: Map<string, string>;
@@ -72,8 +74,11 @@ function configOf(state: 'new' | 'existing', rest: Partial<MemberConfig> = {}): 
   };
 }
 
-async function begin(config: MemberConfig): Promise<Bootstrap> {
-  const running = bootstrap(config, { network, clock, logger: silentLogger });
+async function begin(config: MemberConfig): Promise<Beginning> {
+  const fileSystem = new FaultyDisk(() => 0);
+  fileSystem.makeDirectory('/data/member');
+  const ports = withDefaults({ bootstrap: network, clock, fileSystem });
+  const running = bootstrap({ ...config, dataDir: '/data' }, ports);
   running.catch(() => undefined);
   // Advance the clock beyond the time for which DNS lookups are retried.
   for (let n = 0; n < 80; n++) await clock.advance(500);

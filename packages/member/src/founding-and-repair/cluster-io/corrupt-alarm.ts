@@ -6,8 +6,8 @@ import type { MemberId } from '../../ports/ids.js';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeAlarmActivation, encodeAlarmDeactivation } from '../../requests/state-codec.js';
 import { automaticAlarmId } from '../../state/alarms.js';
-import type { MemberContext } from '../context.js';
-import type { IntegrityParts } from '../integrity/assemble.js';
+import type { MemberContext } from '../../services/context.js';
+import type { IntegrityParts } from '../../services/integrity/assemble.js';
 
 /** Operators replace the members that an alarm names. So it names the damaged ones, or none if it is unknown which are wrong. */
 interface Cause {

@@ -6,50 +6,58 @@ import { join } from 'node:path';
 import { MvccStore } from '@kv/mvcc';
 import { NONE, toIndex, toTerm, type SnapshotMeta } from '@kv/raft';
 import { loadSnapshots, saveSnapshotFile, Wal } from '@kv/wal';
-import type { ResolvedPorts } from '../member-ports.js';
-import { humanBytes } from '../ports/human-bytes.js';
-import type { MemberConfig } from '../ports/member-config.js';
-import type { Decision } from '../services/repair/protocol.js';
-import { receivedName, RECEIVING, removeReceived } from '../snapshots/snapshot-inbox.js';
-import type { DataDir } from '../startup/data-dir.js';
-import { confStateOf } from '../state/conf-state.js';
-import { Membership } from '../state/membership.js';
+import type { ResolvedPorts } from '../../member-ports.js';
+import type { MemberConfig } from '../../ports/member-config.js';
+import { receivedName, RECEIVING } from '../../snapshots/snapshot-inbox.js';
+import type { DataDir } from '../../startup/data-dir.js';
+import { confStateOf } from '../../state/conf-state.js';
+import { Membership } from '../../state/membership.js';
+import type { Offered } from '../member-machine/types.js';
+import { SPARE_BYTES } from '../rules.js';
 import type { Asker } from './asker.js';
 
-export type Offered = Extract<Decision, { readonly type: 'store' }>;
-
-/** The space that must remain for the WAL, which preallocates a segment. */
-const SPARE_BYTES: number = 128 * 1024 * 1024;
 /** How often in a row the request for a part may fail before the member asks for a new copy. */
 const PART_ATTEMPTS_MAX = 3;
+const PART_RETRY_MS = 250;
 
-/** Returns what is missing, or undefined if there is room. A store on RocksDB or LevelDB is built from the copy, and so needs twice its size. */
-export function lacksRoom(
-  { bytes }: Offered,
-  { snapDir }: DataDir,
+export interface Transfer {
+  readonly asker: Asker;
+  readonly url: string;
+  readonly offered: Offered;
+  readonly onProgress: (doneBytes: number) => void;
+}
+
+/** Returns the room that a repair has, or undefined if it cannot be measured. */
+export function freeBytesFor(
+  { snapDir, walDir }: DataDir,
   { fileSystem }: ResolvedPorts,
-): string | undefined {
-  removeReceived(fileSystem, snapDir);
-  const neededBytes = 2 * bytes + SPARE_BYTES;
-  const freeBytes = fileSystem.freeBytes?.(snapDir) ?? Infinity;
-  return freeBytes >= neededBytes
-    ? undefined
-    : `the new store needs ${humanBytes(neededBytes)} beside the damaged one, and the disk of ${snapDir} has less free space`;
+): number | undefined {
+  const [forStore, forLog] = [snapDir, walDir].map((directory) => {
+    try {
+      return fileSystem.freeBytes?.(directory);
+    } catch {
+      // The directory may have been deleted under the member.
+      return undefined;
+    }
+  });
+  // The WAL may have a disk of its own, on which only the spare room is needed.
+  const free = (forLog ?? Infinity) < SPARE_BYTES ? forLog : forStore;
+  return free !== undefined && Number.isFinite(free) ? Math.floor(free) : undefined;
 }
 
 /** Resolves with the position of the verified store, or with undefined if the transfer broke off. Throws if the copy is damaged. */
 export async function fetchStore(
-  asker: Asker,
-  url: string,
-  offered: Offered,
+  transfer: Transfer,
   { snapDir }: DataDir,
   ports: ResolvedPorts,
 ): Promise<SnapshotMeta | undefined> {
+  const { offered, onProgress } = transfer;
   const { fileSystem } = ports;
   const file = fileSystem.open(join(snapDir, RECEIVING), 'create');
   try {
     for (let offset = 0; offset < offered.bytes;) {
-      const part = await fetchPart(asker, url, offered.index, offset);
+      onProgress(offset);
+      const part = await fetchPart(transfer, offset, ports);
       if (part === undefined || part.length === 0) return undefined;
       for (let at = 0; at < part.length;) at += file.write(part.subarray(at), offset + at);
       offset += part.length;
@@ -66,16 +74,17 @@ export async function fetchStore(
 }
 
 async function fetchPart(
-  asker: Asker,
-  url: string,
-  index: number,
+  { asker, url, offered }: Transfer,
   offset: number,
+  { clock }: ResolvedPorts,
 ): Promise<Uint8Array | undefined> {
   for (let attempts = 0; attempts < PART_ATTEMPTS_MAX; attempts++) {
     try {
-      return await asker.fetchPart(url, index, offset);
+      return await asker.fetchPart(url, offered.index, offset);
     } catch {
-      await asker.wait('the leader did not send the next part of its store');
+      await new Promise<void>((resolve) => {
+        clock.after(PART_RETRY_MS, resolve);
+      });
     }
   }
   return undefined;

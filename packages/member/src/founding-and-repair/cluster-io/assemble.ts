@@ -1,21 +1,20 @@
 /**
- * Builds the cluster's side of a repair. The damaged member's side is in `self-repair/`. These parts have no timers, and run on the member's
+ * Builds the cluster's side of a repair. These parts have no timers, and run on the member's
  * tick. Without `--autopilot`, a member only responds to requests.
  */
 import type { MemberId } from '../../ports/ids.js';
 import { hexOf } from '../../ports/int64.js';
-import type { Access } from '../auth/access.js';
-import type { Reconfiguration } from '../cluster/reconfiguration.js';
-import type { MemberContext } from '../context.js';
-import type { IntegrityParts } from '../integrity/assemble.js';
-import { ClusterFile } from './cluster-file.js';
-import { RepairConditions } from './conditions.js';
+import type { Access } from '../../services/auth/access.js';
+import type { Reconfiguration } from '../../services/cluster/reconfiguration.js';
+import type { MemberContext } from '../../services/context.js';
+import type { IntegrityParts } from '../../services/integrity/assemble.js';
+import { LogPresence } from '../../services/repair/log-presence.js';
+import { repairConditions } from '../cluster-machine/conditions.js';
+import type { PartRequest, RepairAnswer, RepairRequest } from '../protocol.js';
+import { ClusterFileKeeper } from './cluster-file-keeper.js';
 import { CorruptAlarm } from './corrupt-alarm.js';
-import { LogPresence } from './log-presence.js';
-import type { PartRequest, RepairAnswer, RepairRequest } from './protocol.js';
-import { RepairDriver } from './repair-driver.js';
 import { RepairLog } from './repair-log.js';
-import { RepairRequests } from './repair-requests.js';
+import { Repairer } from './repairer.js';
 import { StoreOffer } from './store-offer.js';
 
 export interface RepairApi {
@@ -42,12 +41,13 @@ export function assembleRepair(
   const self = storage.identity.memberId;
   const isOn = config.autopilot === true;
   const log = new RepairLog(context, reconfiguration);
-  const conditions = new RepairConditions(context, integrity);
-  const driver = new RepairDriver(context, log, conditions);
-  const offer = new StoreOffer(context, conditions);
-  const requests = new RepairRequests(context, { log, conditions, driver, offer, access });
+  const offer = new StoreOffer(context, {
+    lacksAgreement: (index) =>
+      repairConditions.lacksAgreement(integrity.monitor.agreedIndex, index),
+  });
+  const repairer = new Repairer(context, { log, integrity, offer, access });
   const alarm = new CorruptAlarm(context, integrity);
-  const file = new ClusterFile(context);
+  const file = new ClusterFileKeeper(context);
   const presence = new LogPresence(context);
   const inProgress = ports.metrics.gauge(
     'kv_repair_in_progress',
@@ -61,9 +61,9 @@ export function assembleRepair(
     return current?.memberId === self && current.promotes && state.membership.isLearner(self);
   };
   return {
-    answer: (request, isVerified) => requests.answer(request, isVerified),
+    answer: (request, isVerified) => repairer.answer(request, isVerified),
     part: (request) => {
-      driver.heard();
+      repairer.notify('partRequested');
       return offer.part(request);
     },
     tick: (nowMs) => {
@@ -76,10 +76,8 @@ export function assembleRepair(
       if (!replica.leadership.isLeader) log.forgetTerm();
       file.tick(nowMs);
       if (log.isEnabled) presence.tick(nowMs);
-      conditions.tick(nowMs);
-      requests.tick();
       offer.tick(current?.ticket, nowMs);
-      driver.tick(current, nowMs);
+      repairer.notify('tick');
       if (log.isEnabled) alarm.tick();
       if (promoted === undefined || awaitsPromotion()) return;
       promoted();

@@ -24,6 +24,11 @@ export function repairOf({ current }: RepairState, id: MemberId): Repair | undef
   return current?.memberId === id || current?.replacedId === id ? current : undefined;
 }
 
+/** Returns the name of the member that has this place, or an empty string if no member has run there. */
+export function nameOf(state: RepairState, { id, name }: MemberRecord): string {
+  return name === '' ? (repairOf(state, id)?.name ?? '') : name;
+}
+
 /** The times come from the clocks of different leaders, so some may lie in the future. */
 function recentTimesMs(state: RepairState, id: MemberId, nowMs: number): readonly number[] {
   return historyOf(state, id)?.timesMs.filter((ms) => Math.abs(nowMs - ms) < DAY_MS) ?? [];
@@ -56,6 +61,7 @@ export function withRepair(
     memberId,
     replacedId: isReplaced ? id : undefined,
     peerUrls,
+    name: nameOf(state, member),
     promotes: isLearner ? earlier?.promotes === true : isReplaced,
     attempts: (earlier?.attempts ?? 0) + 1,
   };

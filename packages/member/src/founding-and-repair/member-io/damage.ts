@@ -1,8 +1,8 @@
 /** Tells from the error with which a member has failed what it has lost. */
 import { MvccError } from '@kv/mvcc';
 import { WalError, type WalErrorCode } from '@kv/wal';
-import { DamageError, MemberError, type Lost } from '../ports/errors.js';
-import type { MemberConfig } from '../ports/member-config.js';
+import { DamageError, MemberError, type Lost } from '../../ports/errors.js';
+import type { MemberConfig } from '../../ports/member-config.js';
 
 /**
  * A disk that fails or is full is not among these, because a repair would not help. An unknown record is: no checksum covers a record's type,

@@ -1,8 +1,10 @@
 /** What a member needs to repair itself, beside its usual ports. */
-import type { MemberPorts } from '../member-ports.js';
-import type { Lost } from '../ports/errors.js';
-import type { ClusterId } from '../ports/ids.js';
-import type { StartProgress } from '../ports/start-progress.js';
+import type { MemberPorts } from '../../member-ports.js';
+import type { Joining } from '../../ports/bootstrap-network.js';
+import type { Lost } from '../../ports/errors.js';
+import type { ClusterId } from '../../ports/ids.js';
+import type { StartProgress } from '../../ports/start-progress.js';
+import type { FailedJoin } from '../member-machine/types.js';
 
 export interface RepairHost {
   /** Returns a text that nobody can guess, and never the same one twice. */
@@ -22,6 +24,14 @@ export interface RepairHost {
   readonly findBackup?: (clusterId: ClusterId) => Promise<string | undefined>;
   /** Receives what the member is doing or waiting for, whenever that may have changed. */
   readonly report?: (progress: StartProgress) => void;
+}
+
+/** The procedure with which a member adds itself to a running cluster (`--join`). */
+export interface JoinProcedure {
+  /** The client URLs that the operator has given. */
+  readonly addresses: readonly string[];
+  /** Resolves with the new identity, or with the error that waiting cannot cure and what the procedure has learned until then. */
+  run(): Promise<Joining | (FailedJoin & { readonly error: Error })>;
 }
 
 export type SelfRepairPorts = MemberPorts & { readonly host: RepairHost };

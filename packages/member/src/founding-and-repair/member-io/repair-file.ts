@@ -4,9 +4,9 @@
  */
 import { join } from 'node:path';
 import type { FileSystem } from '@kv/wal';
-import { DamageError, type Lost } from '../ports/errors.js';
-import { fieldsOf, parseJson } from '../ports/json.js';
-import { hasFile, readSmallFile, replaceSmallFile } from '../ports/small-file.js';
+import { DamageError, type Lost } from '../../ports/errors.js';
+import { fieldsOf, parseJson } from '../../ports/json.js';
+import { hasFile, readSmallFile, replaceSmallFile } from '../../ports/small-file.js';
 
 const pathIn = (memberDir: string): string => join(memberDir, 'repair.json');
 

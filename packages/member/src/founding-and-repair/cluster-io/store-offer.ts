@@ -2,9 +2,8 @@
 import { isDiskFullError, type StoreImage } from '@kv/mvcc';
 import { toIndex, type Term } from '@kv/raft';
 import { errorOf } from '../../ports/errors.js';
-import type { MemberContext } from '../context.js';
-import type { RepairConditions } from './conditions.js';
-import { ticketOf, type Decision, type PartRequest } from './protocol.js';
+import type { MemberContext } from '../../services/context.js';
+import { ticketOf, type Decision, type PartRequest } from '../protocol.js';
 
 /** A copy that has not been asked for during this time is deleted. */
 const IDLE_MS_MAX = 30_000;
@@ -32,15 +31,20 @@ interface Copy {
   nextOffset: number | undefined;
 }
 
+interface Agreement {
+  /** Returns the reason for waiting, unless a majority has had the leader's data at or after this log index. */
+  lacksAgreement(index: number): string | undefined;
+}
+
 export class StoreOffer {
   readonly #context: MemberContext;
-  readonly #conditions: RepairConditions;
+  readonly #conditions: Agreement;
   #offer: Offer | undefined;
   #failure: { readonly reason: string; readonly untilMs: number } | undefined;
   /** The copying and deleting in progress. The promise never rejects. */
   #working: Promise<void> = Promise.resolve();
 
-  constructor(context: MemberContext, conditions: RepairConditions) {
+  constructor(context: MemberContext, conditions: Agreement) {
     this.#context = context;
     this.#conditions = conditions;
   }

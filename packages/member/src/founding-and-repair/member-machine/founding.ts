@@ -1,0 +1,128 @@
+/** Decides whether a founder that has seen no running cluster founds one. Every founding is decided in this file. */
+import type { Move } from './moves.js';
+import { hasPublished } from './seen-cluster.js';
+import { clusterExists, NO_DATA_HINT, NO_RESPONSE, STRICT_HINT } from './texts.js';
+import type { FounderEntry, MemberStep, SeenCluster, Sighting } from './types.js';
+
+/** The pause between two surveys while only an operator can help. */
+const STUCK_PAUSE_MS = 1000;
+
+/** Whether the cluster is the one that the flags found, and this process's place in it has not been used as far as anybody knows. */
+export function hasUnusedPlace(move: Move, entry: FounderEntry, cluster: SeenCluster): boolean {
+  const { clusterId, place } = cluster;
+  const isOwn = clusterId === entry.clusterId && place?.id === entry.memberId;
+  return isOwn && !hasPublished(place) && !move.hasRun;
+}
+
+/** Takes this member's place in a strict founding that another founder, or an earlier process on this directory, has decided. */
+export function followFounding(
+  move: Move,
+  entry: FounderEntry,
+  sightings: readonly Sighting[],
+): MemberStep | undefined {
+  const { record } = move.memory;
+  if (record?.nonce === undefined || move.hasRun) return undefined;
+  const { nonce } = record;
+  const decided = sightings.flatMap(({ standing }) =>
+    standing?.type === 'founded' && standing.clusterId === entry.clusterId ? [standing.nonces] : [],
+  );
+  const nonces = [record.nonces, ...decided].find((each) => each.includes(nonce));
+  return nonces && foundStrictly(move, nonces);
+}
+
+/** The peers have not published anything, or the founder would follow them. So they may be a second founding, and prove nothing. */
+export function foundBeside(move: Move, entry: FounderEntry): MemberStep {
+  return foundUnlessKnown(move.with({ callers: [] }), entry, [], undefined);
+}
+
+/** `first` is what the previous survey of a strict founding has collected. */
+export function foundUnlessKnown(
+  before: Move,
+  entry: FounderEntry,
+  sightings: readonly Sighting[],
+  first: readonly string[] | undefined,
+): MemberStep {
+  const move = heedPeers(before, entry, sightings);
+  const { flags, memory } = move;
+  const checkBackup = (nonces?: readonly string[]): MemberStep =>
+    move.to(
+      { type: 'checkingBackup', nonces },
+      { type: 'checkBackup', clusterId: entry.clusterId },
+    );
+  const checksBackup = flags.isCareful && flags.hasBackup;
+  if (checksBackup && memory.backup === undefined) return checkBackup();
+  if (move.knowsCluster) return neverFound(move);
+  // A listed founder that has just dialled this one may be founding too, or may run the cluster. Only its response can tell.
+  if (flags.isCareful && memory.callers.length > 0) {
+    return move
+      .waiting(`${memory.callers.join()} has connected to this member, but does not respond yet`)
+      .survey();
+  }
+  if (!entry.isStrict) return move.end({ type: 'found' });
+  const { nonces, missing } = collect(move, entry, sightings);
+  if (missing.length > 0) {
+    const reason = `--strict-founding waits until these members respond that they are empty: ${missing.join(', ')}`;
+    return move.waiting(reason, STRICT_HINT).survey();
+  }
+  // The responses of one survey are of different moments. If two surveys agree, all founders were empty at one moment between them.
+  if (first?.join() === nonces.join()) return foundStrictly(move, nonces);
+  return checksBackup ? checkBackup(nonces) : move.survey(nonces);
+}
+
+export function backupChecked(
+  before: Move,
+  entry: FounderEntry,
+  address: string | undefined,
+  nonces: readonly string[] | undefined,
+): MemberStep {
+  const move = before.with({ backup: { address } });
+  if (address === undefined) return move.survey(nonces);
+  // The peers may have started since the survey, and written this backup. So they are asked again before the member gives up.
+  return (move.knowsCluster ? move : move.remembering({ clusterId: entry.clusterId })).survey();
+}
+
+/** Notes the signs of a cluster that are weaker than a list of its members. */
+function heedPeers(move: Move, entry: FounderEntry, sightings: readonly Sighting[]): Move {
+  const { flags, memory } = move;
+  if (!flags.isCareful || move.knowsCluster) return move;
+  if (memory.callers.some((url) => !flags.listedUrls.includes(url))) {
+    return move.remembering({ peerUrls: memory.urls });
+  }
+  const isKnown = sightings.some(({ standing }) =>
+    standing?.type === 'known'
+      ? (standing.clusterId ?? entry.clusterId) === entry.clusterId
+      : entry.isStrict && standing?.type === 'founded' && standing.clusterId === entry.clusterId,
+  );
+  return isKnown ? move.remembering({ clusterId: entry.clusterId }) : move;
+}
+
+function neverFound(move: Move): MemberStep {
+  const { flags, memory } = move;
+  const address = memory.backup?.address;
+  const refusal = clusterExists(flags, memory.known.clusterId, address);
+  if (!flags.isCareful || memory.urls.length === 0) return move.refuse(refusal);
+  return address === undefined
+    ? move.waiting(NO_RESPONSE, NO_DATA_HINT).survey()
+    : move.waiting(`${refusal.message}, and ${NO_RESPONSE}`, refusal.hint, STUCK_PAUSE_MS).survey();
+}
+
+/** Returns the nonces of the empty founders, and the peer URLs that have not responded as one. */
+function collect(
+  { flags, memory }: Move,
+  { clusterId, otherIds }: FounderEntry,
+  sightings: readonly Sighting[],
+): { readonly nonces: readonly string[]; readonly missing: readonly string[] } {
+  const empty = sightings.flatMap(({ url, standing }) =>
+    standing?.type === 'empty' && standing.clusterId === clusterId ? [{ url, ...standing }] : [],
+  );
+  const others = otherIds.map((id) => empty.find(({ memberId }) => memberId === id)?.nonce);
+  const nonces = [memory.record?.nonce, ...others].filter((nonce) => nonce !== undefined);
+  if (nonces.length > otherIds.length) return { nonces: nonces.sort(), missing: [] };
+  const silent = flags.listedUrls.filter((listed) => !empty.some(({ url }) => url === listed));
+  return { nonces, missing: silent.length > 0 ? silent : flags.listedUrls };
+}
+
+function foundStrictly(move: Move, nonces: readonly string[]): MemberStep {
+  const record = { nonce: move.memory.record?.nonce, nonces };
+  return move.with({ record }, { type: 'record', record }).end({ type: 'found' });
+}
