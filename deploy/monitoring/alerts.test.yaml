@@ -143,6 +143,29 @@ tests:
             exp_annotations:
               summary: A member has found its data damaged, rolled back, or different from that of the others.
               runbook_url: docs/reference/alerts.md#etcdmemberdamaged
+  - name: EtcdWritesLost is silent
+    interval: 1m
+    input_series:
+      - series: kv_integrity_finding{job="etcd",instance="a",server_id="b",kind="differs"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdWritesLost
+  - name: EtcdWritesLost fires
+    interval: 1m
+    input_series:
+      - series: kv_integrity_finding{job="etcd",instance="a",server_id="b",kind="conflict"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdWritesLost
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, server_id: b, kind: conflict }
+            exp_annotations:
+              summary: A member holds committed writes that other members have lost. Do not delete its data.
+              runbook_url: docs/reference/alerts.md#etcdwriteslost
+      - eval_time: 1h
+        alertname: EtcdMemberDamaged
   - name: EtcdNoSpaceAlarm is silent
     interval: 1m
     input_series:

@@ -38,11 +38,17 @@ groups:
           summary: The data of a member differs from that of the others, and writes are refused.
           runbook_url: docs/reference/alerts.md#etcdcorruptalarm
       - alert: EtcdMemberDamaged
-        expr: max without (instance, pod) (kv_integrity_finding{job=~".*etcd.*"}) > 0
+        expr: max without (instance, pod) (kv_integrity_finding{job=~".*etcd.*", kind!="conflict"}) > 0
         labels: { severity: critical }
         annotations:
           summary: A member has found its data damaged, rolled back, or different from that of the others.
           runbook_url: docs/reference/alerts.md#etcdmemberdamaged
+      - alert: EtcdWritesLost
+        expr: max without (instance, pod) (kv_integrity_finding{job=~".*etcd.*", kind="conflict"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: A member holds committed writes that other members have lost. Do not delete its data.
+          runbook_url: docs/reference/alerts.md#etcdwriteslost
       - alert: EtcdNoSpaceAlarm
         expr: max without (instance, pod) (etcd_debugging_server_alarms{job=~".*etcd.*", alarm_type="NOSPACE"}) > 0
         labels: { severity: critical }

@@ -13,7 +13,7 @@ export const TIERS = [
   ['apps/etcd/e2e/feature-switches.test.ts', 'release', 100],
   ['apps/etcd/e2e/fixed-faults/*.test.ts', 'release', 40],
   ['apps/etcd/e2e/join/releases.test.ts', 'release', 90],
-  ['apps/etcd/e2e/integrity/mixed.test.ts', 'release', 40],
+  ['apps/etcd/e2e/integrity/{conflict,mixed}.test.ts', 'release', 40],
   ['apps/etcd/e2e/joining.test.ts', 'release', 100],
   ['apps/etcd/e2e/leader-removal.test.ts', 'release', 50],
   ['apps/etcd/e2e/limits.test.ts', 'release', 100],

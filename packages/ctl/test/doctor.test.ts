@@ -150,6 +150,21 @@ describe('the judgement', () => {
     expect(judge(damage('f', 'damaged'), damage('a', 'of a newer release')).findings).toEqual([]);
   });
 
+  it('names the holder of lost writes, and proposes its removal only once it is stopped', () => {
+    const { state } = damage('b', 'conflict');
+    const running = judge({ state }, silent).findings;
+    expect(running.map(({ id }) => id)).toEqual(['log-conflict', 'no-fault-tolerance']);
+    expect([running[0]?.advice, running[0]?.steps]).toEqual([
+      expect.stringMatching(/^Stop it, and copy/),
+      [],
+    ]);
+    const [stopped] = judge({ state: { ...state, connectedPeers: ['c'] } }, silent).findings;
+    expect(stopped).toMatchObject({
+      id: 'log-conflict',
+      steps: [{ args: ['member', 'remove', 'b'] }],
+    });
+  });
+
   it('counts a member without a leader against the fault tolerance', () => {
     const { findings } = judge({}, { state: { hasLeader: false }, endpoint: { read: failed } });
     expect(findings.map(({ id }) => id)).toEqual(['no-fault-tolerance', 'member-cut-off']);

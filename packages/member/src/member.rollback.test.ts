@@ -3,37 +3,19 @@
  * majority. Method: clusters in memory, in which a member's files and store are replaced with earlier copies.
  * Promise: checked
  */
-import { join } from 'node:path';
 import { kvService } from '@kv/proto';
 import { toIndex, toTerm } from '@kv/raft';
 import { StableLog } from '@kv/wal';
 import { describe, expect, it, vi } from 'vitest';
-import { at, openWatched } from '../test/watched-cluster.js';
+import { at, copyOf, openWatched } from '../test/watched-cluster.js';
 import { utf8 } from './ports/buffer.js';
 import { silentLogger } from './ports/logger.js';
 import { exceeds, durableStateOf, vouchedBy } from './replication/rollback/durable-state.js';
 import { PeerStates, type PeerStatesParts } from './replication/rollback/peer-states.js';
 import { RollbackGuard } from './replication/rollback/rollback-guard.js';
-import { MemoryCluster, MemoryMember, put, range, seededRandom } from './testing/index.js';
+import { MemoryCluster, MemoryMember, put, range } from './testing/index.js';
 
-const FOLDERS = ['/data/member', '/data/member/wal', '/data/member/snap'];
 const PEER_STATES = '/data/member/peer-states';
-
-/** Copies what the member has stored, and returns a function that puts the copy back while the member is down. */
-function copyOf(member: MemoryMember): () => void {
-  const { disk, backend } = member;
-  const files = disk.copy(seededRandom(1));
-  const store = backend.crash(backend.unsyncedCommits);
-  return () => {
-    for (const folder of FOLDERS) {
-      for (const name of disk.list(folder)) disk.remove(join(folder, name));
-      disk.reboot('all');
-      for (const name of files.list(folder))
-        disk.place(join(folder, name), files.content(join(folder, name)));
-    }
-    member.backend = store;
-  };
-}
 
 const rolledBack = ({ config }: MemoryMember): readonly string[] => [`${config.name} rolled-back`];
 

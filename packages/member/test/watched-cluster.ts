@@ -1,9 +1,10 @@
 /** A cluster in memory that records its members' findings and exits. */
+import { join } from 'node:path';
 import { kvService } from '@kv/proto';
 import { onTestFinished } from 'vitest';
 import type { LogFields, Logger } from '../src/ports/logger.js';
 import type { MemberConfig } from '../src/ports/member-config.js';
-import { MemoryCluster, put, type MemoryMember } from '../src/testing/index.js';
+import { MemoryCluster, put, seededRandom, type MemoryMember } from '../src/testing/index.js';
 
 export interface WatchedCluster {
   readonly cluster: MemoryCluster;
@@ -69,6 +70,24 @@ export async function openWatched(
       // The followers learn of the commit a little later.
       await cluster.clock.advance(10);
     },
+  };
+}
+
+const FOLDERS = ['/data/member', '/data/member/wal', '/data/member/snap'];
+
+/** Copies what the member has stored, and returns a function that puts the copy back while the member is down. */
+export function copyOf(member: MemoryMember): () => void {
+  const { disk, backend } = member;
+  const files = disk.copy(seededRandom(1));
+  const store = backend.crash(backend.unsyncedCommits);
+  return () => {
+    for (const folder of FOLDERS) {
+      for (const name of disk.list(folder)) disk.remove(join(folder, name));
+      disk.reboot('all');
+      for (const name of files.list(folder))
+        disk.place(join(folder, name), files.content(join(folder, name)));
+    }
+    member.backend = store;
   };
 }
 

@@ -10,6 +10,7 @@ import type { PeerTransport } from '../ports/peer-transport.js';
 import type { ReadIndexRounds } from './read-index-rounds.js';
 import type { Pending } from '../requests/pending.js';
 import type { RequestMetrics } from './request-metrics.js';
+import type { CommitHistory } from './conflict/commit-history.js';
 import type { Inbox } from './inbox.js';
 import type { LogRetention } from '../snapshots/log-retention.js';
 import type { FastFailover } from './fast-failover.js';
@@ -20,6 +21,7 @@ export interface LoopParts {
   readonly node: RawNode;
   readonly wal: Pick<Wal, 'append' | 'sync' | 'syncNow'>;
   readonly log: StableLog;
+  readonly history: CommitHistory;
   readonly inbox: Inbox;
   readonly pending: Pending;
   readonly readIndex: ReadIndexRounds;

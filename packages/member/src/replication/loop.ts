@@ -29,9 +29,11 @@ import type {
   Term,
 } from '@kv/raft';
 import type { AppliedBatch } from '../state/applier.js';
+import { textOf } from '../ports/buffer.js';
 import { errorOf } from '../ports/errors.js';
 import type { Proposal } from '../requests/proposal.js';
 import { ApplyQueue } from './apply-queue.js';
+import { CommitHistory } from './conflict/commit-history.js';
 import { DeferredCommitIndex } from './deferred-commit-index.js';
 import type { LoopListener, LoopParts } from './loop-parts.js';
 import { deliver, LogWriter } from './log-writer.js';
@@ -439,6 +441,7 @@ export class ReplicaLoop {
         metrics.committed(hardState.commit);
       }
       applier.restored(index);
+      this.#parts.history.restart(snapshot.meta, CommitHistory.decode(textOf(snapshot.data)));
       retention.restored({ index, term });
       this.#follower.restored();
       appliedIndex.advance(index, term);
@@ -462,6 +465,7 @@ export class ReplicaLoop {
    */
   #applied(batch: AppliedBatch, entries: readonly Entry[], tookMs: number): void {
     this.#parts.metrics.applied(batch, tookMs);
+    this.#parts.history.append(entries);
     this.#compactLog(batch, entries);
     this.#follower.applied(batch, entries, () => {
       this.#respond(batch);

@@ -12,6 +12,7 @@ import type { ApplyObserver } from '../state/apply-observer.js';
 import { encodeV2Store } from '../state/v2-store.js';
 import { Applier, type ReplicatedState } from '../state/applier.js';
 import type { Quota } from '../state/quota.js';
+import { utf8 } from '../ports/buffer.js';
 import type { Clock } from '../ports/clock.js';
 import { removedError } from '../ports/errors.js';
 import type { MemberRecord } from '../ports/member-record.js';
@@ -19,6 +20,7 @@ import type { MemberId } from '../ports/ids.js';
 import type { Logger } from '../ports/logger.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import type { Metrics } from '../ports/metrics.js';
+import { PeerError } from '../ports/peer-errors.js';
 import type { LocalMember, PeerTransport } from '../ports/peer-transport.js';
 import type { Random } from '../ports/random.js';
 import { electionTicksOf } from '../state/replicated-state.js';
@@ -40,6 +42,8 @@ import type { LoopListener } from './loop-parts.js';
 import type { StateFollower } from './state-follower.js';
 import { FastFailover } from './fast-failover.js';
 import { raftConfigOf } from './raft-config.js';
+import { ConflictGuard } from './conflict/conflict-guard.js';
+import { HistoryFile } from './conflict/history-file.js';
 import { Connectivity } from './connectivity.js';
 import { ReplicaMetrics } from './replica-metrics.js';
 import { durableStateOf } from './rollback/durable-state.js';
@@ -48,8 +52,6 @@ import { RollbackGuard } from './rollback/rollback-guard.js';
 import { StartingState } from './starting-state.js';
 import { SnapshotExchange } from '../snapshots/snapshot-exchange.js';
 import { snapshotMetrics } from '../snapshots/snapshot-metrics.js';
-
-const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
  * Request ids and read index contexts start from the wall clock plus a random offset of up to this many milliseconds.
@@ -92,6 +94,8 @@ export class Replica {
   readonly readIndex: ReadIndexRounds;
   readonly startingState: StartingState;
   readonly rollback: RollbackGuard;
+  readonly conflicts: ConflictGuard;
+  readonly #historyFile: HistoryFile;
   readonly #peerStates: PeerStates;
   readonly #node: RawNode;
   readonly #loop: ReplicaLoop;
@@ -147,6 +151,8 @@ export class Replica {
       isEnabled: !config.unsafeNoFsync && !config.forceNewCluster,
       isWitness: (id) => !state.membership.isRemoved(id) && this.startingState.isSharedWith(id),
     });
+    this.#historyFile = new HistoryFile(storage, ports);
+    this.conflicts = this.#makeConflictGuard(config, ports);
     this.#local = {
       ...localMemberOf(storage, config),
       fingerprint: () => this.startingState.fingerprint,
@@ -188,13 +194,14 @@ export class Replica {
         node: this.#node,
         wal: storage.wal,
         log: storage.log,
+        history: this.#historyFile.history,
         inbox,
         pending: this.pending,
         readIndex: this.readIndex,
         applier: this.#makeApplier(state, quota, ports),
         appliedIndex: this.appliedIndex,
         retention: this.retention,
-        peers: this.rollback.wrap(heartbeats.wrap(this.#snapshots)),
+        peers: this.conflicts.wrap(this.rollback.wrap(heartbeats.wrap(this.#snapshots))),
         fastFailover: this.#fastFailover,
         snapshots: this.#snapshots,
         clock,
@@ -219,6 +226,23 @@ export class Replica {
       },
       failed: listener.failed,
     };
+  }
+
+  #makeConflictGuard(config: MemberConfig, { clock, logger, peers }: ReplicaPorts): ConflictGuard {
+    return new ConflictGuard({
+      self: this.#memberId,
+      history: this.#historyFile.history,
+      clock,
+      logger,
+      electionTimeoutMs: config.electionTimeoutMs,
+      raft: () => this.#node,
+      connectedSinceMs: (id) => peers.connectedSinceMs(id),
+      // With --force-new-cluster, the operator has chosen this member's log over those of the others.
+      isComparable: (id) =>
+        !config.forceNewCluster &&
+        !this.#membership.isRemoved(id) &&
+        this.startingState.isSharedWith(id),
+    });
   }
 
   #makeReadIndexRounds(config: MemberConfig, { requests }: ReplicaPorts): ReadIndexRounds {
@@ -283,7 +307,8 @@ export class Replica {
       prepare: async (path) => store.prepare(path, await ports.openImage(path)),
       assertRoom: (bytes) => store.assertRoom(bytes),
       deliver: (message) => {
-        if (this.rollback.receiving(message)) this.#loop.receive(message);
+        if (this.rollback.receiving(message) && this.conflicts.receiving(message))
+          this.#loop.receive(message);
         else this.#snapshots.inbox.settle();
       },
     });
@@ -401,6 +426,7 @@ export class Replica {
         // Ignore a MsgSnap that arrives as an ordinary message. A snapshot is usable only with its copy of the store,
         // which comes through `receiveSnapshot`.
         if (message.type === 'MsgSnap' || !this.rollback.receiving(message)) return;
+        if (!this.conflicts.receiving(message)) return;
         this.startingState.receiving(message);
         if (message.type === 'MsgVote' && !this.#preVote) this.#tellTermToNewVoter(message);
         this.#loop.receive(message);
@@ -411,6 +437,10 @@ export class Replica {
         return true;
       },
       receiveSnapshot: (message, ...rest) => {
+        if (!this.conflicts.receiving(message)) {
+          const reason = 'the snapshot could overwrite committed entries that it lacks';
+          return Promise.reject(new PeerError('refused', reason));
+        }
         this.startingState.receiving(message);
         return this.#snapshots.inbox.receive(message, ...rest);
       },
@@ -443,8 +473,9 @@ export class Replica {
     this.readIndex.tick(nowMs);
     if (nowMs - this.#peerStatesSavedMs >= SAVE_PEER_STATES_MS) {
       this.#peerStatesSavedMs = nowMs;
-      this.#peerStates.save();
+      this.#saveNotes();
     }
+    this.conflicts.tick(nowMs);
     const outvoted = this.startingState.findOutvoted();
     if (outvoted !== undefined) this.#fail(outvoted);
   }
@@ -493,19 +524,25 @@ export class Replica {
     this.readIndex.stop();
     this.#fastFailover.close();
     await this.#loop.close();
-    this.#peerStates.save();
+    this.#saveNotes();
     const sending = this.#snapshots.close();
     await this.#peers.close();
     await sending;
   }
 
+  #saveNotes(): void {
+    this.#peerStates.save();
+    if (this.#membership.members().length > 1) this.#historyFile.save();
+  }
+
   /**
    * Returns the snapshot that Raft offers to a follower that is too far behind. It holds only the current applied
-   * index, term and configuration. The store is copied when the snapshot is sent.
+   * index, term and configuration, and the commit history. The store is copied when the snapshot is sent.
    */
   #snapshot(): Snapshot {
     const { index, term } = this.appliedIndex;
-    return { meta: { index, term, confState: this.confState() }, data: NO_BYTES };
+    const data = utf8(this.#historyFile.history.encode());
+    return { meta: { index, term, confState: this.confState() }, data };
   }
 
   /**

@@ -32,6 +32,8 @@ export class Progress {
   #recentActive: boolean;
   /** One message is out, or the window is full: wait for an answer, or for a heartbeat's. */
   #flowPaused = false;
+  /** The member has rejected the entry that it is known to have, and has not acknowledged anything since. */
+  #isStuck = false;
   readonly #inflights: Inflights;
 
   constructor(
@@ -75,7 +77,7 @@ export class Progress {
 
   /** Whether an append may carry entries. An empty one may go out when the window is full, to get it moving again. */
   get mayCarryEntries(): boolean {
-    return this.#state !== 'replicate' || !this.#inflights.full;
+    return this.#state === 'replicate' ? !this.#inflights.full : !this.#isStuck;
   }
 
   /** It was promoted or demoted: what is known of its log stays. */
@@ -114,7 +116,7 @@ export class Progress {
         this.#inflights.add(toIndex(this.#next - 1), bytes);
       }
       this.#flowPaused = this.#inflights.full;
-    } else if (count > 0) {
+    } else if (count > 0 || this.#isStuck) {
       this.#flowPaused = true;
     }
     this.#sentCommit = commit;
@@ -177,7 +179,7 @@ export class Progress {
 
   /**
    * The member refused an append after `index`; its log may match at `hint`. Returns false when the answer is stale:
-   * below what is known to match, or not an answer to the last probe.
+   * at or below what is known to match, or not an answer to the last probe.
    */
   rejected(index: LogIndex, hint: LogIndex): boolean {
     if (this.#state === 'replicate') {
@@ -186,6 +188,13 @@ export class Progress {
       return true;
     }
     if (this.#next - 1 !== index) return false;
+    if (index === this.#match) {
+      // There is no earlier entry to try. Either the rejection is stale, or the member's log was lost or conflicts with ours. Sending the
+      // same entries again at once would flood it, so it gets one empty probe for each heartbeat.
+      this.#isStuck = true;
+      this.#flowPaused = true;
+      return false;
+    }
     this.#next = toIndex(Math.max(Math.min(index, hint + 1), this.#match + 1));
     this.#regressCommit();
     this.#flowPaused = false;
@@ -234,6 +243,7 @@ export class Progress {
 
   #enter(state: ProgressState): void {
     this.#state = state;
+    this.#isStuck = false;
     this.#flowPaused = false;
     this.#pendingSnapshot = toIndex(0);
     this.#inflights.clear();

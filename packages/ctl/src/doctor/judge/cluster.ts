@@ -93,6 +93,15 @@ export function clusterOf(facts: Facts): Cluster {
   };
 }
 
+/** Returns the members that report that this member holds committed writes which others have lost. */
+export function conflictReporters({ responders }: Cluster, id: string): readonly Responder[] {
+  return responders.filter(({ endpoint }) =>
+    endpoint.now.metrics.value?.damage?.some(
+      ({ memberId, kind }) => memberId === id && kind === 'conflict',
+    ),
+  );
+}
+
 /** Also names an ID that is not in the member list. */
 export function labelOfId({ members }: Cluster, id: string): string {
   return labelOf(members?.find((member) => member.id === id) ?? { id, name: '' });

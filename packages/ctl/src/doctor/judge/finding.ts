@@ -40,6 +40,7 @@ export const SEVERITIES = {
   'store-differs': 'critical',
   'stores-disagree': 'critical',
   'disk-rolled-back': 'critical',
+  'log-conflict': 'critical',
   'autopilot-partial': 'warning',
   'repair-in-progress': 'info',
   'repair-refused': 'warning',

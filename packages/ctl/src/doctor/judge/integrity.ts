@@ -1,6 +1,7 @@
 /** Reports the damage that members have found in themselves. A member that has exited for it is reported through its peers' metrics. */
 import { canRepair, refusedRepairs } from './autopilot.js';
 import { canAddAutopilot, clusterStep, everyMetrics, labelOfId, type Cluster } from './cluster.js';
+import { findConflicts } from './conflict.js';
 import type { FindingId, Notes, Step } from './finding.js';
 import { capitalized } from './text.js';
 
@@ -59,6 +60,7 @@ export function checkIntegrity(cluster: Cluster, notes: Notes): void {
     if (metrics.damage !== undefined) continue;
     notes.gap(`${metrics.isEtcd ? 'etcd' : label} does not check its data continuously`);
   }
+  findConflicts(cluster, notes);
   for (const { memberId, kind, reporters } of reportedDamage(cluster)) {
     // The check of autopilot reports the repair.
     if (cluster.repairing.has(memberId)) continue;

@@ -2,6 +2,7 @@
 import { canRepair } from './autopilot.js';
 import {
   clusterStep,
+  conflictReporters,
   endpointsOf,
   labelOf,
   listedMembers,
@@ -22,6 +23,7 @@ export function checkMembers(cluster: Cluster, notes: Notes): void {
   listedMembers(cluster, notes);
   for (const member of cluster.absent) {
     if (mustBeReplaced(cluster, member.id) || cluster.repairing.has(member.id)) continue;
+    if (conflictReporters(cluster, member.id).length > 0) continue;
     checkAbsent(cluster, member, notes);
   }
   const committed = Math.max(
@@ -29,6 +31,7 @@ export function checkMembers(cluster: Cluster, notes: Notes): void {
   );
   for (const responder of cluster.responders) {
     if (cluster.repairing.has(responder.state.id)) continue;
+    if (conflictReporters(cluster, responder.state.id).length > 0) continue;
     checkResponder(cluster, responder, committed, notes);
   }
 }

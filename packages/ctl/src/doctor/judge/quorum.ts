@@ -1,5 +1,5 @@
 /** Checks that the cluster has a quorum, and how many more voters may fail. */
-import { labelOf, listedMembers, type Cluster } from './cluster.js';
+import { conflictReporters, labelOf, listedMembers, type Cluster } from './cluster.js';
 import type { Member } from './facts.js';
 import type { Notes } from './finding.js';
 import { counted } from './text.js';
@@ -14,6 +14,7 @@ export function isConnectedToLeader({ leader }: Cluster, { id }: Member): boolea
 
 /** Whether the member takes part in Raft. Undefined if neither it nor the leader says so. */
 function isWorking(cluster: Cluster, member: Member): boolean | undefined {
+  if (conflictReporters(cluster, member.id).length > 0) return false;
   const responder = cluster.responders.find(({ state }) => state.id === member.id);
   if (responder !== undefined) return responder.state.hasLeader;
   return member.name !== '' && isConnectedToLeader(cluster, member);

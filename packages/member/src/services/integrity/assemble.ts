@@ -3,6 +3,7 @@ import type { MemberId } from '../../ports/ids.js';
 import { handOver } from '../../replication/leader-transfer.js';
 import type { MemberContext } from '../context.js';
 import { Comparison } from './comparison.js';
+import { ConflictFile } from './conflict-file.js';
 import { DigestMarks } from './digest-marks.js';
 import { FindingFile } from './finding-file.js';
 import { Findings } from './findings.js';
@@ -41,6 +42,7 @@ export function assembleIntegrity(context: MemberContext): IntegrityParts {
     store,
     marks,
     findings,
+    conflicts: replica.conflicts,
     peers,
     voters,
     partners,
@@ -54,6 +56,8 @@ export function assembleIntegrity(context: MemberContext): IntegrityParts {
     metrics,
     findings,
     file,
+    conflicts: replica.conflicts,
+    conflictFile: new ConflictFile(ports.fileSystem, storage.dirs.memberDir),
     comparison,
     voters,
     isMember,
@@ -67,6 +71,9 @@ export function assembleIntegrity(context: MemberContext): IntegrityParts {
   });
   replica.rollback.onRollback((evidence) => {
     monitor.rolledBack(evidence);
+  });
+  replica.conflicts.onChange((evidence) => {
+    monitor.conflictChanged(evidence);
   });
   const scrubber = new Scrubber({
     store,

@@ -6,6 +6,7 @@
 import type { ContentSummary, MvccStore } from '@kv/mvcc';
 import type { MemberId } from '../../ports/ids.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
+import type { ConflictGuard } from '../../replication/conflict/conflict-guard.js';
 import type { DigestMarks } from './digest-marks.js';
 import type { Findings } from './findings.js';
 import { exchangeReports, type Report } from './report.js';
@@ -16,6 +17,7 @@ export interface ComparisonParts {
   readonly store: Pick<MvccStore, 'summarize'>;
   readonly marks: DigestMarks;
   readonly findings: Findings;
+  readonly conflicts: Pick<ConflictGuard, 'compare' | 'recentHistory'>;
   readonly peers: Pick<PeerTransport, 'call' | 'connectedSinceMs'>;
   readonly voters: () => readonly MemberId[];
   /** The other members that can be compared with this one: they detect damage too, and started from the same state. */
@@ -38,7 +40,7 @@ export class Comparison {
 
   /** Runs one round. Never rejects. */
   async round(): Promise<Verdict> {
-    const { self, store, marks, findings, peers, voters, partners } = this.#parts;
+    const { self, store, marks, findings, conflicts, peers, voters, partners } = this.#parts;
     const asked = partners().filter((id) => peers.connectedSinceMs(id) !== undefined);
     const current = store.summarize();
     const situation = [
@@ -53,7 +55,12 @@ export class Comparison {
     const earlier = this.#earlierMark && marks.at(this.#earlierMark.index);
     const summaries = [current, marks.newest, earlier].filter((each) => each !== undefined);
     this.#earlierMark = marks.newest;
-    const own = { from: self, summaries, finding: findings.own };
+    const own = {
+      from: self,
+      summaries,
+      finding: findings.own,
+      history: conflicts.recentHistory(),
+    };
     const reports = await Promise.all(asked.map((id) => this.#ask(id, own)));
     const isUnanimous = reports.every((report) => current !== undefined && has(report, current));
     this.#settled = isUnanimous ? situation : undefined;
@@ -68,22 +75,29 @@ export class Comparison {
   }
 
   /** Responds to a peer's report. Returns undefined if the sender is not another member. */
-  answer({ from, summaries, finding }: Report): Report | undefined {
-    const { self, marks, findings, isMember } = this.#parts;
+  answer({ from, summaries, finding, history }: Report): Report | undefined {
+    const { self, marks, findings, conflicts, isMember } = this.#parts;
     if (from === self || !isMember(from)) return undefined;
     if (finding !== undefined) findings.add(from, finding);
-    const own = summaries.flatMap(({ index }) => marks.at(index) ?? []);
-    return { from: self, summaries: own, finding: findings.own };
+    // Stores that follow from conflicting logs differ without any damage, so they are not compared.
+    const compared = conflicts.compare(from, history) ? [] : summaries;
+    const own = compared.flatMap(({ index }) => marks.at(index) ?? []);
+    return {
+      from: self,
+      summaries: own,
+      finding: findings.own,
+      history: conflicts.recentHistory(),
+    };
   }
 
   async #ask(id: MemberId, own: Report): Promise<Report | undefined> {
-    const { findings, peers } = this.#parts;
+    const { findings, conflicts, peers } = this.#parts;
     const before = findings.of(id);
     const report = await exchangeReports(peers, id, own);
     if (report?.finding !== undefined) findings.add(id, report.finding);
     // A finding that arrived while this request was in flight may be newer than the response.
     else if (report !== undefined && findings.of(id) === before) findings.clear(id);
-    return report;
+    return conflicts.compare(id, report?.history) ? undefined : report;
   }
 }
 

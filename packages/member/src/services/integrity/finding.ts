@@ -6,8 +6,9 @@ import { fieldsOf } from '../../ports/json.js';
  * - `differs`: the store is intact, but a majority of the voters agree on other contents.
  * - `rolled-back`: the member has lost a term, a vote or entries that a peer has seen it vouch for.
  * - `disputed`: the store differs from that of a voter, and no majority says which is right.
+ * - `conflict`: the member has committed entries that conflict with a peer's, and no leader continues its log.
  */
-export type FindingKind = 'damaged' | 'differs' | 'rolled-back' | 'disputed';
+export type FindingKind = 'damaged' | 'differs' | 'rolled-back' | 'disputed' | 'conflict';
 
 export interface Finding {
   readonly kind: FindingKind;
@@ -42,6 +43,12 @@ export const FINDING_TEXTS: Readonly<
     remedy:
       'Start the voters that are down, so that a majority can decide. Otherwise compare the members with ' +
       '"kvctl endpoint hashkv --cluster", keep copies of their data directories, and replace the one that is wrong',
+  },
+  conflict: {
+    problem: 'holds committed writes that other members have lost',
+    remedy:
+      'Stop it, and copy its data directory to a safe place, because it may be the only copy of those writes. Nothing repairs it ' +
+      'automatically. "Save writes that the cluster has lost" in the manual has the further steps',
   },
 };
 

@@ -49,7 +49,7 @@ export class Findings {
       finding: finding.kind,
       evidence: finding.evidence,
       hint:
-        this.#isRepaired && finding.kind !== 'disputed'
+        this.#isRepaired && finding.kind !== 'disputed' && finding.kind !== 'conflict'
           ? `Autopilot repairs the member if the others are a healthy majority. Only if it refuses: ${remedy}`
           : remedy,
     });

@@ -1,5 +1,5 @@
 /**
- * Acts on what the comparison, the scrub and the rollback guard find: it reports each finding, and takes the member out of service when
+ * Acts on what the comparison, the scrub and the guards against rollbacks and conflicts find: it reports each finding, and takes the member out of service when
  * that is called for. DESIGN.md ("Detecting damage") has the rules and the reasons.
  */
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -7,7 +7,9 @@ import { DamageError, errorOf } from '../../ports/errors.js';
 import type { MemberId } from '../../ports/ids.js';
 import type { Logger } from '../../ports/logger.js';
 import type { Gauge, Metrics } from '../../ports/metrics.js';
+import type { ConflictGuard } from '../../replication/conflict/conflict-guard.js';
 import type { Comparison } from './comparison.js';
+import type { ConflictFile } from './conflict-file.js';
 import { describeFinding, lostBy, type FindingFile } from './finding-file.js';
 import type { Finding } from './finding.js';
 import type { Findings } from './findings.js';
@@ -26,6 +28,8 @@ export interface IntegrityMonitorParts {
   readonly metrics: Metrics;
   readonly findings: Findings;
   readonly file: FindingFile;
+  readonly conflicts: Pick<ConflictGuard, 'isDisputed' | 'resume'>;
+  readonly conflictFile: ConflictFile;
   readonly comparison: Comparison;
   readonly voters: () => readonly MemberId[];
   readonly isMember: (id: MemberId) => boolean;
@@ -48,6 +52,8 @@ export class IntegrityMonitor {
   /** Changes when a snapshot replaces the store, so that a round in progress does not blame the new store for the old one. */
   #generation = 0;
   #recording: Promise<void> | undefined;
+  /** Kept because the rollback guard reports only once, and a dispute delays the stop. */
+  #rollback: Finding | undefined;
 
   constructor(parts: IntegrityMonitorParts) {
     this.#parts = parts;
@@ -64,10 +70,20 @@ export class IntegrityMonitor {
   }
 
   start(): void {
+    const { self, findings, conflicts, conflictFile } = this.#parts;
+    const evidence = conflictFile.read(self);
+    if (evidence !== undefined) {
+      conflicts.resume(evidence);
+      findings.add(self, { kind: 'conflict', evidence });
+    }
+    this.#scheduleRound();
+  }
+
+  #scheduleRound(): void {
     if (this.#state !== 'watching') return;
     this.#timer = this.#parts.clock.after(ROUND_MS, () => {
       this.#round().then(() => {
-        this.start();
+        this.#scheduleRound();
       }, this.#parts.fail);
     });
   }
@@ -80,11 +96,26 @@ export class IntegrityMonitor {
   }
 
   rolledBack(evidence: string): void {
-    this.#stop({ kind: 'rolled-back', evidence }, []);
+    this.#rollback = { kind: 'rolled-back', evidence };
+    this.#stop(this.#rollback, []);
+  }
+
+  /** Reports that this member holds writes that the cluster lacks, or without evidence that this no longer applies. The member keeps running. */
+  conflictChanged(evidence: string | undefined): void {
+    const { self, logger, findings, conflictFile, comparison } = this.#parts;
+    if (this.#state !== 'watching') return;
+    if (evidence === undefined) findings.clear(self);
+    else findings.add(self, { kind: 'conflict', evidence });
+    this.#recording = Promise.resolve(this.#recording)
+      .then(() => conflictFile.write(self, evidence))
+      .catch((error: unknown) => {
+        logger.log('error', 'failed to record the finding', { error: errorOf(error).message });
+      });
+    void comparison.announce();
   }
 
   damaged(evidence: string): void {
-    if (this.#state !== 'watching') return;
+    if (this.#state !== 'watching' || this.#parts.findings.own?.kind === 'conflict') return;
     this.#parts.findings.add(this.#parts.self, { kind: 'damaged', evidence });
     this.#stopIfDamagedAndSpare();
   }
@@ -99,7 +130,8 @@ export class IntegrityMonitor {
     this.#generation++;
     this.#agreedIndex = 0;
     this.#rounds = { differs: 0, disputed: 0 };
-    if (this.#state === 'watching') this.#parts.findings.clear(this.#parts.self);
+    const { findings, self } = this.#parts;
+    if (this.#state === 'watching' && findings.own?.kind !== 'conflict') findings.clear(self);
   }
 
   async #round(): Promise<void> {
@@ -108,13 +140,14 @@ export class IntegrityMonitor {
     const verdict = await comparison.round();
     if (this.#state !== 'watching') return;
     findings.keepOnly(isMember);
+    if (this.#rollback !== undefined) this.#stop(this.#rollback, []);
     if (generation === this.#generation) this.#follow(verdict);
     this.#stopIfDamagedAndSpare();
   }
 
   #follow(verdict: Verdict): void {
     const { self, findings, hasCorruptAlarm } = this.#parts;
-    if (verdict.type === 'unknown') return;
+    if (verdict.type === 'unknown' || findings.own?.kind === 'conflict') return;
     this.#agreedIndex = verdict.type === 'agrees' ? verdict.index : 0;
     if (verdict.type === 'agrees') {
       this.#rounds = { differs: 0, disputed: 0 };
@@ -146,7 +179,8 @@ export class IntegrityMonitor {
 
   #stop(finding: Finding, successors: readonly MemberId[]): void {
     const { self, clock, logger, findings, file, comparison, handOver, fail } = this.#parts;
-    if (this.#state !== 'watching') return;
+    // A member that stops is repaired or replaced, and this one may have the only copy of some writes.
+    if (this.#state !== 'watching' || this.#parts.conflicts.isDisputed) return;
     this.#state = 'stopping';
     findings.add(self, finding);
     const exit = (): void => {

@@ -6,7 +6,7 @@ import type { ContentSummary } from '@kv/mvcc';
 import { textOf, utf8 } from '../../ports/buffer.js';
 import type { MemberId } from '../../ports/ids.js';
 import { hexOf } from '../../ports/int64.js';
-import { fieldsOf, idIn, parseJson } from '../../ports/json.js';
+import { fieldsOf, idIn, parseJson, textIn } from '../../ports/json.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 import { findingIn, type Finding } from './finding.js';
 
@@ -22,6 +22,8 @@ export interface Report {
   readonly summaries: readonly ContentSummary[];
   /** The sender's finding about itself. */
   readonly finding: Finding | undefined;
+  /** The latest part of the sender's commit history. Release 0.3.0 sends none. */
+  readonly history?: string | undefined;
 }
 
 export function encodeReport(report: Report): Uint8Array {
@@ -30,12 +32,12 @@ export function encodeReport(report: Report): Uint8Array {
 
 /** Returns undefined if the bytes are not a report. */
 export function decodeReport(bytes: Uint8Array): Report | undefined {
-  const { from, summaries, finding } = fieldsOf(parseJson(textOf(bytes)));
+  const { from, summaries, finding, history } = fieldsOf(parseJson(textOf(bytes)));
   const id = idIn(from);
   if (id === undefined) return undefined;
   if (!Array.isArray(summaries) || summaries.length > SUMMARIES_MAX) return undefined;
   if (!summaries.every(isSummary)) return undefined;
-  return { from: id, summaries, finding: findingIn(finding) };
+  return { from: id, summaries, finding: findingIn(finding), history: textIn(history) };
 }
 
 function isSummary(value: unknown): value is ContentSummary {

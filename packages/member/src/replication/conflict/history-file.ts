@@ -1,0 +1,46 @@
+/**
+ * Keeps the commit history across restarts, in the file `member/commit-history`. Only the part before the WAL's snapshot is taken from the
+ * file, and only if it leads up to that snapshot. So an old, missing or torn file merely shortens the history, and it needs no sync.
+ */
+import { join } from 'node:path';
+import { toIndex } from '@kv/raft';
+import type { FileSystem } from '@kv/wal';
+import type { Logger } from '../../ports/logger.js';
+import type { Storage } from '../../startup/storage.js';
+import { NoteFile } from '../note-file.js';
+import { CommitHistory } from './commit-history.js';
+
+const READ_BYTES_MAX: number = 1024 * 1024;
+
+export class HistoryFile {
+  /** The history of everything that the member knows to be committed. */
+  readonly history: CommitHistory = new CommitHistory();
+  readonly #file: NoteFile;
+  #savedVersion: number | undefined;
+
+  constructor(
+    storage: Storage,
+    ports: { readonly fileSystem: FileSystem; readonly logger: Logger },
+  ) {
+    const { log, recovered, store, dirs, identity } = storage;
+    const path = join(dirs.memberDir, 'commit-history');
+    this.#file = new NoteFile({ ...ports, path, identity, subject: 'the commit history' });
+    const saved = CommitHistory.decode(this.#file.read() ?? '');
+    this.history.restart(recovered.snapshot, saved);
+    // The commit index is not synced on its own, so the store may know of more committed entries than the WAL does.
+    const applied = store.consistentIndex;
+    const isInLog = log.term(toIndex(applied.index)) === applied.term;
+    const committed = Math.max(recovered.hardState?.commit ?? 0, isInLog ? applied.index : 0);
+    const end = toIndex(Math.min(committed, log.lastIndex()) + 1);
+    while (this.history.last.index + 1 < end) {
+      this.history.append(log.entries(toIndex(this.history.last.index + 1), end, READ_BYTES_MAX));
+    }
+  }
+
+  /** Writes the file if the history has a new mark. A failure is logged, and the next call tries again. */
+  save(): void {
+    const { history } = this;
+    if (history.version === this.#savedVersion) return;
+    if (this.#file.write(history.encode())) this.#savedVersion = history.version;
+  }
+}
