@@ -19,13 +19,18 @@ import { reference } from './transcript-of.js';
 const goldenFile = new URL('access/etcd-3.7.1.txt', import.meta.url);
 
 /**
- * The one intended difference from etcd: our member cancels a running watch when its user loses the permission to read
+ * An intended difference from etcd: our member cancels a running watch when its user loses the permission to read
  * the keys.
  */
 const afterLostPermission = {
   etcd: '1 event',
   ours: 'canceled: rpc error: code = PermissionDenied desc = etcdserver: permission denied',
 };
+
+/** The other intended difference: a request of the lease that already holds a lock or leads an election writes its key again. */
+const REPEATED_REQUEST = /^.*(?= {2}v3\w+\.(Lock\/Lock|Election\/Campaign)$)/gm;
+const withRewrittenKeys = (answers: string): string =>
+  answers.replace(REPEATED_REQUEST, (marks) => marks.replaceAll('.', '+'));
 
 async function answersOf(
   count: number,
@@ -55,7 +60,7 @@ describe.each([1, 3])('members: %i', { timeout: 240_000 }, (count) => {
     const ours = await answersOf(count, rows);
     const { etcd, ours: meant } = afterLostPermission;
     expect(ours).toContain(meant);
-    expect(ours.replace(meant, etcd)).toBe(golden());
+    expect(ours.replace(meant, etcd)).toBe(withRewrittenKeys(golden()));
   });
 
   test.skipIf(reference === undefined)('etcd answers as recorded', async () => {

@@ -53,9 +53,13 @@ it.runIf(process.platform === 'linux')(
     const member = launch({ args: memberArgs(folder()) });
     const address = await member.ready();
     const [viaGateway = '', viaBoth = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-    const gateway = launch({ args: ['gateway', 'start', `--listen-addr=${viaGateway}`, `--endpoints=${address}`] });
+    const gateway = launch({
+      args: ['gateway', 'start', `--listen-addr=${viaGateway}`, `--endpoints=${address}`],
+    });
     await gateway.line('ready to proxy client requests');
-    const proxy = launch({ args: ['grpc-proxy', 'start', `--listen-addr=${viaBoth}`, `--endpoints=${viaGateway}`] });
+    const proxy = launch({
+      args: ['grpc-proxy', 'start', `--listen-addr=${viaBoth}`, `--endpoints=${viaGateway}`],
+    });
     await proxy.line('started gRPC proxy');
     const watch = launch({
       program: process.execPath,
@@ -92,22 +96,31 @@ it.each(['etcd', 'kvctl', 'kvutl'])(
   TIMEOUT_MS,
 );
 
-it('closes a debugger that was opened while Node was starting without a launcher', () => {
-  const program = `
+it(
+  'closes a debugger that was opened while Node was starting without a launcher',
+  () => {
+    const program = `
     import { open, url } from 'node:inspector';
     import { ignoreStraySignals } from '@kv/cli/signals';
     open(0, '127.0.0.1');
     ignoreStraySignals();
     const timer = setInterval(() => url() === undefined && clearInterval(timer), 20);`;
-  const { status } = spawnSync(process.execPath, ['--input-type=module'], {
-    cwd: join(root, 'apps/etcd'),
-    env: {},
-    input: program,
-    timeout: TIMEOUT_MS / 4,
-  });
-  expect(status).toBe(0);
-}, TIMEOUT_MS);
+    const { status } = spawnSync(process.execPath, ['--input-type=module'], {
+      cwd: join(root, 'apps/etcd'),
+      env: {},
+      input: program,
+      timeout: TIMEOUT_MS / 4,
+    });
+    expect(status).toBe(0);
+  },
+  TIMEOUT_MS,
+);
 
-it.each(['launcher.sh', 'image.mjs'])('the artifacts made from %s disable the debugger too', (file) => {
-  expect(readFileSync(join(root, 'scripts/package', file), 'utf8')).toMatch(/node"? --disable-sigusr1/);
-});
+it.each(['launcher.sh', 'image.mjs'])(
+  'the artifacts made from %s disable the debugger too',
+  (file) => {
+    expect(readFileSync(join(root, 'scripts/package', file), 'utf8')).toMatch(
+      /node"? --disable-sigusr1/,
+    );
+  },
+);

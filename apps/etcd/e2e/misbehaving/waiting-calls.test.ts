@@ -150,10 +150,20 @@ const cases: Record<string, () => Promise<unknown>> = {
   },
 };
 
+/** Each of these locks writes its large key again. The store's caches of recent writes are filled first, so that their growth does not count. */
+const preparations: Record<string, () => Promise<void>> = {
+  'locks whose own key has a large value': async () => {
+    await put('cached', MEGABYTE);
+    const rewrite = encode(PutRequest, { key: Buffer.from('cached'), ignoreValue: true });
+    for (let n = 0; n < 2 * CALLS; n++) await channel.call('KV/Put', rewrite);
+  },
+};
+
 it.skipIf(process.platform === 'win32').each(Object.entries(cases))(
   '%s keep nothing outside the budget',
-  async (_, open) => {
+  async (name, open) => {
     await watchers(0);
+    await preparations[name]?.();
     const before = await uncountedBytes();
     await open();
     const grownBytes = async (): Promise<number> => (await uncountedBytes()) - before;

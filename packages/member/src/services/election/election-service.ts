@@ -35,7 +35,7 @@ import {
   waitQueueOf,
   type Position,
 } from '../lock/wait-queue.js';
-import { leaseOf, waitUntilFirst, whileQueued } from '../lock/queueing.js';
+import { leaseOf, reachHead } from '../lock/queueing.js';
 import { readRequest } from '../request-bytes.js';
 import { observe } from './observe.js';
 
@@ -107,13 +107,9 @@ async function campaign(
   const name = Uint8Array.from(request.name);
   const value = Uint8Array.from(request.value);
   const lease = await leaseOf(client, request.lease);
-  return whileQueued(client, { queue, lease, value }, abandoned, async (position) => {
-    if (position.hasOtherValue) await change(client, position, lease, value);
-    if (!position.isFirst && (await waitUntilFirst(client, queue, position)) === undefined)
-      throw notLeader();
-    const key = { name, key: position.key, rev: position.createRevision, lease };
-    return CampaignResponse.encode({ header: position.header, leader: key }).finish();
-  });
+  const head = await reachHead(client, { queue, lease, value }, abandoned, notLeader);
+  const key = { name, key: head.key, rev: head.createRevision, lease };
+  return CampaignResponse.encode({ header: head.joined, leader: key }).finish();
 }
 
 async function proclaim(client: CallerClient, request: ProclaimRequest): Promise<Uint8Array> {

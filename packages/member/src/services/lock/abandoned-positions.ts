@@ -3,8 +3,16 @@
  * block everybody behind it for as long as its lease is renewed, so the member deletes it under its own identity and
  * retries until that succeeds. etcd tries once and without an identity, which fails while authentication is enabled.
  *
- * Requests with the same name and lease share one key, as when a client cancels a request and repeats it. So a key is deleted only after
- * the last request of this member that uses it has ended, and not if one of them has told its caller that it holds the lock.
+ * Requests with the same name and lease share one key, as when a client cancels a request and repeats it, perhaps on another member. A
+ * deletion can be applied at any later time, for example after a partition has healed, and must never take the lock from such a request.
+ * Three rules ensure that:
+ *
+ * 1. Every request writes the key when it joins the queue, and a deletion compares the mod revision of the abandoned request's write.
+ * 2. A request that has waited writes the key again before it responds, if another member has written it meanwhile (`queueing.ts`).
+ * 3. A request that adopts a key at the head of the queue never abandons it, because an earlier request may hold the lock.
+ *
+ * So a held key is newer than every write that another member may still delete. In addition, a key is deleted only after the last
+ * request of this member that uses it has ended, so that such a request keeps its position.
  */
 import type { AuthState } from '@kv/auth';
 import { TxnRequest } from '@kv/proto';
@@ -12,7 +20,7 @@ import type { Clock, Timer } from '../../ports/clock.js';
 import type { Proposer } from '../../replication/proposer.js';
 import { RequestField } from '../../requests/entry-codec.js';
 import { memberItself } from '../auth/caller.js';
-import { leaveRequest, type Position } from './wait-queue.js';
+import { leaveUnlessWritten } from './wait-queue.js';
 
 export interface AbandonedPositionsParts {
   readonly proposer: Pick<Proposer, 'draft' | 'propose'>;
@@ -25,20 +33,30 @@ export interface AbandonedPositionsParts {
 /** The delay before a failed deletion is retried, for instance when there is no leader. */
 const RETRY_MS = 500;
 
-/** What the requests that share a key have done with it. */
+/** What the requests of this member that share a key have done with it. A revision is 0 if there is none. */
 interface KeyUse {
+  /** The key, with one character for each byte. */
   readonly name: string;
   /** The number of requests and deletions in progress. */
   users: number;
-  abandoned: Position | undefined;
-  /** The create revision of the latest position that a caller was told to hold. */
+  /** The latest write of a request that was abandoned. */
+  abandonedRevision: bigint;
+  /** The latest write before a caller was told that it holds the lock. */
   heldRevision: bigint;
+  /** The latest series of writes by these requests between which no other member has written the key. */
+  ownWrites: { readonly first: bigint; readonly last: bigint };
 }
 
 /** One request's use of a key. `release` must be called exactly once, after the other methods. */
 export interface KeyClaim {
-  abandon(position: Position): void;
-  hold(position: Position): void;
+  /** Records that the request has written the key at `revision`, over the write of `previousRevision`. */
+  wrote(previousRevision: bigint, revision: bigint): void;
+  /** Whether a request of this member has made the write at `revision`, and none has made a later one. */
+  isOwnWrite(revision: bigint): boolean;
+  /** `revision` is that of the write with which the request joined the queue. */
+  abandon(revision: bigint): void;
+  /** Records that the caller is told that it holds the lock, which outdates all earlier writes. */
+  hold(): void;
   release(): void;
 }
 
@@ -57,15 +75,28 @@ export class AbandonedPositions {
   /** Call it before a request creates or adopts the key. */
   claim(key: Uint8Array): KeyClaim {
     const name = Buffer.from(key).toString('latin1');
-    const use = this.#uses.get(name) ?? { name, users: 0, abandoned: undefined, heldRevision: 0n };
+    const use = this.#uses.get(name) ?? {
+      name,
+      users: 0,
+      abandonedRevision: 0n,
+      heldRevision: 0n,
+      ownWrites: { first: 0n, last: 0n },
+    };
     this.#uses.set(name, use);
     use.users += 1;
     return {
-      abandon: (position) => {
-        noteAbandoned(use, position);
+      wrote: (previousRevision, revision) => {
+        const { first, last } = use.ownWrites;
+        if (revision < last) return;
+        const isContinued = last !== 0n && previousRevision === last;
+        use.ownWrites = { first: isContinued ? first : revision, last: revision };
       },
-      hold: ({ createRevision }) => {
-        if (createRevision > use.heldRevision) use.heldRevision = createRevision;
+      isOwnWrite: (revision) => revision === use.ownWrites.last,
+      abandon: (revision) => {
+        noteAbandoned(use, revision);
+      },
+      hold: () => {
+        use.heldRevision = use.ownWrites.last;
       },
       release: () => {
         this.#release(use);
@@ -76,20 +107,24 @@ export class AbandonedPositions {
   #release(use: KeyUse): void {
     use.users -= 1;
     if (use.users > 0) return;
-    const { abandoned } = use;
-    use.abandoned = undefined;
-    const isLeft = abandoned !== undefined && abandoned.createRevision > use.heldRevision;
-    if (isLeft && !this.#parts.signal.aborted) this.#delete(use, abandoned);
-    else this.#uses.delete(use.name);
+    const { abandonedRevision, heldRevision, ownWrites } = use;
+    use.abandonedRevision = 0n;
+    if (abandonedRevision <= heldRevision || this.#parts.signal.aborted) {
+      this.#uses.delete(use.name);
+      return;
+    }
+    // If only this member's requests have written the key since, and none of them holds the lock, their writes are abandoned too.
+    this.#delete(use, abandonedRevision >= ownWrites.first ? ownWrites.last : abandonedRevision);
   }
 
   /** A deletion counts as a user, so that its retry learns of a request that has adopted the key meanwhile. */
-  #delete(use: KeyUse, position: Position): void {
+  #delete(use: KeyUse, revision: bigint): void {
     const { proposer, auth } = this.#parts;
     use.users += 1;
-    const request = TxnRequest.encode(leaveRequest(position)).finish();
+    const key = Buffer.from(use.name, 'latin1');
+    const request = TxnRequest.encode(leaveUnlessWritten(key, revision)).finish();
     const failed = (): void => {
-      noteAbandoned(use, position);
+      noteAbandoned(use, revision);
       this.#releaseLater(use);
     };
     proposer.propose(proposer.draft(RequestField.txn, request, memberItself(auth)), {
@@ -99,7 +134,7 @@ export class AbandonedPositions {
         else {
           // Users or roles changed between proposing and applying, so propose again at once with the current auth
           // revision.
-          noteAbandoned(use, position);
+          noteAbandoned(use, revision);
           this.#release(use);
         }
       },
@@ -118,7 +153,6 @@ export class AbandonedPositions {
   }
 }
 
-/** Keeps the later of two positions of a key. The earlier one no longer exists, because the key was created again. */
-function noteAbandoned(use: KeyUse, position: Position): void {
-  if (position.createRevision >= (use.abandoned?.createRevision ?? 0n)) use.abandoned = position;
+function noteAbandoned(use: KeyUse, revision: bigint): void {
+  if (revision > use.abandonedRevision) use.abandonedRevision = revision;
 }

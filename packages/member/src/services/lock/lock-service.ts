@@ -21,7 +21,7 @@ import { readRequest } from '../request-bytes.js';
 import type { AbandonedPositions } from './abandoned-positions.js';
 import { respondWith, CallerClient } from './caller-client.js';
 import { waitQueueOf } from './wait-queue.js';
-import { leaseOf, waitUntilFirst, whileQueued } from './queueing.js';
+import { leaseOf, reachHead } from './queueing.js';
 
 export interface LockServiceParts {
   /**
@@ -33,8 +33,6 @@ export interface LockServiceParts {
   readonly budget: MemoryBudget;
 }
 
-const NO_VALUE: Uint8Array = new Uint8Array(0);
-
 export function lockHandlers({
   calls,
   abandoned,
@@ -44,12 +42,9 @@ export function lockHandlers({
   async function lock(client: CallerClient, request: LockRequest): Promise<Uint8Array> {
     const queue = waitQueueOf(request.name);
     const lease = await leaseOf(client, request.lease);
-    return whileQueued(client, { queue, lease, value: NO_VALUE }, abandoned, async (position) => {
-      const { key, isFirst } = position;
-      const header = isFirst ? position.header : await waitUntilFirst(client, queue, position);
-      if (header === undefined) throw new RpcError(RpcCode.unknown, 'mutex: session is expired');
-      return LockResponse.encode({ header, key }).finish();
-    });
+    const candidate = { queue, lease, value: undefined };
+    const { key, header } = await reachHead(client, candidate, abandoned, sessionExpired);
+    return LockResponse.encode({ header, key }).finish();
   }
 
   return {
@@ -72,4 +67,8 @@ export function lockHandlers({
 async function unlock(client: CallerClient, { key }: UnlockRequest): Promise<Uint8Array> {
   const { header } = await client.call(kvService.deleteRange, DeleteRangeRequest.create({ key }));
   return UnlockResponse.encode({ header }).finish();
+}
+
+function sessionExpired(): RpcError {
+  return new RpcError(RpcCode.unknown, 'mutex: session is expired');
 }

@@ -18,7 +18,7 @@ import {
   type TxnResponse,
 } from '@kv/proto';
 import { utf8 } from '../../ports/buffer.js';
-import type { AbandonedPositions } from './abandoned-positions.js';
+import type { AbandonedPositions, KeyClaim } from './abandoned-positions.js';
 import type { CallerClient } from './caller-client.js';
 import { createdAt, firstOf, type WaitQueue, type Position } from './wait-queue.js';
 
@@ -28,21 +28,30 @@ import { createdAt, firstOf, type WaitQueue, type Position } from './wait-queue.
  */
 const LEASE_TTL = 60n;
 
-export interface TakenPosition extends Position {
+interface TakenPosition extends Position {
   readonly header: ResponseHeader | undefined;
+  /** The revision at which this request has written the key. */
+  readonly modRevision: bigint;
   /** False if an earlier request with the same lease had already joined the queue. */
   readonly isNew: boolean;
-  /** Whether that earlier request left another value in the key. The value itself may be large, so it is not kept. */
-  readonly hasOtherValue: boolean;
   /** Whether the key is at the head of the queue. */
   readonly isFirst: boolean;
+}
+
+/** A position that has reached the head of its queue. */
+export interface HeadPosition extends Position {
+  /** The header of the response to joining the queue. */
+  readonly joined: ResponseHeader | undefined;
+  /** The header of a response at whose revision the key was at the head. */
+  readonly header: ResponseHeader | undefined;
 }
 
 /** What a request puts into a wait queue. */
 export interface Candidate {
   readonly queue: WaitQueue;
   readonly lease: bigint;
-  readonly value: Uint8Array;
+  /** Undefined for a lock, whose new key is empty and whose existing key keeps its value. */
+  readonly value: Uint8Array | undefined;
 }
 
 /** Returns the caller's lease, or grants a new one if the caller passed 0. */
@@ -53,48 +62,69 @@ export async function leaseOf(client: CallerClient, lease: bigint): Promise<bigi
 }
 
 /**
- * Adds a key for the lease at the end of a lock's or election's wait queue. If the lease already has a key there,
- * returns that key's position.
+ * Adds a key for the lease at the end of a lock's or election's wait queue. If the lease already has a key there, writes it again, and
+ * returns its position. That write stops the deletion of the key by a member on which an earlier request was abandoned.
  */
 async function joinQueue(
   client: CallerClient,
   { queue, lease, value }: Candidate,
   key: Uint8Array,
+  claim: KeyClaim,
 ): Promise<TakenPosition> {
   const first = rangeOp({ ...firstOf(queue), keysOnly: true });
-  const put = PutRequest.create({ key, value, lease });
+  const put = putOp({ key, lease, ...(value !== undefined && { value }) });
   const result = await client.call(
     kvService.txn,
     TxnRequest.create({
       compare: [createdAt({ key, createRevision: 0n })],
-      success: [RequestOp.create({ request: { $case: 'requestPut', value: put } }), first],
-      failure: [rangeOp({ key }), first],
+      success: [put, first],
+      failure: [
+        rangeOp({ key, keysOnly: true }),
+        first,
+        value === undefined ? rewriteOp(key, lease) : put,
+      ],
     }),
   );
-  const found = result.succeeded ? undefined : kvOf(result, 0);
-  const createRevision = found?.createRevision ?? result.header?.revision ?? 0n;
+  const { header, succeeded: isNew } = result;
+  const found = isNew ? undefined : kvOf(result, 0);
+  const modRevision = header?.revision ?? 0n;
+  claim.wrote(found?.modRevision ?? 0n, modRevision);
+  const createRevision = found?.createRevision ?? modRevision;
   const isFirst = (kvOf(result, 1)?.createRevision ?? createRevision) === createRevision;
-  const isNew = found === undefined;
-  const hasOtherValue = !isNew && Buffer.compare(found.value, value) !== 0;
-  return { key, createRevision, header: result.header, isNew, hasOtherValue, isFirst };
+  return { key, createRevision, modRevision, header, isNew, isFirst };
 }
 
 /**
  * Waits until the position is at the head of the queue. Each waiter watches only its predecessor, so one deletion wakes
  * one waiter.
  *
- * Returns the header of the final read, or undefined if the position was lost during the wait, for example because its
+ * Returns the header of the final request, or undefined if the position was lost during the wait, for example because its
  * lease expired. etcd does not check that the key still has the same create revision, and for an election it does not
  * check that the key exists.
  */
-export async function waitUntilFirst(
+async function waitUntilFirst(
   client: CallerClient,
-  queue: WaitQueue,
-  position: Position,
+  { queue, lease }: Candidate,
+  position: TakenPosition,
+  claim: KeyClaim,
 ): Promise<ResponseHeader | undefined> {
   await waitForPredecessors(client, queue, position);
-  const { header, kvs } = await client.range({ key: position.key, keysOnly: true });
-  return kvs[0]?.createRevision === position.createRevision ? header : undefined;
+  const { key, createRevision } = position;
+  const { header, kvs } = await client.range({ key });
+  if (kvs[0]?.createRevision !== createRevision) return undefined;
+  // Only a write of a request can be abandoned, and each of those attaches the lease.
+  if (claim.isOwnWrite(kvs[0].modRevision) || kvs[0].lease !== lease) return header;
+  // A request on another member has adopted the key during the wait. If it was abandoned, its deletion may still be on the way.
+  const result = await client.call(
+    kvService.txn,
+    TxnRequest.create({
+      compare: [createdAt(position)],
+      success: [rangeOp({ key, keysOnly: true }), rewriteOp(key, lease)],
+    }),
+  );
+  if (!result.succeeded) return undefined;
+  claim.wrote(kvOf(result, 0)?.modRevision ?? 0n, result.header?.revision ?? 0n);
+  return result.header;
 }
 
 async function waitForPredecessors(
@@ -121,31 +151,44 @@ async function waitForPredecessors(
 }
 
 /**
- * Joins the queue, and runs the work that waits for the position to reach its head. The position's key is deleted if the work fails, or if
- * the caller has left by the time it succeeds.
+ * Joins the queue, and waits until the position is at its head. Throws `lost()` if the position is lost meanwhile. The position's key is
+ * deleted if the wait fails, or if the caller has left by the time it succeeds.
  */
-export async function whileQueued<T>(
+export async function reachHead(
   client: CallerClient,
   candidate: Candidate,
   abandoned: AbandonedPositions,
-  work: (position: TakenPosition) => Promise<T>,
-): Promise<T> {
-  const key = Buffer.concat([candidate.queue.key, utf8(candidate.lease.toString(16))]);
+  lost: () => Error,
+): Promise<HeadPosition> {
+  const { queue, lease } = candidate;
+  const key = Buffer.concat([queue.key, utf8(lease.toString(16))]);
   const claim = abandoned.claim(key);
   let position: TakenPosition | undefined;
   try {
-    position = await joinQueue(client, candidate, key);
-    const result = await work(position);
-    if (!client.cancelSignal.aborted) claim.hold(position);
-    // Keep a key that existed before this request, because it belongs to an earlier request with the same lease.
-    else if (position.isNew) claim.abandon(position);
-    return result;
+    position = await joinQueue(client, candidate, key, claim);
+    const { createRevision, modRevision, header: joined, isNew, isFirst } = position;
+    const header = isFirst ? joined : await waitUntilFirst(client, candidate, position, claim);
+    if (header === undefined) throw lost();
+    if (!client.cancelSignal.aborted) claim.hold();
+    // Keep a key that was at the head before this request, because an earlier request with the same lease may hold the lock.
+    else if (isNew || !isFirst) claim.abandon(modRevision);
+    return { key, createRevision, joined, header };
   } catch (error) {
-    if (position !== undefined) claim.abandon(position);
+    if (position?.isFirst === false) claim.abandon(position.modRevision);
     throw error;
   } finally {
     claim.release();
   }
+}
+
+function putOp(request: Partial<PutRequest>): RequestOp {
+  const value = { ...PutRequest.create(), ...request };
+  return RequestOp.create({ request: { $case: 'requestPut', value } });
+}
+
+/** Builds a put that gives the key a new mod revision and keeps its value. */
+function rewriteOp(key: Uint8Array, lease: bigint): RequestOp {
+  return putOp({ key, lease, ignoreValue: true });
 }
 
 function rangeOp(request: Partial<RangeRequest>): RequestOp {

@@ -51,11 +51,23 @@ export function ifStillQueued(position: Position, change: RequestOp): TxnRequest
 }
 
 export function leaveRequest(position: Position): TxnRequest {
-  const value = DeleteRangeRequest.create({ key: position.key });
-  return ifStillQueued(
-    position,
-    RequestOp.create({ request: { $case: 'requestDeleteRange', value } }),
-  );
+  return ifStillQueued(position, deleteOp(position.key));
+}
+
+/** Builds a transaction that deletes the key only if no request has written it since `modRevision`. */
+export function leaveUnlessWritten(key: Uint8Array, modRevision: bigint): TxnRequest {
+  const unchanged = Compare.create({
+    key,
+    target: Compare_CompareTarget.MOD,
+    result: Compare_CompareResult.EQUAL,
+    targetUnion: { $case: 'modRevision', value: modRevision },
+  });
+  return TxnRequest.create({ compare: [unchanged], success: [deleteOp(key)] });
+}
+
+function deleteOp(key: Uint8Array): RequestOp {
+  const value = DeleteRangeRequest.create({ key });
+  return RequestOp.create({ request: { $case: 'requestDeleteRange', value } });
 }
 
 /** Builds a compare that the key has this create revision. For revision 0, it is true if the key does not exist. */
