@@ -149,6 +149,25 @@ export function findWireErrorKey(message: string): WireErrorKey | undefined {
   return keysByMessage.get(message);
 }
 
+/**
+ * INVALID_ARGUMENT, NOT_FOUND, ALREADY_EXISTS, PERMISSION_DENIED, FAILED_PRECONDITION, OUT_OF_RANGE, UNIMPLEMENTED and UNAUTHENTICATED.
+ * A member sends these only for a request that it has not applied.
+ */
+const REFUSAL_CODES: ReadonlySet<number> = new Set([3, 5, 6, 7, 9, 11, 12, 16]);
+const RESOURCE_EXHAUSTED = 8;
+
+/**
+ * The texts of RESOURCE_EXHAUSTED that are sent before a request is proposed. Others can follow a write that was applied: `database space
+ * exceeded` if the store reached its quota meanwhile, and the errors for a response that is too large to build or to send.
+ */
+const EARLY_EXHAUSTION =
+  /too many requests|memory limit of the member|compares of this transaction|(received message|after decompression) larger than|a JSON request may have|earlier requests wait/;
+
+/** Whether this status from a member, of this store or of etcd, proves that the write was not applied and never will be. */
+export function provesNoEffect({ code, message }: { code: number; message: string }): boolean {
+  return code === RESOURCE_EXHAUSTED ? EARLY_EXHAUSTION.test(message) : REFUSAL_CODES.has(code);
+}
+
 /** Texts of `WatchResponse.cancel_reason`. Absent for the client's own cancel, and where `compact_revision` says why. */
 export const watchCancelReasons: {
   readonly compacted: string;

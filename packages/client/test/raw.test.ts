@@ -83,7 +83,11 @@ describe('honest errors', () => {
     [14, 'etcdserver: leader changed', 'leaderChanged', 'unknown'],
     [2, 'something broke', 'unrecognized', 'unknown'],
     [4, 'context deadline exceeded', 'contextDeadlineExceeded', 'unknown'],
-    [8, 'etcdserver: mvcc: database space exceeded', 'noSpace', 'definite'],
+    [8, 'etcdserver: mvcc: database space exceeded', 'noSpace', 'unknown'],
+    [8, 'grpc: trying to send message larger than max (9 vs. 8)', 'unrecognized', 'unknown'],
+    [8, 'etcdserver: not enough memory to sort this range', 'unrecognized', 'unknown'],
+    [8, 'grpc: received message larger than max (9 vs. 8)', 'unrecognized', 'definite'],
+    [8, 'etcdserver: too many requests', 'tooManyRequests', 'definite'],
     [5, 'etcdserver: requested lease not found', 'leaseNotFound', 'definite'],
     [7, 'etcdserver: permission denied', 'permissionDenied', 'definite'],
   ])(

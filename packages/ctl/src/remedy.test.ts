@@ -24,3 +24,16 @@ it('names the flag that allows more learners', () => {
   const error = new KvError('tooManyLearners', 'failed', { outcome: 'definite' });
   expect(remedyOf(error)).toContain('--max-learners');
 });
+
+it.each([
+  ['noSpace', 'unknown', true],
+  ['timeout', 'unknown', true],
+  ['deadline', 'definite', false],
+] as const)(
+  'says whether a put that failed with %s (%s) may have been applied',
+  (code, outcome, mayBe) => {
+    const methodPath = '/etcdserverpb.KV/Put';
+    const hint = remedyOf(new KvError(code, 'failed', { outcome, methodPath }));
+    expect(hint?.includes('may have been applied')).toBe(mayBe);
+  },
+);

@@ -55,6 +55,8 @@ const NO_CONNECTION =
 const MEMBER_CHANGE_UNKNOWN =
   'The change may have been made, or lost to another one at the same time: see `kvctl member list` before you repeat it. `kvctl endpoint status` shows whether the cluster has a leader.';
 const MEMBER_CHANGE_PATH = /^\/etcdserverpb\.Cluster\/Member(Add|Remove|Update|Promote)$/;
+const WRITE_UNKNOWN = 'The write may have been applied despite this error.';
+const KEY_WRITE_PATH = /^\/etcdserverpb\.KV\/(Put|DeleteRange|Txn)$/;
 const ROOT_NEEDED = 'This needs a user with the role root.';
 
 /** Where one code has several causes. */
@@ -95,6 +97,21 @@ function permissionSentence({ denied, methodPath }: KvError): ByteString | undef
 
 /** Undefined where there is nothing to say that the error does not say. Never throws. */
 export function remedyOf(error: unknown): ByteString | undefined {
+  const advice = adviceFor(error);
+  if (!isUnknownWrite(error)) return advice;
+  return advice === undefined ? WRITE_UNKNOWN : `${WRITE_UNKNOWN} ${advice}`;
+}
+
+/** The outermost error has the outcome of the whole call. Its causes describe single attempts. */
+function isUnknownWrite(error: unknown): boolean {
+  for (let at = error; at instanceof Error; at = at.cause) {
+    if (at instanceof KvError)
+      return at.outcome === 'unknown' && KEY_WRITE_PATH.test(at.methodPath ?? '');
+  }
+  return false;
+}
+
+function adviceFor(error: unknown): ByteString | undefined {
   const failure = innermost(error);
   if (failure === undefined) return undefined;
   const permission = permissionSentence(failure);

@@ -2,12 +2,24 @@
 import { KvError } from '@kv/client/raw';
 import type { CallMetadata, MessageStream, RawClient } from '@kv/client/raw';
 import type { Codec, MethodDescriptor, MethodKind } from '@kv/proto';
+import { provesNoEffect } from '@kv/proto/errors';
+import { IDEMPOTENCY_KEY, IDEMPOTENCY_RETRY, IDEMPOTENCY_SINCE } from '@kv/proto/idempotency';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { MemoryBudget, Metadata, StreamCall, UnaryCall } from '@kv/rpc';
 import { Relay, SHED, type PartRewriter } from './relay.js';
 
-/** What members look at. Everything else is between the caller and this proxy. */
-const HANDED_ON = ['token', 'authorization', 'hasleader'] as const;
+/**
+ * The metadata that members read. Everything else is between the caller and this proxy. Without the idempotency metadata, a member would
+ * apply a write again that the caller repeats with its key.
+ */
+const HANDED_ON: readonly string[] = [
+  'token',
+  'authorization',
+  'hasleader',
+  IDEMPOTENCY_KEY,
+  IDEMPOTENCY_SINCE,
+  IDEMPOTENCY_RETRY,
+];
 
 const raw: Codec<Uint8Array> = {
   name: 'bytes',
@@ -36,7 +48,12 @@ export function statusOf(error: unknown): RpcError {
   if (error instanceof RpcError) return error;
   if (error instanceof KvError) {
     const known = Object.values(RpcCode).find((code) => code === error.grpcCode);
-    return new RpcError(known ?? RpcCode.unavailable, error.details, { cause: error });
+    const status = new RpcError(known ?? RpcCode.unavailable, error.details, { cause: error });
+    if (error.outcome === 'definite' || !provesNoEffect(status)) return status;
+    // The proxy's own client has failed the call, for example because the response exceeds --max-recv-bytes. The caller would take that
+    // status for a refusal by the member.
+    const text = `the proxy could not receive the response to a write that may have been applied: ${error.details}`;
+    return new RpcError(RpcCode.unknown, text, { cause: error });
   }
   const text = error instanceof Error ? error.message : String(error);
   return new RpcError(RpcCode.internal, text, { cause: error });

@@ -32,6 +32,37 @@ function faultyClient(
   return Client.open({ ...connection, transport: intercepted(connection.transport, all) });
 }
 
+describe('a lock under a shared lease', () => {
+  test('leaves no key behind if the quota refuses a creation that was applied', async () => {
+    await using locker = await faultyClient(async (count, send) => {
+      const response = await send();
+      if (count === 1) throw new StatusError(8, 'etcdserver: mvcc: database space exceeded');
+      return response;
+    });
+    await using lease = await locker.lease.session(60);
+    await expect(cluster.waitFor(locker.tryLock('l', { lease }))).rejects.toMatchObject({
+      code: 'noSpace',
+    });
+    expect(await client.kv.count(prefix('l/'))).toBe(0);
+  });
+
+  test('is not deleted by the cleanup of an earlier caller that is applied late', async () => {
+    let late: (() => Promise<unknown>) | undefined;
+    await using locker = await faultyClient(async (count, send) => {
+      if (count > 2) return send();
+      // The creation loses its response, and the first deletion is delayed.
+      if (count === 1) await send();
+      else late = send;
+      throw new StatusError(14, 'etcdserver: request timed out');
+    });
+    await using lease = await locker.lease.session(60);
+    await expect(cluster.waitFor(locker.tryLock('l', { lease }))).rejects.toThrow('timed out');
+    await using lock = await cluster.waitFor(locker.lock('l', { lease }));
+    expect(await late?.()).toBeDefined();
+    expect(await client.kv.find(lock.key)).toBeDefined();
+  });
+});
+
 describe('getMany', () => {
   const many = ['a', ...Array.from({ length: 200 }, (_, n) => `missing/${n}`), 'z'];
   const setBoth = async (value: string): Promise<number> =>

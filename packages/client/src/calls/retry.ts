@@ -1,4 +1,5 @@
 /** Which calls may be sent again, and when (etcd client/v3/retry.go for the reads). */
+import { provesNoEffect } from '@kv/proto/errors';
 import { wroteNothing } from '@kv/proto/idempotency';
 import type { StatusError } from '@kv/rpc/client';
 import { RpcCode } from '@kv/rpc/port';
@@ -77,21 +78,9 @@ export function pauseBeforeRetryMs(attempt: number, endpointCount: number, rando
   );
 }
 
-/** Codes with which the server says that nothing happened. */
-const DEFINITE: ReadonlySet<number> = new Set([
-  RpcCode.invalidArgument,
-  RpcCode.notFound,
-  RpcCode.alreadyExists,
-  RpcCode.permissionDenied,
-  RpcCode.resourceExhausted,
-  RpcCode.failedPrecondition,
-  RpcCode.outOfRange,
-  RpcCode.unimplemented,
-  RpcCode.unauthenticated,
-]);
-
 /** What is known of a request that failed with this status. */
 export function outcomeOf(error: StatusError): 'definite' | 'unknown' {
   if (error.unprocessed || wroteNothing(error.message)) return 'definite';
-  return DEFINITE.has(error.grpcCode) && !error.isLocal ? 'definite' : 'unknown';
+  const status = { code: error.grpcCode, message: error.message };
+  return !error.isLocal && provesNoEffect(status) ? 'definite' : 'unknown';
 }

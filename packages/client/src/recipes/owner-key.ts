@@ -108,6 +108,13 @@ async function deleteAfter(
 ): Promise<void> {
   await request.catch(() => undefined);
   const { signal } = lease;
-  const transaction = { if: [when.lease(key, '=', lease)], then: [del(key)] };
+  const found = await patiently(() => client.kv.find(key, { signal }), signal, client.raw);
+  if (found?.lease !== lease.id) return;
+  // An attempt whose outcome is unknown may be applied much later, when the next caller with this lease has created the key again.
+  // So the deletion names this key by its create revision.
+  const transaction = {
+    if: [when.createRevision(key, '=', found.createRevision)],
+    then: [del(key)],
+  };
   await patiently(() => client.kv.transact(transaction, { signal }), signal, client.raw);
 }

@@ -153,7 +153,8 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
       return await addUnless(key, this.#keys.key('due-times', job));
     } catch (error) {
       // A producer that was set up for version 0.2 may have permission for `<name>/items/` only.
-      if (error instanceof KvError && error.code === 'permissionDenied') return addUnless(key);
+      const isRefused = error instanceof KvError && error.outcome === 'definite';
+      if (isRefused && error.code === 'permissionDenied') return addUnless(key);
       throw error;
     }
   }

@@ -12,7 +12,7 @@ import {
   leaseService,
 } from '@kv/proto';
 import { MemoryMember, put } from '@kv/member/testing';
-import { InProcessCalls, MemoryBudget } from '@kv/rpc';
+import { InProcessCalls, MemoryBudget, RpcCode, RpcError } from '@kv/rpc';
 import { callInMemory } from '../http/testing/memory-call.js';
 import type { MemoryReply, MemoryRequest } from '../http/testing/memory-call.js';
 import { entryMembers } from './entries.js';
@@ -110,6 +110,31 @@ describe('a PUT with ttl and an idempotency key', () => {
       ask('PUT', '/kv/k?ttl=10', { 'idempotency-key': 'x'.repeat(length) });
     expect((await send(152)).status).toBe(204);
     expect((await send(153)).body).toContain('at most 152 characters');
+  });
+});
+
+describe('a PUT with ttl that fails', () => {
+  it.each([
+    [RpcCode.unavailable, 'etcdserver: request timed out', 503],
+    [RpcCode.resourceExhausted, 'etcdserver: mvcc: database space exceeded', 507],
+  ])('keeps a value that was written before the error %i %s', async (code, message, status) => {
+    await ask('PUT', '/kv/k', {}, 'old');
+    const unary = calls.unary.bind(calls);
+    calls.unary = async (path, request, options) => {
+      const response = await unary(path, request, options);
+      if (path === kvService.put.path) throw new RpcError(code, message);
+      return response;
+    };
+    expect((await ask('PUT', '/kv/k?ttl=60', {}, 'new')).status).toBe(status);
+    await m.clock.advance(1000);
+    expect((await ask('GET', '/kv/k')).body).toBe('new');
+  });
+
+  it('revokes its lease if the put was refused, or its condition failed', async () => {
+    expect((await ask('PUT', '/kv/k?ttl=60', {}, 'x'.repeat(4500))).status).toBe(413);
+    expect((await ask('PUT', '/kv/k?ttl=60', { 'if-match': '"9"' })).status).toBe(412);
+    await m.clock.advance(1000);
+    expect((await m.call(leaseService.leaseLeases, {})).leases).toEqual([]);
   });
 });
 

@@ -12,6 +12,7 @@ import {
   leaseService,
 } from '@kv/proto';
 import type { RequestOp, TxnResponse } from '@kv/proto';
+import { provesNoEffect } from '@kv/proto/errors';
 import { RpcCode, RpcError } from '@kv/rpc';
 import { replyJson, replyText } from '../http/answers.js';
 import type { HttpReply } from '../http/exchange.js';
@@ -70,19 +71,23 @@ export async function put(exchange: KeyExchange, valueBytesMax: number): Promise
     return { revision: result.succeeded ? result.header?.revision : undefined };
   };
   const hasKey = caller.idempotencyKey !== undefined;
+  const revokeUnused = (): void => {
+    // With an idempotency key, a retry gets the same lease and needs it, so the lease is left to expire.
+    if (granted === undefined || hasKey) return;
+    void caller.call(leaseService.leaseRevoke, { ID: granted.ID }).catch(() => undefined);
+  };
   let revision: bigint | undefined;
   try {
     ({ revision } = await (granted !== undefined && hasKey
       ? withFreshLease(caller, granted, write)
       : write()));
-  } finally {
-    // The write did not succeed, so revoke the lease that was granted for it. With an idempotency key, a retry gets the same lease and
-    // needs it, so the lease is left to expire.
-    if (revision === undefined && granted !== undefined && !hasKey) {
-      void caller.call(leaseService.leaseRevoke, { ID: granted.ID }).catch(() => undefined);
-    }
+  } catch (error) {
+    // After any other error the put may have been applied, or may still be. Revoking its lease would then delete the key.
+    if (error instanceof RpcError && provesNoEffect(error)) revokeUnused();
+    throw error;
   }
   if (revision === undefined) {
+    revokeUnused();
     replyText(reply, 412, CHANGED);
     return;
   }

@@ -233,6 +233,10 @@ async function writeAtomically(
     case 'tooLarge':
       throw failure(`${errorText(result.error)}. Nothing was written. ${again}`);
     case 'unknown':
+      throw failure(
+        `${errorText(result.error)}: either all of the plan was written or none. ${again}`,
+        result.error,
+      );
     case 'undecided':
       throw failure(`a response was lost: either all of the plan was written or none. ${again}`);
   }

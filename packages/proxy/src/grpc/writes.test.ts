@@ -1,0 +1,86 @@
+/** Goal: a write through the proxy is as safe to repeat as one that goes to a member. Method: the proxy runs in front of a scripted member. */
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
+import { RawClient } from '@kv/client/raw';
+import { KeyValue, kvService, PutRequest, PutResponse } from '@kv/proto';
+import { Http2Transport, type UnaryCall } from '@kv/rpc';
+import { freePorts } from '@kv/rpc/testing';
+import { expect, it, onTestFinished } from 'vitest';
+import { runProxy } from '../index.js';
+
+const REQUEST = PutRequest.create({ key: Buffer.from('k') });
+
+/** Starts a member whose puts `handler` answers and a proxy in front of it, and returns a client of the proxy. */
+async function clientOf(
+  handler: (call: UnaryCall) => void,
+  flags: readonly string[] = [],
+): Promise<RawClient> {
+  const transport = new Http2Transport({
+    services: [{ name: 'etcdserverpb.KV', methods: { Put: { type: 'unary', handler } } }],
+    limits: {
+      receiveMessageBytesMax: 4096,
+      bufferedBytesPerCallMax: 4096,
+      concurrentStreamsMax: 10,
+      keepaliveIntervalMs: 0,
+      keepaliveTimeoutMs: 0,
+      keepaliveMinTimeMs: 0,
+    },
+    onHandlerError: () => undefined,
+  });
+  const server = createServer((socket) => {
+    transport.accept(socket);
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const [port = 0] = await freePorts(1);
+  const address = `127.0.0.1:${port}`;
+  const member = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const args = [
+    `--listen-addr=${address}`,
+    `--endpoints=${member}`,
+    '--advertise-client-url=',
+    ...flags,
+  ];
+  const proxy = await runProxy(['grpc-proxy', 'start', ...args], {
+    stdout: () => undefined,
+    stderr: () => undefined,
+    logger: () => ({ enabled: () => false, log: () => undefined }),
+    args: [],
+  });
+  if (typeof proxy === 'number') throw new Error('the proxy did not start');
+  const client = await RawClient.open({ endpoints: [address], timeoutMs: Infinity });
+  onTestFinished(async () => {
+    await client.close();
+    await proxy.close();
+    await transport.stop(0);
+    server.close();
+  });
+  return client;
+}
+
+it("passes the caller's idempotency metadata on", async () => {
+  const metadata = [
+    ['idempotency-key', 'order-1'],
+    ['idempotency-since', '7'],
+    ['idempotency-retry', 'true'],
+  ] as const;
+  let received: unknown;
+  const client = await clientOf((call) => {
+    received = metadata.map(([name]) => [name, call.metadata.get(name)]);
+    call.reply(new Uint8Array(0));
+  });
+  await client.call(kvService.put, REQUEST, { metadata });
+  expect(received).toEqual(metadata);
+});
+
+it('does not report a write as refused whose response is too large for the proxy', async () => {
+  const prevKv = KeyValue.create({ value: Buffer.alloc(2000) });
+  const response = kvService.put.response.encode(PutResponse.create({ prevKv }));
+  const reply = (call: UnaryCall): void => {
+    call.reply(response);
+  };
+  const client = await clientOf(reply, ['--max-recv-bytes=1000']);
+  await expect(client.call(kvService.put, REQUEST)).rejects.toMatchObject({
+    outcome: 'unknown',
+    details: expect.stringContaining('may have been applied') as unknown,
+  });
+});
