@@ -6,6 +6,8 @@
 import { kvService } from '@kv/proto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { at, copyOf, openWatched, type WatchedCluster } from '../test/watched-cluster.js';
+import { SelfRepair } from './founding-and-repair/member-io/self-repair.js';
+import { DamageError, removedError } from './ports/errors.js';
 import type { MemberConfig } from './ports/member-config.js';
 import { ConflictGuard } from './replication/conflict/conflict-guard.js';
 import { RollbackGuard } from './replication/rollback/rollback-guard.js';
@@ -152,6 +154,30 @@ describe('the holder of lost writes is reported on all members, and keeps them',
     await cluster.clock.advance(8000);
     expect(reports(forked)).toBe(6);
     await expectPreserved(forked);
+  });
+});
+
+describe('the holder keeps its data', () => {
+  async function reported(): Promise<Fork> {
+    const forked = await fork({ writes: 5 });
+    await forked.start(forked.holder);
+    await forked.cluster.clock.advance(8000);
+    return forked;
+  }
+
+  it.each([
+    ['a damaged store', new DamageError('store', 'damaged')],
+    ['a damaged log', new DamageError('log', 'damaged')],
+    ['its removal', removedError()],
+  ])('and asks for no repair after %s', async (_, failure) => {
+    const { holder } = await reported();
+    await holder.stop();
+    const touched = (): never => {
+      throw new Error('the repair has begun');
+    };
+    const host = { newSecret: touched, serve: touched, callers: touched, setAside: touched };
+    const repair = new SelfRepair(holder.config, { fileSystem: holder.disk, host });
+    await expect(repair.prepare(failure)).rejects.toThrow('Autopilot does not repair this member');
   });
 });
 

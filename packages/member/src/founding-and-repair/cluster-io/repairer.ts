@@ -109,6 +109,7 @@ export class Repairer {
         ...member,
         isConnected: member.id === self || ports.peers.connectedSinceMs(member.id) !== undefined,
         hasFinding: integrity.findings.of(member.id) !== undefined,
+        holdsLostWrites: integrity.findings.of(member.id)?.kind === 'conflict',
       })),
       feature: isEnabled ? 'on' : isDisabledIn(storage.store, repair) ? 'disabled' : 'off',
       repairs: log.state,

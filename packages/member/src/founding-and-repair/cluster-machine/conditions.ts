@@ -20,6 +20,12 @@ export const repairConditions = {
     return `the healthy voters are no majority: of ${voters.length}, these are down or damaged: ${names}`;
   },
 
+  wouldLoseWrites({ members }: ClusterView, id: MemberId): string | undefined {
+    return members.some((member) => member.id === id && member.holdsLostWrites === true)
+      ? `member ${hexOf(id)} holds committed writes that the others have lost, and a repair would discard them`
+      : undefined;
+  },
+
   /** The leader's store is the source of a repair, so a majority must have had the same data at or after this log index. */
   lacksAgreement(agreedIndex: number, index: number): string | undefined {
     return agreedIndex >= index

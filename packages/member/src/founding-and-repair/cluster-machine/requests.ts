@@ -140,7 +140,7 @@ function begin(
   before: ClusterState,
   view: ClusterView,
   member: MemberRecord,
-  { lost, secret, reason, freeBytes = Infinity }: RepairRequest,
+  { lost, secret, reason, memberId, freeBytes = Infinity }: RepairRequest,
 ): RequestStep {
   const { id } = member;
   const { repairs, wallMs, decidingTerm: term } = view;
@@ -151,6 +151,8 @@ function begin(
   const asked = earlier?.ticket === ticket ? earlier : { ticket, index: view.appliedIndex };
   const state = withObserved(before, view, id, { asked });
   const obstacle =
+    // An asker without an id has an empty data directory, so the operator has already moved those writes away.
+    (memberId === undefined ? undefined : repairConditions.wouldLoseWrites(view, id)) ??
     findOtherRepair(repairs, id) ??
     repairConditions.lacksMajority(view, id) ??
     (lost === 'log' ? repairConditions.cannotReplace(state, view, id) : undefined) ??

@@ -14,6 +14,8 @@ export interface SeenMember extends MemberRecord {
   readonly isConnected: boolean;
   /** Whether the member has reported damage. */
   readonly hasFinding: boolean;
+  /** Whether its finding is that it holds committed writes which this member lacks. */
+  readonly holdsLostWrites?: boolean;
 }
 
 /** What a member knows at the time of an event. The functions only read, and exist for the values that few events need. */

@@ -3,8 +3,9 @@ import { loadSnapshots, readLog } from '@kv/wal';
 import { invariant } from '@kv/wire';
 import { withDefaults, type ResolvedPorts } from '../../member-ports.js';
 import type { Joining } from '../../ports/bootstrap-network.js';
-import { DamageError } from '../../ports/errors.js';
+import { DamageError, MemberError } from '../../ports/errors.js';
 import type { MemberConfig } from '../../ports/member-config.js';
+import { ConflictFile } from '../../services/integrity/conflict-file.js';
 import { dataDirOf, type DataDir } from '../../startup/data-dir.js';
 import { decodeIdentity, type Identity } from '../../startup/founding.js';
 import { readClusterFile, writeClusterFile, type KnownCluster } from '../cluster-file.js';
@@ -53,6 +54,7 @@ export class SelfRepair {
     const error = findInterruptedRepair(fileSystem, memberDir) ?? failure;
     if (error === undefined) return;
     if (!isRepairable(this.#config, error)) throw error;
+    this.#refuseIfHoldingLostWrites(error);
     for (const directory of [snapDir, walDir]) fileSystem.makeDirectory(directory);
     const lock = lockLog(walDir);
     try {
@@ -104,6 +106,18 @@ export class SelfRepair {
     const outcome = await this.#runDamaged(damage, known, { failure, signal });
     invariant(outcome.type === 'granted', 'a lost log is repaired by a new id');
     return new GrantedRepair(failure.message, outcome.joining);
+  }
+
+  /** The error has no cause, because that would make it repairable too. */
+  #refuseIfHoldingLostWrites({ message }: Error): void {
+    const { fileSystem } = this.#ports;
+    const { memberDir } = this.#dirs;
+    const file = new ConflictFile(fileSystem, memberDir);
+    if (file.read(readClusterFile(fileSystem, memberDir).memberId) === undefined) return;
+    throw new MemberError(
+      'damaged_data',
+      `${message}. Autopilot does not repair this member, because ${file.path} records that it holds committed writes that other members have lost`,
+    );
   }
 
   #takeGranted(): Joining | undefined {
