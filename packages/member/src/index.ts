@@ -91,7 +91,11 @@ export { decodeSnapshotBody, encodeSnapshotBody } from './snapshots/snapshot-bod
 export { findExportObstacle } from './startup/export-obstacle.js';
 export { foundingMemberId } from './startup/identity.js';
 export { askCluster } from './startup/remote-cluster.js';
-export { isCompatible as isCompatibleCluster } from './startup/version-window.js';
+export {
+  checkVersion as checkClusterVersion,
+  isCompatible as isCompatibleCluster,
+} from './startup/version-window.js';
+export type { VersionVerdict } from './startup/version-window.js';
 export { findDifference } from './startup/same-urls.js';
 export type { ResolvingPorts } from './startup/same-urls.js';
 export { Replay } from './startup/replay.js';

@@ -12,7 +12,7 @@ import type { BootstrapNetwork, Joining } from '../ports/bootstrap-network.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import { describeCluster, findCluster, type RemoteCluster } from './remote-cluster.js';
 import { findDifference } from './same-urls.js';
-import { isCompatible } from './version-window.js';
+import { checkVersion } from './version-window.js';
 
 interface BootstrapPorts {
   readonly network: BootstrapNetwork;
@@ -47,9 +47,10 @@ export async function joinCluster(config: MemberConfig, ports: BootstrapPorts): 
     throw failed(`member ${hexOf(own.id)} has already been bootstrapped`);
   }
   const others = cluster.members.filter(({ id }) => id !== own.id);
-  if (!(await isCompatible(others, requestTimeoutMs, ports))) {
-    throw failed('incompatible with current running cluster');
-  }
+  const { type } = await checkVersion(others, requestTimeoutMs, ports);
+  if (type === 'unanswered')
+    throw failed('cannot fetch the version of the cluster: no member responded');
+  if (type !== 'compatible') throw failed('incompatible with current running cluster');
   if (cluster.members.filter(({ isLearner }) => isLearner).length > maxLearners) {
     throw failed('membership: too many learner members in cluster');
   }

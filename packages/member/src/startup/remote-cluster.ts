@@ -9,6 +9,9 @@ import type { Logger } from '../ports/logger.js';
 import type { BootstrapNetwork } from '../ports/bootstrap-network.js';
 import { membersFromJson, type MemberRecord } from '../ports/member-record.js';
 
+/** How often a member that joins asks a question that gets no response, before it gives up. */
+export const ASKING_ROUNDS = 3;
+
 export interface RemoteCluster {
   readonly clusterId: ClusterId;
   /** The cluster's members in ascending order of id. The list is never empty. */
@@ -38,7 +41,7 @@ export async function askCluster(
 
 /**
  * Asks the URLs one after another, and returns the first response that lists exactly `memberCount` members. Failing
- * that, it returns the first valid response, or undefined if there is none.
+ * that, it asks the URLs that did not respond again, and finally returns the first valid response, or undefined if there is none.
  *
  * Taking the first response would not be enough. A lagging member may not have applied this member's addition yet, and
  * may be unable to catch up until this member has joined.
@@ -51,14 +54,18 @@ export async function findCluster(
   logger: Logger,
 ): Promise<RemoteCluster | undefined> {
   let first: RemoteCluster | undefined;
-  for (const url of urls) {
-    try {
-      const cluster = await askCluster(network, url, timeoutMs);
-      if (cluster.members.length === memberCount) return cluster;
-      first ??= cluster;
-    } catch (error) {
-      const fields = { address: `${url}/members`, error: errorOf(error) };
-      logger.log('warn', 'failed to get cluster response', fields);
+  const unanswered = new Set(urls);
+  for (let round = 0; round < ASKING_ROUNDS; round++) {
+    for (const url of unanswered) {
+      try {
+        const cluster = await askCluster(network, url, timeoutMs);
+        if (cluster.members.length === memberCount) return cluster;
+        first ??= cluster;
+        unanswered.delete(url);
+      } catch (error) {
+        const fields = { address: `${url}/members`, error: errorOf(error) };
+        logger.log('warn', 'failed to get cluster response', fields);
+      }
     }
   }
   return first;

@@ -7,8 +7,10 @@ import type { Logger } from '../ports/logger.js';
 import { FEATURE_VERSION } from '../ports/version.js';
 import type { BootstrapNetwork } from '../ports/bootstrap-network.js';
 import type { MemberRecord } from '../ports/member-record.js';
+import { ASKING_ROUNDS } from './remote-cluster.js';
 
 type MajorMinor = readonly [number, number];
+type Window = readonly [lowest: MajorMinor, highest: MajorMinor];
 
 const LOWEST: MajorMinor = [3, 0];
 
@@ -17,40 +19,78 @@ export interface WindowPorts {
   readonly logger: Logger;
 }
 
+export type VersionVerdict =
+  | { readonly type: 'compatible' }
+  /** `version` is the cluster's major and minor version. */
+  | { readonly type: 'incompatible'; readonly version: string }
+  /** Members have responded, but the cluster has no version yet. */
+  | { readonly type: 'undecided' }
+  /** A response that the verdict depends on is missing. That says nothing about the version. */
+  | { readonly type: 'unanswered' };
+
+/** Returns false also if no member responds. `checkVersion` tells the two apart. */
 export async function isCompatible(
   others: readonly MemberRecord[],
   timeoutMs: number,
   ports: WindowPorts,
 ): Promise<boolean> {
-  const versions = await Promise.all(
-    others.map(async (member) => versionIn(await ask(member, '/version', timeoutMs, ports))),
-  );
-  const [lowest, highest] = windowOf(await isDowngrading(others, timeoutMs, ports));
-  const known = versions.filter((version) => version !== undefined);
-  const outside = known.find((version) => isBelow(version, lowest) || isBelow(highest, version));
-  if (outside !== undefined) {
-    const how = isBelow(outside, lowest) ? 'low' : 'high';
-    ports.logger.log('warn', `cluster version of remote member is not compatible; too ${how}`, {
-      'remote-member-cluster-version': outside.join('.'),
-      'minimum-cluster-version-supported': lowest.join('.'),
-      'maximum-cluster-version-supported': highest.join('.'),
-    });
+  return (await checkVersion(others, timeoutMs, ports)).type === 'compatible';
+}
+
+/** Asks the members for the cluster's version, and asks again a few times while the verdict is `unanswered`. */
+export async function checkVersion(
+  others: readonly MemberRecord[],
+  timeoutMs: number,
+  ports: WindowPorts,
+): Promise<VersionVerdict> {
+  for (let round = 1; ; round++) {
+    const verdict = await checkOnce(others, timeoutMs, ports);
+    if (verdict.type !== 'unanswered' || round === ASKING_ROUNDS) return verdict;
   }
-  return known.length > 0 && outside === undefined;
+}
+
+async function checkOnce(
+  others: readonly MemberRecord[],
+  timeoutMs: number,
+  ports: WindowPorts,
+): Promise<VersionVerdict> {
+  const bodies = await Promise.all(
+    others.map((member) => ask(member, '/version', timeoutMs, ports)),
+  );
+  const known = bodies.map(versionIn).filter((version) => version !== undefined);
+  if (known.length === 0)
+    return { type: bodies.some((body) => body !== undefined) ? 'undecided' : 'unanswered' };
+  const downgrading = await isDowngrading(others, timeoutMs, ports);
+  const findOutside = ([lowest, highest]: Window): MajorMinor | undefined =>
+    known.find((version) => isBelow(version, lowest) || isBelow(highest, version));
+  // A cluster that needs this member for its quorum cannot tell whether it is being downgraded, so silence must not keep the member out.
+  const window = windowOf(downgrading ?? false);
+  const outside = findOutside(window);
+  if (outside === undefined) return { type: 'compatible' };
+  if (downgrading === undefined && findOutside(windowOf(true)) === undefined)
+    return { type: 'unanswered' };
+  const [lowest, highest] = window;
+  const how = isBelow(outside, lowest) ? 'low' : 'high';
+  ports.logger.log('warn', `cluster version of remote member is not compatible; too ${how}`, {
+    'remote-member-cluster-version': outside.join('.'),
+    'minimum-cluster-version-supported': lowest.join('.'),
+    'maximum-cluster-version-supported': highest.join('.'),
+  });
+  return { type: 'incompatible', version: outside.join('.') };
 }
 
 /**
  * Returns the lowest and the highest cluster version that this release may join. During a downgrade to this release,
  * the cluster version is still one minor version higher.
  */
-function windowOf(isDowngrading: boolean): readonly [MajorMinor, MajorMinor] {
+function windowOf(isDowngrading: boolean): Window {
   const [major, minor] = majorMinorOf(FEATURE_VERSION) ?? LOWEST;
   const next: MajorMinor = [major, minor + 1];
   return isDowngrading ? [next, next] : [LOWEST, [major, minor]];
 }
 
 /**
- * Returns whether a downgrade is enabled, according to the first member that can tell, or false if none can. The
+ * Returns whether a downgrade is enabled, according to the first member that can tell, or undefined if none can. The
  * members are asked in parallel. A member without a quorum blocks until the timeout, and the quorum may depend on this
  * member joining.
  */
@@ -58,13 +98,13 @@ async function isDowngrading(
   others: readonly MemberRecord[],
   timeoutMs: number,
   ports: WindowPorts,
-): Promise<boolean> {
+): Promise<boolean | undefined> {
   const answers = others.map(async (member) => {
     const answer = await ask(member, '/downgrade/enabled', timeoutMs, ports);
     if (answer === 'true' || answer === 'false') return answer === 'true';
     throw new Error('this member does not know');
   });
-  return Promise.any(answers).catch(() => false);
+  return Promise.any(answers).catch(() => undefined);
 }
 
 /**

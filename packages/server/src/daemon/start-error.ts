@@ -109,6 +109,10 @@ const HINTS_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
       'keep --initial-cluster-state=existing. If it is new, check that the other members of --initial-cluster are running',
   ],
   [
+    /^cannot fetch the version of the cluster.*$/s,
+    'check that the other members are running and can be reached, then start this member again with the same flags',
+  ],
+  [
     /^.* is the data directory of another member: .*$/s,
     "correct --data-dir or the member's settings. If this member has lost its own data, do not copy that of another: remove the member, " +
       'add it again, and start it with an empty data directory',

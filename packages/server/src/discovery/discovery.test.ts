@@ -12,6 +12,8 @@ import { discoverByToken, type DiscoveryService } from './token-discovery.js';
 
 describe('by DNS', () => {
   let records: Map<string, readonly SrvRecord[]>;
+  /** The number of upcoming lookups of one host that get no response. */
+  let timeouts: number;
   const hosts = new Map([
     ['a.example', '10.0.0.1'],
     ['b.example', '10.0.0.2'],
@@ -24,6 +26,8 @@ describe('by DNS', () => {
         : Promise.resolve(found);
     },
     resolve: (host) => {
+      if (host === 'b.example' && timeouts-- > 0)
+        return Promise.reject(Object.assign(new Error('timed out'), { code: 'EAI_AGAIN' }));
       const address = hosts.get(host);
       return address === undefined
         ? Promise.reject(new Error(`lookup ${host}: no such host`))
@@ -43,12 +47,23 @@ describe('by DNS', () => {
 
   beforeEach(() => {
     records = new Map();
+    timeouts = 0;
   });
 
   const two: readonly SrvRecord[] = [
     { target: 'b.example.', port: 2380 },
     { target: 'a.example.', port: 2380 },
   ];
+
+  it('a lookup without a response is repeated, and never leaves a member out', async () => {
+    records.set('_etcd-server._tcp.example', two);
+    timeouts = 2;
+    expect(await find('http://10.0.0.1:2380')).toHaveLength(2);
+    timeouts = Infinity;
+    expect(await find('http://10.0.0.1:2380')).toContain(
+      'DNS does not respond to the lookup of b.example',
+    );
+  });
 
   it('the record of this member is recognized by its address, and the others are numbered', async () => {
     records.set('_etcd-server._tcp.example', two);

@@ -30,8 +30,12 @@ interface Service {
   readonly scheme: 'http' | 'https';
 }
 
+/** The error codes of a lookup that got no response, as opposed to the response that the name does not exist. */
+const UNANSWERED: readonly unknown[] = ['EAI_AGAIN', 'ETIMEOUT', 'ECONNREFUSED'];
+const ATTEMPTS_MAX = 3;
+
 /**
- * Returns the initial members. Throws `bootstrap_failed` if DNS lists no members, or if this member is not among them.
+ * Returns the initial members. Throws `bootstrap_failed` if DNS does not respond, if it lists no members, or if this member is not among them.
  */
 export async function discoverBySrv(
   { domain, suffix }: SrvDiscovery,
@@ -44,13 +48,17 @@ export async function discoverBySrv(
     { name: `etcd-server-ssl${tail}`, scheme: 'https' },
     { name: `etcd-server${tail}`, scheme: 'http' },
   ];
+  const patient: Resolver = {
+    srv: (name) => insist(name, () => resolver.srv(name)),
+    resolve: (host) => insist(host, () => resolver.resolve(host)),
+  };
   const found: string[] = [];
   const failures: string[] = [];
   for (const service of services) {
-    const outcome = await lookUp(service, domain, config, resolver).catch(
-      (error: unknown) =>
-        `error querying DNS SRV records for _${service.name} ${errorOf(error).message}`,
-    );
+    const outcome = await lookUp(service, domain, config, patient).catch((error: unknown) => {
+      if (error instanceof MemberError) throw error;
+      return `error querying DNS SRV records for _${service.name} ${errorOf(error).message}`;
+    });
     logger.log(
       'info',
       `get cluster for ${service.name.slice(0, service.name.length - tail.length)} SRV`,
@@ -70,6 +78,25 @@ export async function discoverBySrv(
   if (found.length === 0) throw failed(failures.join('\n'));
   for (const node of found) logger.log('info', 'got bootstrap from DNS for etcd-server', { node });
   return foundersOf(found, config.name);
+}
+
+/**
+ * Repeats a lookup that fails, and throws `bootstrap_failed` if it never gets a response. To skip that name would leave members out, and this
+ * member would found another cluster than they do. Some servers report a failure for every name that they lack, so that counts once it is repeated.
+ */
+async function insist<T>(name: string, lookUpOnce: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await lookUpOnce();
+    } catch (error) {
+      const code = error instanceof Error && 'code' in error ? error.code : undefined;
+      const isUnanswered = UNANSWERED.includes(code);
+      if ((isUnanswered || code === 'ESERVFAIL') && attempt < ATTEMPTS_MAX) continue;
+      throw isUnanswered
+        ? failed(`DNS does not respond to the lookup of ${name}: ${errorOf(error).message}`)
+        : error;
+    }
+  }
 }
 
 function foundersOf(found: readonly string[], name: string): MemberConfig['initialCluster'] {
@@ -106,6 +133,7 @@ async function lookUp(
         );
       } else members.push(`${memberName}=${url}`);
     } catch (error) {
+      if (error instanceof MemberError) throw error;
       problem = error;
     }
   }

@@ -1,5 +1,5 @@
 /** Checks the peer network in both directions, as far as that is possible before the cluster is changed. */
-import { FEATURE_VERSION, askCluster, errorOf, hexOf, isCompatibleCluster } from '@kv/member';
+import { FEATURE_VERSION, askCluster, checkClusterVersion, errorOf, hexOf } from '@kv/member';
 import type { BootstrapNetwork, Logger, MemberRecord } from '@kv/member';
 import { CallError, type MemberList, type PeerChecks } from './ports.js';
 
@@ -37,15 +37,24 @@ export function askAsPeer(
 }
 
 async function reachSelf(url: string, { network, probeText }: PeerCheckPorts): Promise<void> {
-  const { body } = await network.get(url + PROBE_PATH, ASK_MS_MAX).catch((error: unknown) => {
-    const { message } = errorOf(errorOf(error).cause ?? error);
-    const outcome = /ECONNREFUSED|ENOENT|tls:|x509:|SSL/.test(message)
-      ? 'misconfigured'
-      : 'unknown';
-    const text = `this member cannot be reached at its peer URL ${url}: ${message}`;
-    throw new CallError(outcome, text, SELF_HINT);
-  });
+  const { status, body } = await network
+    .get(url + PROBE_PATH, ASK_MS_MAX)
+    .catch((error: unknown) => {
+      const { message } = errorOf(errorOf(error).cause ?? error);
+      const outcome = /ECONNREFUSED|ENOENT|tls:|x509:|SSL/.test(message)
+        ? 'misconfigured'
+        : 'unknown';
+      const text = `this member cannot be reached at its peer URL ${url}: ${message}`;
+      throw new CallError(outcome, text, SELF_HINT);
+    });
   if (body.toString('utf8') === probeText) return;
+  // A proxy responds like this when it has lost the request, which does not show who is behind it.
+  if (status >= 500)
+    throw new CallError(
+      'unknown',
+      `this member's peer URL ${url} responds with status ${status}`,
+      SELF_HINT,
+    );
   throw new CallError(
     'misconfigured',
     `another process responds at this member's peer URL ${url}`,
@@ -71,22 +80,22 @@ async function reachCluster(cluster: MemberList, ports: PeerCheckPorts): Promise
       'check firewalls, and the --peer-* certificates of this member. If a member advertises a wrong URL, such as localhost, correct it with "kvctl member update"',
     );
   });
-  const url = `${reached.peerUrls.join()}/version`;
-  const readVersion = (): Promise<string | undefined> =>
-    network.get(url, ASK_MS_MAX).then(
-      ({ body }) => /"etcdcluster":\s*"(\d+\.\d+)/.exec(body.toString('utf8'))?.[1],
-      () => undefined,
-    );
-  const version = await readVersion();
-  if (version === undefined) {
-    throw new CallError('refused', 'the cluster has not decided its version yet');
+  const verdict = await checkClusterVersion([reached], ASK_MS_MAX, { network, logger });
+  switch (verdict.type) {
+    case 'compatible':
+      return;
+    case 'undecided':
+      throw new CallError('refused', 'the cluster has not decided its version yet');
+    case 'unanswered':
+      throw new CallError(
+        'refused',
+        `${reached.peerUrls.join()} does not respond with the version of the cluster`,
+      );
+    case 'incompatible':
+      throw new CallError(
+        'misconfigured',
+        `incompatible with current running cluster: its version is ${verdict.version}, and this member's is ${FEATURE_VERSION}`,
+        'a member cannot join a cluster of a newer version, or one that is being downgraded to an older version than its own',
+      );
   }
-  if (await isCompatibleCluster([reached], ASK_MS_MAX, { network, logger })) return;
-  // The check also fails if that member has just stopped, which must not be reported as a wrong version.
-  if ((await readVersion()) !== version) throw new CallError('refused', `${url} does not respond`);
-  throw new CallError(
-    'misconfigured',
-    `incompatible with current running cluster: its version is ${version}, and this member's is ${FEATURE_VERSION}`,
-    'a member cannot join a cluster of a newer version, or one that is being downgraded to an older version than its own',
-  );
 }

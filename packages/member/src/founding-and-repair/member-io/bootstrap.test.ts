@@ -21,12 +21,16 @@ let clock: FakeClock;
 let asked: string[];
 /** The URLs whose requests never get a response. */
 let silent: Set<string>;
+/** Each item makes one request for that URL fail. */
+let lost: string[];
 
 const network: BootstrapNetwork = {
   get: (url) => {
     asked.push(url);
     if (silent.has(url)) return new Promise(() => undefined);
-    const body = answers.get(url);
+    const isLost = lost.includes(url);
+    if (isLost) lost.splice(lost.indexOf(url), 1);
+    const body = isLost ? undefined : answers.get(url);
     if (body === undefined) return Promise.reject(new Error('connection refused'));
     const answer: LookupAnswer = { status: 200, clusterId: CLUSTER, body: Buffer.from(body) };
     return Promise.resolve(answer);
@@ -97,6 +101,7 @@ beforeEach(() => {
   clock = new FakeClock();
   asked = [];
   silent = new Set();
+  lost = [];
 });
 
 describe('a founder', () => {
@@ -207,6 +212,22 @@ describe('a member that joins', () => {
     says(A, members.slice(0, 2));
     says(B, members);
     expect(await begin(configOf('existing'))).toMatchObject({ joining: { memberId: 3n } });
+  });
+
+  it.each(['members', 'version'])('asks again if a response to /%s is lost', async (path) => {
+    says(A, members.slice(0, 2));
+    answers.delete(`${A}/version`);
+    says(B, members);
+    lost = [`${B}/${path}`, `${B}/${path}`];
+    expect(await refusal(configOf('existing'))).toBe('none');
+  });
+
+  it('does not call a cluster incompatible that never tells its version', async () => {
+    says(B, members);
+    answers.delete(`${B}/version`);
+    expect(await refusal(configOf('existing'))).toBe(
+      'cannot fetch the version of the cluster: no member responded',
+    );
   });
 
   it('where nobody answers', async () => {
