@@ -100,6 +100,7 @@ it.skipIf(released === undefined)(
 
     const chosen = await restore('--at', '4');
     expect(chosen.text).toMatch(`chose a restore point\t{"history": "${upgraded}"`);
+    expect(chosen.text).toMatch(/later revisions.*--bump-revision=\d+ --mark-compacted/);
     expect(chosen.text).toMatch(/restored snapshot.*"revision": 4, "hash": \d+/);
     const restored = await serve(1);
     await daemon?.line('the backup holds other histories, which never expire');

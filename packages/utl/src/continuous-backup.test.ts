@@ -1,8 +1,10 @@
 /** Goal: a command on a live backup survives the expiry of a file that it has listed. Method: the test deletes the file after the listing. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { Catalogue } from '@kv/backup';
+import type { Io } from '@kv/ctl';
 import { afterAll, expect, it } from 'vitest';
-import { withBackup } from './continuous-backup.js';
+import { warnOfReusedRevisions, withBackup } from './continuous-backup.js';
 import { newFolder } from './testing/directories.js';
 
 const root = newFolder();
@@ -27,4 +29,22 @@ it('lists again when a file has expired, and only then', async () => {
   });
   await expect(failing).rejects.toThrow('another cause');
   expect(read).toEqual([4, 5]);
+});
+
+it.each([
+  [10, 0, '--bump-revision=22 --mark-compacted'],
+  [10, 21, '--bump-revision=22 --mark-compacted'],
+  [10, 22, undefined],
+  [30, 0, undefined],
+])('a restore of revision %i of 30 with a bump of %i advises %s', (revision, bump, advice) => {
+  const names = [10, 30].map(
+    (n) =>
+      `history-20300131T120000000Z-0000002a/00000000000000${n}-2-be3eaafd-${n}-20300131T120000000Z.db`,
+  );
+  const catalogue = new Catalogue(names.map((name) => ({ name, bytes: 1 })));
+  let text = '';
+  const io = { stderr: (line: string) => void (text += line) } as Io;
+  const point = { history: catalogue.histories[0]?.id ?? '', index: revision, term: 2, revision };
+  warnOfReusedRevisions(io, catalogue, point, bump);
+  expect(/--bump-revision=\d+ --mark-compacted/.exec(text)?.[0]).toBe(advice);
 });

@@ -17,6 +17,7 @@ import {
   isContinuous,
   logRestorePoint,
   parseRestoreQuery,
+  warnOfReusedRevisions,
   withBackup,
   withRestorePoint,
   type OpenBackup,
@@ -154,6 +155,7 @@ async function build(request: RestoreRequest, stage: Stage): Promise<StagedMembe
       { history: historyOf(utility), at: parseRestoreQuery(at) },
       (database, point, bypassed) => {
         logRestorePoint(utility.io, point, bypassed);
+        warnOfReusedRevisions(utility.io, backup.catalogue, point, request.bumpRevision);
         parent = point;
         return make({ database });
       },
