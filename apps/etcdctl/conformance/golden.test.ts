@@ -13,6 +13,8 @@ import { scenes, type Scene } from './scenes.js';
 const isRecording = process.env['UPDATE_TESTDATA'] === '1';
 /** Later differences often follow from the first ones. */
 const shownMax = 5;
+/** kvctl adds this line to a downgrade only on our server, so the records lack it. */
+const STORE_WARNING = /\n! Warning: etcd cannot open the store .*"kvutl export".*/;
 
 const usesReference = isRecording || process.env['KV_LONG'] === '1';
 if (usesReference && !hasReference)
@@ -51,6 +53,14 @@ describe.each(scenes)('$name', { timeout: 600_000 }, (scene) => {
   );
 
   test.runIf(existsSync(ourServer))('kvctl on our server answers as recorded', async () => {
-    expectGolden(scene, await answers(kvctl, ourServer, scene));
+    const entries = await answers(kvctl, ourServer, scene);
+    const downgrades = entries.filter(({ text }) =>
+      /^\| Downgrade (enable|validate) success/m.test(text),
+    );
+    expect(downgrades.filter(({ text }) => !STORE_WARNING.test(text))).toEqual([]);
+    expectGolden(
+      scene,
+      entries.map((entry) => ({ ...entry, text: entry.text.replace(STORE_WARNING, '') })),
+    );
   });
 });

@@ -1,15 +1,23 @@
 /** `downgrade`: back to an older version of the cluster. */
 import { fromText, toText, type ByteString } from '@kv/cli';
+import { KvError } from '@kv/client/raw';
+import { featuresService } from '@kv/proto/features';
 import {
   DowngradeRequest,
   DowngradeRequest_DowngradeAction,
   maintenanceService,
 } from '@kv/proto/maintenance';
+import type { Session } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
 import { unlessEmpty } from '../print/json-value.js';
 import { sentenceReport } from '../print/reports.js';
 import { orFail } from './shared/calls.js';
+
+const GRPC_UNIMPLEMENTED = 12;
+const STORE_WARNING: string =
+  'Warning: etcd cannot open the store of this member, whatever its storage version says, so do not start etcd on its data directory. ' +
+  'The way back to etcd is "kvutl export": see "Go back to etcd" in the manual.\n';
 
 /** `downgrade validate`: whether the cluster can go back to an older version. */
 export async function validate(context: CommandContext): Promise<ExitCode> {
@@ -44,7 +52,8 @@ export async function downgrade(
   action: DowngradeRequest_DowngradeAction,
   target: ByteString,
 ): Promise<ExitCode> {
-  const { client, config, printer } = await context.open();
+  const session = await context.open();
+  const { client, config, printer } = session;
   const method = maintenanceService.downgrade;
   const request = DowngradeRequest.create({ action, version: toText(target) });
   const settings = { timeoutMs: config.commandTimeoutMs };
@@ -52,5 +61,14 @@ export async function downgrade(
   const version = fromText(answer.version);
   const sentence = `Downgrade ${verb} success, cluster version ${version}`;
   printer.report(sentenceReport(method, answer, sentence, unlessEmpty('version', version)));
+  if (verb !== 'cancel' && (await isOurs(session))) context.io.stderr(STORE_WARNING);
   return ExitCode.success;
+}
+
+/** Our members report the version of etcd whose API they have, but etcd lacks this method. */
+function isOurs({ client, config }: Session): Promise<boolean> {
+  return client.call(featuresService.list, {}, { timeoutMs: config.commandTimeoutMs }).then(
+    () => true,
+    (error: unknown) => !(error instanceof KvError && error.grpcCode === GRPC_UNIMPLEMENTED),
+  );
 }

@@ -176,7 +176,7 @@ class Takeover {
     if (segmentNames(source).length === 0) {
       const places = [...new Set([this.#targetLog, usual])].join(' or ');
       refuse(
-        `${member} has a database of etcd, but there is no log in ${places}: give the --wal-dir that etcd had`,
+        `${member} has a database of etcd, but there is no log in ${places}: give the --wal-dir that etcd had. If the database was copied here without a log, use "kvutl snapshot restore" on it instead`,
       );
     }
     if (source !== usual && segmentNames(usual).length > 0 && !continuesLog(source, usual)) {

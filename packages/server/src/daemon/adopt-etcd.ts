@@ -2,6 +2,7 @@
  * Takes over a data directory that etcd has written: converts it to our format, and keeps etcd's original files next to
  * the result.
  */
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { convertStore, loadEngine, openStore } from '@kv/engine';
 import { isDatabase, takeOver } from '@kv/member';
@@ -66,8 +67,19 @@ export function explainTakeoverError(error: unknown, dataDir: string): unknown {
     return new StartError('discovery failed', error.message, { hint, cause: error });
   }
   if (!holdsEtcd(dataDir)) return error;
+  const path = join(dataDir, 'member', 'snap', 'db');
+  if (error.message.includes('there is no log in') && endsWithDigest(path)) {
+    const message = `${path} is a snapshot, and a member cannot start on one until "kvutl snapshot restore" has made a data directory of it`;
+    const hint = `move that file out of ${dataDir}, and run "kvutl snapshot restore" on it with an empty directory as --data-dir`;
+    return new StartError('discovery failed', message, { hint, cause: error });
+  }
   const hint = `the takeover was refused before it changed anything, so etcd can still use ${dataDir}. Paths below member.staging name copies of its files`;
   return new StartError('discovery failed', error.message, { hint, cause: error });
+}
+
+/** A database consists of whole pages, and `snapshot save` appends 32 bytes of SHA-256 to them. */
+function endsWithDigest(path: string): boolean {
+  return statSync(path).size % 512 === 32;
 }
 
 /** Whether the store in the data directory is in etcd's format. */

@@ -26,7 +26,9 @@ export function checkVersions(cluster: Cluster, notes: Notes): void {
     id: 'downgrade-enabled',
     summary: 'A downgrade is enabled, but has not been finished.',
     evidence: [`its target is version ${target}`],
-    advice: 'Restart each member with that version, or cancel the downgrade.',
+    advice: programs.has(false)
+      ? 'Cancel the downgrade. etcd cannot open the stores of these members, whatever their storage version says. The way back to etcd is `kvutl export`.'
+      : 'Restart each member with that version, or cancel the downgrade.',
     ...(cluster.hasQuorum && { steps: [clusterStep(cluster, ['downgrade', 'cancel'])] }),
   });
 }

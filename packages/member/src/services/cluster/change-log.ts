@@ -79,7 +79,9 @@ export function logMembershipChange(
   used: readonly string[],
 ): void {
   if (problem !== undefined) {
-    logger.log('error', 'Validation on configuration change failed', {
+    // The caller gets the refusal. Members that join together meet the limit on learners as a matter of course, and wait.
+    const level = problem === 'tooManyLearners' ? 'info' : 'warn';
+    logger.log(level, 'Validation on configuration change failed', {
       'local-member-id': self,
       'member-id': memberId,
       change,

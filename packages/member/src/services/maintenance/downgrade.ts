@@ -6,6 +6,7 @@
 import { DowngradeRequest_DowngradeAction as Action, DowngradeResponse } from '@kv/proto';
 import type { DowngradeRequest } from '@kv/proto';
 import type { UnaryCall } from '@kv/rpc';
+import type { Logger } from '../../ports/logger.js';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeDowngradeSet } from '../../requests/state-codec.js';
 import type { Membership } from '../../state/membership.js';
@@ -24,6 +25,7 @@ export interface DowngradeParts {
   readonly readIndex: ReadIndexRounds;
   readonly proposer: Proposer;
   readonly headers: ResponseHeaders;
+  readonly logger: Logger;
   readonly currentRevision: () => number;
 }
 
@@ -96,6 +98,16 @@ function set(call: UnaryCall, enabled: boolean, target: string, parts: Downgrade
   const request = encodeDowngradeSet(enabled, target);
   proposer.propose(proposer.draft(RequestField.downgradeSet, request), {
     applied: () => {
+      // The storage version now falls, which in etcd's guide is the signal to replace the program.
+      if (enabled) {
+        parts.logger.log(
+          'warn',
+          'a downgrade is enabled, but etcd cannot open the store of this member',
+          {
+            hint: 'do not start etcd on this data directory. The way back to etcd is "kvutl export"',
+          },
+        );
+      }
       respond(call, parts);
     },
     failed: (failure) => {
