@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { NODE_VERSION, nodeBin, pnpmScript, root, toolchainEnv } from './toolchain.mjs';
 
-const LATEST = '9daeec9';
+const LATEST = '63897ade';
 const NOT_AVAILABLE = 3;
 /** Longer than a build takes on a machine that is busy with other things. */
 const WAIT_MS_MAX = 20 * 60_000;

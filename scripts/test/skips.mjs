@@ -37,7 +37,7 @@ function canMountSmallDisk() {
 
 function hasReleases() {
   const script = join(root, 'scripts', 'released.mjs');
-  return ['64f8a8c', '9daeec9'].every(
+  return ['64f8a8c', '9daeec9', '63897ade'].every(
     (commit) => spawnSync(nodeBin, [script, commit]).status !== NOT_AVAILABLE,
   );
 }
@@ -112,7 +112,7 @@ export const SKIP_REASONS = [
     ['apps/etcd/e2e/join/releases.test.ts', /^joins release/],
     guidesNeeding('previous'),
     'apps/etcd/e2e/{backup-histories,feature-switches,features,formats}.test.ts',
-    'apps/etcd/e2e/{integrity/mixed,promotion-token,starting-state,upgrade}.test.ts',
+    'apps/etcd/e2e/{integrity/mixed,promotion-token,repair/upgrade,starting-state,upgrade}.test.ts',
     'packages/client/test/recipes/released.test.ts',
   ),
   missing(

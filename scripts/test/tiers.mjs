@@ -21,6 +21,7 @@ export const TIERS = [
   ['apps/etcd/e2e/migration/migration.test.ts', 'release', 145],
   ['apps/etcd/e2e/repair/at-scale.test.ts', 'release', 300],
   ['apps/etcd/e2e/repair/{joined,refusals}.test.ts', 'release', 120],
+  ['apps/etcd/e2e/repair/upgrade.test.ts', 'release', 200],
   ['apps/etcd/e2e/snapshot.test.ts', 'release', 100],
   ['apps/etcd/e2e/starting-state.test.ts', 'release', 100],
   ['apps/sim/src/engine-stores.test.ts', 'release', 100],

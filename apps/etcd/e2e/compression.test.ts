@@ -1,5 +1,5 @@
 /**
- * Goal: `--compression` waits for the last member of the previous release, then shrinks the stores without changing their hashes, and its
+ * Goal: `--compression` waits for the last member of release 0.2.0, then shrinks the stores without changing their hashes, and its
  * stores travel as snapshots. Method: a rolling upgrade of real processes.
  * Promise: upgradable
  */

@@ -31,6 +31,12 @@ const rows: readonly Row[] = [
   },
   {
     format: 2,
+    release: '63897ade',
+    flags: ['--revision-times=100ms'],
+    message: 'raised the data format of the store',
+  },
+  {
+    format: 2,
     flags: ['--revision-times=100ms'],
     message: 'raised the data format of the store',
   },

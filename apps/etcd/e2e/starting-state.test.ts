@@ -1,7 +1,7 @@
 /**
  * Processes that were restored from snapshot files. Goal: a member that started from another state exits with a clear message and serves
  * nothing, while members that started from the same state form a cluster, whichever engine, release or program they run. Method: real
- * daemons, `kvctl` and `kvutl`; the mixed clusters need etcd (below `$REF`) and the last release.
+ * daemons, `kvctl` and `kvutl`; the mixed clusters need etcd (below `$REF`) and release 0.2.0.
  * Promise: unforked
  */
 import { execFile } from 'node:child_process';
@@ -165,7 +165,7 @@ it(
 );
 
 it.skipIf(reference === undefined || released === undefined)(
-  'etcd restored by etcdutl, the last release and this one form a cluster, and exchange snapshots',
+  'etcd restored by etcdutl, release 0.2.0 and this one form a cluster, and exchange snapshots',
   { timeout: TEST_MS },
   async () => {
     const etcdutl = join(dirname(reference ?? ''), 'etcdutl');
@@ -175,7 +175,7 @@ it.skipIf(reference === undefined || released === undefined)(
       restore(c, leased),
     ]);
     b.program = reference;
-    // The previous release does not know fingerprints, which identify the state from which a cluster started. It must
+    // Release 0.2.0 does not know fingerprints, which identify the state from which a cluster started. It must
     // open a store that has one, and it sends none to its peers.
     c.program = released;
     await startAll(a, b, c);
@@ -192,7 +192,7 @@ it.skipIf(reference === undefined || released === undefined)(
     await Promise.all([a.kill(), c.kill()]);
     c.program = undefined;
     await startAll(a, c);
-    // A store that came in a snapshot from etcd has no fingerprint. The previous release has preserved the fingerprint
+    // A store that came in a snapshot from etcd has no fingerprint. Release 0.2.0 has preserved the fingerprint
     // in c's database, although it does not use it.
     expect([await fingerprintOf(a), await fingerprintOf(c)]).toEqual(['none', fingerprint]);
     await cluster.expectAgreement();

@@ -1,5 +1,5 @@
 /**
- * Goal: the integrity checks raise no false alarm beside etcd and the previous release, or in a store that either has written. Method: three
+ * Goal: the integrity checks raise no false alarm beside etcd and release 0.2.0, or in a store that either has written. Method: three
  * different programs apply a workload, and are then replaced with this release on two storage engines.
  * Promise: checked
  */
@@ -40,7 +40,7 @@ async function expectAgreed(members: readonly ClusterMember[]): Promise<void> {
 }
 
 describe.skipIf(reference === undefined || released === undefined)(
-  'with etcd and the previous release',
+  'with etcd and release 0.2.0',
   () => {
     it(
       'neither notices the checks, and the leader among them exposes an old copy',
