@@ -13,7 +13,8 @@ x-member: &member
     test: [CMD, etcdctl, endpoint, health]
     interval: 10s
     timeout: 10s
-    start_period: 30s
+    # A member that waits for the others or for its repair counts as starting, not as unhealthy. The period ends with the first success.
+    start_period: 24h
 
 x-settings: &settings
   ETCD_AUTOPILOT: 'true'

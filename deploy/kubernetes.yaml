@@ -111,9 +111,12 @@ spec:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
+          # A member answers /livez while it waits for the others, for its repair or for a large snapshot, however long that takes. A startup
+          # probe of /readyz would kill it meanwhile. A restart would also destroy the open store of a member whose files were deleted.
           startupProbe:
-            httpGet: { path: /readyz, port: metrics }
+            httpGet: { path: /livez, port: metrics }
             periodSeconds: 5
+            timeoutSeconds: 5
             failureThreshold: 120
           livenessProbe:
             httpGet: { path: /livez, port: metrics }

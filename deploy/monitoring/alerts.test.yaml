@@ -48,6 +48,10 @@ tests:
       - series: up{job="etcd",instance="a"}
         values: 0+0x90
       - series: up{job="etcd",instance="b"}
+        values: 1+0x90
+      - series: kv_server_waiting{job="etcd",instance="b",phase="repairing"}
+        values: 1+0x90
+      - series: kv_server_waiting{job="etcd",instance="c",phase="repairing"}
         values: 0+0x90
       - series: up{job="etcd",instance="c"}
         values: 1+0x90
@@ -80,6 +84,50 @@ tests:
             exp_annotations:
               summary: A member has no leader.
               runbook_url: docs/reference/alerts.md#etcdnoleader
+  - name: EtcdMemberWaiting is silent
+    interval: 1m
+    input_series:
+      - series: kv_server_waiting{job="etcd",instance="a",phase="repairing"}
+        values: 0+0x49 1+0x40
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdMemberWaiting
+  - name: EtcdMemberWaiting fires
+    interval: 1m
+    input_series:
+      - series: kv_server_waiting{job="etcd",instance="a",phase="repairing"}
+        values: 1+0x54 0+0x35
+      - series: kv_server_waiting{job="etcd",instance="a",phase="restoring"}
+        values: 0+0x54 1+0x35
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdMemberWaiting
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: a }
+            exp_annotations:
+              summary: A member has been starting, joining or in repair for 15 minutes.
+              runbook_url: docs/reference/alerts.md#etcdmemberwaiting
+  - name: EtcdMemberNeedsOperator is silent
+    interval: 1m
+    input_series:
+      - series: kv_server_waiting_for_operator{job="etcd",instance="a"}
+        values: 0+0x57 1+0x30
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdMemberNeedsOperator
+  - name: EtcdMemberNeedsOperator fires
+    interval: 1m
+    input_series:
+      - series: kv_server_waiting_for_operator{job="etcd",instance="a"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdMemberNeedsOperator
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: a }
+            exp_annotations:
+              summary: A member cannot start or be repaired until the operator acts.
+              runbook_url: docs/reference/alerts.md#etcdmemberneedsoperator
   - name: EtcdFrequentElections is silent
     interval: 1m
     input_series:
@@ -166,6 +214,29 @@ tests:
               runbook_url: docs/reference/alerts.md#etcdwriteslost
       - eval_time: 1h
         alertname: EtcdMemberDamaged
+  - name: EtcdWalDeleted is silent
+    interval: 1m
+    input_series:
+      - series: kv_server_waiting{job="etcd",instance="a",phase="withdrawn"}
+        values: 0+0x90
+      - series: kv_server_waiting{job="etcd",instance="a",phase="joining"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdWalDeleted
+  - name: EtcdWalDeleted fires
+    interval: 1m
+    input_series:
+      - series: kv_server_waiting{job="etcd",instance="a",phase="withdrawn"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdWalDeleted
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, instance: a, phase: withdrawn }
+            exp_annotations:
+              summary: The WAL of a running member was deleted. Do not stop that member.
+              runbook_url: docs/reference/alerts.md#etcdwaldeleted
   - name: EtcdNoSpaceAlarm is silent
     interval: 1m
     input_series:
@@ -212,6 +283,33 @@ tests:
             exp_annotations:
               summary: The store has used 80 % of its quota.
               runbook_url: docs/reference/alerts.md#etcdquotanearlyused
+  - name: EtcdDiskSpaceLow is silent
+    interval: 1m
+    input_series:
+      - series: kv_disk_free_bytes{job="etcd",instance="a",disk="data"}
+        values: 2200000000+0x90
+      - series: kv_disk_free_bytes{job="etcd",instance="a",disk="wal"}
+        values: 200000000+0x90
+      - series: etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd",instance="a"}
+        values: 1000000000+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdDiskSpaceLow
+  - name: EtcdDiskSpaceLow fires
+    interval: 1m
+    input_series:
+      - series: kv_disk_free_bytes{job="etcd",instance="a",disk="data"}
+        values: 2100000000+0x90
+      - series: etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd",instance="a"}
+        values: 1000000000+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdDiskSpaceLow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: a, disk: data }
+            exp_annotations:
+              summary: A member has too little free disk space for a snapshot or a repair.
+              runbook_url: docs/reference/alerts.md#etcddiskspacelow
   - name: EtcdMemoryFull is silent
     interval: 1m
     input_series:

@@ -11,7 +11,8 @@ groups:
           summary: A member does not respond to scrapes.
           runbook_url: docs/reference/alerts.md#etcdmemberdown
       - alert: EtcdQuorumLost
-        expr: sum without (instance, pod) (up{job=~".*etcd.*"}) <= count without (instance, pod) (up{job=~".*etcd.*"}) / 2
+        # A member that waits responds to scrapes, but does not count towards the quorum.
+        expr: sum without (instance, pod) (0 * max without (phase) (kv_server_waiting{job=~".*etcd.*"} == 1) or up{job=~".*etcd.*"}) <= count without (instance, pod) (up{job=~".*etcd.*"}) / 2
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -24,6 +25,20 @@ groups:
         annotations:
           summary: A member has no leader.
           runbook_url: docs/reference/alerts.md#etcdnoleader
+      - alert: EtcdMemberWaiting
+        expr: max without (phase) (kv_server_waiting{job=~".*etcd.*", phase!="withdrawn"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: A member has been starting, joining or in repair for 15 minutes.
+          runbook_url: docs/reference/alerts.md#etcdmemberwaiting
+      - alert: EtcdMemberNeedsOperator
+        expr: kv_server_waiting_for_operator{job=~".*etcd.*"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A member cannot start or be repaired until the operator acts.
+          runbook_url: docs/reference/alerts.md#etcdmemberneedsoperator
       - alert: EtcdFrequentElections
         expr: max without (instance, pod) (increase(etcd_server_leader_changes_seen_total{job=~".*etcd.*"}[15m])) > 4
         for: 5m
@@ -49,6 +64,12 @@ groups:
         annotations:
           summary: A member holds committed writes that other members have lost. Do not delete its data.
           runbook_url: docs/reference/alerts.md#etcdwriteslost
+      - alert: EtcdWalDeleted
+        expr: kv_server_waiting{job=~".*etcd.*", phase="withdrawn"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The WAL of a running member was deleted. Do not stop that member.
+          runbook_url: docs/reference/alerts.md#etcdwaldeleted
       - alert: EtcdNoSpaceAlarm
         expr: max without (instance, pod) (etcd_debugging_server_alarms{job=~".*etcd.*", alarm_type="NOSPACE"}) > 0
         labels: { severity: critical }
@@ -62,6 +83,13 @@ groups:
         annotations:
           summary: The store has used 80 % of its quota.
           runbook_url: docs/reference/alerts.md#etcdquotanearlyused
+      - alert: EtcdDiskSpaceLow
+        expr: kv_disk_free_bytes{job=~".*etcd.*", disk="data"} < ignoring (disk) group_left 2 * etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*etcd.*"} + 128 * 1024 * 1024 or ignoring (disk) kv_disk_free_bytes{job=~".*etcd.*", disk="wal"} < 128 * 1024 * 1024
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A member has too little free disk space for a snapshot or a repair.
+          runbook_url: docs/reference/alerts.md#etcddiskspacelow
       - alert: EtcdMemoryFull
         expr: kv_server_memory_full{job=~".*etcd.*"} == 1
         labels: { severity: critical }

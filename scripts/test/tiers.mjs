@@ -44,6 +44,7 @@ export const TIERS = [
   ['apps/etcd/e2e/{misbehaving/misbehaving,promotion-token}.test.ts', 'slow', 35],
   ['apps/etcd/e2e/{doctor/problems,join/join}.test.ts', 'slow', 35],
   ['apps/etcd/e2e/repair/repair.test.ts', 'slow', 35],
+  ['apps/etcd/e2e/waiting/*.test.ts', 'slow', 25],
   ['apps/etcd/e2e/space.test.ts', 'slow', 35],
   ['apps/etcd/e2e/integrity/findings.test.ts', 'slow', 35],
   ['apps/etcd/{conformance,e2e}/**', 'slow', 15],

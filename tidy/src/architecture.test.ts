@@ -163,6 +163,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'assemble-core.ts',
     'assemble.ts',
     'after-apply.ts',
+    'member-progress.ts',
     'member-services.ts',
     'member.ts',
     'scratch-member.ts',

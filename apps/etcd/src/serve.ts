@@ -112,19 +112,37 @@ async function run({
     },
   };
   // With --autopilot, a member that fails because of damage is repaired and started again in this process.
-  for (let failure: Error | undefined; ;) {
+  for (let previous: Ended | undefined; ;) {
     if (config.join !== undefined || member.autopilot === true) signals.stop(undefined);
-    const { error, title, isClosed = true } = await serve({ ...options, failure });
-    // An engine that could not close may still write to the store's folder, so the repair is left to the next process.
-    if (error === failure || !isRepairable(member, error) || !isClosed) fail(logger, error, title);
-    failure = error;
+    const ended = await serve({
+      ...options,
+      failure: previous?.error,
+      previousClosed: previous && closedOrExit(previous, logger),
+    });
+    if (ended.error === previous?.error || !isRepairable(member, ended.error)) {
+      await ended.isClosed;
+      fail(logger, ended.error, ended.title);
+    }
+    previous = ended;
   }
 }
 
-/** Runs one daemon until it fails. Resolves with the error, and with the message of the log line that reports it. */
-async function serve(
-  options: DaemonOptions,
-): Promise<{ readonly error: Error; readonly title?: string; readonly isClosed?: boolean }> {
+/** How a daemon has ended. Its sockets are closed, but its member may still be closing. */
+interface Ended {
+  readonly error: Error;
+  /** The message of the log line that reports the error. */
+  readonly title?: string;
+  /** Resolves with whether the member has closed cleanly. It is absent after a failed start, which leaves nothing open. */
+  readonly isClosed?: Promise<boolean>;
+}
+
+/** An engine that could not close may still write to the store's folder, so the repair is then left to the next process. */
+async function closedOrExit({ error, title, isClosed }: Ended, logger: Logger): Promise<void> {
+  if ((await isClosed) === false) fail(logger, error, title);
+}
+
+/** Runs one daemon until it fails. */
+async function serve(options: DaemonOptions): Promise<Ended> {
   const { member, daemon: config, logger } = options;
   let daemon: Daemon;
   try {
@@ -142,10 +160,11 @@ async function serve(
   if (env[BANNER_VARIABLE] !== undefined) process.stdout.write(bannerText(member, config));
   const error = await daemon.failed;
   // Stop serving at once. An error from closing is dropped, because the operator needs to see the original failure.
-  const isClosed = await daemon.abort().then(
+  const isClosed = daemon.abort().then(
     () => true,
     () => false,
   );
+  await daemon.disconnect().catch(() => undefined);
   return { error, title: 'member failed', isClosed };
 }
 

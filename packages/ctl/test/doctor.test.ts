@@ -62,6 +62,7 @@ function judge(...changes: readonly Change[]): Diagnosis {
       repairsInProgress: [],
       repairsRefused: [],
       damage: [],
+      disks: { dataFreeBytes: 1e11, walFreeBytes: 1e11, setAsideBytes: 0 },
       ...changes[at]?.state,
     };
     const sample = {
@@ -237,6 +238,69 @@ const everywhere = (state: Partial<Status & Metrics>): Change[] => [
 ];
 const uncompacted = { revision: 50_000, compactRevision: 0 };
 
+describe('a member that waits', () => {
+  const report = {
+    ...{ name: 'b', peerUrls: ['https://b:2380'], phase: 'repairing', awaitsRepair: false },
+    ...{ reason: 'the disk is full', hint: 'free some space', doneBytes: 1e6, totalBytes: 4e6 },
+  };
+  const waiting: Change = { endpoint: { ...silent.endpoint, waiting: report } };
+  const withdrawn = (appliedIndex: number, awaitsRepair = false): Change => ({
+    state: { hasLeader: false, isLeader: false, appliedIndex },
+    endpoint: {
+      read: failed,
+      waiting: { ...report, phase: 'withdrawn', peerUrls: [], awaitsRepair },
+    },
+  });
+  const stepsOf = ({ findings }: Diagnosis): unknown[] => findings.flatMap(({ steps }) => steps);
+
+  it.each<[string, Partial<Metrics>]>([
+    ['is missed by the leader', {}],
+    ['has reported damage', { damage: [{ memberId: 'b', kind: 'rolled-back' }] }],
+    ['is being repaired', { repairsInProgress: ['b'] }],
+  ])('is neither started nor removed if it %s', (_, state) => {
+    const diagnosis = judge({ state: { ...state, connectedPeers: ['c'] } }, waiting);
+    expect(diagnosis.findings.find(({ id }) => id === 'member-waiting')).toMatchObject({
+      evidence: ['the disk is full', 'it has completed 1.0 MB of 4.0 MB (25 %)'],
+      advice: 'Free some space.',
+    });
+    expect(stepsOf(diagnosis)).toEqual([]);
+    for (const { advice } of diagnosis.findings)
+      expect(advice).not.toMatch(/\bstart|remove|replace/i);
+  });
+
+  it('has the newest store saved if the members have withdrawn', () => {
+    const steps = stepsOf(judge(withdrawn(5000), withdrawn(5002), withdrawn(5001)));
+    const save = { endpoints: ['https://b:2379'], args: ['snapshot', 'save', 'rescued.db'] };
+    expect(steps).toEqual([save, save, save]);
+  });
+
+  it('has a withdrawn member removed only if the others have a quorum and do not repair it', () => {
+    expect(stepsOf(judge({}, withdrawn(5000)))).toMatchObject([
+      { args: ['member', 'remove', 'b'] },
+    ]);
+    expect(stepsOf(judge({}, withdrawn(5000, true)))).toEqual([]);
+  });
+});
+
+describe('free disk space', () => {
+  const withFree = (dataFreeBytes: number, walFreeBytes: number, setAsideBytes = 0): Diagnosis =>
+    judge({ state: { disks: { dataFreeBytes, walFreeBytes, setAsideBytes } } });
+  const needed = 2e6 + 128 * 1024 * 1024;
+
+  it('must be twice the store plus 128 MiB, and 128 MiB for the WAL', () => {
+    expect(idsOf(withFree(needed, needed - 2e6))).toEqual([]);
+    expect(idsOf(withFree(needed - 1, needed))).toEqual(['disk-space-low']);
+    expect(idsOf(withFree(needed, 1e8))).toEqual(['disk-space-low']);
+  });
+
+  it('names member/set-aside only if that takes room', () => {
+    expect(withFree(1e6, 1e6, 5e8).findings).toMatchObject([
+      { advice: expect.stringContaining('Delete the folder member/set-aside') as string },
+    ]);
+    expect(JSON.stringify(withFree(1e6, 1e6).findings)).not.toContain('set-aside');
+  });
+});
+
 describe('a restart', () => {
   const noQuota = { state: { quotaBytes: -1 } };
   const noBackup: Change = { endpoint: { backup: { failure: { kind: 'absent', reason: '' } } } };
@@ -374,9 +438,10 @@ describe('a repair', () => {
     expect(idsOf(judge(leader, silent))).toEqual(['no-fault-tolerance', 'repair-refused']);
   });
 
-  it('that has not begun yet comes before the advice to replace the member', () => {
+  it('that has not begun yet replaces the advice to remove the member', () => {
     const [finding] = judge(...everywhere({ hasAutopilot: true, ...rolledBack })).findings;
-    expect(finding?.advice).toMatch(/^With --autopilot, the member asks for a repair.*Remove it/);
+    expect(finding?.advice).toMatch(/^With --autopilot, the member asks for a repair/);
+    expect(JSON.stringify(finding)).not.toMatch(/remove/i);
   });
 
   it('is offered for a member that is down only if all others have autopilot', () => {

@@ -4,7 +4,7 @@
  */
 export { adoptMember, isDatabase, isKeptOriginal } from '@kv/snapshot';
 export type { AdoptOptions } from '@kv/snapshot';
-export type { MemberHandle, MemberView } from './member-handle.js';
+export type { MemberHandle, MemberView, Withdrawal } from './member-handle.js';
 export type { MemberPorts, Witness } from './member-ports.js';
 export { GATEWAY_METHODS, WAITING_METHODS } from './member-services.js';
 export { Member } from './member.js';

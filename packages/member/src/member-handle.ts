@@ -1,7 +1,15 @@
 /** The interface of a running member, as the daemon and tests use it. */
 import type { Service } from '@kv/rpc';
 import type { PeerApi } from './peer-api/peer-api.js';
+import type { DamageError } from './ports/errors.js';
 import type { Alarm } from './requests/command.js';
+import type { KnownCluster } from './founding-and-repair/cluster-file.js';
+
+/** Why a member has withdrawn, and what it needs in order to ask its cluster for a repair. */
+export interface Withdrawal {
+  readonly loss: DamageError;
+  readonly known: KnownCluster;
+}
 
 /** The member's current state, as the HTTP handlers need it. It is cheap to build and never cached. */
 export interface MemberView {

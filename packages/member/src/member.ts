@@ -11,9 +11,12 @@ import { bootstrap } from './founding-and-repair/member-io/bootstrap.js';
 import { REMOVED_LINGER_MS } from './services/cluster/limits.js';
 import { backupSource } from './services/maintenance/backup-source.js';
 import { initialCheck } from './services/maintenance/initial-check.js';
-import { errorOf, MemberError, removedError } from './ports/errors.js';
+import { errorOf, MemberError, removedError, type DamageError } from './ports/errors.js';
 import type { MemberConfig } from './ports/member-config.js';
-import type { MemberHandle, MemberView } from './member-handle.js';
+import type { StartProgress } from './ports/start-progress.js';
+import type { MemberHandle, MemberView, Withdrawal } from './member-handle.js';
+import { progressOf, WITHDRAWN_HINT, withdrawnProgress } from './member-progress.js';
+import { LogPresence } from './services/integrity/log-presence.js';
 import { withDefaults, type MemberPorts, type ResolvedPorts } from './member-ports.js';
 import { AfterApply } from './after-apply.js';
 import { assemble, lifecyclesOf, type Lifecycle, type MemberParts } from './assemble.js';
@@ -48,7 +51,11 @@ export class Member implements MemberHandle, RevisionSource {
    * The parts in the order in which they start. They close in reverse order, so the WAL and the store close after
    * everything that uses them.
    */
-  readonly #lifecycles: readonly Lifecycle[];
+  #lifecycles: readonly Lifecycle[];
+  readonly #presence: LogPresence;
+  /** Set once the member has withdrawn. `quiet` resolves when the parts that it no longer runs are closed, and never rejects. */
+  #withdrawal: { readonly loss: DamageError; readonly quiet: Promise<unknown> } | undefined;
+  #onWithdrawn: ((withdrawal: Withdrawal) => void) | undefined;
   readonly #stopping: AbortController = new AbortController();
   #started = false;
   #ticker: Timer | undefined;
@@ -97,6 +104,7 @@ export class Member implements MemberHandle, RevisionSource {
     this.#config = config;
     this.#ports = ports;
     this.#storage = storage;
+    this.#presence = new LogPresence(storage);
     this.ready = new Promise((resolve) => {
       this.#published = resolve;
     });
@@ -213,6 +221,22 @@ export class Member implements MemberHandle, RevisionSource {
     return member.#parts.leases.engine.resume(times);
   }
 
+  /** Returns what keeps the member from serving, or undefined if it follows a leader and is up to date. */
+  static progress(member: Member): StartProgress | undefined {
+    const withdrawal = member.#withdrawal;
+    return withdrawal ? withdrawnProgress(withdrawal.loss) : progressOf(member.#parts);
+  }
+
+  /**
+   * Resolves when the member has withdrawn from Raft because its WAL was deleted or moved. It then still serves snapshots and serializable
+   * reads, until the caller closes it. Call this once, before `start`. Otherwise `failed` reports the withdrawal.
+   */
+  static withdrawn(member: Member): Promise<Withdrawal> {
+    return new Promise((resolve) => {
+      member.#onWithdrawn = resolve;
+    });
+  }
+
   linearizableRead(signal: AbortSignal): Promise<void> {
     return linearizableRead(this.#parts.replica.readIndex, signal);
   }
@@ -298,6 +322,11 @@ export class Member implements MemberHandle, RevisionSource {
     const nowMs = this.#ports.clock.monotonicMs();
     this.#parts.metrics.late(Math.max(0, nowMs - this.#expectedTickMs));
     this.#expectedTickMs = nowMs + periodMs;
+    const loss = this.#presence.tick(nowMs);
+    if (loss !== undefined) {
+      this.#withdraw(loss);
+      return;
+    }
     this.#parts.quota.tick();
     this.#parts.space.tick(nowMs);
     this.#parts.repair.tick(nowMs);
@@ -320,10 +349,52 @@ export class Member implements MemberHandle, RevisionSource {
    * No pending request is reported as successful.
    */
   #fail(error: Error): void {
+    const isRemoval = error instanceof MemberError && error.code === 'removed';
+    if (this.#started && this.#closing === undefined && !isRemoval) {
+      // Whatever fails because the files are gone must not close the store, which may be the last copy of the data.
+      if (this.#withdrawal !== undefined) {
+        this.#ports.logger.log('warn', 'an operation of the withdrawn member failed', { error });
+        return;
+      }
+      const loss = this.#presence.explainFailure();
+      if (loss !== undefined) {
+        this.#withdraw(loss);
+        return;
+      }
+    }
     this.#logFatal(error);
     this.#resolveFailed(error);
     // The fatal error has been reported above. An error from closing reaches only the code that calls `close` itself.
     this.close().catch(() => undefined);
+  }
+
+  /** Leaves Raft, and closes every part except those that snapshots and serializable reads need. DESIGN.md ("A deleted WAL") says why. */
+  #withdraw(loss: DamageError): void {
+    const { replica, admission, watch, state } = this.#parts;
+    const { identity, store } = this.#storage;
+    this.#ports.logger.log('error', 'the member has withdrawn from the cluster', {
+      error: loss,
+      hint: WITHDRAWN_HINT,
+    });
+    this.#ticker?.cancel();
+    const kept: readonly Lifecycle[] = [store, watch, admission];
+    const ended = this.#lifecycles.filter((part) => !kept.includes(part));
+    this.#lifecycles = kept;
+    // The parts close after this call has returned, because one of them may be the caller. Their errors come from the missing files.
+    const quiet = Promise.resolve().then(() => closeInReverse(ended));
+    this.#withdrawal = { loss, quiet };
+    replica.withdraw();
+    admission.withdraw();
+    const known = {
+      clusterId: identity.clusterId,
+      memberId: identity.memberId,
+      fingerprint: replica.startingState.fingerprint,
+      peerUrls: state.membership.others(identity.memberId).flatMap(({ peerUrls }) => peerUrls),
+    };
+    void quiet.then(() => {
+      if (this.#onWithdrawn === undefined) this.#resolveFailed(loss);
+      else this.#onWithdrawn({ loss, known });
+    });
   }
 
   #logFatal(error: Error): void {
@@ -342,16 +413,23 @@ export class Member implements MemberHandle, RevisionSource {
     this.#stopping.abort(new MemberError('closed', 'the member is closing'));
     this.#ticker?.cancel();
     this.#removalTimer?.cancel();
-    const failures: unknown[] = [];
-    for (const part of [...this.#lifecycles].reverse()) {
-      try {
-        // Await only the parts that close asynchronously, so that the others close without yielding to the event loop.
-        const closing = part.close();
-        if (closing !== undefined) await closing;
-      } catch (error) {
-        failures.push(error);
-      }
-    }
+    if (this.#withdrawal !== undefined) await this.#withdrawal.quiet;
+    const failures = await closeInReverse(this.#lifecycles);
     if (failures.length > 0) throw new AggregateError(failures, 'the member did not close cleanly');
   }
+}
+
+/** Resolves with the errors of the parts that failed to close. */
+async function closeInReverse(parts: readonly Lifecycle[]): Promise<readonly unknown[]> {
+  const failures: unknown[] = [];
+  for (const part of parts.toReversed()) {
+    try {
+      // Await only the parts that close asynchronously, so that the others close without yielding to the event loop.
+      const closing = part.close();
+      if (closing !== undefined) await closing;
+    } catch (error) {
+      failures.push(error);
+    }
+  }
+  return failures;
 }

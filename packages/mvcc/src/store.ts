@@ -50,6 +50,7 @@ import { visitRecordSizes, type SizeVisitor } from './record-sizes.js';
 import { recover, hasRecords } from './recovery.js';
 import { StoreScrub, type ScrubPass } from './scrub.js';
 import { confStateKey, StoreCore } from './store-core.js';
+import { StoreContents } from './store-contents.js';
 import { exportStoreImage } from './store-image.js';
 import type { TableName, TableReader } from './tables.js';
 import type { Steps } from './work-meter.js';
@@ -452,10 +453,28 @@ export class MvccStore {
         }),
       );
     } catch (error) {
-      core.poison(error);
+      // A checkpoint opens the files by name. If they were deleted, this open store may be the last copy, and it must stay readable.
+      if (!MvccStore.isGone(this)) core.poison(error);
       throw error;
     }
     return durable;
+  }
+
+  /** Whether the store's file was deleted or moved while it is open. */
+  static isGone(store: MvccStore): boolean {
+    return store.#core.backend.isGone?.() === true;
+  }
+
+  /**
+   * Returns a verifying reader of the whole store. Unlike `exportImage`, it works on the calling thread and opens no file, so it also reads
+   * a store whose folder was deleted. The store must not change until the reader has finished.
+   */
+  static contentsOf(store: MvccStore): StoreContents {
+    const core = store.#core;
+    core.guard();
+    invariant(!core.inTransaction && !core.isPaused, 'a store is read between batches');
+    core.commitGroup();
+    return new StoreContents(core.backend);
   }
 
   /**

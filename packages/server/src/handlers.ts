@@ -20,7 +20,7 @@ import { Health } from './http/health.js';
 import { hostOf } from './http/origins.js';
 import { profilesHandler } from './http/profiles.js';
 import type { PrometheusMetrics } from './http/prometheus.js';
-import { clientHandler, metricsHandler } from './http/routes.js';
+import { clientHandler, metricsHandler, type ObservationParts } from './http/routes.js';
 import { keysHandler } from './keys/handler.js';
 
 export interface MemberHandlersOptions {
@@ -62,19 +62,36 @@ export interface MemberHandlers {
   readonly metrics: HttpHandler;
 }
 
-export function memberHandlers(options: MemberHandlersOptions): MemberHandlers {
-  const { member, calls, metrics, daemon, logger, budget, findConsole } = options;
-  invariant(calls instanceof InProcessCalls, 'the handlers are given an InProcessCalls');
+type AccessOptions = Pick<MemberHandlersOptions, 'daemon' | 'logger' | 'advertisedUrls'>;
+
+export function accessOf(options: AccessOptions, isAuthEnabled: () => boolean): Access {
+  const { daemon, logger } = options;
   const loopbackNames = loopbackNamesOf(options);
-  const access = new Access({
+  return new Access({
     hostWhitelist: daemon.hostWhitelist,
     corsOrigins: daemon.corsOrigins,
     logger,
-    certificatesLogIn: () => daemon.clientTls.clientCertAuth && member.view().isAuthEnabled,
+    certificatesLogIn: () => daemon.clientTls.clientCertAuth && isAuthEnabled(),
     ...(loopbackNames && { loopbackNames }),
   });
+}
+
+export function memberHandlers(options: MemberHandlersOptions): MemberHandlers {
+  const { member, metrics, logger } = options;
+  return handlersWith({ health: new Health(member, metrics, logger) }, options);
+}
+
+/** Like `memberHandlers`, for a daemon whose health checks exist already, because it has answered probes before it had a member. */
+export function handlersWith(
+  observed: Pick<ObservationParts, 'health' | 'waiting'>,
+  options: MemberHandlersOptions,
+): MemberHandlers {
+  const { member, calls, metrics, daemon, logger, budget, findConsole } = options;
+  invariant(calls instanceof InProcessCalls, 'the handlers are given an InProcessCalls');
+  const access = accessOf(options, () => member.view().isAuthEnabled);
   const parts = {
-    health: new Health(member, metrics, logger),
+    health: observed.health,
+    waiting: observed.waiting,
     metrics,
     access,
     budget,
@@ -109,10 +126,7 @@ export function memberHandlers(options: MemberHandlersOptions): MemberHandlers {
  * Returns the member's own host names for the check against DNS rebinding: the machine's name and the hosts of the
  * advertised URLs. Returns undefined unless the member listens on loopback without TLS.
  */
-function loopbackNamesOf({
-  daemon,
-  advertisedUrls = [],
-}: MemberHandlersOptions): string[] | undefined {
+function loopbackNamesOf({ daemon, advertisedUrls = [] }: AccessOptions): string[] | undefined {
   const urls = [...(daemon.listenClientUrls ?? []), ...(daemon.listenClientHttpUrls ?? [])];
   if (!urls.some(({ scheme, host }) => scheme === 'http' && isLoopback(host.toLowerCase())))
     return undefined;

@@ -101,6 +101,7 @@ export class ProcessDisk implements FileSystem {
           handle.syncNow();
         });
       },
+      isInPlace: () => handle.isInPlace?.() ?? true,
       close: () => {
         guard.run(() => {
           handle.close();

@@ -5,6 +5,7 @@ export { importedBytes, measureDatabase } from './from-etcd/measure-database.js'
 export { importDatabase } from './from-etcd/import-database.js';
 export { readDatabase } from './from-etcd/read-database.js';
 export type { Row, StoreChanges } from './from-etcd/read-database.js';
+export { streamContents } from './to-etcd/stream-database.js';
 export { writeDatabase } from './to-etcd/write-database.js';
 export { readRevisionKey } from './etcd-schema.js';
 export type { RevisionKey } from './etcd-schema.js';

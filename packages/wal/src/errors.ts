@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { brandError, CodedError } from '@kv/wire';
 
 /**
- * - `exists`: a log is already there; `not-found`: none is.
+ * - `exists`: a log is already there; `not-found`: none is, or an open log was deleted or moved.
  * - `io`: a call of the file system failed; `no-space`: one failed, a flush among them, because the disk is full or a
  *   quota or size limit is reached; `sync-failed`: a flush to disk failed otherwise. A log never repeats a failed call.
  * - `dead`: an earlier write or sync failed (`cause`), so this log accepts nothing any more; `closed`: after `close()`.

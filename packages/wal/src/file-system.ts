@@ -23,6 +23,11 @@ export interface FileHandle {
   sync(): Promise<void>;
   /** The same on the calling thread, which it blocks: durable when this returns. */
   syncNow(): void;
+  /**
+   * Whether `path` still leads to this file, which was opened with the mode `update`. It is false once the file or one of its directories
+   * has been deleted, moved or replaced. Without this method, the file counts as in place.
+   */
+  isInPlace?(): boolean;
   close(): void;
 }
 

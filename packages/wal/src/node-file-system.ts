@@ -15,10 +15,23 @@ const writeInPool = promisify(fs.write);
 class NodeFile implements FileHandle {
   readonly path: string;
   readonly #descriptor: number;
+  /** The path is absolute, so that a change of the working directory does not look like a deletion. */
+  readonly #place: { readonly path: string; readonly inode: number } | undefined;
 
   constructor(path: string, mode: OpenMode) {
     this.path = path;
+    if (mode === 'update') this.#place = { path: resolve(path), inode: fs.statSync(path).ino };
     this.#descriptor = fs.openSync(path, FLAGS[mode], FILE_MODE);
+  }
+
+  isInPlace(): boolean {
+    if (this.#place === undefined) return true;
+    try {
+      return fs.statSync(this.#place.path).ino === this.#place.inode;
+    } catch (error) {
+      // A file that cannot be examined, for example after a change of permissions, may well be there.
+      return systemCode(error) !== 'ENOENT' && systemCode(error) !== 'ENOTDIR';
+    }
   }
 
   size(): number {

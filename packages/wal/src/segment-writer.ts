@@ -112,6 +112,11 @@ export class SegmentWriter {
     this.#zeroedEnd = bytes.length;
   }
 
+  /** See `FileHandle.isInPlace`. */
+  isInPlace(): boolean {
+    return this.#file?.isInPlace?.() ?? true;
+  }
+
   close(): void {
     this.#file?.close();
     this.#file = undefined;

@@ -199,6 +199,14 @@ export class Wal implements AsyncDisposable {
   }
 
   /**
+   * Whether the segment that is being written is still in the directory. Writes to a deleted or moved file succeed, but no later `open`
+   * finds them. So every sync ends with this check, and fails with `not-found` if the segment is gone. It costs one `stat`.
+   */
+  static isInPlace(wal: Wal): boolean {
+    return wal.#writer.isInPlace();
+  }
+
+  /**
    * Takes a batch; synchronous, no system call. Entries must be consecutive and reach back to at most `lastIndex` + 1.
    * May be called while a sync runs: then the next one covers it. Throws `dead`, `closed`, `backlog`.
    */
@@ -244,6 +252,7 @@ export class Wal implements AsyncDisposable {
     const batch = this.#swap();
     try {
       this.#writer.appendNow(batch.bytes);
+      this.#checkInPlace();
     } catch (error) {
       throw this.#dead(error);
     }
@@ -304,6 +313,15 @@ export class Wal implements AsyncDisposable {
         },
       );
     }
+  }
+
+  /** Closing acknowledges nothing, so it does not fail for a directory that was deleted just before. */
+  #checkInPlace(): void {
+    if (this.#closing !== undefined || this.#writer.isInPlace()) return;
+    const { directory } = this.#settings;
+    throw new WalError('not-found', `the log in ${directory} was deleted or moved`, {
+      file: directory,
+    });
   }
 
   #checkBacklog(): void {
@@ -377,8 +395,11 @@ export class Wal implements AsyncDisposable {
     const isNew = this.#startsSegment();
     const batch = this.#swap();
     try {
+      // A new segment in an emptied directory would hide that the earlier ones are gone.
+      if (isNew) this.#checkInPlace();
       if (isNew) await this.#writer.begin(batch.target, batch.bytes);
       else await this.#writer.append(batch.bytes);
+      this.#checkInPlace();
     } catch (error) {
       throw this.#dead(error);
     }

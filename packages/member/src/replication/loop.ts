@@ -28,6 +28,7 @@ import type {
   StorageAppend,
   Term,
 } from '@kv/raft';
+import { WalError } from '@kv/wal';
 import type { AppliedBatch } from '../state/applier.js';
 import { textOf } from '../ports/buffer.js';
 import { errorOf } from '../ports/errors.js';
@@ -529,7 +530,14 @@ export class ReplicaLoop {
   #fail(error: Error): void {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
+    let failure = error;
+    try {
+      // The store outlives a deleted WAL, and abandoning a half-written entry would leave it unreadable.
+      if (error instanceof WalError && error.code === 'not-found') this.#applying.finishWrite();
+    } catch (thrown) {
+      failure = errorOf(thrown);
+    }
     this.#applying.close();
-    this.#listener.failed(error);
+    this.#listener.failed(failure);
   }
 }

@@ -23,6 +23,7 @@ import type { Metrics } from '../ports/metrics.js';
 import { PeerError } from '../ports/peer-errors.js';
 import type { LocalMember, PeerTransport } from '../ports/peer-transport.js';
 import type { Random } from '../ports/random.js';
+import type { StartProgress } from '../ports/start-progress.js';
 import { electionTicksOf } from '../state/replicated-state.js';
 import { ReadIndexRounds } from './read-index-rounds.js';
 import { isReadyFor } from '../requests/features.js';
@@ -112,6 +113,7 @@ export class Replica {
   readonly #peers: PeerTransport;
   readonly #preVote: boolean;
   readonly #clock: Clock;
+  #isWithdrawn = false;
   #lastTickMs: number;
   #peerStatesSavedMs = -Infinity;
 
@@ -515,6 +517,26 @@ export class Replica {
     });
   }
 
+  /** What the member is doing with a snapshot from the leader, if it has one. */
+  get snapshotProgress(): StartProgress | undefined {
+    return this.#snapshots.inbox.progress;
+  }
+
+  /** Whether `withdraw` was called. */
+  get isWithdrawn(): boolean {
+    return this.#isWithdrawn;
+  }
+
+  /** Stops voting, acknowledging and applying at once, and forgets the leader. The caller must still call `close`. */
+  withdraw(): void {
+    this.#isWithdrawn = true;
+    // `close` waits for the loop.
+    void this.#loop.close();
+    this.proposer.stop();
+    this.readIndex.stop();
+    this.leadership.update({ leader: 0n as MemberId, role: 'follower' }, this.#node.term);
+  }
+
   /**
    * Fails all pending proposals and reads, and stops the Raft loop and the peer transport. Resolves once the WAL is no
    * longer in use.
@@ -524,7 +546,7 @@ export class Replica {
     this.readIndex.stop();
     this.#fastFailover.close();
     await this.#loop.close();
-    this.#saveNotes();
+    if (!this.#isWithdrawn) this.#saveNotes();
     const sending = this.#snapshots.close();
     await this.#peers.close();
     await sending;

@@ -128,6 +128,9 @@ export class Admission {
   readonly #leaderRequiring = new LinkedList<GuardedStream>();
   /** All open streams, so that `close` can abort them. */
   readonly #streams = new LinkedList<GuardedStream>();
+  /** The open streams that continue when the member withdraws. */
+  readonly #surviving = new WeakSet<StreamCall>();
+  #isWithdrawn = false;
   #timer: Timer | undefined;
   #leaderlessChecks = 0;
 
@@ -145,6 +148,17 @@ export class Admission {
     this.#timer = clock.every(electionTimeoutMs, () => {
       this.#checkLeader();
     });
+  }
+
+  /**
+   * From now on, serves only the methods that are declared with `survivesWithdrawal`. A watch would never get another event, so it ends,
+   * and its client moves to another member.
+   */
+  withdraw(): void {
+    this.#isWithdrawn = true;
+    for (const stream of this.#streams.values()) {
+      if (!this.#surviving.has(stream)) stream.abort(rpcErrorOf('noLeader'));
+    }
   }
 
   /** Aborts all open streams with `server stopped`. */
@@ -194,7 +208,6 @@ export class Admission {
     // authentication is disabled.
     const { access, audit, auth } = this.#parts;
     const isFromClient = origin === 'client';
-    const learnerServes = rpc.admission === 'votersAndLearners';
     if (method.type === 'unary') {
       const mayChange = rpc.work === 'write' || auditRule.record === 'all';
       const handler =
@@ -207,9 +220,7 @@ export class Admission {
         handler: (arrived) => {
           const call =
             audit === undefined ? arrived : new AuditedCall(arrived, fullName, auditRule, audit);
-          const refusal = isFromClient
-            ? this.#refusal(call, 'unary', learnerServes)
-            : this.#stopped();
+          const refusal = isFromClient ? this.#refusal(call, 'unary', rpc) : this.#stopped();
           if (refusal !== undefined) call.fail(refusal);
           else if (auth.isEnabled) identifiedHandler(call);
           else handler(call);
@@ -223,12 +234,14 @@ export class Admission {
       type: 'stream',
       requestStream,
       handler: (call) => {
-        const refusal = isFromClient
-          ? this.#refusal(call, 'stream', learnerServes)
-          : this.#stopped();
-        if (refusal === undefined)
-          handler(this.#guardStream(call, mayRequireLeader, rule, streamAudit));
-        else call.fail(refusal);
+        const refusal = isFromClient ? this.#refusal(call, 'stream', rpc) : this.#stopped();
+        if (refusal !== undefined) {
+          call.fail(refusal);
+          return;
+        }
+        const stream = this.#guardStream(call, mayRequireLeader, rule, streamAudit);
+        if (rpc.survivesWithdrawal === true) this.#surviving.add(stream);
+        handler(stream);
       },
     };
   }
@@ -241,11 +254,12 @@ export class Admission {
   #refusal(
     call: UnaryCall | StreamCall,
     type: 'unary' | 'stream',
-    learnerServes: boolean,
+    rpc: BoundRpc,
   ): RpcError | undefined {
     const { hasLeader, membership, self, signal } = this.#parts;
     if (signal.aborted) return rpcErrorOf('stopped');
-    if (!learnerServes && membership.hasLearners && membership.isLearner(self)) {
+    if (this.#isWithdrawn && rpc.survivesWithdrawal !== true) return rpcErrorOf('noLeader');
+    if (membership.hasLearners && rpc.admission === 'voters' && membership.isLearner(self)) {
       return rpcErrorOf('notSupportedForLearner');
     }
     const version = call.metadata.get('client-api-version');

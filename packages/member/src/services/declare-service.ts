@@ -34,6 +34,8 @@ export interface RpcRules {
   readonly waitsForOtherCalls?: true;
   /** Set if a running stream continues when the member loses its leader, even though the client sent the `hasleader` metadata. */
   readonly survivesLeaderLoss?: true;
+  /** Set if a member that has withdrawn because its WAL is gone still serves the method, as far as it needs neither Raft nor the disk. */
+  readonly survivesWithdrawal?: true;
 }
 
 /** `Instance` is the object that the service's `create` function returns. */

@@ -23,6 +23,7 @@ import type { Clock } from '../ports/clock.js';
 import { PeerError } from '../ports/peer-errors.js';
 import { errorOf } from '../ports/errors.js';
 import type { Logger } from '../ports/logger.js';
+import type { StartProgress } from '../ports/start-progress.js';
 import { confStateToJson } from '../state/conf-state.js';
 import { membershipBucketsOf } from '../state/etcd-roster.js';
 import type { SnapshotMetrics } from './snapshot-metrics.js';
@@ -96,6 +97,7 @@ export class SnapshotInbox {
    * time.
    */
   #running: Promise<void> | undefined;
+  #progress: StartProgress | undefined;
   readonly #closing = new AbortController();
 
   constructor(parts: SnapshotInboxParts) {
@@ -121,6 +123,16 @@ export class SnapshotInbox {
     return this.#run(this.#receive(message, chunks, bytes, isDatabase));
   }
 
+  /** The step that the current snapshot has reached, or undefined if there is none. */
+  get progress(): StartProgress | undefined {
+    return this.#running === undefined ? undefined : this.#progress;
+  }
+
+  #reach(step: string, doneBytes?: number, totalBytes?: number): void {
+    const reason = `it ${step} a snapshot from the leader`;
+    this.#progress = { phase: 'restoring', reason, doneBytes, totalBytes };
+  }
+
   /**
    * Installs the snapshot with this index, which Raft has accepted, by calling `install` with its verified store. No
    * other snapshot is received in the meantime.
@@ -133,6 +145,7 @@ export class SnapshotInbox {
       { index },
     );
     this.#ready = undefined;
+    this.#reach('installs');
     return this.#run(install(ready).then(() => this.#removeAll()));
   }
 
@@ -180,7 +193,9 @@ export class SnapshotInbox {
     const startedMs = clock.monotonicMs();
     logger.log('info', 'receiving database snapshot', { ...fields, bytes: announced });
     try {
+      this.#reach('receives', 0, announced);
       const bytes = await this.#save(chunks, announced);
+      this.#reach('verifies');
       await this.#keep(isDatabase ? await this.#convert(message, bytes) : RECEIVING, index);
       metrics.saved(clock.monotonicMs() - startedMs);
       logger.log('info', 'verifying database snapshot', fields);
@@ -242,6 +257,7 @@ export class SnapshotInbox {
         this.#closing.signal.throwIfAborted();
         for (let at = 0; at < chunk.length;) at += file.write(chunk.subarray(at), size + at);
         size += chunk.length;
+        this.#reach('receives', size, announced);
         if (size < nextSyncAt) continue;
         nextSyncAt = size + PART_BYTES;
         await file.sync();

@@ -164,6 +164,8 @@ export interface Backend {
    */
   gate(): Promise<void> | undefined;
   size(): BackendSize;
+  /** Whether the database was deleted or moved while it is open. A backend that implements this stays readable then. */
+  isGone?(): boolean;
   /** Returns up to `pagesMax` free pages to the file system. The result is `done` when no free pages are left. */
   reclaim(pagesMax: number): 'more' | 'done';
   /**

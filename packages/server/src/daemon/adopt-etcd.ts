@@ -6,7 +6,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { convertStore, loadEngine, openStore } from '@kv/engine';
 import { isDatabase, takeOver } from '@kv/member';
-import type { Logger, MemberConfig } from '@kv/member';
+import type { Logger, MemberConfig, StartProgress } from '@kv/member';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { inspectDataDir, type DataDirState } from './data-dir.js';
 import { StartError } from './start-error.js';
@@ -24,11 +24,16 @@ interface Start {
 export async function adoptEtcd(
   { member, daemon, logger }: Start,
   before: DataDirState,
+  report: (progress: () => StartProgress) => void,
 ): Promise<DataDirState> {
   const { dataDir, walDir } = member;
   const { storageEngine = 'sqlite', assumeEtcdStopped = false, dropsV2Keys = false } = daemon;
   // Load the engine first. It may not be installed, and the operator should learn that before a long import.
   if (storageEngine !== 'sqlite') await loadEngine(storageEngine);
+  const reach = (reason: string): void => {
+    report(() => ({ phase: 'taking-over', reason, doneBytes: stagedBytes(dataDir) }));
+  };
+  if (holdsEtcd(dataDir)) reach("it converts etcd's database");
   const onStep = (step: string): void => {
     const fields = { 'data-dir': dataDir, 'storage-engine': storageEngine };
     logger.log('info', `${step} the imported store`, fields);
@@ -41,6 +46,7 @@ export async function adoptEtcd(
     openBackend: (path) => openStore(path),
     finish: async (store) => {
       if (storageEngine !== 'sqlite') await convertStore(store, storageEngine, { onStep });
+      reach("it verifies the converted store against etcd's WAL");
     },
   }).catch((error: unknown) => {
     throw explainTakeoverError(error, dataDir);
@@ -56,6 +62,15 @@ export async function adoptEtcd(
     { original: adopted.original },
   );
   return inspectDataDir(dataDir, walDir, logger);
+}
+
+/** The size that the new store has reached. The size that it will have is not known in advance. */
+function stagedBytes(dataDir: string): number | undefined {
+  try {
+    return statSync(join(dataDir, 'member.staging', 'member', 'snap', 'db')).size;
+  } catch {
+    return undefined;
+  }
 }
 
 /** The usual hints advise restoring a backup, which is wrong while etcd's own files are still there. */

@@ -6,14 +6,21 @@ import type { Duplex } from 'node:stream';
 import type { ContinuousBackup } from '@kv/backup';
 import { findEngine, openStore } from '@kv/engine';
 import { Member, SelfRepair, foundingMemberId, hexOf, noPeers, systemClock } from '@kv/member';
-import type { Logger, MemberConfig, MemberPorts, MemoryGauge } from '@kv/member';
+import type {
+  Logger,
+  MemberConfig,
+  MemberPorts,
+  MemoryGauge,
+  StartPhase,
+  Withdrawal,
+} from '@kv/member';
 import { invariant } from '@kv/wire';
 import { openTokens } from '../auth/auth-ports.js';
 import { AuthTokenError } from '../auth/auth-token-error.js';
 import { bcryptHasher } from '../auth/password-hasher.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { discover, expectedServerName } from '../discovery/discover.js';
-import { memberHandlers } from '../handlers.js';
+import { handlersWith } from '../handlers.js';
 import type { MemberHandlers } from '../handlers.js';
 import { grpcMetrics } from '../http/grpc-metrics.js';
 import { peerRoutes } from '../http/node-routes.js';
@@ -46,6 +53,7 @@ import { backupPort } from './backup.js';
 import { allOf, openListeners } from './listeners.js';
 import type { Listeners } from './listeners.js';
 import { systemResolver } from './names.js';
+import { serveProbes, type Probes } from './probes.js';
 import { repairHost } from './repair-host.js';
 import { engineSetAside } from './set-aside.js';
 import { guardFounding, refuseMarkedDataDir } from './second-founding.js';
@@ -54,6 +62,7 @@ import { StartError, codesOf } from './start-error.js';
 import { describeStart } from './start-log.js';
 import { tracingPort } from './tracing.js';
 import { warmUp } from './warm-up.js';
+import { afterWithdrawal } from './withdrawal.js';
 
 /**
  * How long a stop waits for requests in progress. Watches never finish by themselves, so they are cancelled after this
@@ -78,6 +87,11 @@ export interface DaemonOptions {
   readonly isStandalone?: boolean;
   /** The error with which the previous daemon of this process has failed, if it `isRepairable`. The start then repairs the member first. */
   readonly failure?: Error | undefined;
+  /**
+   * Resolves when the previous daemon of this process has closed its files. The start opens its sockets first, so that probes are answered
+   * meanwhile. The start fails if the promise rejects.
+   */
+  readonly previousClosed?: Promise<void> | undefined;
   /** Returns the folder with the built files of the web console. Without it, the daemon serves no console. */
   readonly findConsole?: () => string;
   /** Called after the sockets have been opened, and before the first file of the data directory is written. */
@@ -96,10 +110,14 @@ interface Running {
   readonly tracing: Tracing | undefined;
   readonly backup: ContinuousBackup | undefined;
   readonly clients: ClientBudget;
+  readonly probes: Probes;
+  /** Ends the request for a repair that a withdrawn member makes. */
+  readonly closing: AbortController;
   /** See `Daemon.failed`. */
   readonly failed: Promise<Error>;
 }
 
+type Report = Probes['waiting']['report'];
 type ClientTransport = ReturnType<typeof clientTransport>;
 
 export class Daemon {
@@ -115,6 +133,8 @@ export class Daemon {
   readonly #tracing: Tracing | undefined;
   readonly #backup: ContinuousBackup | undefined;
   readonly #clients: ClientBudget;
+  readonly #probes: Probes;
+  readonly #closing: AbortController;
   readonly #transports: ClientTransport[] = [];
   #stopped: Promise<void> | undefined;
 
@@ -127,20 +147,15 @@ export class Daemon {
     this.#tracing = tracing;
     this.#backup = backup;
     this.#clients = running.clients;
+    this.#probes = running.probes;
+    this.#closing = running.closing;
     this.failed = running.failed;
   }
 
   /** Resolves once clients are served. If the start fails, closes everything that it opened and rejects. */
   static async start(options: DaemonOptions): Promise<Daemon> {
     const { member: config, daemon, logger, isStandalone = false, collectYoungGarbage } = options;
-    const before = inspectDataDir(config.dataDir, config.walDir, logger);
-    logger.log(
-      'info',
-      before.initialized
-        ? 'server has already been initialized'
-        : 'Initialize and start etcd server',
-      { 'data-dir': config.dataDir, 'dir-type': before.initialized ? 'member' : 'empty' },
-    );
+    const first = options.previousClosed === undefined ? inspect(config, logger) : undefined;
     const metrics = new PrometheusMetrics({ withProcess: true });
     const limitBytes = options.budgetBytes;
     const clients = openClientBudget({ limitBytes, clock: systemClock, logger, metrics });
@@ -150,6 +165,14 @@ export class Daemon {
       throw error;
     });
     try {
+      processMetrics(metrics, daemon.effectiveGates);
+      const probes = serveProbes(options, listeners, metrics, budget);
+      const { report } = probes.waiting;
+      if (options.failure !== undefined) {
+        report({ phase: 'repairing', reason: 'it closes its damaged data' });
+      }
+      if (first === undefined) await options.previousClosed;
+      const before = first ?? inspect(config, logger);
       logger.log('info', 'starting an etcd server', describeStart(config, daemon, before));
       options.beforeWriting?.();
       // Read the key files of `--auth-token` before an etcd data directory is converted to our format, so that a
@@ -158,24 +181,25 @@ export class Daemon {
       refuseHeldDataDir(config.dataDir);
       refuseMarkedDataDir(config.dataDir);
       if (isStandalone) refuseEtcdData(config.dataDir);
-      const state = await adoptEtcd(options, before);
+      const state = await adoptEtcd(options, before, report);
       prepareDataDir(config.dataDir, config.walDir, logger);
-      processMetrics(metrics, daemon.effectiveGates);
+      const phase = phaseOf(options, state);
+      if (options.failure === undefined) report({ phase, reason: FIRST_STEPS[phase] });
       const { toPeers: tls } = listeners;
       const ports = { clock: systemClock, logger, metrics, ...(tls === undefined ? {} : { tls }) };
       const peers = new HttpTransport(ports);
       const peerHttp = new LateRoutes();
-      const joiner = await openJoiner(options, peers);
+      const joiner = await openJoiner(options, peers, report);
       const http = joiner?.observe(peerHttp.listener) ?? peerHttp.listener;
       for (const listener of listeners.peer) listener.serve({ http });
       const network = {
         get: peers.get.bind(peers),
         resolve: (host: string) => systemResolver.resolve(host),
       };
-      const found = await discoverCluster(config, daemon, state, logger);
+      const found = await discoverCluster(config, daemon, state, { logger, report });
       const serverName = expectedServerName(daemon.discovery, found, daemon.peerTls);
       if (serverName !== undefined && !state.hasLog) tls?.expectServerName(serverName);
-      const host = repairHost(found, daemon, peerHttp);
+      const host = { ...repairHost(found, daemon, peerHttp), report };
       const repair = new SelfRepair(found, { logger, bootstrap: network, host });
       await repair.prepare(options.failure);
       const bootstrap = { ...network, decide: () => repair.decide(joiner) };
@@ -201,9 +225,15 @@ export class Daemon {
           ? guardFounding(config.dataDir, member.view().memberId, member.peerApi, routes)
           : undefined;
       peerHttp.set(guard?.listener ?? routes);
-      const failed = guard ? Promise.race([member.failed, guard.failed]) : member.failed;
       const backup = await backupPort(options, member, metrics);
-      const running = { member, metrics, tracing, backup, clients, failed };
+      const withdrawn = Member.withdrawn(member);
+      const closing = new AbortController();
+      const parts = { config: found, daemon, ports, peerHttp, backup, status: probes.waiting };
+      const granted = withdrawn.then((withdrawal) =>
+        afterWithdrawal(withdrawal, { ...parts, signal: closing.signal }),
+      );
+      const failed = Promise.race([member.failed, granted, ...(guard ? [guard.failed] : [])]);
+      const running = { member, metrics, tracing, backup, clients, probes, closing, failed };
       const started = new Daemon(options, listeners, running);
       try {
         writeHolder(config.dataDir, config.advertiseClientUrls);
@@ -211,10 +241,12 @@ export class Daemon {
         // could take the same ID again. It is removed without --join too, because the flags may have changed since it was written.
         await recordFile(config.dataDir).remove();
         await member.start();
-        await started.#serve(joiner);
+        probes.waiting.started(member, phase);
+        await started.#serve(joiner, withdrawn);
         return started;
       } catch (error) {
-        await started.#abort();
+        // The listeners close afterwards, so that they answer probes for as long as the member takes to close.
+        await started.#closeMember();
         throw error;
       }
     } catch (error) {
@@ -254,7 +286,14 @@ export class Daemon {
     await this.#stopped;
   }
 
-  async #serve(joiner: Joiner | undefined): Promise<void> {
+  /** The first half of `abort`: closes all sockets, so that another daemon can open them while the member closes. Idempotent. */
+  async disconnect(): Promise<void> {
+    this.#clients.close();
+    const listeners = allOf(this.#listeners).map((listener) => listener.close(0));
+    await Promise.all([...listeners, ...this.#transports.map((transport) => transport.stop(0))]);
+  }
+
+  async #serve(joiner: Joiner | undefined, withdrawn: Promise<Withdrawal>): Promise<void> {
     const { member: config, daemon, logger, isStandalone = false, findConsole } = this.#options;
     const member = this.#member;
     const { maxRequestBytes } = config;
@@ -265,7 +304,7 @@ export class Daemon {
     const { budget } = this.#clients;
     const services = { services: traced, maxRequestBytes, observe, logger, budget };
     const calls = clientCalls(services);
-    const handlers = memberHandlers({
+    const handlers = handlersWith(this.#probes, {
       member,
       calls,
       metrics: this.#metrics,
@@ -276,10 +315,6 @@ export class Daemon {
       ...(this.#backup && { backup: this.#backup }),
       ...(findConsole && { findConsole }),
     });
-    // The metrics listeners start before there is a leader, so an operator can probe a member that has none.
-    for (const listener of this.#listeners.metrics) {
-      listener.serve({ handler: handlers.metrics });
-    }
     const view = member.view();
     logger.log('info', 'now serving peer/client/metrics', {
       'local-member-id': hexOf(view.memberId),
@@ -299,14 +334,16 @@ export class Daemon {
       ? readyAlone(member, config.dataDir).then(() => resumeLeaseTimes(member, config.dataDir))
       : member.ready;
     // A learner refuses most requests, so a member that is joining serves clients only once it is a voter.
-    await joiner?.promote(member);
-    const failure = await Promise.race([this.failed, ready]);
-    if (failure !== undefined) throw failure;
+    const promoted = Promise.resolve(joiner?.promote(member)).then(() => ready);
+    // A member that withdraws never becomes ready, but it must serve the client that saves its data.
+    const outcome = await Promise.race([this.failed, promoted, withdrawn]);
+    if (outcome instanceof Error) throw outcome;
     isReady = true;
     const lateFailure = await Promise.race([this.failed, warm]);
     if (lateFailure instanceof Error) throw lateFailure;
     this.#options.beforeReady?.(this);
-    logger.log('info', 'ready to serve client requests');
+    this.#probes.waiting.serving();
+    if (outcome === undefined) logger.log('info', 'ready to serve client requests');
     this.#serveClients(services, handlers);
   }
 
@@ -352,6 +389,7 @@ export class Daemon {
       'advertise-client-urls': config.advertiseClientUrls,
     };
     logger.log('info', 'closing etcd server', fields);
+    this.#closing.abort();
     const { client, clientHttp, metrics, peer } = this.#listeners;
     const member = this.#member;
     await Promise.all([
@@ -377,12 +415,41 @@ export class Daemon {
   }
 
   async #abort(): Promise<void> {
-    this.#clients.close();
-    const listeners = allOf(this.#listeners).map((listener) => listener.close(0));
-    await Promise.all([...listeners, ...this.#transports.map((transport) => transport.stop(0))]);
+    await this.disconnect();
+    await this.#closeMember();
+  }
+
+  async #closeMember(): Promise<void> {
+    this.#closing.abort();
     await this.#backup?.close();
     await this.#member.close();
   }
+}
+
+/** Inspects the data directory without changing it, and logs the result as etcd does. */
+function inspect({ dataDir, walDir }: MemberConfig, logger: Logger): DataDirState {
+  const state = inspectDataDir(dataDir, walDir, logger);
+  logger.log(
+    'info',
+    state.initialized ? 'server has already been initialized' : 'Initialize and start etcd server',
+    { 'data-dir': dataDir, 'dir-type': state.initialized ? 'member' : 'empty' },
+  );
+  return state;
+}
+
+/** What a member reports until a step of its start has more to say. */
+const FIRST_STEPS = {
+  starting: 'it opens its store and reads its WAL',
+  founding: 'it has no data, and asks the other members whether the cluster exists',
+  joining: 'it has no data, and asks the other members about the cluster',
+} satisfies Partial<Record<StartPhase, string>>;
+
+function phaseOf(
+  { member, daemon }: DaemonOptions,
+  { hasLog }: DataDirState,
+): keyof typeof FIRST_STEPS {
+  if (hasLog) return 'starting';
+  return member.initialClusterState === 'new' && daemon.join === undefined ? 'founding' : 'joining';
 }
 
 const textsOf = (urls: DaemonConfig['listenPeerUrls']): readonly string[] =>
@@ -401,10 +468,10 @@ function discoverCluster(
   config: MemberConfig,
   { discovery }: DaemonConfig,
   { hasLog }: DataDirState,
-  logger: Logger,
+  { logger, report }: { readonly logger: Logger; readonly report: Report },
 ): Promise<MemberConfig> {
   if (!hasLog) {
-    const ports = { resolver: systemResolver, clock: systemClock, logger };
+    const ports = { resolver: systemResolver, clock: systemClock, logger, report };
     return discover(config, discovery, ports);
   }
   if (discovery.type === 'token') {
@@ -436,10 +503,11 @@ function engineFor(path: string, { member, daemon }: DaemonOptions): DaemonConfi
 async function openJoiner(
   { member, daemon, logger }: DaemonOptions,
   peers: HttpTransport,
+  report: Report,
 ): Promise<Joiner | undefined> {
   if (daemon.join === undefined) return undefined;
   const { Joiner } = await import('./joiner.js');
-  return new Joiner(daemon.join, member, peers, logger);
+  return new Joiner(daemon.join, member, peers, logger, report);
 }
 
 /** Creates the password hasher and, for JWT, the token signer. This reads the key files that `--auth-token` names. */

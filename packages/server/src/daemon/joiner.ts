@@ -1,15 +1,15 @@
 /** Connects the join procedure (`--join`) to the daemon: to its peer listeners, its data directory and its running member. */
 import { randomUUID } from 'node:crypto';
 import type { RequestListener } from 'node:http';
-import { systemClock } from '@kv/member';
+import { Member, systemClock } from '@kv/member';
 import type {
   BootstrapNetwork,
   ClusterId,
   Joining,
   Logger,
-  Member,
   MemberConfig,
   MemberId,
+  StartProgress,
 } from '@kv/member';
 import { ClusterClient } from '../join/cluster-client.js';
 import type { JoinSettings } from '../join/credentials.js';
@@ -31,6 +31,7 @@ export class Joiner {
   readonly #config: MemberConfig;
   readonly #network: Pick<BootstrapNetwork, 'get'>;
   readonly #logger: Logger;
+  readonly #report: (progress: StartProgress) => void;
   readonly #cluster: ClusterClient;
   /** The addresses of `--join` without this member's own, so that all members can be given the same list. */
   readonly #addresses: readonly string[];
@@ -42,8 +43,10 @@ export class Joiner {
     config: MemberConfig,
     network: Pick<BootstrapNetwork, 'get'>,
     logger: Logger,
+    report: (progress: StartProgress) => void,
   ) {
     this.addresses = settings.addresses;
+    this.#report = report;
     this.#config = config;
     this.#network = network;
     this.#logger = logger;
@@ -80,6 +83,7 @@ export class Joiner {
           records: recordFile(dataDir),
           clock: systemClock,
           logger,
+          report: this.#report,
         },
       );
     } catch (error) {
@@ -95,7 +99,7 @@ export class Joiner {
     }
   }
 
-  /** Resolves when the started member is a voter, or has failed. */
+  /** Resolves when the started member is a voter, or has failed or withdrawn. */
   async promote(member: Member): Promise<void> {
     const { memberId, clusterId } = member.view();
     let hasCaughtUp = false;
@@ -108,13 +112,14 @@ export class Joiner {
         cluster: this.#cluster,
         clock: systemClock,
         logger: this.#logger,
+        report: this.#report,
         learner: {
           memberId: memberId as MemberId,
           clusterId: clusterId as ClusterId,
           members: () => member.peerApi.members(),
           hasCaughtUp: () => hasCaughtUp,
           wasDialled: () => this.#wasDialled,
-          hasFailed: () => hasFailed,
+          hasFailed: () => hasFailed || Member.progress(member)?.phase === 'withdrawn',
         },
       });
     } finally {

@@ -98,6 +98,12 @@ export function codesOf(error: unknown): readonly string[] {
 /** Hints for errors whose code is not specific enough. They are selected by matching the error message. */
 const HINTS_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
   [
+    /^autopilot cannot repair this member: .*$/s,
+    'keep a copy of the data directory, then replace the member: run "kvctl member remove" and "kvctl member add" for it, and start it ' +
+      'with an empty data directory and --initial-cluster-state=existing. That needs a quorum of the other members; without one, see ' +
+      '"Recover from a lost quorum" in the manual',
+  ],
+  [
     /^member ([\da-f]+) has already been bootstrapped$/,
     'the others know this member, and its data directory is empty: check --data-dir, and that its disk is mounted. ' +
       'If the data is lost, run "kvctl member remove $1" and "kvctl member add" with its peer URLs, ' +

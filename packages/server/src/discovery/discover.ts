@@ -3,7 +3,7 @@
  * a new member founds or joins a cluster.
  */
 import { MemberError, foundingMemberId, initialClusterText } from '@kv/member';
-import type { Clock, Logger, MemberConfig } from '@kv/member';
+import type { Clock, Logger, MemberConfig, StartProgress } from '@kv/member';
 import type { TlsSettings } from '../tls/tls-settings.js';
 import type { TokenDiscovery } from './discovery-client.js';
 import { discoverBySrv, type Resolver, type SrvDiscovery } from './srv-discovery.js';
@@ -37,6 +37,8 @@ export interface DiscoverPorts {
   readonly resolver: Resolver;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Receives each reason for waiting. */
+  readonly report?: (progress: StartProgress) => void;
 }
 
 /**
@@ -63,7 +65,7 @@ export async function discover(
 async function withToken(
   config: MemberConfig,
   discovery: TokenDiscovery,
-  { clock, logger }: DiscoverPorts,
+  ports: DiscoverPorts,
 ): Promise<MemberConfig> {
   if (config.initialClusterState === 'existing') {
     throw new MemberError(
@@ -76,9 +78,9 @@ async function withToken(
   const self = { id: foundingMemberId(urls, token), text: initialClusterText(name, urls) };
   // Import the client lazily, because it loads grpc-js, which a member does not otherwise need by default.
   const { DiscoveryClient } = await import('./discovery-client.js');
-  const service = new DiscoveryClient(discovery, clock);
+  const service = new DiscoveryClient(discovery, ports.clock);
   try {
-    const initialCluster = await discoverByToken(token, self, { service, clock, logger });
+    const initialCluster = await discoverByToken(token, self, { ...ports, service });
     return { ...config, initialCluster, initialClusterToken: token };
   } finally {
     service.close();

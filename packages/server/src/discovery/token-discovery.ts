@@ -7,7 +7,7 @@
  * the life of a cluster.
  */
 import { MemberError, errorOf, hexOf, parseInitialCluster } from '@kv/member';
-import type { Clock, Logger, MemberConfig, MemberId } from '@kv/member';
+import type { Clock, Logger, MemberConfig, MemberId, StartProgress } from '@kv/member';
 
 const POLL_MS = 500;
 /** The delay after a failure doubles from 2 s up to 2 to the power of this number, in seconds. */
@@ -37,6 +37,7 @@ interface DiscoveryPorts {
   readonly service: DiscoveryService;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly report?: (progress: StartProgress) => void;
 }
 
 /** Returns the key prefix under which etcd's discovery protocol stores the data of a token. */
@@ -64,6 +65,11 @@ export async function discoverByToken(
   });
   let found = await check();
   while (found.members.length < found.size) {
+    ports.report?.({
+      phase: 'founding',
+      reason: `${found.members.length} of ${found.size} members have registered with the discovery service`,
+      hint: 'start the other members with the same --discovery-token',
+    });
     await pause(ports.clock, POLL_MS);
     found = await check();
   }
@@ -129,6 +135,11 @@ class Backoff {
           reason: step,
           backoff: `${seconds}s`,
           error: errorOf(error),
+        });
+        this.#ports.report?.({
+          phase: 'founding',
+          reason: `the discovery service does not respond: ${errorOf(error).message}`,
+          hint: 'check --discovery-endpoints',
         });
         await pause(this.#ports.clock, seconds * 1000);
       }

@@ -190,3 +190,18 @@ function areSame(a: readonly string[], b: readonly string[]): boolean {
   for (let n = 0; n < a.length; n++) if (a[n] !== b[n]) return false;
   return true;
 }
+
+/** A gauge whose series are read at each scrape, so that a series disappears when it no longer applies. */
+export function sampledFamily(
+  name: string,
+  help: string,
+  labelNames: readonly string[],
+  read: () => readonly (readonly [value: number, ...labels: string[]])[],
+): Family {
+  const sample = (): ValueFamily => {
+    const family = new ValueFamily('gauge', name, help, labelNames);
+    for (const [value, ...labels] of read()) family.child(...labels).value = value;
+    return family;
+  };
+  return { name, text: () => sample().text(), pieces: (form) => sample().pieces(form) };
+}

@@ -22,9 +22,12 @@ export interface HealthSource {
   view(): HealthView;
   /** Resolves when the member could serve a linearizable read. Rejects with the error that such a read would get. */
   linearizableRead(signal: AbortSignal): Promise<void>;
+  /** Returns why the member does not serve clients, or undefined if it does. */
+  obstacle?(): string | undefined;
 }
 
-type CheckName = 'data_corruption' | 'serializable_read' | 'linearizable_read' | 'non_learner';
+type CheckName =
+  'data_corruption' | 'serializable_read' | 'linearizable_read' | 'non_learner' | 'serving';
 
 /** A health check. It resolves with the reason for its failure, or with undefined if it passed. */
 type Check = (source: HealthSource, signal: AbortSignal) => Promise<string | undefined>;
@@ -50,6 +53,8 @@ const CHECKS: Readonly<Record<CheckName, Check>> = {
   },
   non_learner: (source) =>
     Promise.resolve(source.view().isLearner ? 'not supported for learner' : undefined),
+  // etcd has no such check, so it is listed only while it fails.
+  serving: (source) => Promise.resolve(source.obstacle?.()),
 };
 
 const ENDPOINTS: Readonly<Record<'livez' | 'readyz', readonly CheckName[]>> = {
@@ -90,8 +95,9 @@ export class Health {
   }
 
   /** Returns the handler for a path, or undefined if the path is not a health endpoint. */
-  find(path: string): HttpHandler | undefined {
-    if (path === '/health') return (request, reply) => this.#serveHealth(request, reply);
+  find(path: string, isForMetrics = false): HttpHandler | undefined {
+    if (path === '/health')
+      return (request, reply) => this.#serveHealth(request, reply, isForMetrics);
     const [, type = '', single, ...more] = path.split('/');
     if ((type !== 'livez' && type !== 'readyz') || more.length > 0) return undefined;
     const all = ENDPOINTS[type];
@@ -101,6 +107,7 @@ export class Health {
       const parameters = new URLSearchParams(query);
       const excluded = parameters.getAll('exclude');
       const names = only === undefined ? all.filter((name) => !excluded.includes(name)) : [only];
+      if (type === 'readyz' && this.#source.obstacle?.() !== undefined) names.push('serving');
       return this.#serveChecks(type, names, parameters.has('verbose'), signal, reply);
     };
   }
@@ -108,8 +115,14 @@ export class Health {
   async #serveHealth(
     { query, signal }: Pick<HttpRequest, 'query' | 'signal'>,
     reply: HttpReply,
+    isForMetrics: boolean,
   ): Promise<void> {
-    const reason = await healthReason(this.#source, new URLSearchParams(query), signal);
+    const parameters = new URLSearchParams(query);
+    // On a metrics URL, `serializable=true` is the liveness probe of kubeadm before 1.31, which must not kill a member that waits.
+    const isLiveness = isForMetrics && parameters.get('serializable') === 'true';
+    const reason =
+      (await healthReason(this.#source, parameters, signal)) ??
+      (isLiveness ? undefined : this.#source.obstacle?.());
     if (reason === undefined) {
       this.#success.inc();
       reply.start(200, { 'Content-Type': 'text/plain; charset=utf-8' });
@@ -147,6 +160,8 @@ export class Health {
     signal: AbortSignal,
   ): Promise<{ readonly name: CheckName; readonly error: string | undefined }> {
     const error = await runCheck(CHECKS[name], this.#source, signal);
+    // A check that only ever runs to fail would stay at 0 in the metrics. `kv_server_waiting` reports it instead.
+    if (name === 'serving') return { name, error };
     this.#last.set(error === undefined ? 1 : 0, type, name);
     this.#runs.inc(1, type, name, error === undefined ? 'success' : 'error');
     return { name, error };

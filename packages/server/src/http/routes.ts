@@ -8,10 +8,12 @@ import { backupHandler, type BackupReporter } from './backup-route.js';
 import type { HttpHandler } from './exchange.js';
 import type { Health } from './health.js';
 import type { PrometheusMetrics } from './prometheus.js';
+import { ReplyWithFields } from './reply-with-fields.js';
 import { revisionHandler } from './revision-route.js';
 import { router } from './router.js';
 import type { Route } from './router.js';
 import { metricsScrape } from './scrape.js';
+import { waitingHandler, type WaitingSource } from './waiting.js';
 
 /**
  * The prefix for new routes that etcd does not have. Below it they can collide neither with etcd's routes nor with
@@ -30,6 +32,8 @@ export interface ObservationParts {
   /** The host and origin check. Absent if the caller performs that check itself. */
   readonly access?: Access;
   readonly budget?: MemoryBudget | undefined;
+  /** Reports what the member waits for, for `/_kv/waiting`. If absent, that route is not served. */
+  readonly waiting?: WaitingSource | undefined;
 }
 
 export interface ClientParts extends ObservationParts {
@@ -66,11 +70,11 @@ export function versionHandler(member: VersionSource): HttpHandler {
 
 /** Returns the routes for metrics and health checks, which both the client and the metrics listeners serve. */
 export function observationRoutes(
-  { health, metrics, budget }: ObservationParts,
+  { health, metrics, budget, waiting }: ObservationParts,
   guard: Guard,
 ): Route[] {
   const check: HttpHandler = (request, reply) => {
-    const found = health.find(request.path);
+    const found = health.find(request.path, guard === 'metrics');
     return (found === undefined ? notFound : onlyGet(found))(request, reply);
   };
   return [
@@ -80,6 +84,12 @@ export function observationRoutes(
     { path: '/livez/', guard, handler: check, share: 'health' },
     { path: '/readyz', guard, handler: check, share: 'health' },
     { path: '/readyz/', guard, handler: check, share: 'health' },
+    {
+      path: `${OWN_PREFIX}waiting`,
+      guard: guard === 'metrics' ? guard : 'own',
+      handler: waiting && waitingHandler(waiting),
+      share: 'health',
+    },
   ];
 }
 
@@ -115,6 +125,16 @@ export const metricsHandler = (parts: ObservationParts): HttpHandler =>
     otherwise: 'metrics',
     access: parts.access,
   });
+
+/**
+ * Returns the handler for the probes that reach a client listener before it serves clients. It closes each connection, so that the next
+ * request is screened again, and waits if it is not a probe.
+ */
+export function probeHandler(parts: ObservationParts): HttpHandler {
+  const routes = observationRoutes(parts, 'etcd');
+  const route = router({ routes, otherwise: 'etcd', access: parts.access });
+  return (request, reply) => route(request, new ReplyWithFields(reply, { Connection: 'close' }));
+}
 
 /** Returns the handler for all requests to a client listener that are not gRPC. */
 export const clientHandler = (parts: ClientParts): HttpHandler =>

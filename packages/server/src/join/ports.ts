@@ -1,5 +1,5 @@
 /** The interfaces through which the join procedure reaches the cluster, the disk and the clock, and the errors that they report. */
-import type { Clock, ClusterId, Logger, MemberId, MemberRecord } from '@kv/member';
+import type { Clock, ClusterId, Logger, MemberId, MemberRecord, StartProgress } from '@kv/member';
 
 /** The member that wants to join. */
 export interface Candidate {
@@ -57,6 +57,8 @@ export interface RecordStore {
 export interface WaitPorts {
   readonly clock: Pick<Clock, 'after' | 'monotonicMs'>;
   readonly logger: Logger;
+  /** Receives each reason for waiting. */
+  readonly report?: (progress: StartProgress) => void;
 }
 
 /** An error that ends the join. The message names the cause, and the hint tells the operator what to do. */

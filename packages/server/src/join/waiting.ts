@@ -19,7 +19,8 @@ export class Waiting {
 
   /** Logs the reason, as a warning if it has a hint for the operator, and pauses. */
   because({ message: reason, hint }: Pick<JoinError, 'message' | 'hint'>): Promise<void> {
-    const { clock, logger } = this.#ports;
+    const { clock, logger, report } = this.#ports;
+    report?.({ phase: 'joining', reason: `${this.#message}: ${reason}`, hint });
     if (clock.monotonicMs() - this.#periodStartMs >= REPEAT_LOG_MS) {
       this.#logged.clear();
       this.#periodStartMs = clock.monotonicMs();

@@ -3,7 +3,7 @@ import { getHeapStatistics } from 'node:v8';
 import { workerData } from 'node:worker_threads';
 import type { MessagePort } from 'node:worker_threads';
 import { CallForwarder, ThreadBudget } from '@kv/rpc';
-import type { Transport } from '@kv/rpc';
+import type { ServiceDescription, Transport } from '@kv/rpc';
 import type { Logger } from '@kv/member/ports';
 import { notifyOwner, serveRequests } from '@kv/threads/worker';
 import { invariant } from '@kv/wire';
@@ -40,6 +40,20 @@ const logger: Logger = {
 let opened: Listener | undefined;
 /** The transport and its link to the main thread; undefined until the request `serve` has arrived. */
 let serving: { readonly transport: Transport; readonly forwarder: CallForwarder } | undefined;
+
+/** The link over which probes reach the main thread before `serve` has arrived. */
+let probes: CallForwarder | undefined;
+
+function serveProbes(
+  listener: Listener,
+  services: readonly ServiceDescription[],
+  port: MessagePort,
+): void {
+  probes = new CallForwarder({ port, services, isTimed: false });
+  const method = probes.services[0]?.methods['client'];
+  invariant(method?.type === 'stream', 'the main thread has a handler for probes');
+  Listener.serveProbes(listener, forwardedHandler(method.handler));
+}
 
 function serve(listener: Listener, setup: ServingSetup, port: MessagePort): void {
   const { services, isTimed, webSocketBytesMax, maxRequestBytes, daemon } = setup;
@@ -112,12 +126,17 @@ async function listen(): Promise<BoundAddress> {
 async function close(graceMs: number): Promise<void> {
   await Promise.all([opened?.close(graceMs), serving?.transport.stop(graceMs)]);
   serving?.forwarder.close();
+  probes?.close();
 }
 
 serveRequests((request: IoRequest) => {
   switch (request.type) {
     case 'listen':
       return listen();
+    case 'serve-probes':
+      invariant(opened !== undefined, 'an I/O thread listens before it serves probes');
+      serveProbes(opened, request.services, request.port);
+      return undefined;
     case 'serve':
       invariant(opened !== undefined, 'an I/O thread listens before it serves');
       serve(opened, request.setup, request.port);

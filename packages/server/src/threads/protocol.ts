@@ -34,6 +34,12 @@ export interface ServingSetup extends Pick<ClientTransportOptions, 'maxRequestBy
 export type IoRequest =
   /** Opens the listening socket. The reply is a `BoundAddress`; the other requests reply with nothing. */
   | { readonly type: 'listen' }
+  /** Forwards probes to the main thread until `serve` arrives. */
+  | {
+      readonly type: 'serve-probes';
+      readonly services: readonly ServiceDescription[];
+      readonly port: MessagePort;
+    }
   /** Starts serving connections, and forwards their calls to the main thread over the `MessagePort` in `port`. */
   | { readonly type: 'serve'; readonly setup: ServingSetup; readonly port: MessagePort }
   /** Stops listening, and gives running calls `graceMs` to finish. */

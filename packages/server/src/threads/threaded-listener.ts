@@ -88,6 +88,11 @@ export class ThreadedListener {
     }
   }
 
+  /** See `Listener.serveProbes`. The handler runs on the main thread. */
+  static serveProbes(listener: ThreadedListener, handler: HttpHandler): void {
+    for (const thread of listener.#threads) thread.serveProbes(handler);
+  }
+
   /** Starts serving the waiting connections and all later ones. It must be called only once. */
   serve(services: ThreadedServices): void {
     for (const thread of this.#threads) thread.serve(services);
@@ -135,9 +140,12 @@ function listening(server: Server, where: ListenOptions): Promise<void> {
 /** The main thread's handle on one I/O thread. */
 class IoThread {
   readonly #thread: RequestThread<IoRequest, BoundAddress | undefined, LogNotice>;
+  readonly #logger: Logger;
   #receiver: CallReceiver | undefined;
+  #probes: CallReceiver | undefined;
 
   constructor(listener: ThreadSetup['listener'], logger: Logger, budget: MemoryBudget | undefined) {
+    this.#logger = logger;
     const workerData: ThreadSetup = {
       listener,
       isDebugging: logger.enabled('debug'),
@@ -173,6 +181,18 @@ class IoThread {
     const bound = await this.#thread.request({ type: 'listen' });
     invariant(bound !== undefined, 'an I/O thread replies with its address');
     return bound;
+  }
+
+  serveProbes(client: HttpHandler): void {
+    const { port1, port2 } = new MessageChannel();
+    const services = [httpServices({ client })];
+    this.#probes = new CallReceiver({
+      ...callOptions({ services, maxRequestBytes: 0, logger: this.#logger }),
+      port: port1,
+      bufferedBytesPerCallMax: BUFFERED_BYTES_PER_CALL_MAX,
+    });
+    const described = describeServices(services);
+    this.#thread.send({ type: 'serve-probes', services: described, port: port2 }, [port2]);
   }
 
   serve(services: ThreadedServices): void {
@@ -221,6 +241,7 @@ class IoThread {
     clearTimeout(late);
     // If the I/O thread had to be terminated, its forwarded calls are still open on the main thread, so close them.
     this.#receiver?.close();
+    this.#probes?.close();
   }
 }
 

@@ -57,14 +57,15 @@ export function callOptions({
   observe,
   logger,
   budget,
-}: CallOptions): InProcessCallsOptions & Pick<TransportOptions, 'observe'> {
+}: Omit<CallOptions, 'observe'> & Partial<CallOptions>): InProcessCallsOptions &
+  Pick<TransportOptions, 'observe'> {
   return {
     services,
     limits: {
       receiveMessageBytesMax: maxRequestBytes + GRPC_OVERHEAD_BYTES,
       bufferedBytesPerCallMax: BUFFERED_BYTES_PER_CALL_MAX,
     },
-    observe,
+    ...(observe && { observe }),
     budget,
     onHandlerError(path: string, error: unknown): void {
       logger.log('error', 'a handler failed', {

@@ -15,10 +15,11 @@ import type { UpgradeListener } from '../gateway/websocket.js';
 import type { HttpHandler } from '../http/exchange.js';
 import { Arrivals } from './arrivals.js';
 import { bindingsOf, listenOn } from './bindings.js';
+import { earlyArrivalOf } from './early-arrivals.js';
 import { Http1Server } from './http1-server.js';
 import type { Http1ServerOptions } from './http1-server.js';
 import { RejectionLog } from './rejection-log.js';
-import { sniff } from './sniff.js';
+import { readUntil, sniff } from './sniff.js';
 import { SocketAccounts } from './socket-accounts.js';
 import { TlsAcceptor } from '../tls/tls-acceptor.js';
 import type { TlsSettings } from '../tls/tls-settings.js';
@@ -147,6 +148,10 @@ export class Listener implements AsyncDisposable {
   });
   #transport: Transport | undefined;
   #http: Http1Server | undefined;
+  /** Serves the probes that arrive before `serve` is called. */
+  #probes: Http1Server | undefined;
+  /** The connections that wait for `serve`. */
+  readonly #held = new Set<Socket>();
   #serving = false;
   #closed: Promise<void> | undefined;
 
@@ -216,6 +221,15 @@ export class Listener implements AsyncDisposable {
     });
   }
 
+  /**
+   * Until `serve` is called, passes HTTP/1.x requests for health checks and metrics to `handler`, which must close the connection after
+   * its response. Other clients keep waiting. The method is static so that it is not part of the instance type.
+   */
+  static serveProbes(listener: Listener, handler: HttpHandler): void {
+    listener.#probes = listener.#http1Server({ handler }, undefined);
+    listener.#release();
+  }
+
   /** Starts serving the waiting connections and all future ones. It may be called only once. */
   serve(services: ListenerServices): void {
     invariant(!this.#serving, 'a listener is given its services once');
@@ -229,7 +243,13 @@ export class Listener implements AsyncDisposable {
       http1: serves !== undefined,
       webOverHttp2: services.transport?.answersWeb === true,
     });
-    for (const socket of this.#sockets) this.#begin(socket);
+    this.#release();
+  }
+
+  #release(): void {
+    const held = [...this.#held];
+    this.#held.clear();
+    for (const socket of held) this.#begin(socket);
   }
 
   /** The bound address, such as `127.0.0.1:2379` or `[::1]:2379`, or the path of the Unix socket. */
@@ -291,7 +311,7 @@ export class Listener implements AsyncDisposable {
     acceptBursts.accepted();
     if (this.#accounts?.admit(socket) === false) return;
     this.#own(socket);
-    if (this.#serving) this.#begin(socket);
+    this.#begin(socket);
   }
 
   #own(socket: Socket): void {
@@ -300,12 +320,31 @@ export class Listener implements AsyncDisposable {
     socket.on('error', () => undefined);
     socket.once('close', () => {
       this.#sockets.delete(socket);
+      this.#held.delete(socket);
       this.#waitingUntil.delete(socket);
     });
   }
 
   #begin(socket: Socket): void {
-    (this.#requiresTls ? this.#handshakes : this.#arrivals).add(socket);
+    if (this.#serving) (this.#lacksTls(socket) ? this.#handshakes : this.#arrivals).add(socket);
+    else if (this.#probes === undefined) this.#held.add(socket);
+    else this.#screen(socket, this.#probes);
+  }
+
+  #lacksTls(socket: Socket): boolean {
+    return this.#requiresTls && !(socket instanceof TLSSocket);
+  }
+
+  /** Lets a probe through before the listener serves clients. A probe passes the same TLS checks as any client. */
+  #screen(socket: Socket, probes: Http1Server): void {
+    readUntil(socket, earlyArrivalOf, (arrival, first) => {
+      socket.unshift(first);
+      const mayShakeHands = this.#tls !== undefined && !(socket instanceof TLSSocket);
+      if (this.#serving) this.#begin(socket);
+      else if (arrival === 'probe' && !this.#lacksTls(socket)) probes.accept(socket);
+      else if (arrival !== 'client' && mayShakeHands) this.#handshakes.add(socket);
+      else this.#held.add(socket);
+    });
   }
 
   #tlsAcceptor(): TlsAcceptor | undefined {
@@ -320,8 +359,9 @@ export class Listener implements AsyncDisposable {
         this.#own(socket);
         // If the listener was closed during the handshake, its sweep of idle connections has missed this one, so
         // destroy it here.
-        if (this.#closed === undefined) this.#route(socket);
-        else socket.destroy();
+        if (this.#closed !== undefined) socket.destroy();
+        else if (this.#serving) this.#route(socket);
+        else this.#begin(socket);
       },
       onRefused: (socket, reason) => {
         this.#rejections.log(socket, reason);

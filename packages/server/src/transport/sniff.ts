@@ -50,12 +50,21 @@ export function protocolOf(first: Uint8Array): Protocol | undefined {
  * silent connection.
  */
 export function sniff(socket: Socket, decide: (protocol: Protocol, first: Buffer) => void): void {
+  readUntil(socket, protocolOf, decide);
+}
+
+/** Like {@link sniff}, for any question that the first bytes answer. `detect` returns undefined while it needs more of them. */
+export function readUntil<T>(
+  socket: Socket,
+  detect: (first: Buffer) => T | undefined,
+  decide: (detected: T, first: Buffer) => void,
+): void {
   let seen: Buffer = NO_BYTES;
-  const readAndDetect = (): Protocol | undefined => {
+  const readAndDetect = (): T | undefined => {
     const chunk: unknown = socket.read();
     if (!Buffer.isBuffer(chunk)) return undefined;
     seen = seen.length === 0 ? chunk : Buffer.concat([seen, chunk]);
-    return protocolOf(seen);
+    return detect(seen);
   };
   // Try synchronously first. In a burst of connections, most clients have already sent their first bytes by now.
   const early = readAndDetect();
@@ -67,11 +76,11 @@ export function sniff(socket: Socket, decide: (protocol: Protocol, first: Buffer
     socket.destroy();
   };
   const onReadable = (): void => {
-    const protocol = readAndDetect();
-    if (protocol === undefined) return;
+    const detected = readAndDetect();
+    if (detected === undefined) return;
     socket.off('readable', onReadable);
     socket.off('end', onEnd);
-    decide(protocol, seen);
+    decide(detected, seen);
   };
   socket.on('readable', onReadable);
   socket.on('end', onEnd);

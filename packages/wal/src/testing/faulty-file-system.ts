@@ -248,6 +248,7 @@ export class FaultyDisk implements FileSystem {
         await this.#latency();
         this.#sync(path, file, changes);
       },
+      isInPlace: () => this.#directories.get(dirname(path))?.current.get(basename(path)) === file,
       syncNow: () => {
         this.#sync(path, file, file.changes);
       },

@@ -2,6 +2,7 @@
 import type { Metrics, Observed, Usage } from '../judge/facts.js';
 
 const SYNCS = 'etcd_disk_wal_fsync_duration_seconds';
+const FREE = 'kv_disk_free_bytes';
 const FINDINGS = 'kv_integrity_finding';
 
 export interface Series {
@@ -45,6 +46,8 @@ export function metricsOf(families: Families): Observed<Metrics> {
     all(name)
       .filter((series) => series.value > 0)
       .flatMap((series) => labelOf(series, 'server_id') ?? []);
+  const freeOn = (disk: string): number | undefined =>
+    all(FREE).find((series) => labelOf(series, 'disk') === disk)?.value;
   const id = labelOf(all('etcd_server_id')[0], 'server_id');
   if (id === undefined || !/^[0-9a-f]{1,16}$/.test(id)) {
     return { failure: { kind: 'other', reason: '/metrics does not have the metrics of a member' } };
@@ -92,6 +95,13 @@ export function metricsOf(families: Families): Observed<Metrics> {
     hasAutopilot: isOn('kv_autopilot_enabled'),
     repairsInProgress: flaggedMembers('kv_repair_in_progress'),
     repairsRefused: flaggedMembers('kv_repair_refused'),
+    ...(families.has(FREE) && {
+      disks: {
+        dataFreeBytes: freeOn('data'),
+        walFreeBytes: freeOn('wal'),
+        setAsideBytes: one('kv_disk_set_aside_bytes') ?? 0,
+      },
+    }),
     ...(families.has(FINDINGS) && {
       damage: all(FINDINGS)
         .filter((series) => series.value > 0)

@@ -10,6 +10,7 @@ import type {
   Member,
   Observed,
   Status,
+  Waiting,
 } from '../judge/facts.js';
 
 export interface Page {
@@ -105,4 +106,28 @@ export function backupOf(response: Observed<Page>): Observed<Backup> {
   const isWriter = fieldOf(page.value, 'isWriter') === true;
   const times = { upToDateAtMs: timeOf('backup'), verifiedAtMs: timeOf('trial') };
   return { value: { target: where, isWriter, error, ...times } };
+}
+
+/** Returns undefined unless the page says that the member waits. etcd and older releases respond with 404. */
+export function waitingOf(page: Page | undefined): Waiting | undefined {
+  if (page?.status !== 200 || fieldOf(page.text, 'isWaiting') !== true) return undefined;
+  const text = (name: string): string | undefined => {
+    const value = fieldOf(page.text, name);
+    return typeof value === 'string' ? value : undefined;
+  };
+  const bytes = (name: string): number | undefined => {
+    const value = fieldOf(page.text, name);
+    return typeof value === 'number' ? value : undefined;
+  };
+  const urls = fieldOf(page.text, 'peerUrls');
+  return {
+    name: text('name') ?? '',
+    peerUrls: Array.isArray(urls) ? urls.filter((url) => typeof url === 'string') : [],
+    phase: text('phase') ?? 'starting',
+    reason: text('reason') ?? 'it gives no reason',
+    hint: text('hint'),
+    awaitsRepair: fieldOf(page.text, 'awaitsRepair') === true,
+    doneBytes: bytes('doneBytes'),
+    totalBytes: bytes('totalBytes'),
+  };
 }

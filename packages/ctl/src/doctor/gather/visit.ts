@@ -1,13 +1,13 @@
 /** Everything that is asked of one endpoint: a first visit, and a second sample later. Each ends when its signal aborts. */
 import type { RawClient, TlsOptions } from '@kv/client/raw';
 import { stateOf } from '../judge/cluster.js';
-import type { EndpointFacts, Failed, Observed, Sample } from '../judge/facts.js';
+import type { EndpointFacts, Failed, Observed, Sample, Waiting } from '../judge/facts.js';
 import { addressOf } from '../judge/urls.js';
 import { getMembers, getStatus, observe, readLinearizably } from './calls.js';
 import { covers, shakeHands, type Handshake } from './certificates.js';
 import { metricsOf, parseMetrics } from './metrics.js';
 import { getBackup, getHealth, getHeartbeatFlagMs, getPage } from './pages.js';
-import { failed, textOf } from './responses.js';
+import { failed, textOf, waitingOf } from './responses.js';
 import { NO_RESPONSE, targetOf, type Target } from './target.js';
 
 export type Place = Pick<EndpointFacts, 'url' | 'isGiven' | 'isTls'>;
@@ -33,8 +33,9 @@ export async function visit(place: Place, access: Access, signal: AbortSignal): 
   } catch (error) {
     return unreached(place, failed('other', (error as Error).message), undefined);
   }
-  const { handshake, obstacle } = await approach(target, signal);
-  if (obstacle !== undefined) return unreached(place, obstacle, handshake);
+  const { handshake, obstacle, waiting } = await approach(target, signal);
+  const reported = { ...place, ...(waiting && { waiting }) };
+  if (obstacle !== undefined) return unreached(reported, obstacle, handshake);
 
   // A login needs a quorum, so the pages must not wait for it.
   const connecting = observe(access.connect(place), signal).then(explainLogin);
@@ -46,7 +47,7 @@ export async function visit(place: Place, access: Access, signal: AbortSignal): 
     getBackup(target, signal),
   ]);
   const facts: EndpointFacts = {
-    ...place,
+    ...reported,
     address: addressOf(place.url),
     members,
     before,
@@ -81,11 +82,14 @@ function unreached(place: Place, obstacle: Failed, handshake: Handshake | undefi
   return { facts: { ...place, address, failure: obstacle.failure, ...rest }, handshake };
 }
 
+interface Approached {
+  readonly handshake?: Handshake | undefined;
+  readonly obstacle?: Failed;
+  readonly waiting?: Waiting;
+}
+
 /** Finds out whether the endpoint can be used at all. The gRPC client would retry until its deadline instead of saying why not. */
-async function approach(
-  target: Target,
-  signal: AbortSignal,
-): Promise<{ readonly handshake?: Handshake | undefined; readonly obstacle?: Failed }> {
+async function approach(target: Target, signal: AbortSignal): Promise<Approached> {
   let handshake: Handshake | undefined;
   if (target.isTls) {
     const shaken = await shakeHands(target, signal);
@@ -104,6 +108,16 @@ async function approach(
         obstacle: failed('serverCertificate', 'its certificate was not accepted'),
       };
     }
+  }
+  // This comes first, because a member that does not serve clients yet leaves every other request waiting.
+  const page = await getPage(target, '/_kv/waiting', signal);
+  if (page.failure !== undefined && page.failure.kind !== 'other') {
+    return { handshake, obstacle: page };
+  }
+  const waiting = waitingOf(page.value);
+  if (waiting?.phase === 'withdrawn') return { handshake, waiting };
+  if (waiting !== undefined) {
+    return { handshake, waiting, obstacle: failed('waiting', 'it does not serve clients yet') };
   }
   const version = await getPage(target, '/version', signal);
   if (version.value?.status === 200) return { handshake };

@@ -3,6 +3,7 @@ import {
   clusterStep,
   everyMetrics,
   hasAutopilot,
+  isWaiting,
   labelOf,
   labelOfId,
   restartsOf,
@@ -16,6 +17,7 @@ export function checkAutopilot(cluster: Cluster, notes: Notes): void {
   findPartial(cluster, notes);
   findRepair(cluster, notes);
   for (const id of refusedRepairs(cluster)) {
+    if (isWaiting(cluster, id)) continue;
     const absent = cluster.absent.find((member) => member.id === id);
     const isDown = absent !== undefined && isConnectedToLeader(cluster, absent) === false;
     notes.find({
@@ -57,6 +59,11 @@ function findRepair(cluster: Cluster, notes: Notes): void {
   if (ids.length === 0 || refusedRepairs(cluster).some((id) => ids.includes(id))) return;
   const member = cluster.members?.find(({ id }) => ids.includes(id));
   const isSilent = member === undefined || cluster.absent.includes(member);
+  const isRunning =
+    !isSilent ||
+    cluster.waiters.some(
+      ({ id, waiting }) => ids.includes(id ?? '') || waiting.phase === 'repairing',
+    );
   notes.find({
     id: 'repair-in-progress',
     summary: `The cluster is repairing ${member === undefined ? 'a member' : labelOf(member)}.`,
@@ -65,8 +72,11 @@ function findRepair(cluster: Cluster, notes: Notes): void {
       ...(ids.length > 1 ? ['the member has lost its log, so it gets a new ID'] : []),
       ...(isSilent ? ['the member does not serve clients yet'] : []),
     ],
-    advice:
-      "Wait until the repair has ended, and do not change the membership until then. The repair needs the member's process: if that has exited, start it with its usual command line. If the repair takes long, that member's log says what it waits for, such as free disk space.",
+    advice: `Wait until the repair has ended, and do not change the membership until then.${
+      isRunning
+        ? ''
+        : " The repair needs the member's process: if that has exited, start it with its usual command line. To see what it waits for, add its client URL to --endpoints."
+    }`,
   });
 }
 

@@ -1,5 +1,13 @@
 /** Joins the observations of single endpoints into one view of the cluster, which all checks share. */
-import type { EndpointFacts, Facts, Member, MemberState, Metrics, Sample } from './facts.js';
+import type {
+  EndpointFacts,
+  Facts,
+  Member,
+  MemberState,
+  Metrics,
+  Sample,
+  Waiting,
+} from './facts.js';
 import type { Notes, Restart, Step } from './finding.js';
 import { addressOf } from './urls.js';
 
@@ -11,6 +19,15 @@ export interface Responder {
   readonly state: MemberState;
 }
 
+/** A process that runs, but has said that it does not serve clients normally. */
+export interface Waiter {
+  readonly label: string;
+  readonly endpoint: EndpointFacts;
+  readonly waiting: Waiting;
+  /** The ID of its place in the member list, if it has one. */
+  readonly id: string | undefined;
+}
+
 export interface Cluster {
   readonly facts: Facts;
   /** Undefined if no endpoint returned the member list. */
@@ -19,6 +36,8 @@ export interface Cluster {
   readonly responders: readonly Responder[];
   /** The members that did not respond. */
   readonly absent: readonly Member[];
+  /** Those that have withdrawn are also among the responders, and the others among the absent members. */
+  readonly waiters: readonly Waiter[];
   readonly leader: Responder | undefined;
   /** Whether a member served a linearizable read. */
   readonly hasQuorum: boolean;
@@ -84,6 +103,7 @@ export function clusterOf(facts: Facts): Cluster {
     members,
     responders: all,
     absent: members?.filter(({ id }) => !responders.has(id)) ?? [],
+    waiters: waitersOf(own, members ?? []),
     // A leader that was cut off claims to lead until its election timeout has passed, but it cannot read.
     leader: all.find(({ state, endpoint }) => state.isLeader && endpoint.read.value === true),
     hasQuorum,
@@ -100,6 +120,32 @@ export function conflictReporters({ responders }: Cluster, id: string): readonly
       ({ memberId, kind }) => memberId === id && kind === 'conflict',
     ),
   );
+}
+
+/** A member that joins or is repaired has no ID yet, or has published no client URL, so its peer URLs identify it. */
+function waitersOf(
+  endpoints: readonly EndpointFacts[],
+  members: readonly Member[],
+): readonly Waiter[] {
+  const waiters = new Map<string, Waiter>();
+  for (const endpoint of endpoints) {
+    const { waiting, address, url } = endpoint;
+    if (waiting === undefined) continue;
+    const place =
+      members.find(({ peerUrls }) => peerUrls.some((each) => waiting.peerUrls.includes(each))) ??
+      members.find(({ clientUrls }) => clientUrls.map(addressOf).includes(address));
+    const id = stateOf(endpoint.now)?.id ?? place?.id;
+    const name = waiting.name.slice(0, NAME_LENGTH_MAX);
+    const label = id === undefined ? `member ${name} at ${url}` : labelOf({ id, name });
+    const key = id ?? waiting.peerUrls.join();
+    if (!waiters.has(key)) waiters.set(key, { label, endpoint, waiting, id });
+  }
+  return [...waiters.values()];
+}
+
+/** Whether the member has said what it waits for. It must then be neither started nor removed on other evidence. */
+export function isWaiting({ waiters }: Cluster, id: string): boolean {
+  return waiters.some((waiter) => waiter.id === id);
 }
 
 /** Also names an ID that is not in the member list. */

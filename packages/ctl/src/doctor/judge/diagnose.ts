@@ -16,6 +16,7 @@ import {
   type Severity,
   type Step,
 } from './finding.js';
+import { checkFreeSpace } from './free-space.js';
 import { checkIntegrity } from './integrity.js';
 import { checkMembers } from './members.js';
 import { checkMemory } from './memory.js';
@@ -34,6 +35,7 @@ const CHECKS: Readonly<Record<string, (cluster: Cluster, notes: Notes, limits: L
   members: checkMembers,
   elections: checkElections,
   disk: checkDisks,
+  'free-space': checkFreeSpace,
   clocks: checkClocks,
   certificates: checkCertificates,
   encryption: checkEncryption,

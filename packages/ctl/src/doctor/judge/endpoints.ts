@@ -22,6 +22,7 @@ function findUnreachable(cluster: Cluster, notes: Notes): void {
   for (const endpoint of cluster.facts.endpoints) {
     const failure = failureOf(endpoint);
     if (failure === undefined || !endpoint.isGiven || ofAbsent.includes(endpoint)) continue;
+    if (endpoint.waiting !== undefined) continue;
     if (stateOf(endpoint.now) !== undefined) {
       notes.gap(`${endpoint.url} did not report its status: ${failure.reason}`);
     } else if (failure.kind === 'serverCertificate') {
@@ -32,7 +33,7 @@ function findUnreachable(cluster: Cluster, notes: Notes): void {
         summary: `No member responds at ${endpoint.url}.`,
         evidence: [failure.reason],
         advice:
-          'Start the member, or correct --endpoints: it takes client ports, usually 2379, and not peer ports. A member that has had no leader since it started does not respond.',
+          'Start the member, or correct --endpoints: it takes client ports, usually 2379, and not peer ports. etcd and release 0.3.0 do not respond until they have had a leader.',
       });
     }
   }

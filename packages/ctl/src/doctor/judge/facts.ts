@@ -24,6 +24,8 @@ export interface Failure {
     | 'credentials'
     /** The server responded that it does not have this. */
     | 'absent'
+    /** The member runs, but does not serve clients yet. */
+    | 'waiting'
     | 'other';
   readonly reason: string;
 }
@@ -48,6 +50,8 @@ export interface EndpointFacts {
   readonly isTls: boolean;
   /** Why nothing could be asked of this endpoint. */
   readonly failure?: Failure;
+  /** What the member says about itself if it does not serve clients normally. */
+  readonly waiting?: Waiting;
   readonly certificate?: ServerCertificate;
   readonly members: Observed<readonly Member[]>;
   /** Two samples, some time apart, separate a lasting state from a passing one. */
@@ -58,6 +62,20 @@ export interface EndpointFacts {
   /** The `--heartbeat-interval` on the command line that `/debug/vars` shows. */
   readonly heartbeatFlagMs?: number;
   readonly backup: Observed<Backup>;
+}
+
+/** The response of `/_kv/waiting`. */
+export interface Waiting {
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  /** For example `joining` or `repairing`. A member that is `withdrawn` has lost its WAL, and still responds to some requests. */
+  readonly phase: string;
+  readonly reason: string;
+  readonly hint: string | undefined;
+  /** Whether a member that has withdrawn asks its cluster for a repair. */
+  readonly awaitsRepair: boolean;
+  readonly doneBytes: number | undefined;
+  readonly totalBytes: number | undefined;
 }
 
 export interface Member {
@@ -141,8 +159,16 @@ export interface Metrics extends MemberState {
   readonly repairsInProgress: readonly string[];
   /** The IDs of the members that needed too many repairs to get another. Only the leader reports them. */
   readonly repairsRefused: readonly string[];
+  /** The free bytes on the disks of the store and of the WAL, and the size of `member/set-aside`. Absent if the member reports none. */
+  readonly disks?: Disks;
   /** What this member has found in itself, and what its peers have reported to it. Absent if it does not check its data. */
   readonly damage?: readonly { readonly memberId: string; readonly kind: string }[];
+}
+
+export interface Disks {
+  readonly dataFreeBytes: number | undefined;
+  readonly walFreeBytes: number | undefined;
+  readonly setAsideBytes: number;
 }
 
 export interface Usage {

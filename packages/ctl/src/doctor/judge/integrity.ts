@@ -1,6 +1,13 @@
 /** Reports the damage that members have found in themselves. A member that has exited for it is reported through its peers' metrics. */
 import { canRepair, refusedRepairs } from './autopilot.js';
-import { canAddAutopilot, clusterStep, everyMetrics, labelOfId, type Cluster } from './cluster.js';
+import {
+  canAddAutopilot,
+  clusterStep,
+  everyMetrics,
+  isWaiting,
+  labelOfId,
+  type Cluster,
+} from './cluster.js';
 import { findConflicts } from './conflict.js';
 import type { FindingId, Notes, Step } from './finding.js';
 import { capitalized } from './text.js';
@@ -8,7 +15,9 @@ import { capitalized } from './text.js';
 const REPLACE =
   'Remove it and add a new member with an empty data directory. A removed member cannot rejoin.';
 const AWAIT =
-  'With --autopilot, the member asks for a repair while its process runs, so start it if it has exited. Only if its log says that the repair is refused, do the following.';
+  'With --autopilot, the member asks for a repair while its process runs, so start it if it has exited. If the cluster refuses the repair, the member exits again, and its last log line says what to do.';
+const RUNS =
+  'Leave the member running. Its own report, in another finding, says what it waits for.';
 const PREVENT = 'With --autopilot on all members, a cluster repairs such damage by itself.';
 
 interface Kind {
@@ -76,8 +85,9 @@ export function checkIntegrity(cluster: Cluster, notes: Notes): void {
 }
 
 function withAutopilotAdvice(cluster: Cluster, id: string, advice: string): string {
+  if (isWaiting(cluster, id)) return RUNS;
   if (canAddAutopilot(cluster)) return `${advice} ${PREVENT}`;
-  return canRepair(cluster, id) ? `${AWAIT} ${advice}` : advice;
+  return canRepair(cluster, id) ? AWAIT : advice;
 }
 
 /** Whether a finding says that the member must be replaced, so that it is wrong to advise starting it again. */
@@ -109,8 +119,9 @@ function reportedDamage({ responders, members }: Cluster): readonly Damage[] {
   return [...found.values()];
 }
 
-/** Proposes the removal only of a member that has exited. One that still runs is needed for the quorum, or is about to exit. */
+/** Proposes the removal only of a member that has exited and gets no repair. One that still runs is needed for the quorum, or is about to exit. */
 function removalSteps(cluster: Cluster, id: string): readonly Step[] {
+  if (isWaiting(cluster, id) || canRepair(cluster, id)) return [];
   const hasExited = cluster.absent.some((member) => member.id === id);
   return hasExited && cluster.hasQuorum ? [clusterStep(cluster, ['member', 'remove', id])] : [];
 }

@@ -4,6 +4,7 @@ import {
   clusterStep,
   conflictReporters,
   endpointsOf,
+  isWaiting,
   labelOf,
   listedMembers,
   stateOf,
@@ -15,13 +16,16 @@ import type { Notes } from './finding.js';
 import { mustBeReplaced } from './integrity.js';
 import { isConnectedToLeader } from './quorum.js';
 import { capitalized } from './text.js';
+import { findWaiting } from './waiting.js';
 
 /** A member lags if, at the second sample, it still lacks more than this many of the entries that were committed at the first. */
 const LAG_ENTRIES_MAX = 1000;
 
 export function checkMembers(cluster: Cluster, notes: Notes): void {
   listedMembers(cluster, notes);
+  findWaiting(cluster, notes);
   for (const member of cluster.absent) {
+    if (isWaiting(cluster, member.id)) continue;
     if (mustBeReplaced(cluster, member.id) || cluster.repairing.has(member.id)) continue;
     if (conflictReporters(cluster, member.id).length > 0) continue;
     checkAbsent(cluster, member, notes);
@@ -30,8 +34,9 @@ export function checkMembers(cluster: Cluster, notes: Notes): void {
     ...cluster.responders.map(({ endpoint }) => stateOf(endpoint.before)?.committedIndex ?? 0),
   );
   for (const responder of cluster.responders) {
-    if (cluster.repairing.has(responder.state.id)) continue;
-    if (conflictReporters(cluster, responder.state.id).length > 0) continue;
+    const { id } = responder.state;
+    if (cluster.repairing.has(id) || isWaiting(cluster, id)) continue;
+    if (conflictReporters(cluster, id).length > 0) continue;
     checkResponder(cluster, responder, committed, notes);
   }
 }
@@ -48,7 +53,9 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
       summary: `${capitalized(label)} was added, but has never served.`,
       evidence: [`its peer URLs are ${member.peerUrls.join(', ')}`],
       advice:
-        'Start it with --initial-cluster-state=existing, and wait until it has caught up. If it was added by mistake, remove it.',
+        isConnected === true
+          ? 'It runs, and the leader is connected to it, so wait until it has caught up. To see what it waits for, add its client URL to --endpoints.'
+          : 'Start it with --initial-cluster-state=existing, and wait until it has caught up. If it was added by mistake, remove it.',
       ...removal,
     });
     return;
@@ -58,14 +65,16 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
       `${url}: ${(failure ?? now.status.failure)?.reason ?? 'another member responds there'}`,
   );
   if (isConnected === false) {
+    const isRepaired = canRepair(cluster, member.id);
     notes.find({
       id: 'member-down',
       summary: `${capitalized(label)} is down.`,
       evidence: [...evidence, 'the leader has no connection to it'],
-      advice: canRepair(cluster, member.id)
-        ? 'Start it with its usual command line, even if its data are lost: autopilot then begins a repair within seconds. If it is running already, its log says what the repair waits for, such as a free place for a learner. Only if its machine is lost, or its log says that the repair is refused, remove it and add a new member. A removed member cannot rejoin.'
+      advice: isRepaired
+        ? 'Start it with its usual command line if its process has exited, even if its data are lost: autopilot then repairs it. If its machine is lost, start it on a new one with the same name and URLs.'
         : 'Start it on its own data directory. Only if its data are lost, remove it and add a new member. A removed member cannot rejoin.',
-      ...removal,
+      // The member may be waiting for its repair where this machine cannot reach it, and a removal would end that.
+      ...(isRepaired ? {} : removal),
     });
     return;
   }

@@ -1,9 +1,10 @@
 /** Checks that the cluster has a quorum, and how many more voters may fail. */
-import { conflictReporters, labelOf, listedMembers, type Cluster } from './cluster.js';
+import { conflictReporters, isWaiting, labelOf, listedMembers, type Cluster } from './cluster.js';
 import type { Member } from './facts.js';
 import type { Notes } from './finding.js';
 import { counted } from './text.js';
 
+const SEE_WAITERS = 'The findings about the members that wait say what to do.';
 const AWAIT_REPAIR =
   'Wait until the repair has ended. Until then, do not restart any other member.';
 
@@ -40,11 +41,29 @@ export function checkQuorum(cluster: Cluster, notes: Notes): void {
         ? [`a quorum is ${majority} of ${counted(voters.length, 'voter')}`]
         : []),
       ...asked.map(({ label, endpoint }) => `${label}: ${endpoint.read.failure?.reason ?? ''}`),
-      ...cluster.absent.map((member) => `${labelOf(member)} does not respond`),
+      ...cluster.absent.map(
+        (member) =>
+          `${labelOf(member)} ${isWaiting(cluster, member.id) ? 'runs, but waits' : 'does not respond'}`,
+      ),
     ],
-    advice:
-      'Start the members that are down, on their own data directories, and check the network between the peer URLs. With --autopilot, a member that has lost its data keeps running but does not respond, so read its log. Only if a majority is lost for good, follow "Recover from a lost quorum" in the manual.',
+    advice: quorumAdvice(cluster),
   });
+}
+
+function quorumAdvice(cluster: Cluster): string {
+  const { waiters, absent } = cluster;
+  if (waiters.some(({ waiting }) => waiting.phase === 'withdrawn')) {
+    return 'First save the data, as the finding wal-deleted says.';
+  }
+  const down = absent.filter(({ id }) => !isWaiting(cluster, id));
+  const lost =
+    'Only if a majority is lost for good, follow "Recover from a lost quorum" in the manual.';
+  if (waiters.length > 0 && down.length === 0) return `${SEE_WAITERS} ${lost}`;
+  const which =
+    waiters.length > 0
+      ? down.map((member) => `${labelOf(member)} on its own data directory`).join(' and ')
+      : 'the members that are down, on their own data directories';
+  return `Start ${which}, and check the network between the peer URLs. ${lost}`;
 }
 
 function checkTolerance(
@@ -72,11 +91,16 @@ function checkTolerance(
       failed.length > 0
         ? 'Bring the failed voters back, or replace them. Until then, do not restart any other member.'
         : `Grow the cluster to three voters: ${grow}.`;
+    const onlyWait = failed.length > 0 && failed.every(({ id }) => isWaiting(cluster, id));
     notes.find({
       id: 'no-fault-tolerance',
       summary: 'The cluster loses its quorum if one more voter fails.',
       evidence: [size, ...failed.map((voter) => `${labelOf(voter)} is not taking part`)],
-      advice: isRepairing ? AWAIT_REPAIR : restore,
+      advice: isRepairing
+        ? AWAIT_REPAIR
+        : onlyWait
+          ? `${SEE_WAITERS} Do not restart any other member.`
+          : restore,
     });
   } else if (voters.length % 2 === 0 && !isRepairing) {
     notes.find({

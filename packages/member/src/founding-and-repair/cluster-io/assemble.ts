@@ -8,7 +8,6 @@ import type { Access } from '../../services/auth/access.js';
 import type { Reconfiguration } from '../../services/cluster/reconfiguration.js';
 import type { MemberContext } from '../../services/context.js';
 import type { IntegrityParts } from '../../services/integrity/assemble.js';
-import { LogPresence } from '../../services/repair/log-presence.js';
 import { repairConditions } from '../cluster-machine/conditions.js';
 import type { PartRequest, RepairAnswer, RepairRequest } from '../protocol.js';
 import { ClusterFileKeeper } from './cluster-file-keeper.js';
@@ -48,7 +47,6 @@ export function assembleRepair(
   const repairer = new Repairer(context, { log, integrity, offer, access });
   const alarm = new CorruptAlarm(context, integrity);
   const file = new ClusterFileKeeper(context);
-  const presence = new LogPresence(context);
   const inProgress = ports.metrics.gauge(
     'kv_repair_in_progress',
     'The value is 1 while --autopilot repairs this member.',
@@ -75,7 +73,6 @@ export function assembleRepair(
       shown = ids;
       if (!replica.leadership.isLeader) log.forgetTerm();
       file.tick(nowMs);
-      if (log.isEnabled) presence.tick(nowMs);
       offer.tick(current?.ticket, nowMs);
       repairer.notify('tick');
       if (log.isEnabled) alarm.tick();

@@ -49,6 +49,16 @@ export interface LoginTokens {
   issue(login: Login): Promise<string>;
 }
 
+/**
+ * A member that has withdrawn has no log, but its administrator must be able to save a snapshot. So it logs in users with the role root by
+ * itself. No other member knows such a simple token, and a signed one carries this member's auth revision, which others refuse if it is old.
+ */
+export interface LocalLogins {
+  isOn(): boolean;
+  /** Records a login whose password was right. Returns undefined if the user does not have the role root. */
+  admit(user: string): { readonly login: Login; readonly revision: number } | undefined;
+}
+
 export interface LoginParts {
   readonly auth: Pick<AuthState, 'isEnabled' | 'revision' | 'findUser'>;
   readonly proposer: Pick<Proposer, 'draft' | 'propose'>;
@@ -57,6 +67,8 @@ export interface LoginParts {
   readonly passwords: PasswordHasher;
   readonly tokens: LoginTokens;
   readonly attempts: LoginAttempts;
+  /** Absent where no member can withdraw. */
+  readonly local?: LocalLogins;
   /** The memory budget that is charged for logins in progress. */
   readonly budget?: MemoryBudget;
 }
@@ -93,6 +105,10 @@ class LoggingIn {
   }
 
   begin(): void {
+    if (this.#parts.local?.isOn() === true) {
+      this.#check();
+      return;
+    }
     this.#parts.readIndex.join({
       ready: () => {
         this.#check();
@@ -135,7 +151,14 @@ class LoggingIn {
   #propose(revision: number): void {
     if (this.#open === undefined) return;
     this.#account?.progress();
-    const { proposer, tokens } = this.#parts;
+    const { proposer, tokens, local, auth } = this.#parts;
+    if (local?.isOn() === true) {
+      const admitted =
+        auth.revision === revision ? local.admit(this.#open.request.name) : undefined;
+      if (admitted === undefined) this.#fail(rpcErrorOf('noLeader'));
+      else this.#respond(admitted.login, admitted.revision);
+      return;
+    }
     const request = encodeAuthenticate(this.#open.request.name, tokens.newPrefix());
     proposer.propose(proposer.draft(AuthField.authenticate, request), {
       applied: (outcome) => {

@@ -3,6 +3,7 @@
  * checked later, against the newest state, because users and roles may change while a request waits. The scheduler treats every method
  * as a write, including those that only read.
  */
+import { ROOT } from '@kv/auth';
 import {
   AuthRoleGetRequest,
   AuthRoleListRequest,
@@ -20,6 +21,7 @@ import type { AuthParts } from './assemble.js';
 import { authSubjects } from './audit-subjects.js';
 import { AuthService } from './auth-service.js';
 import { LoginAttempts } from './login-attempts.js';
+import type { LocalLogins } from './login.js';
 import { readUserAdd, readUserChangePassword } from './password-requests.js';
 
 interface Dependencies extends MemberContext {
@@ -39,8 +41,26 @@ function create(parts: Dependencies): AuthService {
     passwords: ports.passwords,
     attempts: new LoginAttempts(ports.clock, ports.budget),
     budget: ports.budget,
+    local: localLogins(parts),
     lacking: () => parts.features.monitor.lacking(usersAndRoles),
   });
+}
+
+function localLogins({ replica, state, storage, auth }: Dependencies): LocalLogins {
+  return {
+    isOn: () => replica.isWithdrawn,
+    admit: (user) => {
+      if (state.auth.findUser(user)?.roles.includes(ROOT) !== true) return undefined;
+      const login = {
+        user,
+        authRevision: state.auth.revision,
+        tokenPrefix: auth.tokens.newPrefix(),
+        index: auth.simpleTokens.unusedIndex(),
+      };
+      auth.simpleTokens.loggedIn(login);
+      return { login, revision: storage.store.revision };
+    },
+  };
 }
 
 export const AUTH_RPCS: Rpcs<typeof authService, AuthService> = {
@@ -51,6 +71,7 @@ export const AUTH_RPCS: Rpcs<typeof authService, AuthService> = {
     work: 'write',
     audit: { record: 'all', subjects: authSubjects(AuthField.authenticate) },
     routes: ['/v3/auth/authenticate'],
+    survivesWithdrawal: true,
   },
   authEnable: {
     handler: (auth) => auth.change(AuthField.authEnable),

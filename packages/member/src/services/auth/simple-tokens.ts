@@ -7,7 +7,7 @@
  * the memory for tokens is used up, the user who has the most tokens loses one that has not been used recently.
  */
 import type { AuthOperation, AuthState } from '@kv/auth';
-import { toIndex } from '@kv/raft';
+import { toIndex, type LogIndex } from '@kv/raft';
 import type { MemoryBudget } from '@kv/rpc';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
@@ -134,6 +134,16 @@ export class SimpleTokens implements Tokens {
 
   issue({ tokenPrefix, index }: Login): Promise<string> {
     return Promise.resolve(`${tokenPrefix}.${index}`);
+  }
+
+  /** Returns an applied index that no token has, for a login without a log entry. If all are taken, the oldest token gives way. */
+  unusedIndex(): LogIndex {
+    for (let index: number = this.#parts.appliedIndex.index; index > 0; index--) {
+      if (!this.#held.has(index)) return toIndex(index);
+    }
+    const [oldest] = this.#held.values();
+    if (oldest !== undefined) this.#end(oldest);
+    return toIndex(oldest?.index ?? 0);
   }
 
   /** Stores the token of a login whose entry has been applied, no matter which member received the login. */

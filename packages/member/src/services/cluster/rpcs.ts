@@ -49,6 +49,7 @@ export const CLUSTER_SERVICE: DeclaredService<Dependencies> = declareService({
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/cluster/member/list'],
+      survivesWithdrawal: true,
     },
     memberAdd: {
       handler: (cluster) => cluster.add,

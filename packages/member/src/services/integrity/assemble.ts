@@ -36,7 +36,7 @@ export function assembleIntegrity(context: MemberContext): IntegrityParts {
       .filter((id) => detecting.has(id) && replica.startingState.isSharedWith(id));
   const marks = new DigestMarks(store);
   const findings = new Findings(self, logger, metrics, config.autopilot);
-  const file = new FindingFile(ports.fileSystem, storage.dirs.memberDir, self);
+  const file = new FindingFile(ports.fileSystem, storage.dirs.memberDir, self, config.autopilot);
   const comparison = new Comparison({
     self,
     store,

@@ -16,8 +16,11 @@ export class FindingFile {
   readonly #memberDir: string;
   readonly #path: string;
   readonly #member: string;
+  readonly #isRepaired: boolean;
 
-  constructor(fileSystem: FileSystem, memberDir: string, self: MemberId) {
+  /** `isRepaired` says that the member runs with `--autopilot`. */
+  constructor(fileSystem: FileSystem, memberDir: string, self: MemberId, isRepaired = false) {
+    this.#isRepaired = isRepaired;
     this.#member = hexOf(self);
     this.#fileSystem = fileSystem;
     this.#memberDir = memberDir;
@@ -36,8 +39,14 @@ export class FindingFile {
     const fields = fieldsOf(parseJson(text));
     if ((fields['member'] ?? this.#member) !== this.#member) return;
     const finding = findingIn(fields);
-    const what = finding === undefined ? 'this member has found damage' : describeFinding(finding);
+    const what = finding === undefined ? 'this member has found damage' : this.describe(finding);
     throw new DamageError(lostBy(finding), `${this.#path} records that ${what}`);
+  }
+
+  /** The text of the error with which the member stops. With `--autopilot` it has no remedy, because the messages of the repair quote it. */
+  describe({ kind, evidence }: Finding): string {
+    const { problem, remedy } = FINDING_TEXTS[kind];
+    return `this member ${problem}: ${evidence}${this.#isRepaired ? '' : `. ${remedy}`}`;
   }
 
   /** Removes the file for `--force-new-cluster`, with which the operator declares this member's data to be the right ones. */
@@ -55,9 +64,4 @@ export class FindingFile {
 /** An unreadable finding may have been a rollback. */
 export function lostBy(finding: Finding | undefined): Lost {
   return finding === undefined || finding.kind === 'rolled-back' ? 'log' : 'store';
-}
-
-export function describeFinding({ kind, evidence }: Finding): string {
-  const { problem, remedy } = FINDING_TEXTS[kind];
-  return `this member ${problem}: ${evidence}. ${remedy}`;
 }

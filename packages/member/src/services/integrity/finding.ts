@@ -52,6 +52,15 @@ export const FINDING_TEXTS: Readonly<
   },
 };
 
+const AWAIT_REPAIR =
+  'Wait for autopilot to repair the member, and do not remove it. "kvctl doctor" shows what the repair waits for';
+
+/** Returns the one thing to do now. `isRepaired` says that the member runs with `--autopilot`, which names the next step if it refuses. */
+export function remedyFor(kind: FindingKind, isRepaired: boolean): string {
+  const needsRepair = kind === 'damaged' || kind === 'differs' || kind === 'rolled-back';
+  return isRepaired && needsRepair ? AWAIT_REPAIR : FINDING_TEXTS[kind].remedy;
+}
+
 /** Returns the finding in a parsed JSON value, or undefined if it holds none of a kind that this release knows. */
 export function findingIn(value: unknown): Finding | undefined {
   const { kind, evidence } = fieldsOf(value);

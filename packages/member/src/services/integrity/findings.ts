@@ -6,7 +6,7 @@ import type { MemberId } from '../../ports/ids.js';
 import { hexOf } from '../../ports/int64.js';
 import type { Logger } from '../../ports/logger.js';
 import type { Gauge, Metrics } from '../../ports/metrics.js';
-import { FINDING_TEXTS, type Finding } from './finding.js';
+import { FINDING_TEXTS, remedyFor, type Finding } from './finding.js';
 
 export class Findings {
   readonly #self: MemberId;
@@ -43,15 +43,12 @@ export class Findings {
     if (before?.kind === finding.kind) return;
     if (before !== undefined) this.#gauge.set(0, hexOf(id), before.kind);
     this.#gauge.set(1, hexOf(id), finding.kind);
-    const { problem, remedy } = FINDING_TEXTS[finding.kind];
+    const { problem } = FINDING_TEXTS[finding.kind];
     this.#logger.log('error', `${id === this.#self ? 'this member' : 'a peer'} ${problem}`, {
       'member-id': id,
       finding: finding.kind,
       evidence: finding.evidence,
-      hint:
-        this.#isRepaired && finding.kind !== 'disputed' && finding.kind !== 'conflict'
-          ? `Autopilot repairs the member if the others are a healthy majority. Only if it refuses: ${remedy}`
-          : remedy,
+      hint: remedyFor(finding.kind, this.#isRepaired),
     });
   }
 

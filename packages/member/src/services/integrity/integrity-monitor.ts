@@ -10,7 +10,7 @@ import type { Gauge, Metrics } from '../../ports/metrics.js';
 import type { ConflictGuard } from '../../replication/conflict/conflict-guard.js';
 import type { Comparison } from './comparison.js';
 import type { ConflictFile } from './conflict-file.js';
-import { describeFinding, lostBy, type FindingFile } from './finding-file.js';
+import { lostBy, type FindingFile } from './finding-file.js';
 import type { Finding } from './finding.js';
 import type { Findings } from './findings.js';
 import type { Verdict } from './verdict.js';
@@ -185,7 +185,7 @@ export class IntegrityMonitor {
     findings.add(self, finding);
     const exit = (): void => {
       if (this.#state === 'stopping')
-        fail(new DamageError(lostBy(finding), describeFinding(finding)));
+        fail(new DamageError(lostBy(finding), file.describe(finding)));
     };
     this.#timer?.cancel();
     this.#timer = clock.after(STOP_MS_MAX, exit);

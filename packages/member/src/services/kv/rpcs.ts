@@ -71,6 +71,7 @@ export const KV_SERVICE: DeclaredService<Dependencies> = declareService({
       work: 'short',
       audit: { record: 'refusals', subjects: keysOfRange },
       routes: ['/v3/kv/range'],
+      survivesWithdrawal: true,
     },
     rangeStream: {
       handler: (kv) => kv.rangeStream,
@@ -79,6 +80,7 @@ export const KV_SERVICE: DeclaredService<Dependencies> = declareService({
       work: 'short',
       audit: { record: 'refusals', subjects: keysOfRange },
       routes: [],
+      survivesWithdrawal: true,
     },
     put: {
       handler: (kv) => kv.put,
@@ -106,6 +108,7 @@ export const KV_SERVICE: DeclaredService<Dependencies> = declareService({
       takesIdempotencyKey: true,
       audit: { record: txnMayWrite, subjects: keysOfTxn },
       routes: ['/v3/kv/txn'],
+      survivesWithdrawal: true,
     },
     compact: {
       handler: (kv) => kv.compact,

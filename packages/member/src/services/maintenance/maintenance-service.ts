@@ -45,7 +45,7 @@ import type { MaintenanceMetrics } from './maintenance-metrics.js';
 import { draftRequest, readRequest } from '../request-bytes.js';
 import type { Scheduler } from '../fairness/scheduler.js';
 import { CallLimit } from './call-limit.js';
-import { streamSnapshot } from './snapshot-stream.js';
+import { streamSnapshot, type SnapshotSource } from './snapshot-stream.js';
 import { isReplaced, rpcErrorOf } from '../status.js';
 
 /** The part of the Raft state that the `Status` response reports. */
@@ -74,6 +74,8 @@ export interface MaintenanceParts {
   /** Aborted when the member stops. */
   readonly signal: AbortSignal;
   /** Called when the store has failed. The member must then stop. */
+  /** Returns the source of snapshots once the member has withdrawn, and undefined before. */
+  readonly withdrawnSource?: () => SnapshotSource | undefined;
   readonly onError: (error: unknown) => void;
   readonly raft: () => RaftView;
   /** Returns the storage version, such as `3.7.0`, or undefined until the store has one. */
@@ -302,9 +304,10 @@ export class MaintenanceService {
    * Creates the store copies for snapshots one at a time, because the worker thread that creates one can take 60 MiB.
    * Sending a finished copy takes little memory.
    */
-  readonly #copies: Pick<MvccStore, 'exportImage'> = {
+  readonly #copies: SnapshotSource = {
     exportImage: (...request) => {
-      const copy = this.#copying.then(() => this.#parts.store.exportImage(...request));
+      const { store, withdrawnSource } = this.#parts;
+      const copy = this.#copying.then(() => (withdrawnSource?.() ?? store).exportImage(...request));
       this.#copying = copy.catch(() => undefined);
       return copy;
     },

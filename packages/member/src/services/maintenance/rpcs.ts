@@ -8,6 +8,7 @@ import type { FairnessParts } from '../fairness/assemble.js';
 import type { MaintenanceTasks } from './assemble.js';
 import { MaintenanceMetrics } from './maintenance-metrics.js';
 import { MaintenanceService } from './maintenance-service.js';
+import { openStoreImages } from './open-store-image.js';
 
 interface Dependencies extends MemberContext {
   readonly fairness: FairnessParts;
@@ -34,6 +35,7 @@ function create(parts: Dependencies): MaintenanceService {
     memberId: headers.memberId,
     signal: parts.signal,
     onError: parts.fail,
+    withdrawnSource: () => (replica.isWithdrawn ? openStoreImages(store, ports.clock) : undefined),
     raft: () => ({
       leaderId: leadership.leaderId,
       isLeader: leadership.isLeader,
@@ -72,6 +74,7 @@ export const MAINTENANCE_SERVICE: DeclaredService<Dependencies> = declareService
       work: 'urgent',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/maintenance/status'],
+      survivesWithdrawal: true,
     },
     defragment: {
       handler: (maintenance) => maintenance.defragment,
@@ -96,6 +99,7 @@ export const MAINTENANCE_SERVICE: DeclaredService<Dependencies> = declareService
       work: 'short',
       audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/maintenance/hashkv'],
+      survivesWithdrawal: true,
     },
     snapshot: {
       handler: (maintenance) => maintenance.snapshot,
@@ -105,6 +109,7 @@ export const MAINTENANCE_SERVICE: DeclaredService<Dependencies> = declareService
       // Audit every call: a snapshot changes nothing, but it discloses all data.
       audit: { record: 'all', subjects: 'none' },
       routes: ['/v3/maintenance/snapshot'],
+      survivesWithdrawal: true,
       // A snapshot needs no leader once it has begun. etcd, too, checks its context only before it starts to send
       // (etcd v3.7.1, api/v3rpc/maintenance.go).
       survivesLeaderLoss: true,

@@ -4,7 +4,7 @@
  * is converted while it is sent, and compaction waits meanwhile.
  */
 import { createHash } from 'node:crypto';
-import type { MvccStore, StoreImage } from '@kv/mvcc';
+import type { ImageForm, StoreImage } from '@kv/mvcc';
 import { SnapshotResponse } from '@kv/proto';
 import { databaseImage } from '@kv/snapshot';
 import { freeBytes, RpcCode, RpcError, singleUse, type StreamCall } from '@kv/rpc';
@@ -19,6 +19,13 @@ const CHUNK_BYTES = 32 * 1024;
 
 /** While a compaction waits for a streamed snapshot, its client must read at least this much in `READER_STALL_MS`: about 1 MB/s. */
 const HOLDING_BYTES_MIN = 64 * 1024 * 1024;
+
+type Image = Pick<StoreImage, 'bytes' | 'chunks' | 'isStreamed' | 'close'>;
+
+/** See `MvccStore.exportImage`. */
+export interface SnapshotSource {
+  exportImage(signal?: AbortSignal, form?: ImageForm): Promise<Image>;
+}
 
 export interface StallPolicy {
   readonly clock: Clock;
@@ -35,12 +42,12 @@ export interface StallPolicy {
 /** Copies the store and sends the copy. Resolves when the stream has ended and the copy is removed. Never rejects. */
 export async function streamSnapshot(
   call: StreamCall,
-  store: Pick<MvccStore, 'exportImage'>,
+  store: SnapshotSource,
   version: string,
   stallPolicy: StallPolicy,
 ): Promise<void> {
   const pace = new Pace(call, stallPolicy);
-  let copy: StoreImage | undefined;
+  let copy: Image | undefined;
   try {
     copy = await store.exportImage(pace.signal, databaseImage);
     await send(call, copy, version, pace);
@@ -64,12 +71,7 @@ export async function streamSnapshot(
   }
 }
 
-async function send(
-  call: StreamCall,
-  copy: StoreImage,
-  version: string,
-  pace: Pace,
-): Promise<void> {
+async function send(call: StreamCall, copy: Image, version: string, pace: Pace): Promise<void> {
   const hash = createHash('sha256');
   let remaining = copy.bytes;
   if (copy.isStreamed === true) pace.demandProgress(() => remaining);

@@ -1,4 +1,5 @@
 /** The default backend: one SQLite database in WAL mode. The package's DESIGN.md explains the choices. */
+import { existsSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import Database from 'better-sqlite3';
@@ -218,6 +219,10 @@ export class SqliteBackend extends SqliteContents implements Backend {
     // The current read transaction would go on looking pages up in the WAL, so end it. The next one reads the database
     // file.
     this.moved(left);
+  }
+
+  isGone(): boolean {
+    return !this.connection.database.memory && !existsSync(this.name);
   }
 
   gate(): Promise<void> | undefined {

@@ -1,0 +1,66 @@
+/** Reports the members that run but do not serve clients, with the reason and the hint that each gives itself. */
+import { clusterStep, memberStep, type Cluster, type Waiter } from './cluster.js';
+import type { Waiting } from './facts.js';
+import type { Finding, Notes } from './finding.js';
+import { bytesText, capitalized, usageText } from './text.js';
+
+/** Each continues a sentence whose subject is the member. A later release may have more phases. */
+const PHASES: ReadonlyMap<string, string> = new Map([
+  ['starting', 'is starting'],
+  ['founding', 'is founding a cluster'],
+  ['joining', 'is joining a cluster'],
+  ['repairing', 'is waiting for its repair to finish'],
+  ['restoring', 'is restoring its data'],
+  ['taking-over', 'is taking over a data directory of etcd'],
+]);
+
+const NO_ACTION = 'Wait, and leave the member running. It continues by itself.';
+
+export function findWaiting(cluster: Cluster, notes: Notes): void {
+  for (const waiter of cluster.waiters) {
+    const { label, waiting } = waiter;
+    if (waiting.phase === 'withdrawn') {
+      notes.find({
+        id: 'wal-deleted',
+        summary: `${capitalized(label)} has lost its WAL while it ran, and has withdrawn from the cluster.`,
+        evidence: [waiting.reason],
+        ...remedyOfWithdrawn(cluster, waiter),
+      });
+      continue;
+    }
+    notes.find({
+      id: 'member-waiting',
+      summary: `${capitalized(label)} ${PHASES.get(waiting.phase) ?? 'is waiting'}, and does not serve clients yet.`,
+      evidence: [waiting.reason, ...progressOf(waiting)],
+      advice: waiting.hint === undefined ? NO_ACTION : `${capitalized(waiting.hint)}.`,
+    });
+  }
+}
+
+function progressOf({ doneBytes, totalBytes = 0 }: Waiting): readonly string[] {
+  if (doneBytes === undefined) return [];
+  const done = totalBytes > 0 ? usageText(doneBytes, totalBytes) : bytesText(doneBytes);
+  return [`it has completed ${done}`];
+}
+
+function remedyOfWithdrawn(
+  cluster: Cluster,
+  { id, waiting }: Waiter,
+): Pick<Finding, 'advice' | 'steps'> {
+  if (cluster.hasQuorum && waiting.awaitsRepair) return { advice: NO_ACTION };
+  if (cluster.hasQuorum) {
+    return {
+      advice:
+        'The other members have a quorum, and so every acknowledged write. Remove this member, stop it, and add a new one with an empty data directory. A removed member cannot rejoin.',
+      steps: id === undefined ? [] : [clusterStep(cluster, ['member', 'remove', id], id)],
+    };
+  }
+  // A member acknowledges a write only after it has applied it, so the one that has applied most has them all.
+  const [newest] = cluster.responders.toSorted(
+    (a, b) => b.state.appliedIndex - a.state.appliedIndex,
+  );
+  return {
+    advice: `Do not stop any member: the open stores may be the last copies of the data. Save a snapshot${newest === undefined ? '' : ` from ${newest.label}, which has applied the most`}. Once you have it, follow "A data directory was deleted" in the manual.`,
+    steps: newest === undefined ? [] : [memberStep(newest, ['snapshot', 'save', 'rescued.db'])],
+  };
+}

@@ -1,0 +1,53 @@
+/** Explains why a loaded member is not ready: it restores a snapshot, replays its log, has no leader, or has withdrawn. */
+import type { MemberParts } from './assemble.js';
+import { hexOf } from './ports/int64.js';
+import type { MemberRecord } from './ports/member-record.js';
+import type { StartPhase, StartProgress } from './ports/start-progress.js';
+
+/** A member that has this many committed entries left to apply is replaying its log, and not merely busy. */
+const REPLAY_ENTRIES_MIN = 1000;
+
+export const WITHDRAWN_HINT =
+  'do not stop this member before you have saved its data with "kvctl snapshot save": its open store may be the last copy';
+const UNCONNECTED_HINT =
+  'check that those members run, and that this one can reach their peer URLs. One that runs says at /readyz what it waits for';
+
+export function withdrawnProgress(loss: Error): StartProgress {
+  return { phase: 'withdrawn', reason: loss.message, hint: WITHDRAWN_HINT };
+}
+
+/** Returns undefined if the member follows a leader and has nothing to catch up on. */
+export function progressOf(parts: MemberParts): StartProgress | undefined {
+  const { replica } = parts;
+  const { commitIndex, appliedIndex, snapshotProgress } = replica;
+  if (snapshotProgress !== undefined) return snapshotProgress;
+  if (commitIndex - appliedIndex.index >= REPLAY_ENTRIES_MIN) {
+    const reason = `it has applied entry ${appliedIndex.index} of ${commitIndex} in its log`;
+    return { phase: 'restoring', reason };
+  }
+  if (replica.leadership.leaderId !== 0n) return undefined;
+  const phase = leaderlessPhase(parts);
+  const missing = unconnectedVoters(parts).map(
+    ({ id, name, peerUrls }) => `${name === '' ? hexOf(id) : name} (${peerUrls.join(', ')})`,
+  );
+  if (missing.length === 0) return { phase, reason: 'it waits for a leader' };
+  const reason = `it waits for a leader, and has no connection to ${missing.join(' and ')}`;
+  return { phase, reason, hint: UNCONNECTED_HINT };
+}
+
+/** The first leader of a cluster sets the cluster version, and a member that was added has no name until it has served. */
+function leaderlessPhase({ state, storage }: MemberParts): StartPhase {
+  const own = state.membership.find(storage.identity.memberId);
+  if (own === undefined || own.name === '') return 'joining';
+  return state.membership.clusterVersion === undefined ? 'founding' : 'starting';
+}
+
+function unconnectedVoters({ state, storage, ports }: MemberParts): readonly MemberRecord[] {
+  const self = storage.identity.memberId;
+  const { membership } = state;
+  // A member that joins learns the membership only from the leader.
+  const others = membership.find(self) === undefined ? storage.introduced : membership.others(self);
+  return others.filter(
+    ({ id, isLearner }) => !isLearner && ports.peers.connectedSinceMs(id) === undefined,
+  );
+}
