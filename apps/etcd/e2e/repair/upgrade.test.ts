@@ -25,7 +25,6 @@ async function open(release: string | undefined, ...args: readonly string[]) {
 async function upgrade(member: ClusterMember, load: Load): Promise<void> {
   await stop(member);
   member.program = undefined;
-  member.env = { ETCD_AUTOPILOT: 'true' };
   member.start();
   await member.process.line('ready to serve client requests');
   const before = load.acknowledged;
@@ -69,7 +68,11 @@ it.skipIf(withoutRepairs === undefined)(
   SETTINGS,
   async () => {
     const { cluster, a, load } = await open(withoutRepairs);
-    for (const member of cluster.members) await upgrade(member, load);
+    for (const member of cluster.members) {
+      // The old release lacks the flag, so it comes with the upgrade, as it does in the systemd unit.
+      member.env = { ETCD_AUTOPILOT: 'true' };
+      await upgrade(member, load);
+    }
     await awaitRepairs(cluster);
     await survive(cluster, a, wipe);
     await load.expectNothingLost();
