@@ -89,4 +89,5 @@ export { isTableName } from './tables.js';
 export type { RowReplacer, RowStamp, TableName, TableReader, TableWriter } from './tables.js';
 export { verifyStore } from './verification.js';
 export { valueOf } from './codec/record.js';
+export { HAS_ZSTD } from './backend/sqlite/zstd.js';
 export { COMPRESSION_FEATURE, followCompression } from './compression.js';

@@ -16,6 +16,7 @@ export interface FeatureDeclaration extends Pick<
   | 'release'
   | 'flag'
   | 'isWanted'
+  | 'needs'
   | 'needsPeers'
   | 'tables'
   | 'tablesNotRestored'

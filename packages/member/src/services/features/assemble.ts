@@ -1,6 +1,6 @@
 /** Builds the background tasks that turn features on, purge a disabled feature's log entries, and record the times of revisions. */
 import type { Term } from '@kv/raft';
-import { revisionTimes, switchableFeatures } from '../../requests/features.js';
+import { isReadyFor, revisionTimes, switchableFeatures } from '../../requests/features.js';
 import { FeatureMonitor } from '../cluster/feature-monitor.js';
 import type { MemberContext } from '../context.js';
 import { RevisionMarks } from '../maintenance/revision-marks.js';
@@ -19,13 +19,24 @@ export function assembleFeatures(context: MemberContext): FeatureParts {
   const { proposer } = replica;
   const intervalMs = config.revisionTimesIntervalMs ?? 0;
   const leaderTerm = (): Term | undefined => replica.leaderTerm;
+  for (const feature of switchableFeatures) {
+    const { name, needs } = feature;
+    if (needs?.isPresent !== false || !(feature.isWanted(config) || isReadyFor(store, feature)))
+      continue;
+    logger.log('warn', 'this member cannot use a feature', {
+      feature: name,
+      hint: `start it on ${needs.what}`,
+    });
+  }
   const monitor = new FeatureMonitor({
     store,
     proposer,
     clock,
     logger,
     leaderTerm,
-    wanted: switchableFeatures.filter(({ isWanted }) => isWanted(config)),
+    wanted: switchableFeatures.filter(
+      ({ isWanted, needs }) => isWanted(config) && needs?.isPresent !== false,
+    ),
     others: () => state.membership.others(identity.memberId),
     featuresOf: (id) => peers.featuresOf?.(id),
   });
