@@ -1,5 +1,6 @@
 /** What the flags of `etcd grpc-proxy start` say, checked in etcd's order and words. */
 import type { FlagSet } from '@kv/cli';
+import { joinHostPort, listenAddress } from '../addresses.js';
 import { ProxyError } from '../errors.js';
 
 const NANOSECONDS_PER_MS = 1_000_000n;
@@ -23,12 +24,20 @@ export interface GrpcProxyOptions {
   readonly concurrentStreamsMax: number;
   /** Where clients reach this proxy, as the list of members shows it. Empty: the list is the cluster's own. */
   readonly advertiseUrl: string;
+  /** Where the proxy calls itself for `/proxy/health`. Empty: it does not. */
+  readonly healthUrl: string;
   /** Empty: the proxy does not register itself. */
   readonly resolverPrefix: string;
   readonly resolverTtlSeconds: number;
   /** Before every key; empty for none. */
   readonly namespace: string;
 }
+
+/** The address at which a listener on all addresses is reached from its own machine. */
+const LOOPBACK_OF: ReadonlyMap<string, string> = new Map([
+  ['0.0.0.0', '127.0.0.1'],
+  ['::', '::1'],
+]);
 
 const TLS_VERSIONS = { '': undefined, 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' } as const;
 
@@ -62,10 +71,18 @@ export function readOptions(flags: FlagSet): GrpcProxyOptions {
     keepaliveTimeoutMs: ms('grpc-keepalive-timeout'),
     concurrentStreamsMax: flags.uint32('max-concurrent-streams'),
     advertiseUrl: flags.string('advertise-client-url'),
+    healthUrl: healthUrlOf(flags),
     resolverPrefix: flags.string('resolver-prefix'),
     resolverTtlSeconds: Number(flags.int('resolver-ttl')),
     namespace: flags.string('namespace'),
   };
+}
+
+/** The default of `--advertise-client-url` is right only for the default of `--listen-addr`. At that address, another program may answer. */
+function healthUrlOf(flags: FlagSet): string {
+  if (flags.isSet('advertise-client-url')) return flags.string('advertise-client-url');
+  const { host, port } = listenAddress(flags.string('listen-addr'));
+  return joinHostPort(LOOPBACK_OF.get(host) ?? host, port);
 }
 
 function check(flags: FlagSet): void {

@@ -186,17 +186,17 @@ async function endpointsOf(flags: FlagSet, logger: Logger): Promise<readonly str
 
 /** For its own health: whoever asks for that wants to know what clients see. */
 async function clientOfItself(
-  { advertiseUrl }: GrpcProxyOptions,
+  { healthUrl }: GrpcProxyOptions,
   tls: TlsSettings | undefined,
 ): Promise<RawClient | undefined> {
-  if (advertiseUrl === '') return undefined;
+  if (healthUrl === '') return undefined;
   // The certificate need not carry the name by which the proxy calls itself; where clients must show one, it shows its own.
   const own = (file: string): Uint8Array => readFileSync(file);
   const secure =
     tls === undefined
       ? {}
       : { tls: { insecureSkipVerify: true, cert: own(tls.certFile), key: own(tls.keyFile) } };
-  return RawClient.open({ endpoints: [advertiseUrl], ...secure });
+  return RawClient.open({ endpoints: [healthUrl], ...secure });
 }
 
 async function openListener(
