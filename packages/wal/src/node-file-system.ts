@@ -2,6 +2,7 @@
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { availableBytes, cannotSyncDirectories, syncDirectoryNow } from '@kv/wire/disk';
 import { systemCode } from './errors.js';
 import type { FileHandle, FileSystem, OpenMode } from './file-system.js';
 
@@ -76,7 +77,7 @@ export const nodeFileSystem: FileSystem = {
     const missing: string[] = [];
     for (let at = resolve(path); !fs.existsSync(at); at = dirname(at)) missing.push(at);
     for (const directory of missing.toReversed()) fs.mkdirSync(directory, { mode: DIRECTORY_MODE });
-    for (const directory of missing) flushNames(dirname(directory));
+    for (const directory of missing) syncDirectoryNow(fs, dirname(directory));
   },
 
   list(path) {
@@ -100,8 +101,7 @@ export const nodeFileSystem: FileSystem = {
   },
 
   freeBytes(directory) {
-    const { bavail, bsize } = fs.statfsSync(directory);
-    return bavail * bsize;
+    return availableBytes(fs.statfsSync(directory));
   },
 
   async syncDirectory(path) {
@@ -111,29 +111,12 @@ export const nodeFileSystem: FileSystem = {
         fs.fsync(descriptor, done);
       });
     } catch (error) {
-      if (!isUnflushable(error)) throw error;
+      if (!cannotSyncDirectories(error)) throw error;
     } finally {
       fs.closeSync(descriptor);
     }
   },
 };
-
-/** As `syncDirectory`, on this thread: for what happens once in the life of a member. */
-function flushNames(path: string): void {
-  const descriptor = fs.openSync(path, 'r');
-  try {
-    fs.fsyncSync(descriptor);
-  } catch (error) {
-    if (!isUnflushable(error)) throw error;
-  } finally {
-    fs.closeSync(descriptor);
-  }
-}
-
-/** Windows cannot flush a directory; its file systems journal names themselves. */
-function isUnflushable(error: unknown): boolean {
-  return systemCode(error) === 'EPERM';
-}
 
 function settled(start: (done: (error: Error | null) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {

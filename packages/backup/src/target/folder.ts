@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
+import { syncDirectory } from '@kv/wire/disk';
 import type { BackupTarget, StoredFile } from './target.js';
 
 /** The suffix of a file that is still being written. The file gets its final name by a rename. */
@@ -68,7 +69,7 @@ export class FolderTarget implements BackupTarget {
       await rm(unfinished, { force: true }).catch(() => undefined);
       throw error;
     }
-    await syncFolder(dirname(path));
+    await syncDirectory(open, dirname(path));
   }
 
   async remove(name: string): Promise<void> {
@@ -124,17 +125,6 @@ async function makeFolder(path: string): Promise<void> {
   if (outermost === undefined) return;
   const existing = dirname(resolve(outermost));
   for (let made = resolve(path); made.length > existing.length; made = dirname(made)) {
-    await syncFolder(dirname(made));
-  }
-}
-
-/** Syncs a folder, so that new names in it survive a power loss. Windows cannot sync folders. */
-async function syncFolder(path: string): Promise<void> {
-  if (process.platform === 'win32') return;
-  const folder = await open(path, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
+    await syncDirectory(open, dirname(made));
   }
 }

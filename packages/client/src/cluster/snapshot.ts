@@ -3,6 +3,7 @@ import { createHash, type Hash } from 'node:crypto';
 import { open, rename, unlink, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { maintenanceService, type SnapshotResponse } from '@kv/proto/maintenance';
+import { syncDirectory } from '@kv/wire/disk';
 import { KvError } from '../calls/errors.js';
 import type { RawClient } from '../calls/raw.js';
 
@@ -128,7 +129,7 @@ export async function saveSnapshot(
     await unlink(partial).catch(() => undefined); // The first failure is the one to tell.
     throw withPath(error, partial);
   }
-  await syncFolder(dirname(path));
+  await syncDirectory(open, dirname(path));
   return { bytes, version, sha256: Buffer.from(last).toString('hex') };
 }
 
@@ -143,16 +144,5 @@ async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
   for (let at = 0; at < bytes.length;) {
     const { bytesWritten } = await file.write(bytes, at, bytes.length - at);
     at += bytesWritten;
-  }
-}
-
-/** Makes a rename durable. Windows cannot sync folders, and does not need to. */
-async function syncFolder(path: string): Promise<void> {
-  if (process.platform === 'win32') return;
-  const folder = await open(path, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
   }
 }

@@ -4,6 +4,7 @@
  * space falls below that reserve.
  */
 import { statfs } from 'node:fs/promises';
+import { availableBytes } from '@kv/wire/disk';
 import { MvccError } from '../errors.js';
 
 const MIB = 1024 * 1024;
@@ -28,8 +29,8 @@ export type FreeBytes = (folder: string) => Promise<number | undefined>;
 /** Returns the free space that the file system reports, which ignores per-user quotas. */
 export async function freeBytesOf(folder: string): Promise<number | undefined> {
   try {
-    const { blocks, bavail, bsize } = await statfs(folder);
-    return blocks === 0 ? undefined : bavail * bsize;
+    const bytes = availableBytes(await statfs(folder));
+    return bytes === Infinity ? undefined : bytes;
   } catch {
     return undefined;
   }

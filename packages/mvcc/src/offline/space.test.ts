@@ -9,7 +9,7 @@ import { checkSpace } from './space.js';
 
 vi.mock('node:fs', async (importOriginal) => ({
   ...(await importOriginal<typeof fs>()),
-  statfsSync: () => ({ bavail: 1, blocks: 100, bsize: 512 }),
+  statfsSync: () => ({ bavail: 1, blocks: 100, bsize: 131_072, frsize: 512 }),
 }));
 
 it.each([

@@ -1,6 +1,7 @@
 /** Checks before an operation begins that the disks have room for what it will write. */
 import { statfsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { availableBytes } from '@kv/wire/disk';
 import { MvccError } from '../errors.js';
 import { exists, followLinks } from './files.js';
 
@@ -18,9 +19,7 @@ function existingParent(folder: string): string {
 
 /** Returns how many bytes this user can still write to the file system of `folder`. */
 export function freeSpace(folder: string): number {
-  const { bavail, blocks, bsize } = statfsSync(existingParent(folder));
-  // A file system without a fixed size reports 0 blocks, and is treated as unlimited.
-  return blocks === 0 ? Infinity : bavail * bsize;
+  return availableBytes(statfsSync(existingParent(folder)));
 }
 
 function sizeText(bytes: number): string {

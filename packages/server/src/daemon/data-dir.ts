@@ -23,6 +23,7 @@ import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { isKeptOriginal } from '@kv/member';
 import type { Logger } from '@kv/member';
+import { syncDirectoryNow } from '@kv/wire/disk';
 import { systemText } from '../logging/sink.js';
 import { refuseMisplacedStore } from './misplaced-store.js';
 import { PERMISSION_HINT, StartError } from './start-error.js';
@@ -120,15 +121,9 @@ export function prepareDataDir(dataDir: string, walDir: string, logger: Logger):
   }
 }
 
-/** Syncs a directory, so that a new entry in it survives a power loss. Windows can sync only files. */
+/** Syncs a directory, so that a new entry in it survives a power loss. */
 export function syncDirectory(directory: string): void {
-  if (process.platform === 'win32') return;
-  const descriptor = openSync(directory, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  syncDirectoryNow({ openSync, fsyncSync, closeSync }, directory);
 }
 
 function ensureWritable(directory: string, problem: string): void {

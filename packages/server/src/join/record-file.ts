@@ -3,6 +3,7 @@ import { open, readFile, rename, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { hexOf } from '@kv/member';
 import type { ClusterId, MemberId } from '@kv/member';
+import { syncDirectory } from '@kv/wire/disk';
 import { JoinError, type JoinRecord, type RecordStore } from './ports.js';
 
 const isMissing = (error: unknown): boolean =>
@@ -37,7 +38,7 @@ export function recordFile(dataDir: string): RecordStore {
         await file.close();
       }
       await rename(`${path}.tmp`, path);
-      await syncDirectory(dirname(path));
+      await syncDirectory(open, dirname(path));
     },
     async remove() {
       try {
@@ -46,20 +47,9 @@ export function recordFile(dataDir: string): RecordStore {
         if (isMissing(error)) return;
         throw error;
       }
-      await syncDirectory(dirname(path));
+      await syncDirectory(open, dirname(path));
     },
   };
-}
-
-/** Windows can sync only files. */
-async function syncDirectory(path: string): Promise<void> {
-  if (process.platform === 'win32') return;
-  const directory = await open(path, 'r');
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
 }
 
 function encode({ clusterId, memberId, peerUrls, clientUrls }: JoinRecord): string {

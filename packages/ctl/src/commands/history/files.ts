@@ -2,6 +2,7 @@
 import { closeSync, fsyncSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { quote, toBytes, toText, type ByteString } from '@kv/cli';
+import { syncDirectoryNow } from '@kv/wire/disk';
 import { LineError } from '../../changes/json-lines.js';
 import { planLines, type SavedPlan } from '../../changes/plan-format.js';
 import { ExitCode, ExitError } from '../../exit.js';
@@ -75,14 +76,7 @@ export function savePlan(path: ByteString, plan: SavedPlan): void {
   } finally {
     closeSync(fd);
   }
-  // Windows cannot open a folder to sync it.
-  if (process.platform === 'win32') return;
-  const folder = openSync(dirname(toText(path)), 'r');
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
-  }
+  syncDirectoryNow({ openSync, fsyncSync, closeSync }, dirname(toText(path)));
 }
 
 /** Progress is not synced. If a power failure loses some, the guards of the repeated steps still hold. */

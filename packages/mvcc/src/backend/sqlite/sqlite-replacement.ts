@@ -12,6 +12,7 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { open as openFile, rename } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { syncDirectory as syncDirectoryWith } from '@kv/wire/disk';
 
 const stagedName = (path: string): string => `${path}.next`;
 
@@ -58,18 +59,7 @@ export function completeReplacement(path: string): void {
   renameSync(stagedName(path), path);
 }
 
-/**
- * Syncs the directory `path`, so that the names of new files in it are durable. Errors are ignored, because some
- * systems cannot sync a directory.
- */
-export async function syncDirectory(path: string): Promise<void> {
-  let directory;
-  try {
-    directory = await openFile(path, 'r');
-    await directory.sync();
-  } catch {
-    // Windows cannot open a directory, but its file system journals changes of names.
-  } finally {
-    await directory?.close();
-  }
+/** Syncs the directory `path`, so that the names of new files in it are durable. */
+export function syncDirectory(path: string): Promise<void> {
+  return syncDirectoryWith(openFile, path);
 }

@@ -1,0 +1,70 @@
+/**
+ * Two rules about file systems that every package which writes files must follow alike: how free space is computed, and which failures of a
+ * directory's sync can be ignored. This package does not import Node, so callers pass its functions and results.
+ */
+
+/** The fields of `statfs` that give the free space. Older versions of Node lack `frsize`. */
+export interface FileSystemStats {
+  readonly blocks: number;
+  readonly bavail: number;
+  readonly bsize: number;
+  readonly frsize?: number;
+}
+
+/**
+ * Returns how many bytes an unprivileged process can still write, or Infinity for a file system without a fixed size.
+ *
+ * Blocks are counted in units of `frsize`. `bsize` is only the preferred size of a transfer, which on virtiofs is 256 times as large.
+ */
+export function availableBytes({ blocks, bavail, bsize, frsize = 0 }: FileSystemStats): number {
+  return blocks === 0 ? Infinity : bavail * (frsize > 0 ? frsize : bsize);
+}
+
+/** Windows reports EPERM or EISDIR, and some network and FUSE file systems report EINVAL or ENOTSUP. */
+const UNSUPPORTED: ReadonlySet<unknown> = new Set(['EPERM', 'EISDIR', 'EINVAL', 'ENOTSUP']);
+
+/** Whether the error means that this system cannot sync directories at all. After any other, such as EIO, a new name may be lost. */
+export function cannotSyncDirectories(error: unknown): boolean {
+  return (
+    typeof error === 'object' && error !== null && 'code' in error && UNSUPPORTED.has(error.code)
+  );
+}
+
+/** `open` of `node:fs/promises`. */
+type OpenFile = (
+  path: string,
+  flags: 'r',
+) => Promise<{ sync(): Promise<void>; close(): Promise<void> }>;
+
+/** Syncs a directory, so that the names that were created, changed or removed in it survive a power loss. */
+export async function syncDirectory(open: OpenFile, path: string): Promise<void> {
+  let directory;
+  try {
+    directory = await open(path, 'r');
+    await directory.sync();
+  } catch (error) {
+    if (!cannotSyncDirectories(error)) throw error;
+  } finally {
+    await directory?.close();
+  }
+}
+
+/** The functions of `node:fs` that {@link syncDirectoryNow} calls. */
+export interface BlockingFiles {
+  openSync(path: string, flags: 'r'): number;
+  fsyncSync(descriptor: number): void;
+  closeSync(descriptor: number): void;
+}
+
+/** Like {@link syncDirectory}, but blocks the calling thread. */
+export function syncDirectoryNow(fs: BlockingFiles, path: string): void {
+  let descriptor;
+  try {
+    descriptor = fs.openSync(path, 'r');
+    fs.fsyncSync(descriptor);
+  } catch (error) {
+    if (!cannotSyncDirectories(error)) throw error;
+  } finally {
+    if (descriptor !== undefined) fs.closeSync(descriptor);
+  }
+}
