@@ -21,6 +21,8 @@ const SENTENCES: Readonly<Partial<Record<KvError['code'], string>>> = {
     "The member's certificate has expired or is not yet valid: renew it, or check the clocks of both machines.",
   certificateNameMismatch:
     "The member's certificate is for another name: use one of the names in the certificate in --endpoints.",
+  certificateWrongPurpose:
+    "The member's certificate may not be used by a server: give it a --cert-file with the extended key usage serverAuth.",
   clientCertificateRefused:
     'The member requires a client certificate signed by a CA in its --trusted-ca-file: give --cert and --key.',
   userEmpty:

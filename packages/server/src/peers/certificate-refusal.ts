@@ -9,6 +9,10 @@ import type { ClientRequest } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { serverCertificateProblem } from '../tls/client-identity.js';
 
+/** A member that stops or is overloaded does the same as one that rejects our certificate, so the text blames neither. */
+export const CLOSED_AFTER_HANDSHAKE =
+  'that member closed the connection after the TLS handshake, without a response';
+
 /** Maps OpenSSL's names of the certificate-related TLS alerts to Go's names. */
 const ALERTS: Readonly<Record<string, string>> = {
   'bad certificate': 'bad certificate',
@@ -45,7 +49,6 @@ export function explainRefusal(request: ClientRequest): (error: Error) => Error 
     if (known !== undefined) return new Error(`remote error: tls: ${known}`, { cause: error });
     const isCut = 'code' in error && error.code === 'ECONNRESET';
     if (!isNew || hasResponse || !isCut) return error;
-    const why = 'that member ended the connection after the handshake, and its log says why';
-    return new Error(`remote error: tls: bad certificate (${why})`, { cause: error });
+    return new Error(CLOSED_AFTER_HANDSHAKE, { cause: error });
   };
 }

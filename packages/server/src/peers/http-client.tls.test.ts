@@ -2,9 +2,11 @@
  * Tests that members verify each other's certificates. Our client connects to our listener, with freshly generated
  * certificates.
  */
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { connect } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { selfSigned } from '@kv/rpc/testing';
 import { silentLogger } from '@kv/member';
@@ -93,7 +95,10 @@ describe('members over TLS', () => {
 
   it('reject a peer with no certificate or an untrusted one', async () => {
     const url = await serve(settings('member'));
-    const refused = { code: 'unreachable', message: /remote error: tls: bad certificate/ };
+    const refused = {
+      code: 'unreachable',
+      message: /closed the connection after the TLS handshake/,
+    };
     await expect(ask(url, settings('stranger'))).rejects.toMatchObject({
       code: refused.code,
       message: expect.stringMatching(refused.message) as string,
@@ -165,10 +170,27 @@ describe('members over TLS', () => {
       );
       await expect
         .poll(() => refusals.join(), { timeout: 20_000 })
-        .toContain('remote error: tls: bad certificate');
+        .toContain('or it refused our certificate');
       expect(remote).toMatch(/^127\.0\.0\.1:\d+$/);
     },
   );
+
+  it('blame no certificate for a peer that closes new connections, and log it once', async () => {
+    const { port } = new URL(await serve(settings('member')));
+    for (let n = 0; n < 3; n++) {
+      const socket = connect({
+        host: '127.0.0.1',
+        port: Number(port),
+        ...member,
+        rejectUnauthorized: false,
+      });
+      await once(socket, 'secureConnect');
+      await once(socket.resume().end(), 'close');
+    }
+    expect(refusals).toEqual([
+      expect.stringMatching(/^the peer closed the connection .* gave up waiting/),
+    ]);
+  });
 
   it('compare the common name on both sides', async () => {
     const url = await serve(settings('member'));

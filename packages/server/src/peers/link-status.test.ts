@@ -53,6 +53,7 @@ describe('a peer', () => {
       /lists the host/,
     ],
     ['remote error: tls: bad certificate', /in its log/],
+    ['that member closed the connection after the TLS handshake, without a response', /overloaded/],
     ['client certificate authentication failed', /--peer-cert-allowed-cn/],
     ['cluster ID mismatch', /--data-dir.*member remove/],
   ])('that fails with "%s" gets a hint for that cause', async (reason, expected) => {

@@ -4,6 +4,7 @@
  */
 import type { Clock, Logger, MemberId } from '@kv/member';
 import { NAME_NOT_ALLOWED } from '../tls/client-identity.js';
+import { CLOSED_AFTER_HANDSHAKE } from './certificate-refusal.js';
 import { CLUSTER_ID_HINT } from './headers.js';
 import { LogThrottle } from './log-throttle.js';
 
@@ -18,6 +19,9 @@ function hintFor(reason: string): string {
   if (reason.includes('cluster ID mismatch')) return CLUSTER_ID_HINT;
   if (reason.includes(NAME_NOT_ALLOWED)) {
     return "the common name of that member's peer certificate is not in this member's --peer-cert-allowed-cn";
+  }
+  if (reason.includes(CLOSED_AFTER_HANDSHAKE)) {
+    return 'look for "rejected connection on peer endpoint" in its log. If that is there, it refused the certificate in --peer-cert-file; if not, it is stopping or overloaded';
   }
   if (reason.includes('remote error: tls:')) {
     return 'that member refused the TLS connection: look for "rejected connection on peer endpoint" in its log, and check --peer-cert-file here';

@@ -23,7 +23,7 @@ export interface TlsAcceptorOptions {
   readonly handshakeTimeoutMs?: number;
   /**
    * Whether the connecting side is another member. A member always sends a request, so one that closes the connection
-   * right after receiving our certificate has rejected that certificate. This has to be inferred, because Node sends no
+   * right after receiving our certificate may have rejected that certificate. That is worth a warning, because Node sends no
    * TLS alert in that case.
    */
   readonly servesPeers?: boolean;
@@ -47,8 +47,9 @@ export interface Offered {
   readonly webOverHttp2: boolean;
 }
 
-const REFUSED_BY_PEER =
-  'remote error: tls: bad certificate (the peer closed the connection after it received our certificate; its log says why)';
+/** The reason for a peer that closes a new connection. From this side, its two causes look the same. */
+export const CLOSED_BY_PEER =
+  'the peer closed the connection before it sent a request: either it gave up waiting, or it refused our certificate and its log says why';
 
 /**
  * Returns the TCP socket underneath a TLS socket. Only the TCP socket counts the bytes of the handshake and remembers
@@ -81,9 +82,9 @@ export class TlsAcceptor {
     });
     this.#server.on('tlsClientError', (error, socket) => {
       const reason = verificationProblem(socket) ?? handshakeProblem(error);
-      const isRefused =
+      const isClosed =
         options.servesPeers === true && reason === 'EOF' && plainSocketOf(socket).bytesWritten > 0;
-      options.onRefused(socket, isRefused ? REFUSED_BY_PEER : reason);
+      options.onRefused(socket, isClosed ? CLOSED_BY_PEER : reason);
       socket.destroy();
     });
   }
@@ -132,9 +133,9 @@ export class TlsAcceptor {
       : undefined;
     if (this.#options.servesPeers === true) {
       // With TLS 1.2, the handshake completes on our side before the peer checks our certificate. A peer that then
-      // closes without sending anything has rejected the certificate.
+      // closes without sending anything may have rejected the certificate.
       socket.once('end', () => {
-        if (socket.bytesRead === 0) this.#options.onRefused(socket, REFUSED_BY_PEER);
+        if (socket.bytesRead === 0) this.#options.onRefused(socket, CLOSED_BY_PEER);
       });
     }
     if (refusal !== undefined) this.#refuse(socket, refusal);

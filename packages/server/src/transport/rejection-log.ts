@@ -4,7 +4,10 @@ import { TLSSocket } from 'node:tls';
 import type { LogFields, Logger } from '@kv/member';
 import { remoteAddressOf } from '@kv/rpc';
 import { NAME_NOT_ALLOWED } from '../tls/client-identity.js';
-import { plainSocketOf } from '../tls/tls-acceptor.js';
+import { CLOSED_BY_PEER, plainSocketOf } from '../tls/tls-acceptor.js';
+
+/** An overloaded peer gives up one connection after another for minutes, which the limit per second would not keep out of the log. */
+const CLOSED_BY_PEER_REPEAT_MS = 60_000;
 
 export interface RejectionLogOptions {
   readonly logger: Logger;
@@ -20,6 +23,7 @@ export class RejectionLog {
   readonly #options: RejectionLogOptions;
   /** The start of the current one-second window, and the numbers of lines written and suppressed in it. */
   #window = { sinceMs: 0, count: 0, suppressed: 0 };
+  #closedByPeerMs = -Infinity;
 
   constructor(options: RejectionLogOptions) {
     this.#options = options;
@@ -28,6 +32,10 @@ export class RejectionLog {
   log(socket: Socket, error: string): void {
     const { logger, endpoint, isSecure, linesPerSecondMax } = this.#options;
     const nowMs = performance.now();
+    if (error === CLOSED_BY_PEER) {
+      if (nowMs - this.#closedByPeerMs < CLOSED_BY_PEER_REPEAT_MS) return;
+      this.#closedByPeerMs = nowMs;
+    }
     const { sinceMs, count, suppressed } = this.#window;
     if (nowMs - sinceMs >= 1000) {
       this.#window = { sinceMs: nowMs, count: 1, suppressed: 0 };
