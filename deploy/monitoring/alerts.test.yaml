@@ -237,6 +237,54 @@ tests:
             exp_annotations:
               summary: The WAL of a running member was deleted. Do not stop that member.
               runbook_url: docs/reference/alerts.md#etcdwaldeleted
+  - name: EtcdClusterForked is silent
+    interval: 1m
+    input_series:
+      - series: kv_cluster_identity_refused_peers{job="etcd",instance="a"}
+        values: 0+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdClusterForked
+  - name: EtcdClusterForked fires
+    interval: 1m
+    input_series:
+      - series: kv_cluster_identity_refused_peers{job="etcd",instance="a"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdClusterForked
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd }
+            exp_annotations:
+              summary: A member refuses a peer of another founding or restore of its cluster.
+              runbook_url: docs/reference/alerts.md#etcdclusterforked
+  - name: EtcdIdentitiesDiffer is silent
+    interval: 1m
+    input_series:
+      - series: kv_cluster_identity{job="etcd",instance="a",identity="x"}
+        values: 1+0x90
+      - series: kv_cluster_identity{job="etcd",instance="b",identity="x"}
+        values: 1+0x90
+      - series: kv_cluster_identity{job="etcd",instance="b",identity="y"}
+        values: 0+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdIdentitiesDiffer
+  - name: EtcdIdentitiesDiffer fires
+    interval: 1m
+    input_series:
+      - series: kv_cluster_identity{job="etcd",instance="a",identity="x"}
+        values: 1+0x90
+      - series: kv_cluster_identity{job="etcd",instance="b",identity="y"}
+        values: 1+0x90
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: EtcdIdentitiesDiffer
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd }
+            exp_annotations:
+              summary: The members belong to different foundings or restores of a cluster.
+              runbook_url: docs/reference/alerts.md#etcdidentitiesdiffer
   - name: EtcdNoSpaceAlarm is silent
     interval: 1m
     input_series:

@@ -70,6 +70,20 @@ groups:
         annotations:
           summary: The WAL of a running member was deleted. Do not stop that member.
           runbook_url: docs/reference/alerts.md#etcdwaldeleted
+      - alert: EtcdClusterForked
+        expr: max without (instance, pod) (kv_cluster_identity_refused_peers{job=~".*etcd.*"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A member refuses a peer of another founding or restore of its cluster.
+          runbook_url: docs/reference/alerts.md#etcdclusterforked
+      - alert: EtcdIdentitiesDiffer
+        expr: count without (identity) (max without (instance, pod) (kv_cluster_identity{job=~".*etcd.*"}) > 0) > 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The members belong to different foundings or restores of a cluster.
+          runbook_url: docs/reference/alerts.md#etcdidentitiesdiffer
       - alert: EtcdNoSpaceAlarm
         expr: max without (instance, pod) (etcd_debugging_server_alarms{job=~".*etcd.*", alarm_type="NOSPACE"}) > 0
         labels: { severity: critical }

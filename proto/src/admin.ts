@@ -5,6 +5,7 @@
 import { featuresService } from './features.js';
 import { historyService } from './history.js';
 import { idempotencyService } from './idempotency.js';
+import { identityService } from './identity.js';
 import { membersService } from './members.js';
 import { topService } from './top.js';
 
@@ -13,12 +14,14 @@ export const adminServices: {
   readonly features: typeof featuresService;
   readonly history: typeof historyService;
   readonly idempotency: typeof idempotencyService;
+  readonly identity: typeof identityService;
   readonly members: typeof membersService;
   readonly top: typeof topService;
 } = {
   features: featuresService,
   history: historyService,
   idempotency: idempotencyService,
+  identity: identityService,
   members: membersService,
   top: topService,
 };

@@ -12,6 +12,7 @@ export const TIERS = [
   ['apps/etcd/e2e/doctor/extended.test.ts', 'release', 120],
   ['apps/etcd/e2e/feature-switches.test.ts', 'release', 100],
   ['apps/etcd/e2e/fixed-faults/*.test.ts', 'release', 40],
+  ['apps/etcd/e2e/identity.test.ts', 'release', 60],
   ['apps/etcd/e2e/join/releases.test.ts', 'release', 90],
   ['apps/etcd/e2e/integrity/{conflict,mixed}.test.ts', 'release', 40],
   ['apps/etcd/e2e/joining.test.ts', 'release', 100],

@@ -108,6 +108,67 @@ const damage = (memberId: string, kind: string): Change => ({
   state: { damage: [{ memberId, kind }] },
 });
 
+describe('two clusters with one ID', () => {
+  const listing = (...ids: readonly string[]): Partial<EndpointFacts> => ({
+    members: {
+      value: ids.map((id) => ({ id, name: id, isLearner: false, peerUrls: [], clientUrls: [] })),
+    },
+  });
+  const identity = (text: string): Change => ({ state: { identity: text } });
+  const leading: Change = { state: { isLeader: true }, endpoint: { leadsAfterRead: true } };
+  const twin = (startedAtMs: number): Change => ({
+    ...leading,
+    state: { id: 'a', isLeader: true, startedAtMs },
+  });
+  const fork = (changes: readonly Change[]) =>
+    judge(...changes).findings.find(({ id }) => id === 'cluster-forked');
+
+  it.each<[string, ...Change[]]>([
+    ['https://b:2379 has the identity 2', identity('1'), identity('2')],
+    ['https://a:2379 refuses 1 peer with another identity', { state: { refusedPeers: 1 } }],
+    ['https://b:2379 has the members b', { endpoint: listing('a') }, { endpoint: listing('b') }],
+    ['member b at https://b:2379 leads a quorum', leading, leading],
+    ['member a at https://b:2379 leads a quorum', twin(NOW_MS - HOUR_MS), twin(NOW_MS - 60_000)],
+  ])('are critical if %s', (evidence, ...changes) => {
+    expect(fork(changes)?.severity).toBe('critical');
+    expect(fork(changes)?.evidence).toContain(evidence);
+  });
+
+  it.each<[string, ...Change[]]>([
+    ['a member has no identity', identity('1'), {}, identity('1')],
+    ['the cluster IDs differ', identity('1'), {}, { state: { clusterId: '2', identity: '2' } }],
+    ['a member has not applied an addition', { endpoint: listing('a') }, {}],
+    [
+      'a member has missed all changes',
+      {},
+      { state: { hasLeader: false }, endpoint: listing('x') },
+    ],
+    ['a leader is cut off', leading, { state: { isLeader: true }, endpoint: { read: failed } }],
+    [
+      'a leader has just been deposed',
+      leading,
+      { ...leading, endpoint: { leadsAfterRead: false } },
+    ],
+    ['two URLs lead to one leader', twin(NOW_MS - 1000), twin(NOW_MS - 2000)],
+  ])('are not reported if %s', (_, ...changes) => {
+    expect(fork(changes)).toBeUndefined();
+  });
+
+  it('leave every other finding without a command', () => {
+    const learner: Change = { state: { isLearner: true }, member: { isLearner: true } };
+    const steps = (...changes: Change[]) => judge(...changes).findings.flatMap((f) => f.steps);
+    expect(steps(identity('1'), identity('1'), learner)).not.toEqual([]);
+    expect(steps(identity('1'), identity('2'), learner)).toEqual([]);
+  });
+
+  it('show the identity of each endpoint', () => {
+    expect(judge(identity('1'), {}, silent).identities).toEqual([
+      { endpoint: 'https://a:2379', memberId: 'a', identity: '1' },
+      { endpoint: 'https://b:2379', memberId: 'b', identity: undefined },
+    ]);
+  });
+});
+
 describe('the judgement', () => {
   it('passes every check of a healthy cluster', () => {
     const { status, findings, checks } = judge();

@@ -66,6 +66,7 @@ export class AfterApply {
       revision: store.revision,
     });
     replica.startingState.storeReplaced();
+    this.#parts.identityMonitor.changed();
     integrity.marks.clear();
     integrity.monitor.storeReplaced();
     this.#featuresChanged(storedFeatures(store)?.purgeIndex);
@@ -107,6 +108,7 @@ export class AfterApply {
         if (!replica.leads(effect.term)) return;
         leases.engine.promote(effect.term);
         cluster.versions.check();
+        this.#parts.identityMonitor.check();
         features.monitor.check();
         this.#parts.idempotency.ticks.check();
         return;
@@ -139,6 +141,9 @@ export class AfterApply {
       case 'featuresChanged':
         logFeatureChange(this.#parts.ports.logger, effect.before, effect.after);
         this.#featuresChanged(effect.after.purgeIndex);
+        return;
+      case 'identityChanged':
+        this.#parts.identityMonitor.changed();
         return;
       case 'alarmsChanged':
         this.#updateMetrics();

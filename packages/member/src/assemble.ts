@@ -12,6 +12,7 @@ import type { MemberContext, MemberEnvironment } from './services/context.js';
 import { assembleFairness, type FairnessParts } from './services/fairness/assemble.js';
 import { assembleFeatures, type FeatureParts } from './services/features/assemble.js';
 import { assembleIdempotency, type IdempotencyParts } from './services/idempotency/assemble.js';
+import { IdentityMonitor } from './services/identity/identity-monitor.js';
 import { assembleIntegrity, type IntegrityParts } from './services/integrity/assemble.js';
 import { assembleLeases, type LeaseParts } from './services/lease/assemble.js';
 import { assembleMaintenance, type MaintenanceTasks } from './services/maintenance/assemble.js';
@@ -30,6 +31,7 @@ export interface MemberParts extends MemberContext {
   readonly integrity: IntegrityParts;
   readonly features: FeatureParts;
   readonly idempotency: IdempotencyParts;
+  readonly identityMonitor: IdentityMonitor;
   readonly cluster: ClusterParts;
   readonly auth: AuthParts;
   readonly repair: RepairParts;
@@ -52,8 +54,11 @@ export function assemble(environment: MemberEnvironment, published: () => void):
   const integrity = assembleIntegrity(context);
   const features = assembleFeatures(context);
   const idempotency = assembleIdempotency(context);
+  const identityMonitor = new IdentityMonitor(context);
   const cluster = assembleCluster(context, () => {
-    repair.whenPromoted(published);
+    identityMonitor.whenSettled(() => {
+      repair.whenPromoted(published);
+    });
   });
   const auth = assembleAuth(context);
   const repair: RepairParts = assembleRepair(
@@ -76,6 +81,7 @@ export function assemble(environment: MemberEnvironment, published: () => void):
     integrity,
     features,
     idempotency,
+    identityMonitor,
     cluster,
     auth,
     repair,
@@ -127,6 +133,7 @@ export function lifecyclesOf(parts: MemberParts, follower: StateFollower): reado
     parts.leases.engine,
     maintenance.autoCompactor,
     cluster.versions,
+    parts.identityMonitor,
     features.monitor,
     features.revisionMarks,
     parts.idempotency.ticks,

@@ -106,3 +106,4 @@ export {
   initialClusterText,
   parseInitialCluster,
 } from './startup/initial-cluster.js';
+export { identitiesDiffer, IDENTITY_HEADER, IDENTITY_MISMATCH } from './ports/cluster-identity.js';

@@ -11,6 +11,7 @@ import { FEATURES_SERVICE } from './services/features/rpcs.js';
 import { HEALTH_SERVICE } from './services/health-service.js';
 import { HISTORY_SERVICE } from './services/history/rpcs.js';
 import { IDEMPOTENCY_SERVICE } from './services/idempotency/rpcs.js';
+import { IDENTITY_SERVICE } from './services/identity/rpcs.js';
 import { KV_SERVICE } from './services/kv/rpcs.js';
 import { LEASE_SERVICE } from './services/lease/rpcs.js';
 import { assembleLockParts } from './services/lock/assemble.js';
@@ -36,6 +37,7 @@ const BASE_SERVICES: Record<Exclude<ServiceName, ComposedName>, DeclaredService<
   features: FEATURES_SERVICE,
   history: HISTORY_SERVICE,
   idempotency: IDEMPOTENCY_SERVICE,
+  identity: IDENTITY_SERVICE,
   members: MEMBERS_SERVICE,
   top: TOP_SERVICE,
   health: HEALTH_SERVICE,

@@ -140,6 +140,8 @@ export class Member implements MemberHandle, RevisionSource {
       statusReport: () => statusReport(this.#parts),
       spaceReport: () => spaceReport(this.#parts.quota),
       integrityReport: (report) => this.#parts.integrity.comparison.answer(report),
+      clusterIdentity: () => this.#parts.state.identity.current,
+      identityReport: (report) => this.#parts.identityMonitor.answer(report),
       repair: this.#parts.repair,
       foundingNonces,
       downgradeEnabled: async () => {
@@ -284,6 +286,7 @@ export class Member implements MemberHandle, RevisionSource {
     await initialCheck({
       self: identity.memberId,
       clusterId: identity.clusterId,
+      clusterIdentity: state.identity.current,
       others: state.membership.others(identity.memberId),
       hasher: maintenance.hasher,
       network: this.#ports.bootstrap,
@@ -307,6 +310,7 @@ export class Member implements MemberHandle, RevisionSource {
       'consistent-index': store.consistentIndex.index,
       revision: store.revision,
       fingerprint: this.#parts.replica.startingState.fingerprint ?? 'none',
+      'cluster-identity': this.#parts.state.identity.current ?? 'none',
     });
     this.#parts.metrics.clusterVersion(this.#parts.state.membership.clusterVersion);
     this.#parts.metrics.alarms(this.#parts.state.alarms.known());
@@ -389,6 +393,7 @@ export class Member implements MemberHandle, RevisionSource {
       clusterId: identity.clusterId,
       memberId: identity.memberId,
       fingerprint: replica.startingState.fingerprint,
+      clusterIdentity: state.identity.current,
       peerUrls: state.membership.others(identity.memberId).flatMap(({ peerUrls }) => peerUrls),
     };
     void quiet.then(() => {

@@ -2,7 +2,7 @@
  * The fingerprint of the state that a store started from, before any entry of its cluster's log was applied to it.
  * Members that apply the same log hold the same data only if their fingerprints are equal.
  *
- * The fingerprint is one row in a bucket of its own. Every copy of a store includes all buckets, and older releases
+ * The fingerprint is one row in a bucket that etcd does not have. Every copy of a store includes all buckets, and older releases
  * verify an unknown bucket like any other. etcd's file format and `Hash` cover only etcd's buckets, so neither sees the
  * fingerprint, and a state that has passed through etcd's format cannot bring an outdated one back.
  */
@@ -12,10 +12,10 @@ import { writeUint32 } from './codec/fixed-integers.js';
 import type { StorePosition } from './store-contents.js';
 
 /**
- * The bucket of the fingerprint. It is not part of the type `BucketName`, which lists only the buckets that etcd has
- * too.
+ * The bucket of the fingerprint and of the cluster's identity. It is not part of the type `BucketName`, which lists only
+ * the buckets that etcd has too.
  */
-const FINGERPRINT_BUCKET = '~fingerprint' as BucketName;
+export const FINGERPRINT_BUCKET: BucketName = '~fingerprint' as BucketName;
 const fingerprintKey = new TextEncoder().encode('start');
 
 /** The fingerprint of every store that began empty and has applied its log from the first entry. */

@@ -38,6 +38,7 @@ export type { BackendFormats, RevisionTime } from './backend/format-port.js';
 export { decodeFeatureSet, encodeFeatureSet, featureSetKey } from './formats/feature-set.js';
 export type { FeatureSet } from './formats/feature-set.js';
 export { featureSetFormat, firstFormat, releaseOf, usersFormat } from './formats/formats.js';
+export { findIdentityRow, recordIdentityRow, type IdentityRow } from './cluster-identity.js';
 export { emptyFingerprint, findFingerprint, recordFingerprint } from './fingerprint.js';
 export { describeDamage, MvccError } from './errors.js';
 export type { MvccErrorCode } from './errors.js';

@@ -149,6 +149,8 @@ export class Caller {
       this.#pool.take(call.named) ??
       (await this.#pool.acquire(signal, call.named, call.scope.remainingMs));
     call.endpoint = lent.channel.endpoint;
+    const admitted = this.#pool.admit(lent, call.named, signal);
+    if (admitted !== undefined) await admitted;
     const found = call.write && this.#keyMetadata(call, call.write, lent);
     const keyed = found instanceof Promise ? await found : found;
     call.handedOver = true;

@@ -29,6 +29,8 @@ export type ClientErrorCode =
   | 'leaseLost'
   /** A snapshot that does not match its checksum, or ended early. */
   | 'snapshotCorrupt'
+  /** Two endpoints lead to different clusters, or to two foundings of one; nothing was sent. */
+  | 'differentClusters'
   | ConnectionErrorCode
   /** What was held is no longer: a lock, a lead, a place, or the lease under them. */
   | 'lost'

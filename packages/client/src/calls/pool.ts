@@ -9,6 +9,8 @@ import { ConnectionError, isLasting } from '@kv/rpc/port';
 import { DELAY_MS_MAX, type Clock, type Timer } from './clock.js';
 import { KvError } from './errors.js';
 import type { Spare } from './hedge.js';
+import { OneCluster } from './one-cluster.js';
+import { unlessAborted } from './wait.js';
 
 /** How long an endpoint is passed over: doubling with each failure in a row, give or take a fifth; milliseconds. */
 const AVOID_FIRST_MS = 1_000;
@@ -66,6 +68,7 @@ export class Pool {
   readonly #lifetime = new AbortController();
   /** Those who wait for a connection look again when something has changed. */
   readonly #waiting = new Set<() => void>();
+  readonly #oneCluster: OneCluster;
   #hold: NodeJS.Timeout | undefined;
   #next = 0;
   /** Whether a connection has ever been lent. */
@@ -73,6 +76,9 @@ export class Pool {
 
   constructor(options: PoolOptions, endpoints: readonly Endpoint[]) {
     this.#options = options;
+    this.#oneCluster = new OneCluster(options.clock, () =>
+      this.#slots.map(({ channel }) => channel),
+    );
     this.setEndpoints(endpoints);
   }
 
@@ -112,6 +118,7 @@ export class Pool {
   #makeSlot(endpoint: Endpoint): Slot {
     const { transport, channel, onConnection } = this.#options;
     const onState = (state: ChannelState): void => {
+      this.#oneCluster.forget(endpoint);
       onConnection(endpoint, state);
       this.#wakeAll();
     };
@@ -120,6 +127,7 @@ export class Pool {
 
   #retire(slot: Slot): void {
     slot.isRetired = true;
+    this.#oneCluster.forget(slot.channel.endpoint);
     if (slot.callCount === 0) slot.channel.close();
   }
 
@@ -235,6 +243,20 @@ export class Pool {
     for (const slot of slots) this.#connect(slot);
     const slot = this.#choose(slots);
     return slot === undefined ? undefined : this.#lend(slot);
+  }
+
+  /**
+   * Returns a promise if a call must wait before it uses the connection, until the endpoints are known to lead to one cluster. If the
+   * promise rejects, `lent` has been released. A call that names its endpoint is not checked, so that tools can examine each cluster.
+   */
+  admit(lent: Lent, named: Endpoint | undefined, signal: AbortSignal): Promise<void> | undefined {
+    if (named !== undefined || this.#slots.length < 2) return undefined;
+    const admitted = this.#oneCluster.admit(lent.channel);
+    if (admitted === undefined) return undefined;
+    return unlessAborted(admitted, signal).catch((error: unknown) => {
+      lent.release('abandoned');
+      throw error;
+    });
   }
 
   #slotOf(endpoint: Endpoint): Slot {

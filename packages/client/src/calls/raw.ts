@@ -384,6 +384,8 @@ export class RawClient implements AsyncDisposable {
       const named = settings.endpoint === undefined ? undefined : this.#parse(settings.endpoint);
       const lent = await this.#pool.acquire(scope.signal, named);
       endpoint = lent.channel.endpoint;
+      const admitted = this.#pool.admit(lent, named, scope.signal);
+      if (admitted !== undefined) await admitted;
       const metadata = metadataOf(token, headers, settings.requireLeader === true);
       const options = callOptions(scope, metadata);
       release = () => {

@@ -4,7 +4,12 @@ import { object } from '../print/json-shapes.js';
 import { always, type Json } from '../print/json-value.js';
 import { unsupported } from '../print/printer.js';
 import type { Report } from '../print/reports.js';
-import type { CheckResult, Diagnosis, ReportedFinding } from './judge/diagnose.js';
+import type {
+  CheckResult,
+  Diagnosis,
+  EndpointIdentity,
+  ReportedFinding,
+} from './judge/diagnose.js';
 import type { Restart, Step } from './judge/finding.js';
 import { counted, shellWord } from './judge/text.js';
 
@@ -60,7 +65,16 @@ function summaryLines({ status, examined, findings, checks }: Diagnosis): readon
   ];
 }
 
-function jsonOf({ status, examined, findings, checks }: Diagnosis, commandOf: CommandOf): Json {
+function identityJson({ endpoint, memberId, identity }: EndpointIdentity): Json {
+  return object(
+    always('endpoint', fromText(endpoint)),
+    always('memberId', fromText(memberId)),
+    always('identity', identity === undefined ? null : fromText(identity)),
+  );
+}
+
+function jsonOf(diagnosis: Diagnosis, commandOf: CommandOf): Json {
+  const { status, examined, identities = [], findings, checks } = diagnosis;
   const restartJson = ({ memberId, label, settings }: Restart): Json =>
     object(
       always('memberId', fromText(memberId)),
@@ -89,5 +103,6 @@ function jsonOf({ status, examined, findings, checks }: Diagnosis, commandOf: Co
     always('examined', examined.map(fromText)),
     always('findings', findings.map(findingJson)),
     always('checks', checks.map(checkJson)),
+    always('identities', identities.map(identityJson)),
   );
 }

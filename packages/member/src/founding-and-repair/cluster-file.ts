@@ -5,6 +5,7 @@
  */
 import { join } from 'node:path';
 import type { FileSystem } from '@kv/wal';
+import { identityIn } from '../ports/cluster-identity.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
 import {
   clusterIdIn,
@@ -23,6 +24,8 @@ export interface KnownCluster {
   readonly memberId?: MemberId | undefined;
   /** The fingerprint of the starting state to which that member's log belongs. */
   readonly fingerprint?: string | undefined;
+  /** The identity of the founding to which that log belongs. */
+  readonly clusterIdentity?: string | undefined;
   /** The id under which, according to a peer, a member with these flags has run. Unlike `memberId`, it proves nothing about this directory. */
   readonly formerId?: MemberId | undefined;
   /** The peer URLs of the other members. */
@@ -38,6 +41,7 @@ export function readClusterFile(fileSystem: FileSystem, memberDir: string): Know
     clusterId: clusterIdIn(fields['clusterId']),
     memberId: idIn(fields['memberId']),
     fingerprint: textIn(fields['fingerprint']),
+    clusterIdentity: identityIn(fields['clusterIdentity']),
     formerId: idIn(fields['formerId']),
     peerUrls: textsIn(fields['peerUrls']),
   };

@@ -5,6 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import { textOf, utf8 } from '../ports/buffer.js';
+import { identityIn } from '../ports/cluster-identity.js';
 import type { Lost } from '../ports/errors.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
 import {
@@ -38,10 +39,11 @@ export interface RepairRequest {
   readonly lost: Lost;
   readonly reason: string;
   readonly peerUrls: readonly string[];
-  /** The next three are what the data directory says, as far as it is readable. */
+  /** The next four are what the data directory says, as far as it is readable. */
   readonly memberId?: MemberId | undefined;
   readonly clusterId?: ClusterId | undefined;
   readonly fingerprint?: string | undefined;
+  readonly clusterIdentity?: string | undefined;
   /** The token of a user with the role root. */
   readonly token?: string | undefined;
   /** The asker's `--name`. */
@@ -135,6 +137,7 @@ export function decodeRepairRequest(bytes: Uint8Array): RepairRequest | undefine
     memberId: idIn(fields['memberId']),
     clusterId: clusterIdIn(fields['clusterId']),
     fingerprint: textIn(fields['fingerprint']),
+    clusterIdentity: identityIn(fields['clusterIdentity']),
     token: textIn(fields['token']),
     name: textIn(fields['name']),
     clusterToken: textIn(fields['clusterToken']),

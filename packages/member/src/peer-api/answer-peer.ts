@@ -7,6 +7,7 @@
  */
 import { encodeRepairMessage, STANDING_PATH } from '../founding-and-repair/protocol.js';
 import { bufferOver, utf8 } from '../ports/buffer.js';
+import { identitiesDiffer, IDENTITY_HEADER, IDENTITY_MISMATCH } from '../ports/cluster-identity.js';
 import { errorOf } from '../ports/errors.js';
 import type { MemberId } from '../ports/ids.js';
 import { hexOf } from '../ports/int64.js';
@@ -22,6 +23,11 @@ import {
   type PromotionListener,
 } from '../services/cluster/promotion.js';
 import { PURGE_PATH } from '../services/features/purge-report.js';
+import {
+  decodeIdentityReport,
+  encodeIdentityReport,
+  IDENTITY_PATH,
+} from '../services/identity/identity-report.js';
 import { decodeReport, encodeReport, INTEGRITY_PATH } from '../services/integrity/report.js';
 import { HASH_PATH, HASH_REFUSALS, hashToJson } from '../services/maintenance/peer-hash.js';
 import { STATUS_PATH } from '../services/members/status-report.js';
@@ -54,6 +60,11 @@ export async function answerPeer(
   }
   if (!api.isStarted() && path !== HASH_PATH && path !== MEMBERS_PATH) {
     return refusal(503, 'this member is not ready');
+  }
+  // This exchange is how two connected members find out that their identities differ, so it is not refused for that.
+  if (path === IDENTITY_PATH && method === 'POST') return answerIdentity(api, question);
+  if (identitiesDiffer(question.headers[IDENTITY_HEADER], api.clusterIdentity?.())) {
+    return refusal(412, IDENTITY_MISMATCH);
   }
   if (isLeasePath(path)) {
     if (method !== 'POST') return refusal(405, 'Method Not Allowed');
@@ -116,6 +127,15 @@ async function answerDowngrade(api: PeerApi): Promise<PeerReply> {
 function isOfAnotherCluster(api: PeerApi, headers: PeerQuestion['headers']): boolean {
   const asked = headers[CLUSTER_ID_HEADER] ?? '';
   return asked !== '' && asked !== hexOf(api.clusterId);
+}
+
+function answerIdentity(api: PeerApi, { headers, body }: PeerQuestion): PeerReply {
+  if (isOfAnotherCluster(api, headers)) return refusal(412, 'cluster ID mismatch');
+  const report = decodeIdentityReport(body);
+  if (report === undefined) return refusal(400, 'error unmarshalling request');
+  const own = api.identityReport?.(report);
+  if (own === undefined) return refusal(404, '404 page not found');
+  return reply('application/json', encodeIdentityReport(own));
 }
 
 function answerIntegrity(api: PeerApi, { headers, body }: PeerQuestion): PeerReply {

@@ -5,6 +5,7 @@
 import type { MemberRecord } from '../ports/member-record.js';
 import type { Promotion } from '../services/cluster/promotion.js';
 import type { PurgeReport } from '../services/features/purge-report.js';
+import type { IdentityReport } from '../services/identity/identity-report.js';
 import type { Report } from '../services/integrity/report.js';
 import type { RepairApi } from '../founding-and-repair/cluster-io/assemble.js';
 import type { StoreHasher } from '../services/maintenance/store-hash.js';
@@ -47,4 +48,8 @@ export interface PeerApi {
   spaceReport?(): SpaceReport;
   /** Responds to a peer that compares its store with this member's. Returns undefined if the peer is not a member. */
   integrityReport?(report: Report): Report | undefined;
+  /** Returns the identity of this member's cluster, or undefined if it knows none. */
+  clusterIdentity?(): string | undefined;
+  /** Responds to a peer that reports the identity of its cluster. */
+  identityReport?(report: IdentityReport): IdentityReport;
 }

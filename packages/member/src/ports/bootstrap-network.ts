@@ -16,6 +16,8 @@ export interface LookupAnswer {
 export interface LookupQuestion {
   /** The sender's cluster id. A member of a different cluster refuses the request. */
   readonly clusterId: ClusterId;
+  /** The identity of the sender's cluster, if it knows one. A member of another founding refuses the request. */
+  readonly clusterIdentity?: string | undefined;
   readonly body: Uint8Array;
 }
 

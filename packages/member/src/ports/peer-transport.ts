@@ -21,6 +21,11 @@ export interface LocalMember {
    */
   readonly fingerprint?: () => string | undefined;
   /**
+   * Returns the identity of this member's cluster, or `NO_IDENTITY` while it knows none. The transport sends it on every
+   * connection and with every request.
+   */
+  readonly clusterIdentity?: () => string;
+  /**
    * Returns the latest durable state of a peer that this member has seen, as opaque text. The transport sends it on every connection
    * with that peer, which can then tell whether its disk was rolled back.
    */
@@ -55,9 +60,10 @@ export interface PeerReceiver {
   /**
    * Returns whether Raft messages may be exchanged with a peer that has sent this fingerprint of its starting state, or
    * none. The transport calls it for every connection, before it acts on anything else from that peer. If the method is
-   * absent, every peer is admitted. `seen` is the result of the peer's `LocalMember.seenOf`, if it sent one.
+   * absent, every peer is admitted. `seen` is the result of the peer's `LocalMember.seenOf`, and `identity` that of its
+   * `LocalMember.clusterIdentity`, if it sent them.
    */
-  admits?(id: MemberId, fingerprint: string | undefined, seen?: string): boolean;
+  admits?(id: MemberId, fingerprint: string | undefined, seen?: string, identity?: string): boolean;
   /**
    * Returns whether the given peer has been removed from the cluster. The transport accepts nothing from a removed
    * peer.
@@ -130,7 +136,7 @@ export interface PeerTransport {
   requireFeatures?(features: readonly string[]): void;
   /**
    * Ends the connections with the peers that `isStale` selects. Both sides connect again, and exchange the current
-   * fingerprints of their starting states.
+   * fingerprints of their starting states and the identities of their clusters.
    */
   reconnect?(isStale: (id: MemberId) => boolean): void;
   /** Sets the members to stay connected to, replacing the previous list. The list does not include this member. */

@@ -11,9 +11,11 @@ import { AppliedIndex } from './applied-index.js';
 import type { ApplyObserver } from '../state/apply-observer.js';
 import { encodeV2Store } from '../state/v2-store.js';
 import { Applier, type ReplicatedState } from '../state/applier.js';
+import { handlesIdentity } from '../state/cluster-identity.js';
 import type { Quota } from '../state/quota.js';
 import { utf8 } from '../ports/buffer.js';
 import type { Clock } from '../ports/clock.js';
+import { NO_IDENTITY } from '../ports/cluster-identity.js';
 import { removedError } from '../ports/errors.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import type { MemberId } from '../ports/ids.js';
@@ -35,6 +37,7 @@ import { localMemberOf } from '../startup/local-member.js';
 import type { Storage } from '../startup/storage.js';
 import { InitialElection } from './initial-election.js';
 import { HeartbeatWatch } from './heartbeat-watch.js';
+import { IdentityGuard } from './identity-guard.js';
 import { Inbox } from './inbox.js';
 import { Leadership } from './leadership.js';
 import { LogRetention, type SnapshotMark } from '../snapshots/log-retention.js';
@@ -94,6 +97,7 @@ export class Replica {
   readonly proposer: Proposer;
   readonly readIndex: ReadIndexRounds;
   readonly startingState: StartingState;
+  readonly identityGuard: IdentityGuard;
   readonly rollback: RollbackGuard;
   readonly conflicts: ConflictGuard;
   readonly #historyFile: HistoryFile;
@@ -137,6 +141,14 @@ export class Replica {
       logger,
       reconnect: (isStale) => ports.peers.reconnect?.(isStale),
     });
+    this.identityGuard = new IdentityGuard({
+      self: memberId,
+      identity: state.identity,
+      membership: state.membership,
+      clock,
+      logger,
+      reconnect: (isStale) => ports.peers.reconnect?.(isStale),
+    });
     this.#peerStates = new PeerStates({
       fileSystem: ports.fileSystem,
       memberDir: storage.dirs.memberDir,
@@ -158,6 +170,9 @@ export class Replica {
     this.#local = {
       ...localMemberOf(storage, config),
       fingerprint: () => this.startingState.fingerprint,
+      ...(handlesIdentity(state.store) && {
+        clusterIdentity: () => state.identity.current ?? NO_IDENTITY,
+      }),
       seenOf: (id) => this.rollback.seenOf(id),
     };
     this.#fail = listener.failed;
@@ -358,6 +373,7 @@ export class Replica {
     return new Applier(
       state,
       {
+        self: this.#memberId,
         ids: this.ids,
         pending: this.pending,
         quota,
@@ -433,8 +449,9 @@ export class Replica {
         if (message.type === 'MsgVote' && !this.#preVote) this.#tellTermToNewVoter(message);
         this.#loop.receive(message);
       },
-      admits: (id, fingerprint, seen) => {
+      admits: (id, fingerprint, seen, identity) => {
         if (!this.startingState.admits(id, fingerprint)) return false;
+        if (!this.identityGuard.admits(id, identity)) return false;
         this.rollback.met(id, seen);
         return true;
       },

@@ -142,6 +142,16 @@ export interface MemberAttributesSetCommand {
   readonly memberId: MemberId;
   readonly name: string;
   readonly clientUrls: readonly string[];
+  /** The identity that a founder offers for its cluster. */
+  readonly identity?: string;
+}
+
+/** Gives the cluster an identity, or repeats it for members that lack it. etcd and older releases skip this entry. */
+export interface IdentitySetCommand {
+  readonly type: 'identitySet';
+  readonly identity: string;
+  /** The members that the cluster had when the leader decided, as `memberListOf` writes them. */
+  readonly members: string;
 }
 
 export interface DowngradeSetCommand {
@@ -270,6 +280,7 @@ export type Command =
   | AlarmCommand
   | ClusterVersionSetCommand
   | MemberAttributesSetCommand
+  | IdentitySetCommand
   | DowngradeSetCommand
   | FeatureCommand
   | KeyedWriteCommand
@@ -304,6 +315,7 @@ const COMMAND_NAMES: Readonly<
   alarm: 'Alarm',
   clusterVersionSet: 'ClusterVersionSet',
   memberAttributesSet: 'ClusterMemberAttrSet',
+  identitySet: 'ClusterIdentitySet',
   downgradeSet: 'DowngradeInfoSet',
   featureOn: 'StoreFormatSet',
   featureSwitch: 'FeatureSwitch',

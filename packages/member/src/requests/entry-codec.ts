@@ -27,6 +27,7 @@ import type { Command } from './command.js';
 import { decodeFeaturesPurged } from './feature-codec.js';
 import { KEYED_WRITE_FIELD } from './features/idempotency-keys.js';
 import { featureOfField } from './features/lookup.js';
+import { decodeIdentitySet } from './identity-codec.js';
 import { decodeKeyedWrite } from './keyed-write.js';
 import { decodeDeleteRange, decodePut, decodeTxn } from './kv-codec.js';
 import { RequestField } from './request-field.js';
@@ -271,7 +272,7 @@ function decodeRareRequest(field: number, bytes: Buffer): Command {
     case RequestField.downgradeSet:
       return decodeDowngradeSet(bytes);
     case RequestField.authStatus:
-      return decodeFeaturesPurged(bytes) ?? { type: 'noEffect' };
+      return decodeFeaturesPurged(bytes) ?? decodeIdentitySet(bytes) ?? { type: 'noEffect' };
     default:
       if (FIELDS_WITHOUT_EFFECT.has(field)) return { type: 'noEffect' };
       return featureOfField(field)?.decoders.get(field)?.(bytes) ?? { type: 'unsupported', field };

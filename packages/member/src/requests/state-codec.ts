@@ -30,6 +30,7 @@ import type {
   LeaseRevokeCommand,
   MemberAttributesSetCommand,
 } from './command.js';
+import { decodeIdentityField } from './identity-codec.js';
 
 export function decodeCompact(bytes: Uint8Array): CompactCommand {
   const request = CompactionRequest.decode(bytes);
@@ -108,11 +109,13 @@ export function decodeClusterVersionSet(bytes: Uint8Array): ClusterVersionSetCom
 
 export function decodeMemberAttributesSet(bytes: Uint8Array): MemberAttributesSetCommand {
   const request = ClusterMemberAttrSetRequest.decode(bytes);
+  const identity = decodeIdentityField(bytes);
   return {
     type: 'memberAttributesSet',
     memberId: request.memberID as MemberId,
     name: request.memberAttributes?.name ?? '',
     clientUrls: request.memberAttributes?.clientUrls ?? [],
+    ...(identity !== undefined && { identity }),
   };
 }
 

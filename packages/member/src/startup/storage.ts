@@ -29,6 +29,7 @@ import { forceNewCluster } from './force-new.js';
 import { logStartOf } from './log-start.js';
 import { checkDataIsOwn } from './own-data.js';
 import { repairMembership } from './repair-membership.js';
+import { dropIdentity, syncIfWithoutIdentity } from './stored-identity.js';
 import { DamageError, MemberError, removedError } from '../ports/errors.js';
 import { hexOf } from '../ports/int64.js';
 import type { Logger } from '../ports/logger.js';
@@ -155,6 +156,7 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
       const recovered = config.forceNewCluster
         ? await continueAlone(identity, found, store, stored, wal, ports)
         : found;
+      await syncIfWithoutIdentity(store);
       const log = StableLog.fromRecovered(recovered, confStateOf(stored.members()));
       const { hardState, snapshot, entries } = recovered;
       const entriesBytes = entries.reduce((bytes, { data }) => bytes + data.length, 0);
@@ -337,6 +339,7 @@ async function continueAlone(
   const applied = toIndex(store.consistentIndex.index);
   const members = stored.members();
   const forced = forceNewCluster(identity.memberId, recovered, { members, applied });
+  await dropIdentity(store, forced.hardState.commit, forced.appended.length > 0);
   wal.append({ entries: forced.appended, hardState: forced.hardState });
   await wal.sync();
   logger.log('info', 'forcing restart member', {

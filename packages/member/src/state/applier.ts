@@ -24,6 +24,7 @@ import { decodeConfChange } from '@kv/raft/codec';
 import type { ConfChange, ConfState, Entry, LogIndex, Term } from '@kv/raft';
 import { assertNever, invariant } from '@kv/wire';
 import { contextOf, type Membership, type MembershipProblem } from './membership.js';
+import type { ClusterIdentity, IdentityScope } from './cluster-identity.js';
 import { confStateToJson } from './conf-state.js';
 import { setStorageVersion } from './storage-version.js';
 import { MemberError } from '../ports/errors.js';
@@ -74,10 +75,13 @@ export interface ReplicatedState {
   readonly alarms: Alarms;
   readonly auth: AuthState;
   readonly membership: Membership;
+  readonly identity: ClusterIdentity;
   readonly results: KeptResults;
 }
 
 export interface ApplierPorts {
+  /** The member that applies the entries. Without one, as in the replay of a backup, the store gets no identity. */
+  readonly self?: MemberId;
   readonly ids: RequestIds;
   readonly pending: Pending;
   readonly quota: Quota;
@@ -138,6 +142,7 @@ export type Effect =
       readonly before: string | undefined;
     }
   | { readonly type: 'alarmsChanged' }
+  | { readonly type: 'identityChanged' }
   /** Users, roles or permissions changed, or access control was enabled or disabled. */
   | { readonly type: 'authChanged'; readonly operation: AuthOperation }
   | { readonly type: 'loggedIn'; readonly login: Login }
@@ -587,6 +592,13 @@ export class Applier {
     return { store: this.#state.store, txn, index: this.#applied, effects: this.#effects };
   }
 
+  #identityScope(txn: WriteTxn): IdentityScope {
+    const changed = (): void => {
+      this.#effects.push({ type: 'identityChanged' });
+    };
+    return { txn, index: this.#applied, self: this.#ports.self, changed };
+  }
+
   #execute(
     txn: PausableTxn,
     command: Exclude<Command, KeyedWriteCommand>,
@@ -624,7 +636,11 @@ export class Applier {
         this.#effects.push({ type: 'clusterVersionSet', version: command.version, before });
         return DONE;
       }
+      case 'identitySet':
+        this.#state.identity.set(this.#identityScope(txn), command);
+        return DONE;
       case 'memberAttributesSet':
+        this.#state.identity.publishing(this.#identityScope(txn), command);
         membership.setAttributes(
           command.memberId,
           command.name,
@@ -778,6 +794,7 @@ export class Applier {
     const problem = membership.check(change.type, id, context);
     if (problem === undefined) {
       membership.apply(change.type, id, context, bucketsOf(txn));
+      this.#state.identity.membershipChanged(this.#identityScope(txn));
       this.#confState = this.#ports.applyConfChange(change);
     } else {
       this.#confState = this.#ports.applyConfChange({ ...change, nodeId: 0n as MemberId });

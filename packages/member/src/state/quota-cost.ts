@@ -26,6 +26,7 @@ export function costBytesOf(command: Command): number {
     case 'alarm':
     case 'clusterVersionSet':
     case 'memberAttributesSet':
+    case 'identitySet':
     case 'downgradeSet':
     case 'featureOn':
     case 'featureSwitch':

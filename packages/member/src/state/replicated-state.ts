@@ -1,12 +1,13 @@
 /**
  * Loads the in-memory part of the replicated state from the store: leases, alarms, users and roles, the membership,
- * and the index of kept results.
+ * the identity of the cluster, and the index of kept results.
  */
 import { AuthState } from '@kv/auth';
 import { decodeLeaseRecord, Lessor, minTtlSeconds } from '@kv/lease';
 import type { MvccStore } from '@kv/mvcc';
 import { Alarms } from './alarms.js';
 import type { ReplicatedState } from './applier.js';
+import { ClusterIdentity } from './cluster-identity.js';
 import { refuseUnknownFeatures } from './features.js';
 import { KeptResults } from './kept-results.js';
 import { Membership } from './membership.js';
@@ -32,7 +33,8 @@ export function loadReplicatedState(
   const membership = new Membership(config.maxLearners);
   const results = new KeptResults(store, hashSeed);
   const alarms = new Alarms((id) => membership.find(id) !== undefined || membership.isRemoved(id));
-  const state = { store, lessor, membership, results, alarms, auth: new AuthState() };
+  const identity = new ClusterIdentity(store, membership);
+  const state = { store, lessor, membership, identity, results, alarms, auth: new AuthState() };
   reloadReplicatedState(state);
   return state;
 }
@@ -47,6 +49,7 @@ export function reloadReplicatedState({
   alarms,
   auth,
   membership,
+  identity,
   results,
 }: ReplicatedState): void {
   refuseUnknownFeatures(store);
@@ -54,6 +57,7 @@ export function reloadReplicatedState({
   alarms.load(store.bucket('alarm'));
   auth.load((name) => store.bucket(name));
   membership.load((name) => store.bucket(name));
+  identity.load();
   results.load();
 }
 

@@ -5,9 +5,12 @@
 import {
   CLUSTER_ID_HEADER,
   FIRST_SNAPSHOT_FORM,
+  IDENTITY_HEADER,
+  IDENTITY_MISMATCH,
   SERVER_VERSION,
   featuresOfEtcd,
   hexOf,
+  identitiesDiffer,
   snapshotFormOf,
 } from '@kv/member';
 import type { ClusterId, LocalMember, MemberId, PeerReceiver } from '@kv/member';
@@ -45,7 +48,7 @@ const HEADER_FINGERPRINT = 'x-kv-fingerprint';
 const HEADER_SEEN = 'x-kv-seen';
 
 /** The response body that refuses a peer whose cluster started from different data, so that its fingerprint differs. */
-export const FINGERPRINT_MISMATCH = 'starting state mismatch';
+const FINGERPRINT_MISMATCH = 'starting state mismatch';
 
 /** Headers as node:http provides them: names are in lower case, and the values of a repeated header are joined. */
 export type ReceivedHeaders = Readonly<Record<string, string | readonly string[] | undefined>>;
@@ -60,6 +63,7 @@ export function headersOf(local: LocalMember, to?: MemberId): Readonly<Record<st
     [HEADER_SNAPSHOT]: FIRST_SNAPSHOT_FORM,
     ...featureHeaders(local),
     ...fingerprintHeaders(local),
+    ...identityHeaders(local),
     ...(to === undefined ? {} : { [HEADER_TO]: hexOf(to), ...seenHeaders(local, to) }),
   };
 }
@@ -90,18 +94,36 @@ export function fingerprintHeaders(local: LocalMember): Readonly<Record<string, 
   return { [HEADER_FROM]: hexOf(local.memberId), [HEADER_FINGERPRINT]: fingerprint };
 }
 
+/** Returns the headers with this member's ID and the identity of its cluster, for requests and responses. */
+export function identityHeaders(local: LocalMember): Readonly<Record<string, string>> {
+  const identity = local.clusterIdentity?.();
+  if (identity === undefined) return {};
+  return { [HEADER_FROM]: hexOf(local.memberId), [IDENTITY_HEADER]: identity };
+}
+
+/** Returns the reason why `isAdmitted` has refused these headers. */
+export function mismatchIn(local: LocalMember, headers: ReceivedHeaders): string {
+  const [own, theirs] = [local.fingerprint?.() ?? '', textOf(headers, HEADER_FINGERPRINT)];
+  const hasSameStart = own === theirs || own === '' || theirs === '';
+  return hasSameStart && identitiesDiffer(local.clusterIdentity?.(), headers[IDENTITY_HEADER])
+    ? IDENTITY_MISMATCH
+    : FINGERPRINT_MISMATCH;
+}
+
 /**
- * Returns whether the local member accepts the starting-state fingerprint in these headers. Headers without a sender ID
- * are accepted: they are the response of a peer that has no fingerprint.
+ * Returns whether the local member accepts the starting-state fingerprint and the cluster identity in these headers.
+ * Headers without a sender ID are accepted: they are the response of a peer that has neither.
  */
 export function isAdmitted(receiver: PeerReceiver, headers: ReceivedHeaders): boolean {
   const from = senderOf(headers);
   if (from === undefined) return true;
-  const [fingerprint, seen] = [HEADER_FINGERPRINT, HEADER_SEEN].map((name) => {
-    const text = textOf(headers, name);
-    return text === '' ? undefined : text;
-  });
-  return receiver.admits?.(from, fingerprint, seen) ?? true;
+  const [fingerprint, seen, identity] = [HEADER_FINGERPRINT, HEADER_SEEN, IDENTITY_HEADER].map(
+    (name) => {
+      const text = textOf(headers, name);
+      return text === '' ? undefined : text;
+    },
+  );
+  return receiver.admits?.(from, fingerprint, seen, identity) ?? true;
 }
 
 /**

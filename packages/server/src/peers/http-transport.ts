@@ -5,7 +5,7 @@
  */
 import type { RequestListener } from 'node:http';
 import type { Message, MsgSnap } from '@kv/raft';
-import { CLUSTER_ID_HEADER, PeerError, PeerFeatures, hexOf } from '@kv/member';
+import { CLUSTER_ID_HEADER, IDENTITY_HEADER, PeerError, PeerFeatures, hexOf } from '@kv/member';
 import type {
   BootstrapNetwork,
   Clock,
@@ -198,8 +198,11 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
   }
 
   async get(url: string, timeoutMs: number, question?: LookupQuestion): Promise<LookupAnswer> {
-    const requestHeaders =
-      question === undefined ? {} : { [CLUSTER_ID_HEADER]: hexOf(question.clusterId) };
+    const identity = question?.clusterIdentity;
+    const requestHeaders = {
+      ...(question !== undefined && { [CLUSTER_ID_HEADER]: hexOf(question.clusterId) }),
+      ...(identity !== undefined && { [IDENTITY_HEADER]: identity }),
+    };
     const { status, headers, body } = await this.#client.send({
       method: 'GET',
       url,

@@ -7,12 +7,7 @@ import type { Message } from '@kv/raft';
 import { errorOf, hexOf } from '@kv/member';
 import type { Clock, LocalMember, LogFields, Logger, MemberId, Timer } from '@kv/member';
 import { AppendDecoder } from './append-codec.js';
-import {
-  CLUSTER_ID_HINT,
-  FINGERPRINT_MISMATCH,
-  headersOf,
-  type ReceivedHeaders,
-} from './headers.js';
+import { CLUSTER_ID_HINT, headersOf, mismatchIn, type ReceivedHeaders } from './headers.js';
 import type { HttpClient } from './http-client.js';
 import { REDIAL_MS_MAX, REDIAL_MS_MIN } from './limits.js';
 import type { LinkStatus } from './link-status.js';
@@ -40,7 +35,7 @@ export interface IncomingStreamParts {
   readonly refusals: LogThrottle;
   /**
    * Returns false if the response headers show that the peer's cluster started from a different state (its fingerprint
-   * differs).
+   * differs), or is another founding (its identity differs).
    */
   readonly admits: (headers: ReceivedHeaders) => boolean;
   readonly receive: (message: Message) => void;
@@ -116,10 +111,9 @@ export class IncomingStream {
         },
         refused: (code, body, headers) => {
           urls.failed(url);
-          // A peer that started from different data (a fingerprint mismatch) is not logged here, because the member
-          // logs it with both fingerprints.
+          // A peer with another fingerprint or identity is not logged here, because the member logs it with both values.
           if (admits(headers)) this.#refused(code, body);
-          else status.lost(FINGERPRINT_MISMATCH, true);
+          else status.lost(mismatchIn(local, headers), true);
         },
         chunk: (bytes) => {
           if (!isEnded) this.#chunk(decoder, bytes);

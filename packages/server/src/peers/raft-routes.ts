@@ -1,6 +1,7 @@
 /** Serves the paths below `/raft` for other members: message streams, single messages, snapshots and probes. */
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import {
+  IDENTITY_HEADER,
   PeerError,
   SERVER_VERSION,
   decodeSnapshotBody,
@@ -181,8 +182,11 @@ function stream(
   const from = memberIdOf(idText);
   if (kind === undefined || rest.length > 0) refuse(response, 404, 'invalid path');
   else if (from === undefined) refuse(response, 404, 'invalid from');
-  else if (receiver.isRemoved(from)) refuse(response, 410, 'removed member');
-  else if (!isMeantFor(request.headers, local.memberId)) {
+  else if (receiver.isRemoved(from)) {
+    // After --force-new-cluster this member has a new identity, for which the removed member would ignore the response.
+    response.removeHeader(IDENTITY_HEADER);
+    refuse(response, 410, 'removed member');
+  } else if (!isMeantFor(request.headers, local.memberId)) {
     refuse(response, 412, 'to field mismatch');
   } else if (!isLeftOut(parts, from, request, response)) {
     serveStream(parts, local, from, kind, request, response);

@@ -8,13 +8,14 @@ import type { LocalMember, Logger, MemberId, PeerReceiver } from '@kv/member';
 import { findRefusal } from './feature-refusal.js';
 import {
   CLUSTER_ID_HINT,
-  FINGERPRINT_MISMATCH,
   featureHeaders,
   featuresIn,
   findIncompatibility,
   fingerprintHeaders,
   HEADER_VERSION,
+  identityHeaders,
   isAdmitted,
+  mismatchIn,
   seenHeaders,
   senderOf,
 } from './headers.js';
@@ -65,8 +66,8 @@ export function isCompatible(
 }
 
 /**
- * Returns whether the sender's cluster started from the same state as ours (the fingerprints match). If not, this
- * function has already sent the refusal.
+ * Returns whether the sender's cluster started from the same state as ours (the fingerprints match), and is the
+ * same founding (the identities match). If not, this function has already sent the refusal.
  *
  * Callers check this before they check whether the sender was removed. A member left over from before a restore may
  * consider an ID removed that is in use again in the restored cluster. If it responded "removed", the healthy member
@@ -81,11 +82,12 @@ export function hasSameStart(
   const from = senderOf(request.headers);
   const headers = {
     ...fingerprintHeaders(local),
+    ...identityHeaders(local),
     ...(from !== undefined && seenHeaders(local, from)),
   };
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
   if (isAdmitted(receiver, request.headers)) return true;
-  refuseUpload(request, response, 412, FINGERPRINT_MISMATCH);
+  refuseUpload(request, response, 412, mismatchIn(local, request.headers));
   return false;
 }
 

@@ -24,6 +24,7 @@ const STREAMS: Readonly<Record<string, MethodKind>> = {
 const MESSAGE_NAMES: Readonly<Record<string, string>> = {
   Changes: 'KeyChanges',
   Compact: 'Compaction',
+  Get: 'IdentityGet',
   Observe: 'Leader',
   Since: 'IdempotencySince',
 };
@@ -64,4 +65,5 @@ export const ROUTES: Map<string, Route> = new Map([
   }),
   ...routesOf('etcdserverpb.Auth', 'auth/', { Authenticate: 'authenticate' }),
   ...routesOf('kv.admin.v1.Idempotency', '_kv/idempotency/', { Since: 'since' }),
+  ...routesOf('kv.admin.v1.Identity', '_kv/identity/', { Get: 'get' }),
 ]);

@@ -52,8 +52,15 @@ export function metricsOf(families: Families): Observed<Metrics> {
   if (id === undefined || !/^[0-9a-f]{1,16}$/.test(id)) {
     return { failure: { kind: 'other', reason: '/metrics does not have the metrics of a member' } };
   }
+  const identity = labelOf(
+    all('kv_cluster_identity').find((series) => series.value > 0),
+    'identity',
+  );
+  const refusedPeers = one('kv_cluster_identity_refused_peers');
   const value: Metrics = {
     id,
+    ...(identity !== undefined && { identity }),
+    ...(refusedPeers !== undefined && { refusedPeers }),
     version: labelOf(all('etcd_server_version')[0], 'server_version') ?? 'unknown',
     isEtcd: !families.has('nodejs_version_info') && !families.has('kv_server_memory_full'),
     hasLeader: one('etcd_server_has_leader') === 1,

@@ -72,7 +72,14 @@ export async function revisit(first: Visit, signal: AbortSignal): Promise<Visit>
   else if (state.isLearner) read = failed('absent', 'a learner serves no linearizable reads');
   else if (now.status.failure === undefined) read = await ask(client, readLinearizably, signal);
   else read = await getHealth(link.target, signal);
-  return { ...first, facts: { ...facts, now, read } };
+  if (state?.isLeader !== true || read.failure !== undefined) {
+    return { ...first, facts: { ...facts, now, read } };
+  }
+  // The status is enough. The metrics are a much larger page, and are fetched only where the status is refused.
+  const skipped = now.status.failure === undefined ? failed('other', 'not needed') : now.metrics;
+  const after = await sample(link.target, client, signal, { ...now, metrics: skipped });
+  const leadsAfterRead = stateOf(after)?.isLeader === true;
+  return { ...first, facts: { ...facts, now, read, leadsAfterRead } };
 }
 
 function unreached(place: Place, obstacle: Failed, handshake: Handshake | undefined): Visit {

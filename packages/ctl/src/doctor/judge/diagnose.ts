@@ -3,7 +3,7 @@ import { checkAlarms } from './alarms.js';
 import { checkAutopilot } from './autopilot.js';
 import { checkBackup } from './backup.js';
 import { checkClocks } from './clocks.js';
-import { clusterOf, type Cluster } from './cluster.js';
+import { clusterOf, stateOf, type Cluster } from './cluster.js';
 import { checkEndpoints } from './endpoints.js';
 import type { Facts } from './facts.js';
 import {
@@ -67,12 +67,21 @@ export interface CheckResult {
   readonly notChecked: readonly string[];
 }
 
+export interface EndpointIdentity {
+  readonly endpoint: string;
+  readonly memberId: string;
+  /** Undefined if the member knows none, or if its metrics are unavailable. */
+  readonly identity: string | undefined;
+}
+
 /** No text in it contains a control character. */
 export interface Diagnosis {
   /** `unknown` if no member could be examined. Otherwise the worst severity above `info`, or `ok`. */
   readonly status: 'ok' | 'warning' | 'critical' | 'unknown';
   /** The members that were examined. */
   readonly examined: readonly string[];
+  /** The identity of the cluster at each endpoint that responded. */
+  readonly identities?: readonly EndpointIdentity[];
   /** The most severe come first. */
   readonly findings: readonly ReportedFinding[];
   readonly checks: readonly CheckResult[];
@@ -97,7 +106,23 @@ export function diagnose(
   const worst = findings[0]?.severity ?? 'info';
   const examined = cluster.responders.map(({ label }) => printable(label));
   const status = worst === 'info' ? 'ok' : worst;
-  return { status: examined.length === 0 ? 'unknown' : status, examined, findings, checks };
+  // The other checks take the members for one cluster. In a fork, their commands could remove a member from the wrong one.
+  const isForked = findings.some(({ id }) => id === 'cluster-forked');
+  return {
+    status: examined.length === 0 ? 'unknown' : status,
+    examined,
+    identities: identitiesIn(facts),
+    findings: isForked ? findings.map((each) => ({ ...each, steps: [], restarts: [] })) : findings,
+    checks,
+  };
+}
+
+function identitiesIn({ endpoints }: Facts): readonly EndpointIdentity[] {
+  return endpoints.flatMap(({ url, now }) => {
+    const [memberId, identity] = [stateOf(now)?.id, now.metrics.value?.identity];
+    if (memberId === undefined) return [];
+    return [{ endpoint: printable(url), memberId, identity: identity && printable(identity) }];
+  });
 }
 
 function statusOf({ findings, gaps }: Notes, kept: readonly Finding[]): CheckResult['status'] {

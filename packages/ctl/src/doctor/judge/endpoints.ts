@@ -2,6 +2,7 @@
 import { clusterIdOf, endpointsOf, stateOf, type Cluster } from './cluster.js';
 import type { EndpointFacts, Failure } from './facts.js';
 import type { Notes } from './finding.js';
+import { checkForks } from './forks.js';
 import { withTls } from './urls.js';
 
 export function checkEndpoints(cluster: Cluster, notes: Notes): void {
@@ -10,6 +11,7 @@ export function checkEndpoints(cluster: Cluster, notes: Notes): void {
   findWrongSchemes(endpoints, notes);
   findRefusals(endpoints, notes);
   findOtherClusters(endpoints, notes);
+  checkForks(cluster, notes);
 }
 
 function failureOf({ failure, now }: EndpointFacts): Failure | undefined {

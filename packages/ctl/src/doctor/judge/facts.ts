@@ -59,6 +59,8 @@ export interface EndpointFacts {
   readonly now: Sample;
   /** Succeeds if the member served a linearizable read, which takes a quorum. */
   readonly read: Observed<true>;
+  /** Whether a leader that served the read still led after it. Absent for other members. */
+  readonly leadsAfterRead?: boolean;
   /** The `--heartbeat-interval` on the command line that `/debug/vars` shows. */
   readonly heartbeatFlagMs?: number;
   readonly backup: Observed<Backup>;
@@ -131,6 +133,10 @@ export interface Alarm {
 /** A value is undefined if the member does not export its metric. */
 export interface Metrics extends MemberState {
   readonly isEtcd: boolean;
+  /** The identity of the cluster, which is new after each founding and restore. Absent if the member knows none. */
+  readonly identity?: string;
+  /** The number of peers that the member has just refused because they have another identity. */
+  readonly refusedPeers?: number;
   readonly startedAtMs: number | undefined;
   /** The IDs of the members to which this one has a Raft connection. */
   readonly connectedPeers: readonly string[];

@@ -6,6 +6,7 @@ export const SEVERITIES = {
   'endpoint-wrong-scheme': 'warning',
   'credentials-refused': 'warning',
   'different-clusters': 'critical',
+  'cluster-forked': 'critical',
   'no-quorum': 'critical',
   'no-fault-tolerance': 'warning',
   'single-voter': 'info',

@@ -24,7 +24,8 @@ export class ClusterFileKeeper {
     if (this.#writing !== undefined || nowMs < this.#retryFromMs) return;
     const peerUrls = state.membership.others(memberId).flatMap((member) => member.peerUrls);
     const { fingerprint } = replica.startingState;
-    const known = { clusterId, memberId, fingerprint, peerUrls };
+    const clusterIdentity = state.identity.current;
+    const known = { clusterId, memberId, fingerprint, clusterIdentity, peerUrls };
     const text = jsonWithIds(known);
     if (text === this.#written) return;
     const { memberDir } = storage.dirs;

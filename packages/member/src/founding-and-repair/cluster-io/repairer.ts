@@ -102,6 +102,7 @@ export class Repairer {
       clusterId,
       config,
       fingerprint: replica.startingState.fingerprint,
+      clusterIdentity: state.identity.current,
       leaderId: replica.leadership.leaderId,
       leaderTerm: replica.leaderTerm,
       decidingTerm: log.decidingTerm,

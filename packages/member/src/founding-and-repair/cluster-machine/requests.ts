@@ -2,6 +2,7 @@
  * Responds to a member that asks for a repair. Every member says whether it knows the asker. Only the leader begins a repair, by a log entry.
  * The asker repeats its request until it gets a new identity, a store, or a refusal.
  */
+import { identitiesDiffer } from '../../ports/cluster-identity.js';
 import type { MemberId } from '../../ports/ids.js';
 import { hexOf } from '../../ports/int64.js';
 import type { MemberRecord } from '../../ports/member-record.js';
@@ -25,6 +26,12 @@ const placeOf = ({ id, peerUrls }: MemberRecord): string =>
 const refusedAsSecond = (member: MemberRecord): Decision =>
   refused(`another process is running at ${placeOf(member)}`);
 
+const refusedAsOtherFounding = (asked: RepairRequest, view: ClusterView): Decision =>
+  refused(
+    `this member belongs to another founding or restore: its cluster had the identity ${asked.clusterIdentity ?? ''}, and the one ` +
+      `that runs now has ${view.clusterIdentity ?? ''}`,
+  );
+
 const decided = (
   state: ClusterState,
   decision: Decision,
@@ -39,6 +46,10 @@ export function respond(
 ): RequestStep {
   const { repairs } = view;
   if ((asked.clusterId ?? view.clusterId) !== view.clusterId) return decided(state, STRANGER);
+  // Another founding reuses the ids, and its member may hold the only copy of its data.
+  if (identitiesDiffer(asked.clusterIdentity, view.clusterIdentity)) {
+    return decided(state, refusedAsOtherFounding(asked, view));
+  }
   if (repairs.current?.ticket === ticketOf(asked.secret)) {
     return resume(heard(state, view), view, repairs.current);
   }

@@ -23,6 +23,7 @@ export interface ClusterView {
   readonly self: MemberId;
   readonly clusterId: ClusterId;
   readonly fingerprint: string | undefined;
+  readonly clusterIdentity?: string | undefined;
   readonly leaderId: MemberId | undefined;
   /** The current term, if this member is the leader. */
   readonly leaderTerm: Term | undefined;

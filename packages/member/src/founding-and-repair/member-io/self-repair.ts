@@ -156,7 +156,12 @@ export class SelfRepair {
     const damage: Damage = {
       lost: keepsLog ? 'store' : 'log',
       reason: failure.message,
-      own: { memberId, clusterId, fingerprint: file?.fingerprint },
+      own: {
+        memberId,
+        clusterId,
+        fingerprint: file?.fingerprint,
+        clusterIdentity: file?.clusterIdentity,
+      },
       kind: isRemoval(failure) ? 'removal' : isFailedRead(failure) ? 'failedRead' : 'plain',
     };
     const outcome = await this.#runDamaged(damage, known, { failure });

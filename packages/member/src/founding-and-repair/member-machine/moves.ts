@@ -85,7 +85,7 @@ export class Move {
   remembering(change: Partial<KnownCluster>): Move {
     const { known: before, damage } = this.memory;
     if (damage?.kind === 'stillOpen') return this;
-    // The ids and the fingerprint are true only of the cluster for which they were written.
+    // The ids, the fingerprint and the identity are true only of the cluster for which they were written.
     const isSame = (change.clusterId ?? before.clusterId) === before.clusterId;
     const known = { ...(isSame ? before : { peerUrls: before.peerUrls }), ...change };
     if (jsonWithIds(known) === jsonWithIds(before)) return this;

@@ -49,8 +49,8 @@ export interface Flags {
 export interface Damage {
   readonly lost: Lost;
   readonly reason: string;
-  /** The ids in the WAL, or else in `cluster.json`, and the fingerprint that belongs to them. */
-  readonly own: Pick<KnownCluster, 'clusterId' | 'memberId' | 'fingerprint'>;
+  /** The ids in the WAL, or else in `cluster.json`, and the fingerprint and the identity that belong to them. */
+  readonly own: Pick<KnownCluster, 'clusterId' | 'memberId' | 'fingerprint' | 'clusterIdentity'>;
   /**
    * - `removal`: a peer has said that this id was removed. Only the cluster can tell whether an operator or a repair did that.
    * - `failedRead`: a checksum failed, and the store may still open.

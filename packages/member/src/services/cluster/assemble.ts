@@ -1,5 +1,7 @@
 /** Builds the parts that change the membership, announce this member to the cluster, and decide the cluster version. */
+import { newIdentity } from '../../ports/cluster-identity.js';
 import { FEATURE_VERSION } from '../../ports/version.js';
+import { handlesIdentity } from '../../state/cluster-identity.js';
 import { askLeaderParts } from '../ask-leader.js';
 import { tokenForEtcd } from '../auth/simple-tokens.js';
 import type { MemberContext } from '../context.js';
@@ -44,6 +46,7 @@ export function assembleCluster(context: MemberContext, published: () => void): 
       ...identity,
       name: config.name,
       clientUrls: config.advertiseClientUrls,
+      offeredIdentity: () => offeredIdentity(context),
       requestTimeoutMs: config.requestTimeoutMs,
     },
     published,
@@ -71,4 +74,10 @@ export function assembleCluster(context: MemberContext, published: () => void): 
     metrics: promotionMetrics(ports.metrics),
   });
   return { versions, publisher, reconfiguration, promotion };
+}
+
+/** An entry without client URLs would not end the founding, so a second offer could be taken after it. */
+function offeredIdentity({ config, ports, state }: MemberContext): string | undefined {
+  const mayOffer = handlesIdentity(state.store) && config.advertiseClientUrls.length > 0;
+  return mayOffer && state.identity.isBeingFounded ? newIdentity(ports) : undefined;
 }

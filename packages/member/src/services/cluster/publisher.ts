@@ -3,6 +3,7 @@
  * that succeeds.
  */
 import { RequestField } from '../../requests/entry-codec.js';
+import { withIdentity } from '../../requests/identity-codec.js';
 import { encodeMemberAttributesSet } from '../../requests/state-codec.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { rpcErrorOf } from '../status.js';
@@ -22,6 +23,8 @@ export interface PublisherParts {
   readonly clusterId: ClusterId;
   readonly name: string;
   readonly clientUrls: readonly string[];
+  /** Returns the identity that this member offers for its cluster, or undefined if the founding is over. */
+  readonly offeredIdentity: () => string | undefined;
   /** The timeout of one attempt to publish, which the log lines report. */
   readonly requestTimeoutMs: number;
 }
@@ -41,7 +44,9 @@ export class Publisher {
   start(): void {
     const { proposer, memberId, name, clientUrls, clock, logger } = this.#parts;
     const fields = this.#fields();
-    const request = encodeMemberAttributesSet(memberId, name, clientUrls);
+    const attributes = encodeMemberAttributesSet(memberId, name, clientUrls);
+    const identity = this.#parts.offeredIdentity();
+    const request = identity === undefined ? attributes : withIdentity(attributes, identity);
     proposer.propose(proposer.draft(RequestField.memberAttributesSet, request), {
       applied: () => {
         logger.log('info', 'published local member to cluster through raft', fields);

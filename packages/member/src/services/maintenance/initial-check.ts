@@ -15,6 +15,7 @@ import { initialSuspects } from './suspects.js';
 export interface InitialCheckParts {
   readonly self: MemberId;
   readonly clusterId: ClusterId;
+  readonly clusterIdentity?: string | undefined;
   /** The other members, according to the membership in this member's store. */
   readonly others: readonly MemberRecord[];
   readonly hasher: StoreHasher;
@@ -29,7 +30,7 @@ export interface InitialCheckParts {
  * same compact revision. A member that cannot be reached or compared is logged, and does not prevent the start.
  */
 export async function initialCheck(parts: InitialCheckParts): Promise<void> {
-  const { self, clusterId, others, hasher, network, logger, timeoutMs } = parts;
+  const { self, clusterId, clusterIdentity, others, hasher, network, logger, timeoutMs } = parts;
   const fields = { 'local-member-id': self };
   logger.log('info', 'starting initial corruption check', {
     ...fields,
@@ -37,7 +38,7 @@ export async function initialCheck(parts: InitialCheckParts): Promise<void> {
   });
   const own = await hasher.hashAt(0);
   if (typeof own === 'string') throw failed(`${hexOf(self)} failed to fetch hash (${own})`);
-  const lookup = { network, clusterId, revision: own.hashRevision, timeoutMs };
+  const lookup = { network, clusterId, clusterIdentity, revision: own.hashRevision, timeoutMs };
   const results = await Promise.all(others.map((member) => lookUpHash(member, lookup)));
   for (const result of results) logPeerResult(parts, own, result);
   if (initialSuspects(own, results).length > 0) {

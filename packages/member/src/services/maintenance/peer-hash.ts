@@ -45,6 +45,7 @@ export async function askHash(
 export interface HashLookup {
   readonly network: Pick<BootstrapNetwork, 'get'>;
   readonly clusterId: ClusterId;
+  readonly clusterIdentity?: string | undefined;
   readonly revision: number;
   /** The timeout of the request to one peer URL. */
   readonly timeoutMs: number;
@@ -56,12 +57,12 @@ export interface HashLookup {
  */
 export async function lookUpHash(
   { id, peerUrls }: Pick<MemberRecord, 'id' | 'peerUrls'>,
-  { network, clusterId, revision, timeoutMs }: HashLookup,
+  { network, clusterId, clusterIdentity, revision, timeoutMs }: HashLookup,
 ): Promise<PeerHashResult> {
   let reason = 'it has no address';
   for (const url of peerUrls) {
     try {
-      const request = { clusterId, body: bodyOf(revision) };
+      const request = { clusterId, clusterIdentity, body: bodyOf(revision) };
       const result = resultOf(id, await network.get(url + HASH_PATH, timeoutMs, request));
       if (result.type === 'hash') return result;
       ({ reason } = result);

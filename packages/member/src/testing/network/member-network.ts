@@ -6,6 +6,7 @@
 import type { Message } from '@kv/raft';
 import { decodeMessage, encodeMessage } from '@kv/raft/codec';
 import type { BootstrapNetwork, LookupAnswer } from '../../ports/bootstrap-network.js';
+import { identitiesDiffer } from '../../ports/cluster-identity.js';
 import type { MemberId } from '../../ports/ids.js';
 import { PeerError } from '../../ports/peer-errors.js';
 import { PeerFeatures } from '../../ports/peer-features.js';
@@ -39,18 +40,28 @@ interface Greeting {
   readonly from: MemberId;
   readonly fingerprint: string | undefined;
   readonly seen: string | undefined;
+  readonly identity: string | undefined;
 }
 
 function greetingOf<H extends Host>({ local }: Site<H>, to: MemberId): Greeting {
-  return { from: local.memberId, fingerprint: local.fingerprint?.(), seen: local.seenOf?.(to) };
+  return {
+    from: local.memberId,
+    fingerprint: local.fingerprint?.(),
+    seen: local.seenOf?.(to),
+    identity: local.clusterIdentity?.(),
+  };
 }
 
-function admits<H extends Host>(site: Site<H>, { from, fingerprint, seen }: Greeting): boolean {
-  return site.receiver.admits?.(from, fingerprint, seen) ?? true;
+function admits<H extends Host>(
+  site: Site<H>,
+  { from, fingerprint, seen, identity }: Greeting,
+): boolean {
+  return site.receiver.admits?.(from, fingerprint, seen, identity) ?? true;
 }
 
-/** Whether two members have different starting-state fingerprints. Such members never have an open connection. */
+/** Whether two members have different starting-state fingerprints or identities. Such members never have an open connection. */
 function startedDifferently<H extends Host>(a: Site<H>, b: Site<H>): boolean {
+  if (identitiesDiffer(a.local.clusterIdentity?.(), b.local.clusterIdentity?.())) return true;
   const ofA = a.local.fingerprint?.();
   const ofB = b.local.fingerprint?.();
   return ofA !== undefined && ofB !== undefined && ofA !== ofB;

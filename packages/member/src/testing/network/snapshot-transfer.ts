@@ -24,6 +24,7 @@ export async function sendSnapshot<H extends Host>(
   const sent = await collect(encodeSnapshotBody(message, image).chunks);
   const { actor } = from.host;
   const fingerprint = from.local.fingerprint?.();
+  const identity = from.local.clusterIdentity?.();
   await new Promise<void>((resolve, reject) => {
     const timeout = ways.events.after(SNAPSHOT_TIMEOUT_MS, actor, () => {
       reject(new PeerError('unreachable', 'the snapshot took too long'));
@@ -49,7 +50,7 @@ export async function sendSnapshot<H extends Host>(
         fail('the way is cut');
         return;
       }
-      if (to.receiver.admits?.(from.local.memberId, fingerprint) === false) {
+      if (to.receiver.admits?.(from.local.memberId, fingerprint, undefined, identity) === false) {
         fail(new PeerError('refused', 'starting state mismatch'));
         return;
       }

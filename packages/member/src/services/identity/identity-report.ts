@@ -1,0 +1,57 @@
+/**
+ * The exchange by which two connected members tell each other their identities: `POST /kv/identity` on the peer port, with
+ * JSON in both directions. It is sent only to peers that are known to have this path.
+ */
+import { textOf, utf8 } from '../../ports/buffer.js';
+import { identityIn } from '../../ports/cluster-identity.js';
+import type { MemberId } from '../../ports/ids.js';
+import { hexOf } from '../../ports/int64.js';
+import { fieldsOf, idIn, parseJson } from '../../ports/json.js';
+import type { PeerTransport } from '../../ports/peer-transport.js';
+
+export const IDENTITY_PATH = '/kv/identity';
+
+const TIMEOUT_MS = 1000;
+
+/** Both the request and the response. */
+export interface IdentityReport {
+  readonly from: MemberId;
+  readonly identity: string | undefined;
+  /** The index and the term of the last entry that the sender has applied. */
+  readonly index: number;
+  readonly term: number;
+}
+
+export function encodeIdentityReport(report: IdentityReport): Uint8Array {
+  return utf8(JSON.stringify({ ...report, from: hexOf(report.from) }));
+}
+
+/** Returns undefined if the bytes are not a report. */
+export function decodeIdentityReport(bytes: Uint8Array): IdentityReport | undefined {
+  const { from, identity, index, term } = fieldsOf(parseJson(textOf(bytes)));
+  const id = idIn(from);
+  if (id === undefined || typeof index !== 'number' || typeof term !== 'number') return undefined;
+  return { from: id, identity: identityIn(identity), index, term };
+}
+
+/** Sends a report to a peer, and returns that of the peer, or undefined if it does not send a valid one in time. Never rejects. */
+export async function exchangeIdentities(
+  peers: Pick<PeerTransport, 'call'>,
+  id: MemberId,
+  own: IdentityReport,
+): Promise<IdentityReport | undefined> {
+  try {
+    const { status, body } = await peers.call(id, {
+      method: 'POST',
+      path: IDENTITY_PATH,
+      body: encodeIdentityReport(own),
+      timeoutMs: TIMEOUT_MS,
+    });
+    const report = status === 200 ? decodeIdentityReport(body) : undefined;
+    // Another member may have taken over the peer's address.
+    return report?.from === id ? report : undefined;
+  } catch {
+    // The peer is asked again in the next round.
+    return undefined;
+  }
+}
