@@ -24,7 +24,7 @@ export interface Options {
   readonly lifecycle?: true;
   /** Runs the retry simulation instead of the cluster simulator. */
   readonly retries?: true;
-  /** Runs the members with `--autopilot`, and damages their disks often. */
+  /** Runs the members with `--autopilot`, damages their disks often, and adds the careless operator. */
   readonly autopilot?: true;
   /** A defect of the simulation that is run. */
   readonly defect?: Pick<Defect, 'name'>;
@@ -91,7 +91,7 @@ export function simulatorCommand(): Command {
     .addOption(
       new Option(
         '--autopilot',
-        'damages disks often, and lets the clusters repair themselves',
+        'damages disks often, lets the clusters repair themselves, and adds a careless operator',
       ).conflicts(['engine', 'lifecycle', 'retries']),
     )
     .option('--all', 'goes on after a seed that fails')

@@ -73,6 +73,8 @@ export class Churn {
    */
   refused = 0;
   disksLost = 0;
+  /** If set, it prepares and starts the machine of each member that was added. */
+  added: ((machine: Machine) => void) | undefined;
 
   constructor(parts: ChurnParts) {
     this.#parts = parts;
@@ -108,6 +110,13 @@ export class Churn {
     return this.#parts.model.hasVersion && this.#open.isSafeWith([], [id]);
   }
 
+  /** Whether a quorum and at least two voters remain without this member, whichever of the changes in doubt take effect. */
+  canSpare(id: MemberId): boolean {
+    const leaving = [...this.#open.leaving, id];
+    const left = this.#parts.model.voters.filter((voter) => !leaving.includes(voter.id));
+    return left.length >= 2 && this.#open.isSafeWith([id], []);
+  }
+
   /** Performs the operator's next action. */
   act(): void {
     const { chance, fleet, model } = this.#parts;
@@ -116,7 +125,7 @@ export class Churn {
     if (!model.hasVersion) return;
     const [lost] = fleet.lost;
     if (lost?.memberId !== undefined && chance.happens(0.7)) {
-      this.#remove(lost.memberId);
+      this.remove(lost.memberId);
       return;
     }
     // Usually wait for the previous request to finish, but sometimes send another one anyway.
@@ -136,7 +145,7 @@ export class Churn {
     else if (dice === 2) this.#startRemoved();
     else if (dice < 5) this.#update();
     else if (fleet.learners.length > 0 && dice < 12) this.#settleLearner();
-    else if (voters < this.#goal) this.#add(chance.happens(0.5));
+    else if (voters < this.#goal) this.#addSpare(chance.happens(0.5));
     else if (voters > this.#goal) this.#removeOne();
     else {
       this.#goal = chance.pick(GOALS);
@@ -145,11 +154,13 @@ export class Churn {
     }
   }
 
-  #add(isLearner: boolean): void {
-    const { fleet, note } = this.#parts;
-    const machine = fleet.spare();
-    if (machine === undefined) return;
-    note(`${machine.name} is to be added as a ${isLearner ? 'learner' : 'voter'}`);
+  #addSpare(isLearner: boolean): void {
+    const machine = this.#parts.fleet.spare();
+    if (machine !== undefined) this.add(machine, isLearner);
+  }
+
+  add(machine: Machine, isLearner: boolean): void {
+    this.#parts.note(`${machine.name} is to be added as a ${isLearner ? 'learner' : 'voter'}`);
     const request = MemberAddRequest.create({ peerURLs: [peerUrlOf(machine.index)], isLearner });
     this.#ask({ kind: 'add', machine }, clusterService.memberAdd, request);
   }
@@ -158,11 +169,11 @@ export class Churn {
     const { chance, fleet } = this.#parts;
     const id = chance.pick(fleet.learners).memberId;
     if (id === undefined) return;
-    if (chance.happens(0.15)) this.#remove(id);
-    else this.#promote(id);
+    if (chance.happens(0.15)) this.remove(id);
+    else this.promote(id);
   }
 
-  #promote(id: MemberId): void {
+  promote(id: MemberId): void {
     this.#parts.note(`${this.#nameOf(id)} is to be promoted`);
     const request = MemberPromoteRequest.create({ ID: id });
     this.#ask({ kind: 'promote', id }, clusterService.memberPromote, request);
@@ -177,10 +188,10 @@ export class Churn {
     const any = fleet.voters.length === 0 ? undefined : chance.pick(fleet.voters);
     const machine = any !== undefined && chance.happens(0.4) ? (fleet.leader(any) ?? any) : any;
     const id = machine?.memberId;
-    if (id !== undefined && this.#open.isSafeWith([id], [])) this.#remove(id);
+    if (id !== undefined && this.#open.isSafeWith([id], [])) this.remove(id);
   }
 
-  #remove(id: MemberId): void {
+  remove(id: MemberId): void {
     this.#parts.note(`${this.#nameOf(id)} is to be removed`);
     const request = MemberRemoveRequest.create({ ID: id });
     this.#ask({ kind: 'remove', id }, clusterService.memberRemove, request);
@@ -276,9 +287,13 @@ export class Churn {
   #follow(step: MembershipStep): void {
     const { fleet, timeline, chance, note } = this.#parts;
     note(`${this.#nameOf(step.member.id)} ${step.kind}`);
-    const machine = fleet.follow(step);
+    const machine = fleet.follow(step, this.added !== undefined);
     this.#open.prune();
     if (machine === undefined) return;
+    if (this.added !== undefined) {
+      this.added(machine);
+      return;
+    }
     timeline.after(chance.pick(START_MS), this.#actor, () => {
       if (machine.memberId === step.member.id && machine.standing === 'member') machine.start();
     });

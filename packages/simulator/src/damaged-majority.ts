@@ -26,7 +26,8 @@ export interface DamagedMajorityParts {
 /** Call it when the cluster is whole and idle. Resolves with false if some damage could not be done, so that nothing was checked. */
 export async function damageMajority(parts: DamagedMajorityParts): Promise<boolean> {
   const { timeline, chance, fleet, log, damage, repairs } = parts;
-  const victims = chance.shuffled(fleet.members).slice(0, Math.floor(fleet.members.length / 2) + 1);
+  // Half of an even number is enough, because the others are then no majority either.
+  const victims = chance.shuffled(fleet.members).slice(0, Math.ceil(fleet.members.length / 2));
   const [first, ...others] = victims;
   if (first === undefined || !log.features.canRepair) return false;
   const before = { setAside: repairs.counts.setAside, membership: log.membership.newestIndex };

@@ -14,6 +14,7 @@ import {
 import { skipCommitInTermCheck } from '@kv/raft/testing';
 import { LeaseEngine, Proposer } from '@kv/member/internals';
 import { CALM_NETWORK } from './network.js';
+import type { Mistake } from './operator/actions.js';
 import type { DamageKind, FaultKind, SimulationOptions } from './options.js';
 import { forgottenRole, openReads, rememberedPermissions } from './planted-access.js';
 import {
@@ -28,7 +29,13 @@ import { eagerSync } from './planted-disk.js';
 import { cutsInMemoryOnly, featuresForAll } from './planted-feature.js';
 import { oneLine, waitingForOneOnly } from './planted-lock.js';
 import { forgottenVotes, reusedReadIds, updatesThatMakeVoters } from './planted-raft.js';
-import { repairFromAnyLeader, repairWithoutMajority, reusedIds } from './planted-repair.js';
+import {
+  foundingAfterRemoval,
+  placeByAddress,
+  repairFromAnyLeader,
+  repairWithoutMajority,
+  reusedIds,
+} from './planted-repair.js';
 import { uncheckedSnapshots } from './planted-snapshot.js';
 import { replaced, type Sabotage } from './sabotage.js';
 import type { Check } from './violation.js';
@@ -279,6 +286,15 @@ const damagedMajority: Partial<SimulationOptions> = {
   config: { autopilot: true },
   damagesMajority: true,
 };
+
+/** Options under which the careless operator makes these mistakes in a cluster with `--autopilot`. */
+function carelessly(...mistakes: readonly Mistake[]): Partial<SimulationOptions> {
+  return {
+    ...damagedBy(),
+    config: { autopilot: true },
+    operator: { mistakes, everyMs: 700, foundsAlone: false, hasBackup: false },
+  };
+}
 
 export const defects: readonly Defect[] = [
   {
@@ -561,6 +577,24 @@ export const defects: readonly Defect[] = [
     foundBySeed: 2,
     overrides: { ...damagedBy('rollback'), config: { autopilot: true } },
     install: () => ({ remove: reusedIds() }),
+  },
+  {
+    name: 'removed-founder-founds-again',
+    row: '+',
+    caughtBy: ['durability'],
+    seedsMax: 10,
+    foundBySeed: 2,
+    overrides: carelessly('wipe', 'remove'),
+    install: () => ({ remove: foundingAfterRemoval() }),
+  },
+  {
+    name: 'stranger-takes-a-place',
+    row: '+',
+    caughtBy: ['membership'],
+    seedsMax: 10,
+    foundBySeed: 2,
+    overrides: carelessly('stranger'),
+    install: () => ({ remove: placeByAddress() }),
   },
 ];
 

@@ -18,6 +18,7 @@ import { WalError } from '@kv/wal';
 import { MemberError, type LogFields, type MemberId } from '@kv/member';
 import { Actor } from '@kv/member/testing';
 import type { Chance } from './chance.js';
+import type { LogChecker } from './checkers/log-checker.js';
 import type { Churn } from './churn.js';
 import {
   alterValue,
@@ -38,8 +39,11 @@ import type { DamageKind } from './options.js';
 import { Violation, type Check } from './violation.js';
 
 export interface Damage extends Change {
-  /** `repairing` means that the damaged data are gone, but the repair has not ended. */
-  readonly kind: 'rollback' | 'storeFlip' | 'logFlip' | 'alteration' | 'repairing';
+  /**
+   * `remounted` is an intact disk that was away, so a repair may have replaced its ID. `repairing` means that the damaged data are gone, but
+   * the repair has not ended.
+   */
+  readonly kind: 'rollback' | 'remounted' | 'storeFlip' | 'logFlip' | 'alteration' | 'repairing';
   /** The id that the member had when it was damaged. */
   readonly memberId: MemberId | undefined;
   /** The last process that has joined the network with the damaged data. */
@@ -55,6 +59,7 @@ export interface Damage extends Change {
 /** The finding that each kind of damage justifies. A log that is refused at the start gives none. */
 const FINDINGS: Readonly<Record<Damage['kind'], string | undefined>> = {
   rollback: 'rolled-back',
+  remounted: undefined,
   storeFlip: 'damaged',
   logFlip: undefined,
   alteration: 'differs',
@@ -73,6 +78,7 @@ export interface DiskDamageParts {
   readonly timeline: Timeline;
   readonly chance: Chance;
   readonly fleet: Fleet;
+  readonly log: LogChecker;
   readonly network: Network;
   readonly churn: Pick<Churn, 'canLose'>;
   /** Absent without `--autopilot`. */
@@ -100,7 +106,7 @@ export class DiskDamage implements NetworkObserver {
 
   inject(fault: DamageKind, machine: Machine): void {
     const { chance } = this.#parts;
-    if (!this.#mayDamage(machine)) return;
+    if (!this.mayDamage(machine)) return;
     if (fault === 'rollback') this.#copyAndRollBack(machine);
     else if (fault === 'wipe') this.#wipeIfRecognized(machine);
     else if (fault === 'alteration') this.#whileDown(machine, 'alteration', alterValue);
@@ -135,6 +141,24 @@ export class DiskDamage implements NetworkObserver {
     machine.wipe();
     Object.assign(machine, { joins, isOlder });
     this.begin(machine, 'rollback', { isGone: () => !witnesses.some(isServing) }, witnesses);
+  }
+
+  /** Deletes the data directory under a running member. */
+  deleteDirectory(machine: Machine): void {
+    const witnesses = this.#witnessesOf(machine, foundedAt(this.#parts.fleet));
+    const { process } = machine;
+    machine.deleteDirectory();
+    const isGone = (): boolean => machine.process !== process && !witnesses.some(isServing);
+    this.begin(machine, 'rollback', { isGone }, witnesses);
+  }
+
+  /** Gives a stopped machine the disk back on which it has run as the member `id`. */
+  remount(machine: Machine, volume: MachineImage, id: MemberId | undefined): void {
+    const { membership, features } = this.#parts.log;
+    machine.putBack(volume);
+    const isGone = (): boolean =>
+      id !== undefined && !membership.isRemoved(id) && !features.isRepairing;
+    machine.damage = { kind: 'remounted', memberId: id, witnesses: [], isGone };
   }
 
   /** Call it when faults have stopped. Brings all members back, and waits until every damage is found or gone, or else repaired. */
@@ -211,8 +235,10 @@ export class DiskDamage implements NetworkObserver {
     else if (damage.kind === 'logFlip') machine.damage = undefined;
   }
 
-  sent({ machine }: Process, message: Message): void {
-    const { damage, name } = machine;
+  sent(process: Process, message: Message): void {
+    const { damage, name } = process.machine;
+    // A process whose directory was deleted under it has forgotten nothing.
+    if (damage?.process !== process) return;
     const vouches = message.type === 'MsgAppResp' || message.type === 'MsgVoteResp';
     if (damage?.kind === 'rollback' && vouches && !message.reject) {
       this.#fail('state-hash', `${name} sends ${message.type} from a rolled-back disk`);
@@ -243,7 +269,8 @@ export class DiskDamage implements NetworkObserver {
     return false;
   }
 
-  #mayDamage(machine: Machine): boolean {
+  /** Whether the machine's member is running and intact, and the cluster keeps a quorum without it. */
+  mayDamage(machine: Machine): boolean {
     const { memberId, member, damage, standing } = machine;
     if (this.#isStopped || memberId === undefined || member === undefined) return false;
     if (this.#parts.repairs?.mayDamage(machine) === false) return false;
@@ -270,7 +297,7 @@ export class DiskDamage implements NetworkObserver {
     void recoverablePosition(image).then((position) => {
       timeline.after(delayMs, this.#actor, () => {
         if (position === undefined || machine.memberId !== memberId) return;
-        if (this.#mayDamage(machine)) this.#rollBack(machine, image, position);
+        if (this.mayDamage(machine)) this.#rollBack(machine, image, position);
       });
     });
   }

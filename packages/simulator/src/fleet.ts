@@ -1,6 +1,7 @@
 /** Tracks the machines of a simulation, and the role of each in the cluster according to the Raft log. */
 import { invariant } from '@kv/wire';
 import { defaultMemberConfig, foundingMemberId, type InitialMember } from '@kv/member';
+import type { ModelRepair } from './checkers/feature-model.js';
 import type { MembershipModel, MembershipStep, ModelMember } from './checkers/membership-model.js';
 import { machineIndexOf, peerUrlOf, type Machine } from './machine.js';
 
@@ -8,6 +9,8 @@ import { machineIndexOf, peerUrlOf, type Machine } from './machine.js';
 const MACHINES_MAX = 8;
 
 export class Fleet {
+  /** Returns the repair that is in progress. */
+  repair: () => ModelRepair | undefined = () => undefined;
   readonly #machines: Machine[];
   readonly #model: MembershipModel;
   readonly #make: (index: number) => Machine;
@@ -61,7 +64,11 @@ export class Fleet {
    */
   spare(): Machine | undefined {
     const idle = this.#machines.find(({ standing }) => standing === 'spare');
-    if (idle !== undefined || this.#machines.length >= MACHINES_MAX) return idle;
+    return idle !== undefined || this.#machines.length >= MACHINES_MAX ? idle : this.extend();
+  }
+
+  /** Creates a machine with an empty disk that is not a member. */
+  extend(): Machine {
     const made = this.#make(this.#machines.length);
     made.standing = 'spare';
     made.joins = true;
@@ -88,9 +95,9 @@ export class Fleet {
 
   /**
    * Updates the machines after the log has changed the membership. If the change added a member, returns its machine,
-   * which the caller must start so that it joins.
+   * which the caller must start so that it joins. Its old data are erased, unless `keepsDisk` leaves that to the caller.
    */
-  follow({ kind, member }: MembershipStep): Machine | undefined {
+  follow({ kind, member }: MembershipStep, keepsDisk: boolean): Machine | undefined {
     if (this.#followRepair({ kind, member })) return undefined;
     if (kind === 'removed') {
       const machine = this.find(member.id);
@@ -102,11 +109,12 @@ export class Fleet {
     const machine = kind === 'added' && url !== undefined ? this.at(url) : undefined;
     // The first entries of the log add the founding members, whose machines are already set up.
     if (machine === undefined || machine.memberId === member.id) return undefined;
-    invariant(machine.standing !== 'member', 'no machine is two members', {
+    // A repair may just have removed the machine's old ID.
+    invariant(this.#memberOf(machine) === undefined, 'no machine is two members', {
       machine: machine.name,
     });
     // A long-delayed addition can take effect after the machine has been added and removed in the meantime.
-    if (machine.standing === 'removed') machine.wipe();
+    if (machine.standing === 'removed' && !keepsDisk) machine.wipe();
     machine.standing = 'member';
     machine.memberId = member.id;
     return machine;
@@ -115,7 +123,7 @@ export class Fleet {
   /** Returns the `--initial-cluster` for a joining member: all current members, under the names of their machines. */
   initialCluster(): readonly InitialMember[] {
     return this.#model.members.map(({ id, peerUrls }) => ({
-      name: this.find(id)?.name ?? `absent-${id.toString(16)}`,
+      name: this.find(id)?.memberName ?? `absent-${id.toString(16)}`,
       peerUrls,
     }));
   }
@@ -152,8 +160,13 @@ export class Fleet {
     },
   }: MembershipStep): boolean {
     const machine = this.at(url);
-    if (machine?.damage === undefined || machine.config.autopilot !== true) return false;
-    if (kind === 'added') machine.memberId = id;
+    const repair = this.repair();
+    if (kind === 'removed') return id === repair?.replacedId;
+    if (kind !== 'added' || id !== repair?.memberId || machine === undefined) return false;
+    machine.memberId = id;
+    // The leader may have decided on the repair just before an operator removed the member.
+    if (machine.standing === 'removed') machine.standing = 'member';
+    else if (machine.standing === 'spare') machine.standing = 'lost';
     return true;
   }
 

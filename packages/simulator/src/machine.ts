@@ -28,7 +28,7 @@ import { restoreOn } from '@kv/member/internals';
 import { Actor, MachineClock, ProcessClock } from '@kv/member/testing';
 import type { Chance } from './chance.js';
 import type { Damage } from './disk-damage.js';
-import { repairHostOf, type Lost } from './repair-host.js';
+import { freeBytesFor, repairHostOf, type Lost } from './repair-host.js';
 import { Links } from './links.js';
 import type { Sabotage } from './sabotage.js';
 import { ProcessBackend, ProcessDisk, type PowerListener } from './process-disk.js';
@@ -99,6 +99,12 @@ export interface Process {
   /** The running member, or undefined until `Member.open` has finished. */
   member: Member | undefined;
   readonly earlyTexts: Map<string, string>;
+  /** The peer URLs of the members that have tried to connect before this process had a member. */
+  readonly callers: Set<string>;
+  /** Whether the process has been told of a caller, and of enough free space for a repair. */
+  readonly seen: { callers: boolean; room: boolean };
+  /** Whether the backup had files of the cluster when this process started. */
+  readonly hadBackup: boolean;
   /** The error that this process has to repair before it opens its member. */
   readonly failure: Error | undefined;
 }
@@ -128,6 +134,10 @@ export class Machine {
   memberId: MemberId | undefined;
   /** Whether the member joins an existing cluster instead of founding one. */
   joins = false;
+  /** The flags that the operator has given to this machine in particular. They replace all others, and outlast its disk. */
+  flags: Partial<MemberConfig> = {};
+  /** The backup that the member is configured with, if any. It returns the ID of the cluster of which it has files. */
+  backup: { readonly clusterId: () => bigint | undefined } | undefined;
   /**
    * The index of the entry that was applied most recently on this disk. `appliedMax` is the highest index ever applied,
    * which can be greater after a crash.
@@ -139,6 +149,8 @@ export class Machine {
   isOlder: boolean;
   /** Whether a disk fault has been injected. The process is then allowed to exit with an error. */
   diskIsFaulty = false;
+  /** Whether the data directory was deleted under the running process. That process can create no file, and its store ends with it. */
+  hasLostDirectory = false;
   /** The damage that was done to the stored data. The member counts as failed while there is one. */
   damage: Damage | undefined;
   /** The range of a sync's duration in milliseconds, with both ends inclusive. */
@@ -174,6 +186,10 @@ export class Machine {
     return this.process !== undefined;
   }
 
+  get hasRun(): boolean {
+    return this.#lives > 0;
+  }
+
   /** The member on this machine, or undefined if no process is running or it is still starting. */
   get member(): Member | undefined {
     return this.process?.member;
@@ -190,7 +206,13 @@ export class Machine {
       ...(this.joins
         ? { initialClusterState: 'existing', initialCluster: this.#parts.toJoin() }
         : {}),
+      ...this.flags,
     };
+  }
+
+  /** The member's `--name`. */
+  get memberName(): string {
+    return this.flags.name ?? this.name;
   }
 
   /**
@@ -208,6 +230,9 @@ export class Machine {
       life: this.#lives,
       member: undefined,
       earlyTexts: new Map(),
+      callers: new Set(),
+      seen: { callers: false, room: false },
+      hadBackup: this.backup?.clusterId() !== undefined,
       failure,
     };
     this.process = process;
@@ -262,6 +287,18 @@ export class Machine {
     this.applied = 0;
     this.appliedMax = 0;
     this.#parts.listener.note(`${this.name} has an empty disk`);
+  }
+
+  /** Deletes the data directory under the running process, which can go on using the files that it has open. */
+  deleteDirectory(): void {
+    const { chance, timeline, listener } = this.#parts;
+    const actor = this.process?.actor;
+    if (actor === undefined) return;
+    this.disk.forgiveAll();
+    this.disk = new FaultyDisk(chance.below);
+    this.disk.delaySyncs(() => timeline.wait(chance.between(...this.syncMs), actor));
+    this.hasLostDirectory = true;
+    listener.note(`the data directory of ${this.name} is deleted`);
   }
 
   takeImage(): MachineImage {
@@ -331,6 +368,8 @@ export class Machine {
   #end(): void {
     this.process?.actor.end();
     this.process = undefined;
+    if (this.hasLostDirectory) this.#memory = new MemoryBackend(this.#backendOptions());
+    this.hasLostDirectory = false;
     this.#opened = undefined;
     this.#backendOperationsLeft = undefined;
   }
@@ -353,7 +392,12 @@ export class Machine {
         this.#powerFailed(process);
       },
     };
-    const disk = new ProcessDisk(this.disk, actor, power);
+    const disk = new ProcessDisk(
+      () => this.disk,
+      actor,
+      power,
+      () => freeBytesFor(process),
+    );
     const fileSystem = sabotage?.fileSystem?.(disk, this.index) ?? disk;
     const ports = {
       clock: new ProcessClock(timeline, actor, this.clock),

@@ -75,6 +75,8 @@ export class Network {
   readonly #machines = new Map<number, Machine>();
   conditions: NetworkConditions;
   observer: NetworkObserver | undefined;
+  /** Called when a process joins the network as the member `id`, before the observer is. */
+  started: (process: Process, id: MemberId) => void = () => undefined;
   /** Called whenever a machine sends a granted vote. */
   voted: (machine: Machine) => void = () => undefined;
 
@@ -191,6 +193,7 @@ export class Network {
         transport.send(messages);
       },
       start: (local, receiver) => {
+        if (!process.actor.hasEnded) this.started(process, local.memberId);
         if (!process.actor.hasEnded) this.observer?.started(process, local.memberId);
         transport.start(local, {
           ...receiver,
@@ -213,6 +216,7 @@ export class Network {
 
   /** Creates the network through which a process without a WAL queries the other members. */
   bootstrap(process: Process): BootstrapNetwork {
+    this.#machines.set(process.machine.index, process.machine);
     return this.#members.bootstrap(process, (origin) => {
       const index = machineIndexOf(origin);
       return index === undefined ? undefined : this.#machines.get(index)?.process;
@@ -234,6 +238,7 @@ export class Network {
     const { host, local } = site;
     this.#timeline.after(DIAL_MS, host.actor, () => {
       for (const urls of host.links.all) {
+        this.#call(site, urls);
         const other = this.#siteAt(urls);
         if (other === undefined || other === site) continue;
         if (!this.#members.connect(site, other)) continue;
@@ -241,6 +246,16 @@ export class Network {
       }
       this.#dial(site);
     });
+  }
+
+  /** Tells a process at one of these URLs that has no member yet who has tried to connect to it. */
+  #call({ host, local }: Site, urls: readonly string[]): void {
+    for (const index of urls.flatMap((url) => machineIndexOf(url) ?? [])) {
+      const process = this.#machines.get(index)?.process;
+      if (process === undefined || process.member !== undefined || process.actor.isPaused) continue;
+      if (this.isCut(host.machine.index, index) || this.isCut(index, host.machine.index)) continue;
+      for (const url of local.peerUrls) process.callers.add(url);
+    }
   }
 
   /** Returns the times at which a message arrives: none if it is lost, and two if it is duplicated. */

@@ -29,6 +29,11 @@ export class OpenChanges {
     return this.#changes.size === 0;
   }
 
+  /** The members that an open change may still remove. */
+  get leaving(): readonly MemberId[] {
+    return [...this.#changes].flatMap((change) => (change.kind === 'remove' ? change.id : []));
+  }
+
   begin(change: OpenChange): void {
     this.#changes.add(change);
   }
@@ -54,10 +59,7 @@ export class OpenChanges {
   isSafeWith(removals: readonly MemberId[], losses: readonly MemberId[]): boolean {
     const failed = [...this.#fleet.lost, ...this.#fleet.damaged];
     const lost = new Set([...failed.map(({ memberId }) => memberId), ...losses]);
-    const open = [...this.#changes].flatMap((change) =>
-      change.kind === 'remove' ? change.id : [],
-    );
-    const leaving = new Set([...open, ...removals].filter((id) => !lost.has(id)));
+    const leaving = new Set([...this.leaving, ...removals].filter((id) => !lost.has(id)));
     const left = this.#model.voters.filter(({ id }) => !leaving.has(id));
     const dark = left.filter(({ id }) => lost.has(id));
     return left.length > 2 * dark.length;

@@ -6,6 +6,7 @@
 import type { MemberConfig } from '@kv/member';
 import type { Chance } from './chance.js';
 import type { NetworkConditions } from './network.js';
+import { mistakes, type OperatorOptions } from './operator/actions.js';
 
 export const faultKinds = [
   /** Power fails between two events, and later returns. */
@@ -113,6 +114,8 @@ export interface SimulationOptions {
   readonly damageEveryMs?: ReadonlyMap<DamageKind, number>;
   /** Whether a majority of the disks is damaged at the very end, to check that `--autopilot` then discards nothing. */
   readonly damagesMajority?: boolean;
+  /** The careless operator, who needs `autopilot` in the configuration. If absent, there is none. */
+  readonly operator?: OperatorOptions | undefined;
   readonly config: Partial<MemberConfig>;
   /**
    * The maximum number of batches that share one commit of the store. It determines how much of the store a killed
@@ -141,8 +144,8 @@ export function drawOptions(seed: number, chance: Chance): SimulationOptions {
 }
 
 /**
- * Turns a seed's options into those of a cluster with `--autopilot` whose disks are damaged often. No operator adds or removes its members,
- * so that it has to return to full strength by itself. Faults go on for longer, because a repair takes several seconds.
+ * Turns a seed's options into those of a cluster with `--autopilot` whose disks are damaged often. The careless operator takes the place
+ * of the fault `churn`. Faults go on for longer, because a repair takes several seconds.
  */
 export function withAutopilot(options: SimulationOptions, chance: Chance): SimulationOptions {
   const kinds = chance.shuffled(damageKinds).slice(0, chance.between(1, damageKinds.length));
@@ -152,8 +155,14 @@ export function withAutopilot(options: SimulationOptions, chance: Chance): Simul
     safetyMs: options.safetyMs + 10_000,
     faultEveryMs: new Map([...options.faultEveryMs].filter(([kind]) => kind !== 'churn')),
     damageEveryMs: new Map(kinds.map((kind) => [kind, chance.between(1000, 3000) * kinds.length])),
-    config: { ...options.config, autopilot: true },
     damagesMajority: chance.happens(0.2),
+    config: { ...options.config, autopilot: true, strictFounding: chance.happens(0.3) },
+    operator: {
+      mistakes: chance.shuffled(mistakes).slice(0, chance.pick([2, 3, 5, mistakes.length])),
+      everyMs: chance.between(500, 4000),
+      foundsAlone: chance.happens(0.3),
+      hasBackup: chance.happens(0.3),
+    },
   };
 }
 

@@ -1,5 +1,5 @@
 /** Planted defects in how a cluster repairs its members. */
-import { repairConditions, Repairer } from '@kv/member/internals';
+import { MemberMachine, placeRules, repairConditions, Repairer } from '@kv/member/internals';
 import { replaced } from './sabotage.js';
 
 /** A defect: the leader repairs a member although the healthy voters are no majority. */
@@ -25,4 +25,24 @@ export function reusedIds(): () => void {
         return { ...answered, decision: { type: 'identity', clusterId, memberId } };
       },
   );
+}
+
+/** A defect: a founder without data that learns of its removal founds its cluster again. */
+export function foundingAfterRemoval(): () => void {
+  return replaced(
+    MemberMachine.prototype,
+    'step',
+    (step) =>
+      function (this: MemberMachine, state, event) {
+        const stepped = step.call(this, state, event);
+        const { next } = stepped;
+        const isRemoved = next.type === 'refuse' && next.refusal.message.includes('was removed');
+        return isRemoved ? { ...stepped, next: { type: 'found' } } : stepped;
+      },
+  );
+}
+
+/** A defect: the peer URL alone decides whose place a process takes, whatever its name and its token are. */
+export function placeByAddress(): () => void {
+  return replaced(placeRules, 'findMismatch', () => () => undefined);
 }

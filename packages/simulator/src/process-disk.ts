@@ -64,27 +64,35 @@ class Guard {
 }
 
 export class ProcessDisk implements FileSystem {
-  readonly #disk: FaultyDisk;
+  readonly freeBytes: () => number;
+  readonly #disk: () => FaultyDisk;
   readonly #guard: Guard;
 
-  constructor(disk: FaultyDisk, actor: Actor, listener: PowerListener) {
+  /** `disk` returns the disk in which paths are looked up. An open file stays on the disk where it was opened. */
+  constructor(
+    disk: () => FaultyDisk,
+    actor: Actor,
+    listener: PowerListener,
+    freeBytes: () => number,
+  ) {
+    this.freeBytes = freeBytes;
     this.#disk = disk;
     this.#guard = new Guard(actor, listener);
   }
 
   makeDirectory(path: string): void {
     this.#guard.run(() => {
-      this.#disk.makeDirectory(path);
+      this.#disk().makeDirectory(path);
     });
   }
 
   list(path: string): readonly string[] {
-    return this.#guard.run(() => this.#disk.list(path));
+    return this.#guard.run(() => this.#disk().list(path));
   }
 
   open(path: string, mode: OpenMode): FileHandle {
     const guard = this.#guard;
-    const handle = guard.run(() => this.#disk.open(path, mode));
+    const handle = guard.run(() => this.#disk().open(path, mode));
     return {
       path,
       size: () => guard.run(() => handle.size()),
@@ -112,18 +120,18 @@ export class ProcessDisk implements FileSystem {
 
   rename(from: string, to: string): void {
     this.#guard.run(() => {
-      this.#disk.rename(from, to);
+      this.#disk().rename(from, to);
     });
   }
 
   remove(path: string): void {
     this.#guard.run(() => {
-      this.#disk.remove(path);
+      this.#disk().remove(path);
     });
   }
 
   syncDirectory(path: string): Promise<void> {
-    return this.#guard.wait(() => this.#disk.syncDirectory(path));
+    return this.#guard.wait(() => this.#disk().syncDirectory(path));
   }
 }
 

@@ -9,9 +9,19 @@ export type Lost = Parameters<RepairHost['setAside']>[0];
 
 const { walDir, snapDir } = dataDirOf('/data', '');
 
+/** The free space that every repair needs, beside the room for the store. */
+export const ROOM_BYTES: number = 128 * 1024 * 1024;
+
+/** Returns the free space on the disk of a process, and records whether that is enough for a repair. */
+export function freeBytesFor({ machine, seen }: Process): number {
+  const freeBytes = machine.disk.freeBytes();
+  seen.room ||= freeBytes >= ROOM_BYTES;
+  return freeBytes;
+}
+
 /** `dropStore` replaces the machine's store with an empty one. */
 export function repairHostOf(
-  { actor, earlyTexts }: Process,
+  { actor, earlyTexts, callers, seen, machine: { backup } }: Process,
   fileSystem: FileSystem,
   dropStore: (lost: Lost) => void,
 ): RepairHost {
@@ -21,7 +31,13 @@ export function repairHostOf(
     serve: (path, text) => {
       earlyTexts.set(path, text);
     },
-    callers: () => [],
+    callers: () => {
+      seen.callers ||= callers.size > 0;
+      return [...callers];
+    },
+    ...(backup && {
+      findBackup: (id) => Promise.resolve(id === backup.clusterId() ? '/backup' : undefined),
+    }),
     setAside: async (lost) => {
       // This throws in a process that has ended, and lets the power fail before the store goes.
       await fileSystem.syncDirectory(snapDir);

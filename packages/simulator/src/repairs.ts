@@ -13,7 +13,7 @@ import type { LogChecker } from './checkers/log-checker.js';
 import type { Connections } from './connection.js';
 import type { Fleet } from './fleet.js';
 import type { Machine } from './machine.js';
-import type { Lost } from './repair-host.js';
+import { ROOM_BYTES, type Lost } from './repair-host.js';
 import type { Timeline } from './timeline.js';
 import { Violation } from './violation.js';
 
@@ -35,6 +35,8 @@ export interface RepairsParts {
 
 export class Repairs {
   readonly counts = { stores: 0, logs: 0, setAside: 0 };
+  /** Returns what an operator still has to do before the cluster is whole. */
+  findOperatorWork: () => string | undefined = () => undefined;
   readonly #parts: RepairsParts;
   readonly #actor = new Actor('repairs');
   readonly #damages = new Map<Machine, number>();
@@ -50,7 +52,9 @@ export class Repairs {
   mayDamage(machine: Machine): boolean {
     this.#noticeRepaired();
     const { features, membership } = this.#parts.log;
-    const hasRun = membership.voters.every(({ hasPublished }) => hasPublished);
+    const hasRun = membership.members.every(
+      ({ id, isLearner, hasPublished }) => hasPublished || (isLearner && id !== machine.memberId),
+    );
     return features.canRepair && hasRun && (this.#damages.get(machine) ?? 0) < DAMAGES_MAX;
   }
 
@@ -78,6 +82,7 @@ export class Repairs {
     this.#parts.note(`${machine.name} sets its ${lost} aside`);
     this.counts.setAside += 1;
     if (machine.damage === undefined) this.#fail(`${machine.name} discards its intact ${lost}`);
+    this.#checkGrant(machine, lost);
     if (lost === 'log') this.#retired.add(this.#ids.get(machine));
     this.#beginRepairing(machine);
   }
@@ -113,6 +118,19 @@ export class Repairs {
     }
   }
 
+  /** The log must have recorded a repair for this very process, and the process must have seen room to finish it. */
+  #checkGrant({ process, name, disk }: Machine, lost: Lost): void {
+    const tickets = [...(process?.earlyTexts.values() ?? [])];
+    const isGranted = this.#parts.log.features.grants.some(
+      ({ ticket, replacedId }) =>
+        tickets.includes(ticket) && (lost === 'store' || replacedId !== undefined),
+    );
+    if (!isGranted) this.#fail(`${name} sets its ${lost} aside without a grant`);
+    if (disk.freeBytes() < ROOM_BYTES && process?.seen.room !== true) {
+      this.#fail(`${name} sets its ${lost} aside without room to finish`);
+    }
+  }
+
   #findProblem(): string | undefined {
     const { fleet, log } = this.#parts;
     const [damaged] = fleet.damaged;
@@ -120,7 +138,8 @@ export class Repairs {
       return `${damaged.name} is not repaired: ${damaged.damage?.kind ?? ''}`;
     if (log.features.isRepairing) return 'a repair does not end';
     if (log.model.isCorrupt) return 'the CORRUPT alarm stays';
-    return fleet.voters.length < fleet.all.length ? 'a member is no voter any more' : undefined;
+    if (fleet.voters.length < fleet.all.length) return 'a member is no voter any more';
+    return this.findOperatorWork();
   }
 
   /** The fault `membership` may have left a learner that never starts in the only place for one. Removing it ends that fault. */

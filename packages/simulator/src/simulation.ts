@@ -16,6 +16,7 @@ import { Administrator, userOf } from './administrator.js';
 import { Chance } from './chance.js';
 import { Churn } from './churn.js';
 import { checkAccess } from './checkers/access-checker.js';
+import { FoundingChecker } from './checkers/founding-checker.js';
 import { HashChecker } from './checkers/hash-checker.js';
 import { checkHistory } from './checkers/history-checker.js';
 import { checkLeases, checkLeasesGone } from './checkers/lease-checker.js';
@@ -35,6 +36,7 @@ import { History } from './history.js';
 import { Locker } from './locker.js';
 import { Machine, machineName, peerUrlOf, type Process } from './machine.js';
 import { CALM_NETWORK, Network } from './network.js';
+import { CarelessOperator } from './operator/careless-operator.js';
 import {
   drawOptions,
   withAutopilot,
@@ -62,7 +64,7 @@ export interface SimulationSettings {
   /** Options that replace the ones drawn from the seed. */
   readonly overrides?: Partial<SimulationOptions>;
   readonly defect?: Defect;
-  /** Runs the members with `--autopilot`, and damages their disks often. It needs the in-memory backend. */
+  /** Runs the members with `--autopilot`, damages their disks often, and adds the careless operator. It needs the in-memory backend. */
   readonly autopilot?: boolean;
   /** Faults to add to those drawn from the seed, each with the mean time between two occurrences. */
   readonly always?: ReadonlyMap<FaultKind | DamageKind, number>;
@@ -115,6 +117,11 @@ class Simulation {
   readonly #administrator: Administrator | undefined;
   /** The operator who switches features, or undefined in a simulation without feature switches. */
   readonly #featureOperator: FeatureOperator | undefined;
+  /** Undefined in a simulation without the careless operator. */
+  readonly #operator: CarelessOperator | undefined;
+  readonly #foundings: FoundingChecker;
+  /** The cluster's ID, once the backup has files of it. */
+  #backedUpId: bigint | undefined;
   readonly #statistics: Statistics = new Statistics();
   readonly #observer: Actor = new Actor('observer');
   readonly #sabotage: Sabotage | undefined;
@@ -145,12 +152,14 @@ class Simulation {
     const usual = drawOptions(seed, chance.fork());
     const drawn = settings.autopilot === true ? withAutopilot(usual, chance.fork()) : usual;
     this.#options = withFaults({ ...drawn, ...undamaged, ...asked }, always);
-    const { network, machines } = this.#options;
+    const { network } = this.#options;
     this.#network = new Network(this.#timeline, chance.fork(), this.#trace, network, sabotage);
     this.#hashes = new HashChecker((violation) => {
       this.#timeline.fail(violation);
     });
-    this.#fleet = new Fleet(machines, this.#log.membership, (index) => this.#machine(index));
+    this.#fleet = new Fleet(this.#founders, this.#log.membership, (index) => this.#machine(index));
+    this.#fleet.repair = () => this.#log.features.repair;
+    this.#foundings = new FoundingChecker(this.#fleet);
     this.#log.features.unprepared = () => {
       const older = this.#fleet.members.filter(({ isOlder }) => isOlder);
       return older.map(({ name }) => name);
@@ -180,6 +189,7 @@ class Simulation {
     this.#repairs = isRepairing ? new Repairs({ ...common, log: this.#log }) : undefined;
     this.#damage = new DiskDamage({
       ...common,
+      log: this.#log,
       repairs: this.#repairs,
       chance: faultsChance,
       network: this.#network,
@@ -198,6 +208,11 @@ class Simulation {
     this.#connections.credentials = this.#administrator;
     this.#lockers = this.#makeLockers(workload);
     this.#featureOperator = this.#makeFeatureOperator();
+    this.#operator = this.#makeOperator();
+  }
+
+  get #founders(): number {
+    return this.#options.operator?.foundsAlone === true ? 1 : this.#options.machines;
   }
 
   async run(): Promise<SimulationResult> {
@@ -212,7 +227,8 @@ class Simulation {
       this.#sabotage?.remove?.();
     }
     const { counts } = this.#faults;
-    this.#statistics.finish(this.#log, this.#history, counts, this.#options.machines);
+    this.#statistics.finish(this.#log, this.#history, counts, this.#founders);
+    this.#statistics.foundedAgain = this.#foundings.gaps;
     const { arrived, damaged } = this.#network.snapshotCounts;
     this.#statistics.transfers = arrived;
     this.#statistics.transfersDamaged = damaged;
@@ -246,9 +262,11 @@ class Simulation {
     this.#faults.start();
     this.#administrator?.start();
     this.#featureOperator?.start();
+    this.#operator?.start();
     await this.#timeline.run(safetyMs);
     this.#calmDown();
     await this.#damage.settle();
+    this.#operator?.leave();
     const end = await this.#recovery().run();
     if (end === 'quorumLost') this.#statistics.quorumsLost += 1;
     this.#judge(end);
@@ -275,6 +293,7 @@ class Simulation {
     this.#faults.stop();
     this.#administrator?.stop();
     this.#featureOperator?.stop();
+    this.#operator?.calmDown();
     for (const locker of this.#lockers) locker.stop();
     this.#network.conditions = CALM_NETWORK;
     this.#network.heal();
@@ -341,10 +360,10 @@ class Simulation {
   }
 
   #machine(index: number): Machine {
-    const { clockRates, machines, upgrades, config, commitBatchesMax, syncMs } = this.#options;
+    const { clockRates, operator, upgrades, config, commitBatchesMax, syncMs } = this.#options;
     const { featureSwitchEveryMs = 0 } = this.#options;
     const initialCluster: MemberConfig['initialCluster'] = Array.from(
-      { length: machines },
+      { length: this.#founders },
       (_, n) => ({ name: machineName(n), peerUrls: [peerUrlOf(n)] }),
     );
     const machine = new Machine({
@@ -352,7 +371,7 @@ class Simulation {
       timeline: this.#timeline,
       chance: this.#chance.fork(),
       clockRate: clockRates[index % clockRates.length] ?? 1,
-      isOlder: index < (upgrades?.olderMachines ?? 0),
+      isOlder: index < Math.min(this.#founders, upgrades?.olderMachines ?? 0),
       config: {
         ...(featureSwitchEveryMs > 0 && { revisionTimesIntervalMs: 200 }),
         ...config,
@@ -377,10 +396,14 @@ class Simulation {
         },
         setAside: (damaged, lost) => {
           this.#repairs?.setAside(damaged, lost);
+          if (lost === 'log') this.#foundings.discarded(damaged);
         },
       },
       transport: (process) => this.#network.transport(process),
-      bootstrap: (process) => this.#network.bootstrap(process),
+      bootstrap: (process) => {
+        const network = this.#network.bootstrap(process);
+        return operator === undefined ? network : this.#foundings.watch(process, network);
+      },
       toJoin: () => this.#fleet.initialCluster(),
       witness: (process) => ({
         applied: (entries, changes) => {
@@ -389,6 +412,7 @@ class Simulation {
       }),
     });
     machine.syncMs = syncMs;
+    if (operator?.hasBackup === true) machine.backup = { clusterId: () => this.#backedUpId };
     return machine;
   }
 
@@ -397,6 +421,7 @@ class Simulation {
     const last = entries.at(-1);
     if (last === undefined) return;
     machine.applied = last.index;
+    if (changes.length > 0) this.#backedUpId ??= member?.view().clusterId;
     machine.appliedMax = Math.max(machine.appliedMax, last.index);
     try {
       // An altered value can change the outcome of a transaction.
@@ -417,6 +442,7 @@ class Simulation {
 
   #ended(machine: Machine, error: Error): void {
     if (this.#damage.ended(machine, error) || this.#repairs?.ended(machine, error) === true) return;
+    if (this.#operator?.ended(machine, error) === true) return;
     if (this.#repairs?.mayExit(machine, error) === true) {
       this.#restart(machine, error);
       return;
@@ -430,7 +456,7 @@ class Simulation {
     // A join can fail because the membership has changed or the peers do not respond. Restart the member with the
     // current member list.
     else if (isJoining && code === 'bootstrap_failed') this.#restart(machine, error);
-    else if (machine.diskIsFaulty) {
+    else if (machine.diskIsFaulty || machine.hasLostDirectory) {
       this.#statistics.diskFailures += 1;
       this.#restart(machine, error);
     } else {
@@ -459,6 +485,38 @@ class Simulation {
       machine.diskIsFaulty = machine.diskIsFaulty && !this.#calm;
       if (machine.standing === 'member') machine.start();
     });
+  }
+
+  #makeOperator(): CarelessOperator | undefined {
+    const { operator: options, machines, config } = this.#options;
+    if (options === undefined || this.#repairs === undefined) return undefined;
+    const operator = new CarelessOperator({
+      options,
+      machines,
+      isStrict: config.strictFounding === true,
+      timeline: this.#timeline,
+      chance: this.#chance.fork(),
+      network: this.#network,
+      fleet: this.#fleet,
+      log: this.#log,
+      foundings: this.#foundings,
+      churn: this.#churn,
+      damage: this.#damage,
+      cutPowerSoon: (machine) => {
+        this.#faults.cutPowerSoon(machine);
+      },
+      count: (action) => {
+        this.#statistics.acted(action);
+      },
+      note: (text) => {
+        this.#note(text);
+      },
+    });
+    this.#network.started = (process, id) => {
+      operator.started(process, id);
+    };
+    this.#repairs.findOperatorWork = () => operator.findWork();
+    return operator;
   }
 
   #makeAdministrator(): Administrator | undefined {

@@ -2,6 +2,7 @@
 import { LOST_LEADER } from '@kv/member/internals';
 import type { MembershipChangeKind, MembershipModel } from './checkers/membership-model.js';
 import type { History } from './history.js';
+import type { OperatorAction } from './operator/actions.js';
 import type { FaultKind } from './options.js';
 
 /** The parts of the log checker from which the statistics are taken. */
@@ -14,6 +15,8 @@ export interface CountedLog {
 
 export class Statistics {
   readonly faults: Map<FaultKind, number> = new Map<FaultKind, number>();
+  /** How often the careless operator has done each of its actions. */
+  readonly actions: Map<OperatorAction, number> = new Map<OperatorAction, number>();
   operations = 0;
   acknowledged = 0;
   unknown = 0;
@@ -71,6 +74,12 @@ export class Statistics {
   logsRepaired = 0;
   /** The number of clusters in which a majority was damaged and nothing was discarded. */
   majoritiesDamaged = 0;
+  /** The number of founders without data that founded their cluster again, because nothing could show them that it existed. */
+  foundedAgain = 0;
+
+  acted(action: OperatorAction, count = 1): void {
+    this.actions.set(action, (this.actions.get(action) ?? 0) + count);
+  }
 
   logged(message: string): void {
     if (message === 'saved snapshot to disk') this.snapshots += 1;
@@ -112,6 +121,7 @@ export class Statistics {
     for (const [kind, count] of other.faults) {
       this.faults.set(kind, (this.faults.get(kind) ?? 0) + count);
     }
+    for (const [action, count] of other.actions) this.acted(action, count);
     this.operations += other.operations;
     this.acknowledged += other.acknowledged;
     this.unknown += other.unknown;
@@ -145,14 +155,16 @@ export class Statistics {
     this.storesRepaired += other.storesRepaired;
     this.logsRepaired += other.logsRepaired;
     this.majoritiesDamaged += other.majoritiesDamaged;
+    this.foundedAgain += other.foundedAgain;
   }
 
   toString(): string {
-    const { faults, ...counts } = this;
-    const parts = [...Object.entries(counts), ...[...faults].sort()] as (readonly [
-      string,
-      number,
-    ])[];
+    const { faults, actions, ...counts } = this;
+    const parts = [
+      ...Object.entries(counts),
+      ...[...faults].sort(),
+      ...[...actions].sort(),
+    ] as (readonly [string, number])[];
     return parts.map(([name, count]) => `${name} ${count}`).join(', ');
   }
 }

@@ -2,6 +2,7 @@
  * Models the data format, the stored set of features and the revision times that follow from each log entry. Every
  * member's store must match the model, and no feature may be enabled before all members support it.
  */
+import type { MemberId } from '@kv/member';
 import { decodeCommand, repair, type RepairState } from '@kv/member/internals';
 import type { SimulatedStore } from '../stores.js';
 import { promised } from '../violation.js';
@@ -18,6 +19,15 @@ interface StoredState {
   readonly enabled: readonly string[];
   /** The index up to which all members must cut their logs, or 0 once they have. */
   readonly purgeIndex: number;
+}
+
+/** A repair that the log has recorded. */
+export interface ModelRepair {
+  /** Identifies the process that has asked for it. */
+  readonly ticket: string;
+  readonly memberId: MemberId;
+  /** The ID that the member gives up, or undefined if it keeps its log. */
+  readonly replacedId: MemberId | undefined;
 }
 
 const FIRST_FORMAT = 1;
@@ -39,6 +49,11 @@ export class FeatureModel {
    */
   purgeBegan: () => void = () => undefined;
   purged: (index: number) => void = () => undefined;
+  /** Called for each repair that the log records. */
+  granted: (repair: ModelRepair) => void = () => undefined;
+  /** All repairs that the log has recorded. `repair` is the one in progress. */
+  readonly grants: ModelRepair[] = [];
+  repair: ModelRepair | undefined;
   switches = 0;
   purges = 0;
   /** The states of the stored set in ascending order of log index. Empty until the first feature switch. */
@@ -49,14 +64,21 @@ export class FeatureModel {
   /** The earlier revision marks that had the same time as the last one, and that it has replaced. */
   #replaced: Mark[] = [];
 
-  #repairs: Pick<RepairState, 'version'> & { readonly current?: unknown } = { version: 0 };
+  #repairsVersion = 0;
 
   get canRepair(): boolean {
     return this.stored?.enabled.includes(repair.name) === true;
   }
 
   get isRepairing(): boolean {
-    return this.#repairs.current !== undefined;
+    return this.repair !== undefined;
+  }
+
+  /** Whether a repair has chosen this ID for a member that had lost its log. */
+  isGivenByRepair(id: MemberId): boolean {
+    return this.grants.some(
+      ({ memberId, replacedId }) => memberId === id && replacedId !== undefined,
+    );
   }
 
   get isRaised(): boolean {
@@ -86,8 +108,7 @@ export class FeatureModel {
     } else if (command.type === 'featureOn' && command.feature === repair)
       this.#allowRepairs(index);
     else if (command.type === 'featureEntry' && command.feature === repair) {
-      const next = JSON.parse(Buffer.from(command.request as Uint8Array).toString()) as RepairState;
-      if (next.version === this.#repairs.version + 1) this.#repairs = next;
+      this.#setRepairs(Buffer.from(command.request as Uint8Array).toString());
     } else if (command.type === 'featureOn') {
       if (stored === undefined) this.#raiseForAll(index, command.format);
       else if (stored.times === 'disabled') this.#needsPurge(index, stored.times);
@@ -179,6 +200,18 @@ export class FeatureModel {
   }
 
   /** Until now, the data format may have implied whether revision times are on. */
+  #setRepairs(json: string): void {
+    const { version, current } = JSON.parse(json, (key, value: unknown) =>
+      key === 'memberId' || key === 'replacedId' ? BigInt(`0x${String(value)}`) : value,
+    ) as RepairState;
+    if (version !== this.#repairsVersion + 1) return;
+    this.#repairsVersion = version;
+    this.repair = current;
+    if (current === undefined) return;
+    this.grants.push(current);
+    this.granted(current);
+  }
+
   #allowRepairs(index: number): void {
     const hasTimes = this.#formatAt(index) === TIMES_FORMAT || this.#marks.length > 0;
     const times = hasTimes ? 'enabled' : 'unused';
