@@ -67,6 +67,7 @@ export const TIERS = [
   ['packages/console/test/scale.test.ts', 'slow', 80],
   ['packages/console/test/*.test.ts', 'slow', 35],
 
+  ['packages/member/test/exhaustive/explore.test.ts', 'slow', 30],
   ['packages/simulator/src/simulation.test.ts', 'slow', 250],
   ['packages/simulator/src/defects.test.ts', 'slow', 80],
   ['packages/simulator/src/repairs.test.ts', 'slow', 20],

@@ -1,7 +1,7 @@
 /** Decides whether a founder that has seen no running cluster founds one. Every founding is decided in this file. */
 import type { Move } from './moves.js';
 import { hasPublished } from './seen-cluster.js';
-import { clusterExists, NO_DATA_HINT, NO_RESPONSE, STRICT_HINT } from './texts.js';
+import { clusterExists, hasRunBefore, NO_DATA_HINT, NO_RESPONSE, STRICT_HINT } from './texts.js';
 import type { FounderEntry, MemberStep, SeenCluster, Sighting } from './types.js';
 
 /** The pause between two surveys while only an operator can help. */
@@ -98,6 +98,8 @@ function heedPeers(move: Move, entry: FounderEntry, sightings: readonly Sighting
 
 function neverFound(move: Move): MemberStep {
   const { flags, memory } = move;
+  const { formerId } = memory.known;
+  if (!flags.isCareful && formerId !== undefined) return move.refuse(hasRunBefore(flags, formerId));
   const address = memory.backup?.address;
   const refusal = clusterExists(flags, memory.known.clusterId, address);
   if (!flags.isCareful || memory.urls.length === 0) return move.refuse(refusal);

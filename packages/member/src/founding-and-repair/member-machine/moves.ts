@@ -68,9 +68,10 @@ export class Move {
         .filter((url) => !this.flags.peerUrls.includes(url))
         .slice(0, URLS_MAX)
         .sort();
+    const mayFound = this.flags.entry.type === 'found' && !this.knowsCluster;
     return this.with({
       urls: merged(...this.memory.urls, ...urls, ...callers),
-      callers: merged(...this.memory.callers, ...callers),
+      callers: mayFound ? merged(...this.memory.callers, ...callers) : [],
     });
   }
 
@@ -89,7 +90,7 @@ export class Move {
     const isSame = (change.clusterId ?? before.clusterId) === before.clusterId;
     const known = { ...(isSame ? before : { peerUrls: before.peerUrls }), ...change };
     if (jsonWithIds(known) === jsonWithIds(before)) return this;
-    return this.with({ known }, { type: 'remember', known }).warningOthers();
+    return this.with({ known, callers: [] }, { type: 'remember', known }).warningOthers();
   }
 
   waiting(reason: string, hint?: string, ms: number = RETRY_MS): Move {

@@ -63,7 +63,7 @@ export function hasRunBefore({ listedUrls, memberDir }: Flags, id: MemberId): Re
   return {
     code: 'bootstrap_failed',
     message: `member ${hex} has founded its cluster before, and other members of that cluster are running, but ${memberDir} has none of its data`,
-    hint: `${CHECK_MOUNT}. If the data is lost, run "kvctl member remove ${hex}" against the other members, and start this member with --join`,
+    hint: `${CHECK_MOUNT}. If the data is lost, run "kvctl member remove ${hex}" against the other members, and start this member with --join. To found a new cluster instead, move ${memberDir} away and use another --initial-cluster-token`,
   };
 }
 

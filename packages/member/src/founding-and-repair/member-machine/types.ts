@@ -83,7 +83,7 @@ export interface Memory {
   readonly damage: Damage | undefined;
   /** The peer URLs to ask. */
   readonly urls: readonly string[];
-  /** The peer URLs of the members that have tried to connect to this process. */
+  /** The peer URLs of the members that have tried to connect to this process, while it may still found a cluster. */
   readonly callers: readonly string[];
   /** Undefined until the backup has been checked. The address is set if the backup has files of this cluster. */
   readonly backup: { readonly address: string | undefined } | undefined;

@@ -1,0 +1,50 @@
+/** Defects that are planted in the real state machines from outside, to show that the check finds them. Each returns its undoing. */
+import { MemberMachine } from '../../dist/founding-and-repair/member-machine/machine.js';
+import type { MemberStep } from '../../dist/founding-and-repair/member-machine/types.js';
+import { placeRules } from '../../dist/founding-and-repair/rules.js';
+
+function replaced<T extends object, K extends keyof T>(
+  owner: T,
+  name: K,
+  make: (real: T[K]) => T[K],
+) {
+  const real = owner[name];
+  owner[name] = make(real);
+  return (): void => {
+    owner[name] = real;
+  };
+}
+
+/** Replaces some of the machine's steps by a founding. */
+const foundsWhen = (isDue: (step: MemberStep) => boolean) => (): (() => void) =>
+  replaced(
+    MemberMachine.prototype,
+    'step',
+    (real) =>
+      function (this: MemberMachine, state, event) {
+        const step = real.call(this, state, event);
+        return isDue(step) ? { ...step, next: { type: 'found' } } : step;
+      },
+  );
+
+export const DEFECTS: Readonly<Record<string, () => () => void>> = {
+  /** A founder that is removed while it waits for its repair founds its cluster again. */
+  'removed-founder-founds': foundsWhen(
+    ({ state, next }) =>
+      state.hasAsked && next.type === 'refuse' && next.refusal.message.includes('was removed'),
+  ),
+  /** Any process at a member's peer URL may take its place. */
+  'any-process-takes-a-place': () => replaced(placeRules, 'findMismatch', () => () => undefined),
+  /** A strict founding trusts a single survey. */
+  'single-survey': () =>
+    replaced(
+      MemberMachine.prototype,
+      'step',
+      (real) =>
+        function (this: MemberMachine, state, event) {
+          const step = real.call(this, state, event);
+          const isFirst = step.state.phase.type === 'surveying' && step.state.phase.nonces;
+          return isFirst ? real.call(this, step.state, event) : step;
+        },
+    ),
+};

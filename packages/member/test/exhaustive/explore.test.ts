@@ -1,0 +1,51 @@
+/**
+ * Goal: no interleaving of the two state machines founds a cluster twice, admits a stranger or gives up data without a grant. Method: the
+ * exhaustive check with small bounds, and with planted defects, which it must find.
+ * Promise: founded-once
+ * Promise: placed
+ * Promise: preserved
+ */
+import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { expect, it } from 'vitest';
+
+const SETTINGS = { timeout: 600_000 };
+
+function explore(...args: readonly string[]): Promise<string> {
+  const main = fileURLToPath(new URL('cli/main.ts', import.meta.url));
+  return new Promise((resolve) => {
+    execFile(process.execPath, [main, ...args], { maxBuffer: 2 ** 24 }, (_, stdout, stderr) => {
+      resolve(stdout + stderr);
+    });
+  });
+}
+
+it.each(['list', 'join', 'strict'])(
+  'finds nothing in a running cluster: %s',
+  SETTINGS,
+  async (name) => {
+    const output = await explore(`--scenario=${name}`, '--faults=2', '--at=0', '--verbose');
+    expect(output).toContain('no violation');
+    for (const move of ['does setLogAside', 'does installStore', 'takes its new id', 'exits']) {
+      expect(output).toContain(`move: 0 ${move}`);
+    }
+    expect(output).toContain('move: commit: autopilot promoted the repaired member');
+  },
+);
+
+it.each(['no-autopilot', 'strict-founding'])(
+  'finds nothing after one fault: %s',
+  SETTINGS,
+  async (name) => {
+    expect(await explore(`--scenario=${name}`, '--faults=1')).toContain('no violation');
+  },
+);
+
+it.each([
+  ['removed-founder-founds', 'join', 2, 'a process founds a cluster that it was shown to exist'],
+  ['any-process-takes-a-place', 'list', 1, 'a repair begins for a process of another cluster'],
+  ['single-survey', 'slow-founding', 1, 'a strict founding gives a used id a new log'],
+])('finds the defect %s', SETTINGS, async (defect, name, faults, violation) => {
+  const bounds = [`--scenario=${name}`, `--faults=${faults}`, '--at=0'];
+  expect(await explore(`--defect=${defect}`, ...bounds)).toContain(`violation: ${violation}`);
+});

@@ -1,0 +1,130 @@
+/** The clusters that the exhaustive check starts from, and the flags of their processes. */
+import { entryOf, flagsOf } from '../../dist/founding-and-repair/member-io/flags.js';
+import type { Flags } from '../../dist/founding-and-repair/member-machine/types.js';
+import { INITIAL_CLUSTER_STATE } from '../../dist/founding-and-repair/cluster-machine/machine.js';
+import { digestOfToken } from '../../dist/founding-and-repair/protocol.js';
+import { defaultMemberConfig, type MemberConfig } from '../../dist/ports/member-config.js';
+import { NO_REPAIRS } from '../../dist/requests/features/repair.js';
+import { foundingOf } from '../../dist/startup/founding.js';
+import { addedMemberId } from '../../dist/startup/identity.js';
+import { ADDRESSES, clientUrlOf, EMPTY_DISK, urlOf } from './world.ts';
+import type { Replicated, Role, Slot, World } from './world.ts';
+
+export interface Setting {
+  readonly name: string;
+  /** With `join`, the first member lists only itself, as with kubeadm, and the others have `--join`. */
+  readonly formed: 'list' | 'join';
+  readonly isRunning: boolean;
+  readonly autopilot: boolean;
+  readonly strictFounding: boolean;
+  readonly hasBackup: boolean;
+  readonly hasFreeDelays: boolean;
+}
+
+const USUAL = {
+  isRunning: true,
+  autopilot: true,
+  strictFounding: false,
+  hasBackup: false,
+  hasFreeDelays: false,
+};
+
+export const SETTINGS: readonly Setting[] = [
+  { ...USUAL, name: 'list', formed: 'list' },
+  { ...USUAL, name: 'join', formed: 'join', hasBackup: true },
+  { ...USUAL, name: 'no-autopilot', formed: 'list', autopilot: false },
+  { ...USUAL, name: 'strict', formed: 'list', strictFounding: true, hasBackup: true },
+  { ...USUAL, name: 'strict-founding', formed: 'list', strictFounding: true, isRunning: false },
+  {
+    ...USUAL,
+    name: 'slow-founding',
+    formed: 'list',
+    strictFounding: true,
+    isRunning: false,
+    hasFreeDelays: true,
+  },
+];
+
+const TOKEN = 'production';
+const nameOf = (at: number): string => `m${at}`;
+
+export interface Program {
+  readonly config: MemberConfig;
+  readonly flags: Flags;
+}
+
+export class Scenario {
+  readonly setting: Setting;
+  readonly start: World;
+  readonly #programs = new Map<string, Program>();
+
+  constructor(setting: Setting) {
+    this.setting = setting;
+    this.start = this.#begin();
+  }
+
+  programOf(at: number, role: Role): Program {
+    const program = this.#programs.get(at + role) ?? this.#configure(at, role);
+    this.#programs.set(at + role, program);
+    return program;
+  }
+
+  /** The replicated state with which a founder begins. */
+  founded(at: number, role: Role): Replicated {
+    const { clusterId, founders: members } = foundingOf(this.programOf(at, role).config);
+    return { clusterId, members, removed: [], isRepairOn: false, repairs: NO_REPAIRS };
+  }
+
+  #configure(at: number, role: Role): Program {
+    const { formed, autopilot, strictFounding, hasBackup } = this.setting;
+    const name = role === 'otherName' ? 'staging' : nameOf(at);
+    const peerUrls = [urlOf(at)];
+    const isOwn = role === 'usual' || role === 'added';
+    const listsAll = role === 'added' || (role === 'usual' && formed === 'list');
+    const config: MemberConfig = {
+      ...defaultMemberConfig,
+      ...{ name, autopilot, strictFounding, initialAdvertisePeerUrls: peerUrls },
+      initialCluster: listsAll
+        ? ADDRESSES.map((each) => ({ name: nameOf(each), peerUrls: [urlOf(each)] }))
+        : [{ name, peerUrls }],
+      initialClusterToken: isOwn ? TOKEN : 'staging',
+      initialClusterState: role === 'added' ? 'existing' : 'new',
+      // The clocks stand still, so this makes every silence long enough, which is the least safe case.
+      electionTimeoutMs: 0,
+    };
+    const joins = role === 'usual' && formed === 'join' && at > 0;
+    const elsewhere = role === 'otherJoin' ? ['http://staging'] : undefined;
+    const entry = entryOf(config, joins ? ADDRESSES.map(clientUrlOf) : elsewhere);
+    const abilities = { hasHost: true, hasBackup: hasBackup && isOwn, canLogIn: false };
+    return { config, flags: flagsOf(config, entry, abilities) };
+  }
+
+  #begin(): World {
+    const { isRunning, autopilot } = this.setting;
+    const founded = this.founded(0, 'usual');
+    if (!isRunning) {
+      const slots = ADDRESSES.map((): Slot => ({ role: 'usual', disk: EMPTY_DISK, serial: 0 }));
+      return { slots, raft: { committed: founded, used: [], granted: [] }, faults: [] };
+    }
+    const members = ADDRESSES.map((at) => {
+      const peerUrls = [urlOf(at)];
+      const founder = founded.members.find((member) => member.peerUrls[0] === urlOf(at));
+      const id = founder?.id ?? addedMemberId(peerUrls, 0);
+      return { id, peerUrls, name: nameOf(at), isLearner: false, clientUrls: [clientUrlOf(at)] };
+    });
+    const repairs = { ...NO_REPAIRS, clusterToken: digestOfToken(TOKEN) };
+    const committed = { ...founded, members, isRepairOn: autopilot, repairs };
+    const slots = members.map(({ id }, at): Slot => {
+      const peerUrls = ADDRESSES.filter((each) => each !== at).map(urlOf);
+      const known = { clusterId: founded.clusterId, memberId: id, peerUrls };
+      return {
+        role: 'usual',
+        disk: { ...EMPTY_DISK, log: { id, applied: committed }, ...(autopilot && { known }) },
+        process: { type: 'running', local: INITIAL_CLUSTER_STATE, isLeader: at === 1 },
+        serial: 0,
+      };
+    });
+    const used = members.map(({ id }) => id);
+    return { slots, raft: { committed, leader: 1, used, granted: [] }, faults: [] };
+  }
+}
