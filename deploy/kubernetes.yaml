@@ -8,8 +8,7 @@
 #   --peer-cert-allowed-cn with the common name of the members' certificate.
 # - Provide a volume for the backup that all members can write (ReadWriteMany), or use a bucket: --backup-dir=s3://bucket/prefix.
 #
-# Once all three members are ready, add --initial-cluster-state=existing and apply the file again. Otherwise a member that has lost its
-# volume can start anew while the others are down, and the cluster can lose acknowledged writes.
+# The first start needs all three Pods. After it, --strict-founding keeps members that have lost their volumes from founding the cluster again.
 apiVersion: v1
 kind: Service
 metadata:
@@ -98,6 +97,7 @@ spec:
             - --peer-client-cert-auth
             - --backup-dir=/backup
             - --autopilot
+            - --strict-founding
           env:
             - name: NAME
               valueFrom:

@@ -202,6 +202,7 @@ export const SKIP_REASONS = [
     holds: () => process.getuid?.() !== 0 || !canMountSmallDisk(),
     tests: [
       'apps/etcd/e2e/chaos/{backup-full,disk-full}.test.ts',
+      'apps/etcd/e2e/repair/room.test.ts',
       'packages/mvcc/src/**/sqlite-errors.test.ts',
       'packages/utl/src/**/small-disk.test.ts',
     ],

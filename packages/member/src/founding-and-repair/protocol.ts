@@ -50,6 +50,8 @@ export interface RepairRequest {
   readonly name?: string | undefined;
   /** The digest of the asker's `--initial-cluster-token`, if its flags are all that says which cluster it belongs to. */
   readonly clusterToken?: string | undefined;
+  /** Whether the asker's data directory is empty. It then has its `memberId` from a peer. Release 0.3.0 usually sends no id instead. */
+  readonly isEmpty?: boolean | undefined;
   /** The free space on the asker's disk. */
   readonly freeBytes?: number | undefined;
 }
@@ -141,6 +143,7 @@ export function decodeRepairRequest(bytes: Uint8Array): RepairRequest | undefine
     token: textIn(fields['token']),
     name: textIn(fields['name']),
     clusterToken: textIn(fields['clusterToken']),
+    isEmpty: fields['isEmpty'] === true,
     freeBytes: countIn(fields['freeBytes']),
   };
 }

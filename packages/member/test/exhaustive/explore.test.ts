@@ -1,9 +1,7 @@
 /**
  * Goal: no interleaving of the two state machines founds a cluster twice, admits a stranger or gives up data without a grant. Method: the
  * exhaustive check with small bounds, and with planted defects, which it must find.
- * Promise: founded-once
- * Promise: placed
- * Promise: preserved
+ * Promises: founded, placed, repaired
  */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

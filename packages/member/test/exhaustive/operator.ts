@@ -13,7 +13,7 @@ export function* faultMoves(scenario: Scenario, world: World): Iterable<Move> {
   }
   yield { label: 'all crash', fault: 'crash', to: ADDRESSES.reduce(stopped, world) };
   if (scenario.setting.isRunning)
-    yield { label: 'all are wiped', fault: 'wipe', to: ADDRESSES.reduce(wiping, world) };
+    yield { label: 'all are wiped', fault: 'wipeAll', to: ADDRESSES.reduce(wiping, world) };
 }
 
 function wiping(world: World, at: number): World {

@@ -92,6 +92,7 @@ export interface Raft {
 export type Fault =
   | 'crash'
   | 'wipe'
+  | 'wipeAll'
   | 'rollback'
   | 'damage'
   | 'fullDisk'

@@ -13,7 +13,7 @@ const HOLDER = 3n as MemberId;
 
 function effectsOf(
   holdsLostWrites: boolean,
-  asked: Pick<RepairRequest, 'lost' | 'memberId'>,
+  asked: Pick<RepairRequest, 'lost' | 'memberId' | 'isEmpty'>,
 ): readonly string[] {
   const members = [1n, 2n, 3n].map((id) => ({
     id: id as MemberId,
@@ -61,4 +61,5 @@ it.each(['store', 'log'] as const)(
 
 it('repairs the holder once the operator has moved its data away', () => {
   expect(effectsOf(true, { lost: 'log' })).toEqual(['record']);
+  expect(effectsOf(true, { lost: 'log', memberId: HOLDER, isEmpty: true })).toEqual(['record']);
 });

@@ -151,7 +151,7 @@ function begin(
   before: ClusterState,
   view: ClusterView,
   member: MemberRecord,
-  { lost, secret, reason, memberId, freeBytes = Infinity }: RepairRequest,
+  { lost, secret, reason, memberId, isEmpty, freeBytes = Infinity }: RepairRequest,
 ): RequestStep {
   const { id } = member;
   const { repairs, wallMs, decidingTerm: term } = view;
@@ -162,8 +162,10 @@ function begin(
   const asked = earlier?.ticket === ticket ? earlier : { ticket, index: view.appliedIndex };
   const state = withObserved(before, view, id, { asked });
   const obstacle =
-    // An asker without an id has an empty data directory, so the operator has already moved those writes away.
-    (memberId === undefined ? undefined : repairConditions.wouldLoseWrites(view, id)) ??
+    // If the data directory is empty, the operator has already moved those writes away.
+    (isEmpty === true || memberId === undefined
+      ? undefined
+      : repairConditions.wouldLoseWrites(view, id)) ??
     findOtherRepair(repairs, id) ??
     repairConditions.lacksMajority(view, id) ??
     (lost === 'log' ? repairConditions.cannotReplace(state, view, id) : undefined) ??

@@ -1,6 +1,7 @@
 /**
  * Goal: a member without a WAL founds or joins the cluster that its peers agree on, or fails with etcd's error message.
  * Method: a fake network with a fixed response for each URL, and a fake clock.
+ * Promise: founded
  */
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { MemberId } from '../../ports/ids.js';
@@ -18,6 +19,8 @@ const CLUSTER = 'cdf818194e3a8c32';
 let answers: Map<string, string>;
 let hosts: Map<string, string>;
 let clock: FakeClock;
+/** The disk of the member, if it is to outlast one start. */
+let keptDisk: FaultyDisk | undefined;
 let asked: string[];
 /** The URLs whose requests never get a response. */
 let silent: Set<string>;
@@ -79,7 +82,7 @@ function configOf(state: 'new' | 'existing', rest: Partial<MemberConfig> = {}): 
 }
 
 async function begin(config: MemberConfig): Promise<Beginning> {
-  const fileSystem = new FaultyDisk(() => 0);
+  const fileSystem = keptDisk ?? new FaultyDisk(() => 0);
   fileSystem.makeDirectory('/data/member');
   const ports = withDefaults({ bootstrap: network, clock, fileSystem });
   const running = bootstrap({ ...config, dataDir: '/data' }, ports);
@@ -99,6 +102,7 @@ beforeEach(() => {
   answers = new Map();
   hosts = new Map();
   clock = new FakeClock();
+  keptDisk = undefined;
   asked = [];
   silent = new Set();
   lost = [];
@@ -134,6 +138,20 @@ describe('a founder', () => {
     expect(await refusal(config)).toBe(
       `member ${memberId.toString(16)} has already been bootstrapped`,
     );
+  });
+
+  it('that was refused once is refused again while its peers are down', async () => {
+    keptDisk = new FaultyDisk(() => 0);
+    const config = configOf('new');
+    says(B, [record(foundingOf(config).memberId, C, { clientUrls: ['http://10.0.0.3:2379'] })]);
+    const first = await refusal(config);
+    expect(first).toContain('has already been bootstrapped');
+    answers.clear();
+    expect(await refusal(config)).toBe(first);
+    expect(await refusal({ ...config, forceNewCluster: true })).toBe(first);
+    // The remedy of that error still works on this data directory.
+    says(B, [record(1n, A, { name: 'a' }), record(2n, B, { name: 'b' }), record(3n, C)]);
+    expect(await begin(configOf('existing'))).toMatchObject({ joining: { memberId: 3n } });
   });
 
   it('is in its own cluster, with the addresses that it advertises', async () => {

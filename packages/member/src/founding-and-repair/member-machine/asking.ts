@@ -63,6 +63,7 @@ export function pleaOf(move: Move, clusterId: ClusterId | undefined): Plea {
     ...damage?.own,
     clusterId,
     memberId: move.ownId,
+    isEmpty: damage === undefined,
     name,
     peerUrls,
     clusterToken: isProven ? undefined : clusterToken,

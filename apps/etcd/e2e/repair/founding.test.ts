@@ -1,0 +1,127 @@
+/**
+ * Goal: a member without data neither founds its cluster a second time nor takes a place that is not its own. Method: real processes, whose
+ * data directories are deleted and whose addresses are reused.
+ * Promises: founded, placed
+ */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, vi } from 'vitest';
+import type { DaemonProcess } from '../daemon-process.js';
+import { READY, refusalOf, Site, type Machine } from '../join/site.js';
+import { awaitRepairFeature } from './loaded-cluster.js';
+
+const SETTINGS = { timeout: 400_000 };
+
+async function wipe({ dataDir }: Machine, process?: DaemonProcess): Promise<void> {
+  await process?.end();
+  rmSync(dataDir, { recursive: true, force: true });
+}
+
+async function logs(process: DaemonProcess, text: string): Promise<void> {
+  await vi.waitFor(() => {
+    expect(process.stderr).toContain(text);
+  }, SETTINGS);
+}
+
+async function idOf(site: Site, machine: Machine, name: string): Promise<string> {
+  return (await site.members(machine)).find((member) => member.name === name)?.id ?? '';
+}
+
+it(
+  'repairs only the founder itself at its address, and never lets it found again',
+  SETTINGS,
+  async () => {
+    await using site = new Site();
+    const [a, b, c] = [await site.machine('a'), await site.machine('b'), await site.machine('c')];
+    const founding = ['--autopilot', '--initial-cluster-token=production'];
+    const joining = ['--autopilot', `--join=${a.clientUrl}`];
+    const founder = site.start(a, founding);
+    const others = [site.start(b, joining), site.start(c, joining)];
+    await Promise.all([founder, ...others].map((process) => process.line(READY)));
+    await awaitRepairFeature(`--endpoints=${b.clientUrl}`);
+    await site.kvctl(a, 'put', 'owner', 'production');
+    const before = await site.members(b);
+
+    await wipe(a, founder);
+    // The address of --join belongs to no member. It fails at once, because it is a peer URL.
+    const elsewhere = ['--autopilot', `--join=${b.peerUrl}`];
+    for (const [flags, reason] of [
+      [[...founding, '--name=staging'], 'has the name "a", not "staging"'],
+      [['--autopilot', '--initial-cluster-token=staging'], 'another --initial-cluster-token'],
+      [elsewhere, '--join names no client URL of that cluster'],
+    ] as const) {
+      const stranger = site.start(a, flags);
+      await refusalOf(stranger);
+      expect(stranger.stderr.replaceAll('\\"', '"')).toContain(reason);
+      expect(stranger.stderr).toMatch(/the flags describe .* of the running cluster [\da-f]+ \(/);
+      await wipe(a);
+    }
+    expect(await site.members(b)).toEqual(before);
+
+    const repaired = site.start(a, founding);
+    await repaired.line(READY);
+    expect(await site.kvctl(a, 'get', 'owner')).toContain('production');
+
+    // The process is paused, so that the operator is faster than the repair.
+    const id = await idOf(site, b, 'a');
+    await wipe(a, repaired);
+    const waiting = site.start(a, founding);
+    await waiting.line('autopilot asks the cluster to repair this member');
+    waiting.kill('SIGSTOP');
+    await vi.waitFor(() => site.kvctl(b, 'member', 'remove', id), SETTINGS);
+    waiting.kill('SIGCONT');
+    expect(await refusalOf(waiting)).toContain('was removed from its cluster');
+
+    await Promise.all(others.map((process) => process.end()));
+    const again = site.start(a, founding);
+    await logs(again, 'no other member responds');
+    expect(again.stderr).not.toContain('opened the data directory');
+  },
+);
+
+it(
+  'founds strictly only with all members, and the same flags are safe later',
+  SETTINGS,
+  async () => {
+    await using site = new Site();
+    const [a, b, c] = [await site.machine('a'), await site.machine('b'), await site.machine('c')];
+    const backup = join(site.path, 'backup');
+    const flags = [
+      '--strict-founding',
+      `--initial-cluster=a=${a.peerUrl},b=${b.peerUrl},c=${c.peerUrl}`,
+      `--backup-dir=${backup}`,
+    ];
+    const start = (machine: Machine): DaemonProcess => site.start(machine, flags);
+    const waitsFor = (...machines: readonly Machine[]): string =>
+      `respond that they are empty: ${machines.map(({ peerUrl }) => peerUrl).join(', ')}"`;
+    const [early, second] = [start(a), start(b)];
+    await logs(early, waitsFor(c));
+    await early.end();
+    const [first, third] = [start(a), start(c)];
+    await Promise.all([first, second, third].map((process) => process.line(READY)));
+    await site.kvctl(a, 'put', 'greeting', 'hello');
+
+    const id = await idOf(site, a, 'c');
+    await wipe(c, third);
+    expect(await refusalOf(start(c))).toContain('has already been bootstrapped');
+    await vi.waitFor(() => site.kvctl(a, 'member', 'remove', id), SETTINGS);
+    await vi.waitFor(
+      () => site.kvctl(a, 'member', 'add', 'c', `--peer-urls=${c.peerUrl}`),
+      SETTINGS,
+    );
+    const added = start(c);
+    await added.line(READY);
+    expect(await site.kvctl(c, 'get', 'greeting')).toContain('hello');
+
+    // Two empty members of three would be a majority. Only the backup is left to show the cluster.
+    await Promise.all([first.end(), wipe(b, second), wipe(c, added)]);
+    const warned = start(b);
+    await logs(warned, 'has a backup of its cluster');
+    await Promise.all([wipe(b, warned), wipe({ ...b, dataDir: backup })]);
+    const empty = [start(b), start(c)];
+    await Promise.all(empty.map((process) => logs(process, waitsFor(a))));
+    start(a);
+    for (const process of empty)
+      expect(await refusalOf(process)).toContain('already been bootstrapped');
+  },
+);
