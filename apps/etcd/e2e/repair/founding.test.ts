@@ -11,6 +11,8 @@ import { READY, refusalOf, Site, type Machine } from '../join/site.js';
 import { awaitRepairFeature } from './loaded-cluster.js';
 
 const SETTINGS = { timeout: 400_000 };
+/** Each attempt of a command is a process. */
+const RETRIED = { timeout: 120_000, interval: 1000 };
 
 async function wipe({ dataDir }: Machine, process?: DaemonProcess): Promise<void> {
   await process?.end();
@@ -62,14 +64,20 @@ it(
     await repaired.line(READY);
     expect(await site.kvctl(a, 'get', 'owner')).toContain('production');
 
-    // The process is paused, so that the operator is faster than the repair.
+    // A learner takes the only place, so that the next repair has to wait.
+    const learner = [
+      'member',
+      'add',
+      'd',
+      '--learner',
+      `--peer-urls=${(await site.machine('d')).peerUrl}`,
+    ];
+    await vi.waitFor(() => site.kvctl(b, ...learner), RETRIED);
     const id = await idOf(site, b, 'a');
     await wipe(a, repaired);
     const waiting = site.start(a, founding);
     await waiting.line('autopilot asks the cluster to repair this member');
-    waiting.kill('SIGSTOP');
-    await vi.waitFor(() => site.kvctl(b, 'member', 'remove', id), SETTINGS);
-    waiting.kill('SIGCONT');
+    await vi.waitFor(() => site.kvctl(b, 'member', 'remove', id), RETRIED);
     expect(await refusalOf(waiting)).toContain('was removed from its cluster');
 
     await Promise.all(others.map((process) => process.end()));
@@ -104,10 +112,10 @@ it(
     const id = await idOf(site, a, 'c');
     await wipe(c, third);
     expect(await refusalOf(start(c))).toContain('has already been bootstrapped');
-    await vi.waitFor(() => site.kvctl(a, 'member', 'remove', id), SETTINGS);
+    await vi.waitFor(() => site.kvctl(a, 'member', 'remove', id), RETRIED);
     await vi.waitFor(
       () => site.kvctl(a, 'member', 'add', 'c', `--peer-urls=${c.peerUrl}`),
-      SETTINGS,
+      RETRIED,
     );
     const added = start(c);
     await added.line(READY);

@@ -16,6 +16,8 @@ import { foundingOf } from '../../startup/founding.js';
 import { memberToJson, type MemberRecord } from '../../ports/member-record.js';
 
 const CLUSTER = 'cdf818194e3a8c32';
+/** The cluster id with which every peer responds. */
+let cluster: string;
 let answers: Map<string, string>;
 let hosts: Map<string, string>;
 let clock: FakeClock;
@@ -35,7 +37,7 @@ const network: BootstrapNetwork = {
     if (isLost) lost.splice(lost.indexOf(url), 1);
     const body = isLost ? undefined : answers.get(url);
     if (body === undefined) return Promise.reject(new Error('connection refused'));
-    const answer: LookupAnswer = { status: 200, clusterId: CLUSTER, body: Buffer.from(body) };
+    const answer: LookupAnswer = { status: 200, clusterId: cluster, body: Buffer.from(body) };
     return Promise.resolve(answer);
   },
   resolve: (host) => {
@@ -99,6 +101,7 @@ const refusal = (config: MemberConfig): Promise<string> =>
   );
 
 beforeEach(() => {
+  cluster = CLUSTER;
   answers = new Map();
   hosts = new Map();
   clock = new FakeClock();
@@ -170,6 +173,10 @@ describe('a founder', () => {
     const byName = configOf('new', { initialAdvertisePeerUrls: ['http://c.example:2380'] });
     expect(await refusal(byName)).toContain('failed to resolve "http://c.example:2380"');
     hosts.set('c.example', '10.0.0.3');
+    expect(await refusal(byName)).toBe('none');
+    const { clusterId, founders } = foundingOf(byName);
+    cluster = clusterId.toString(16);
+    says(B, founders);
     expect(await refusal(byName)).toBe('none');
     hosts.set('c.example', '10.0.0.4');
     expect(await refusal(byName)).toContain('resolved urls: "http://10.0.0.4:2380" != ');

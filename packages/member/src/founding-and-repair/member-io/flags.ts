@@ -29,10 +29,13 @@ export function flagsOf(config: MemberConfig, entry: Entry, abilities: Abilities
   const namesToken =
     entry.type === 'found' ||
     (entry.type === 'listed' && token !== defaultMemberConfig.initialClusterToken);
+  // A founder may advertise a host name where the list has its address. The cluster knows it by the list.
+  const own =
+    entry.type === 'found' ? initialCluster.find((member) => member.name === name) : undefined;
   return {
     entry,
     name,
-    peerUrls: config.initialAdvertisePeerUrls,
+    peerUrls: own?.peerUrls ?? config.initialAdvertisePeerUrls,
     listedUrls: initialCluster.flatMap((member) => (member.name === name ? [] : member.peerUrls)),
     clusterToken: namesToken ? digestOfToken(token) : undefined,
     memberDir: dataDirOf(config.dataDir, config.walDir).memberDir,

@@ -28,12 +28,16 @@ export function isUnrelated(move: Move, { clusterId, place }: SeenCluster): bool
 /** Returns undefined if no running cluster counts. */
 export function pickCluster(move: Move, sightings: readonly Sighting[]): SeenCluster | undefined {
   const { flags, memory } = move;
+  // The operator may have moved the founder to another peer URL.
+  const founderId = flags.entry.type === 'found' ? flags.entry.memberId : undefined;
   const lists = sightings.flatMap(({ cluster }) => cluster ?? []);
   const seen = lists.map((list): SeenCluster => {
     const same = lists.filter(({ clusterId }) => clusterId === list.clusterId);
     return {
       ...list,
-      place: list.members.find(({ peerUrls }) => sharesUrl(peerUrls, flags.peerUrls)),
+      place:
+        list.members.find(({ peerUrls }) => sharesUrl(peerUrls, flags.peerUrls)) ??
+        list.members.find(({ id }) => id === founderId),
       isEstablished: same.some(({ members }) => members.some(hasPublished)),
     };
   });

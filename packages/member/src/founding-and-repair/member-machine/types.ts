@@ -69,7 +69,7 @@ export interface FailedJoin {
 
 /** A running cluster, as the responses of one survey show it. */
 export interface SeenCluster extends RemoteCluster {
-  /** The member that has a peer URL of this process. */
+  /** The member that has a peer URL of this process, or else its id as a founder. */
   readonly place: MemberRecord | undefined;
   /** Whether a member has published its client URLs, which needs a quorum. */
   readonly isEstablished: boolean;
