@@ -29,7 +29,14 @@ function* accidents({ setting, start }: Scenario, world: World, at: number): Ite
   if (slot.process !== undefined) yield { label: `${at} crashes`, fault: 'crash', to: down };
   if (isStranger(slot)) return;
   const wiped = wiping(world, at);
-  yield { label: `${at} is wiped`, fault: 'wipe', to: wiped };
+  const isLast =
+    world.raft.used.length > 0 && wiped.slots.every(({ disk }) => disk.log === undefined);
+  const looksNew = isLast && setting.strictFounding && !setting.hasBackup;
+  yield {
+    label: `${at} is wiped`,
+    fault: 'wipe',
+    to: looksNew ? { gap: 'all data are lost' } : wiped,
+  };
   if (!setting.isRunning) return;
   for (const role of ['otherName', 'otherToken', 'otherJoin'] as const) {
     const label = `${at} is reused for another cluster (${role})`;

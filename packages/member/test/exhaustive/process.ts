@@ -374,16 +374,15 @@ export class Process {
     const { used } = world.raft;
     if (entry.type !== 'found') throw new Error('only a founder founds');
     const isReused = used.includes(entry.memberId);
-    const hasCopy = world.slots.some((each) => !isStranger(each) && each.disk.log !== undefined);
     // A founder may take its own unused place in a cluster that others have founded. In a strict founding, its nonce proves that.
     const isLate = (entry.isStrict || process.sawFreePlace === true) && process.shown !== 'run';
     let to: Move['to'] | undefined;
     if (process.shown !== undefined && !isLate) {
       to = { violation: 'a process founds a cluster that it was shown to exist' };
-    } else if (isReused && entry.isStrict && (hasCopy || this.#scenario.setting.hasBackup)) {
-      to = { violation: 'a strict founding gives a used id a new log' };
     } else if (isReused) {
-      to = { gap: entry.isStrict ? 'all data are lost' : 'a founder has seen no sign of its past' };
+      to = entry.isStrict
+        ? { violation: 'a strict founding gives a used id a new log' }
+        : { gap: 'a founder has seen no sign of its past' };
     }
     const log = { id: entry.memberId, applied: this.#scenario.founded(this.#at, slot.role) };
     const founded = withDisk(world, this.#at, { log });
