@@ -144,7 +144,10 @@ describe('the operator accepts lost writes', () => {
     for (const { disk } of cluster.members) {
       if (disk.list('/data/member').includes('peer-states')) disk.remove(PEER_STATES);
     }
-    for (const member of cluster.members) await watched.start(member);
+    // The newest copy must win the election. If the two older ones elected a leader, its log would conflict with that copy.
+    for (const member of [leader, at(watched.followers, 0)]) await watched.start(member);
+    await cluster.leader();
+    await watched.start(at(watched.followers, 1));
     await (await cluster.leader()).call(kvService.put, put('after', 'x'));
     await cluster.clock.advance(7000);
     expect(watched.findings()).toEqual([]);
