@@ -335,6 +335,14 @@ describe('a member that waits', () => {
     expect(steps).toEqual([save, save, save]);
   });
 
+  it('gets only the advice about its lost writes if it holds any', () => {
+    const leader: Change = { state: { damage: [{ memberId: 'b', kind: 'conflict' }] } };
+    expect(judge(leader, waiting).findings.map(({ id }) => id)).not.toContain('member-waiting');
+    expect(stepsOf(judge(leader, withdrawn(5000)))).toMatchObject([
+      { args: ['snapshot', 'save', 'lost-writes.db'] },
+    ]);
+  });
+
   it('has a withdrawn member removed only if the others have a quorum and do not repair it', () => {
     expect(stepsOf(judge({}, withdrawn(5000)))).toMatchObject([
       { args: ['member', 'remove', 'b'] },

@@ -3,6 +3,7 @@ import type { MemberParts } from './assemble.js';
 import { hexOf } from './ports/int64.js';
 import type { MemberRecord } from './ports/member-record.js';
 import type { StartPhase, StartProgress } from './ports/start-progress.js';
+import { FINDING_TEXTS } from './services/integrity/finding.js';
 
 /** A member that has this many committed entries left to apply is replaying its log, and not merely busy. */
 const REPLAY_ENTRIES_MIN = 1000;
@@ -19,6 +20,10 @@ export function withdrawnProgress(loss: Error): StartProgress {
 /** Returns undefined if the member follows a leader and has nothing to catch up on. */
 export function progressOf(parts: MemberParts): StartProgress | undefined {
   const { replica } = parts;
+  if (parts.integrity.findings.own?.kind === 'conflict') {
+    const hint = 'stop this member, and copy its data directory to a safe place';
+    return { phase: 'starting', reason: `it ${FINDING_TEXTS.conflict.problem}`, hint };
+  }
   const { commitIndex, appliedIndex, snapshotProgress } = replica;
   if (snapshotProgress !== undefined) return snapshotProgress;
   if (commitIndex - appliedIndex.index >= REPLAY_ENTRIES_MIN) {

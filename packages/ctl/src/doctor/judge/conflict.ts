@@ -1,5 +1,5 @@
 /** Reports the members that hold committed writes which others have lost. */
-import { clusterStep, conflictReporters, labelOfId, type Cluster } from './cluster.js';
+import { clusterStep, conflictReporters, labelOfId, memberStep, type Cluster } from './cluster.js';
 import type { Finding, Notes } from './finding.js';
 import { isConnectedToLeader } from './quorum.js';
 import { capitalized } from './text.js';
@@ -28,6 +28,16 @@ export function findConflicts(cluster: Cluster, notes: Notes): void {
 }
 
 function remedyFor(cluster: Cluster, id: string): Pick<Finding, 'advice' | 'steps'> {
+  const withdrawn = cluster.responders.find(
+    ({ state, endpoint }) => state.id === id && endpoint.waiting?.phase === 'withdrawn',
+  );
+  if (withdrawn !== undefined) {
+    return {
+      advice:
+        'Do not stop it yet: its WAL was deleted, so its open store may be the only copy of those writes. Save a snapshot from it. Once you have that, stop it and run kvctl doctor again.',
+      steps: [memberStep(withdrawn, ['snapshot', 'save', 'lost-writes.db'])],
+    };
+  }
   if (!cluster.hasQuorum) {
     return {
       advice: `Do not delete any data directory. Start the voters that are down, on their own data directories, so that one side gets a majority. ${MANUAL} explains the rest.`,

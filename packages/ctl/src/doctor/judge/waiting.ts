@@ -1,5 +1,11 @@
 /** Reports the members that run but do not serve clients, with the reason and the hint that each gives itself. */
-import { clusterStep, memberStep, type Cluster, type Waiter } from './cluster.js';
+import {
+  clusterStep,
+  conflictReporters,
+  memberStep,
+  type Cluster,
+  type Waiter,
+} from './cluster.js';
 import type { Waiting } from './facts.js';
 import type { Finding, Notes } from './finding.js';
 import { bytesText, capitalized, usageText } from './text.js';
@@ -18,7 +24,9 @@ const NO_ACTION = 'Wait, and leave the member running. It continues by itself.';
 
 export function findWaiting(cluster: Cluster, notes: Notes): void {
   for (const waiter of cluster.waiters) {
-    const { label, waiting } = waiter;
+    const { label, waiting, id } = waiter;
+    // The finding about its lost writes has the only safe advice.
+    if (id !== undefined && conflictReporters(cluster, id).length > 0) continue;
     if (waiting.phase === 'withdrawn') {
       notes.find({
         id: 'wal-deleted',
