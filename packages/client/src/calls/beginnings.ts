@@ -1,33 +1,41 @@
 /**
- * Watches that are being made. `watch(…)`, then `put(…)`: the event of the put is to be seen, also where two members serve the two. So writes that
- * are asked for later wait until the watch stands.
+ * Watches that are being created. After `watch(…)` and then `put(…)`, the watch must yield the event of the put, also if two members serve the
+ * two. So later writes wait until the watch is created, or until its start revision is fixed in another way.
  */
 
-/** Longest time that a watch holds up writes, milliseconds of the machine: a member that hangs must not stop all others. */
+/** After this much real time, a write no longer waits for the watch alone: a member that hangs must not stop the writes to all others. */
 const HOLD_MS_MAX = 500;
 
 export class Beginnings {
-  readonly #all = new Set<Promise<void>>();
+  readonly #all = new Set<() => Promise<unknown>>();
 
   get isEmpty(): boolean {
     return this.#all.size === 0;
   }
 
-  add(beginning: Promise<unknown>): void {
-    const begun = new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, HOLD_MS_MAX);
-      const done = (): void => {
-        clearTimeout(timer);
-        resolve();
-      };
-      beginning.then(done, done);
-    });
-    this.#all.add(begun);
-    void begun.then(() => this.#all.delete(begun));
+  /**
+   * Later writes wait until `beginning` settles. If one has waited long, `secure` is called, once. When its promise settles, the writes cannot be
+   * missed any more, and they go ahead too.
+   */
+  add(beginning: Promise<unknown>, secure?: () => Promise<unknown>): void {
+    let waiting: Promise<void> | undefined;
+    const wait = (): Promise<void> =>
+      (waiting ??= new Promise((resolve) => {
+        const timer = secure && setTimeout(() => void secure().then(done, done), HOLD_MS_MAX);
+        const done = (): void => {
+          clearTimeout(timer);
+          remove();
+          resolve();
+        };
+        beginning.then(done, done);
+      }));
+    const remove = (): void => void this.#all.delete(wait);
+    this.#all.add(wait);
+    beginning.then(remove, remove);
   }
 
-  /** Resolves when all that have been added by now stand, or have taken too long. */
+  /** Resolves when none of those that have been added by now can miss a write. */
   async settled(): Promise<void> {
-    await Promise.all(this.#all);
+    await Promise.all(Array.from(this.#all, (wait) => wait()));
   }
 }

@@ -425,12 +425,12 @@ export class RawClient implements AsyncDisposable {
   }
 
   /**
-   * Writes that are asked for from now on wait for it, half a second at most: a watch that is to see them is being made.
+   * Writes that are asked for from now on wait for it, because a watch that is to see them is being created. See `Beginnings.add`.
    *
    * @internal
    */
-  beginning(begun: Promise<unknown>): void {
-    this.#beginnings.add(begun);
+  beginning(begun: Promise<unknown>, secure?: () => Promise<unknown>): void {
+    this.#beginnings.add(begun, secure);
   }
 
   /**

@@ -1,4 +1,5 @@
 /** Watches for people: events in batches of whole revisions, on top of `resumed.ts`, which does the resuming. */
+import { kvService, RangeRequest, type RangeResponse } from '@kv/proto/kv';
 import { Event_EventType, type WatchResponse } from '@kv/proto/watch';
 import { checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
@@ -144,7 +145,7 @@ export class Watch<Batch>
     const stop = new AbortController();
     const source = new WatchSource(raw, scope, keys, { ...options, signal: stop.signal }, start);
     const isFromNow = !start.list && startRevisionOf(options) === 0;
-    if (isFromNow && !raw.isClosed) raw.beginning(source.created);
+    if (isFromNow && !raw.isClosed) raw.beginning(source.created, () => source.fixStart());
     return new Watch(raw, source, source.batches(), stop, options.signal);
   }
 
@@ -196,7 +197,7 @@ export class Watch<Batch>
   }
 
   /**
-   * Resolves when the server has made the watch (or answered the first list), with its revision then: every later change will be yielded. Rejects
+   * Resolves when the server has made the watch (or answered the first list), with the revision at which it begins: every later change will be yielded. Rejects
    * with what ended the watch before, or at the limits, by default none; the watch goes on then.
    */
   async created(limits: WaitLimits = {}): Promise<number> {
@@ -254,6 +255,10 @@ class WatchSource<Value> {
   #tellCreated: (revision: number) => void = () => undefined;
   #failCreated: (reason: unknown) => void = () => undefined;
   #messages: MessageWatch | undefined;
+  /** Aborts the request for a watch "from now" that the server has not answered yet. */
+  #uncreated: AbortController | undefined;
+  /** The revision after which the watch starts instead, if `fixStart` was quicker than the server. */
+  #fixedRevision: number | undefined;
   onEnd: () => void = () => undefined;
 
   constructor(
@@ -284,6 +289,25 @@ class WatchSource<Value> {
     this.#messages?.requestProgress();
   }
 
+  /**
+   * Gives a watch "from now" that is slow to be created a start revision, so that the client's writes need not wait for it. The revision comes
+   * from a linearizable read, which any member can serve.
+   */
+  async fixStart(): Promise<void> {
+    const { signal } = this.#options;
+    const { key } = watchRequest(this.#scope, this.#keys, {});
+    const request = RangeRequest.create({ key, countOnly: true });
+    const read = (): Promise<RangeResponse> => this.#raw.call(kvService.range, request, { signal });
+    const { header } = await patiently(read, signal, this.#raw).catch(async (error: unknown) => {
+      // Without a revision, the writes have to wait for the watch itself.
+      await this.created;
+      throw error;
+    });
+    if (this.#uncreated === undefined) return;
+    this.#fixedRevision = counterFromWire('revision', header?.revision ?? 0n);
+    this.#uncreated.abort();
+  }
+
   async *batches(): AsyncGenerator<WatchBatch<Value> | ListBatch<Value>, void, undefined> {
     let startRevision = startRevisionOf(this.#options);
     let seenRevision = this.#options.afterRevision ?? 0;
@@ -301,6 +325,11 @@ class WatchSource<Value> {
           yield* this.#events(startRevision, seenRevision);
           return;
         } catch (error) {
+          if (startRevision === 0 && this.#fixedRevision !== undefined) {
+            seenRevision = this.#fixedRevision;
+            startRevision = seenRevision + 1;
+            continue;
+          }
           if (!isCompacted(error) || this.#start.onCompacted === 'throw') throw error;
           isListDue = true;
         }
@@ -332,17 +361,30 @@ class WatchSource<Value> {
     seenRevision: number,
   ): AsyncGenerator<WatchBatch<Value>, void, undefined> {
     const request = watchRequest(this.#scope, this.#keys, { ...this.#options, startRevision });
-    const { signal, requireLeader, onResumed } = this.#options;
+    const { requireLeader, onResumed } = this.#options;
+    this.#uncreated = startRevision === 0 ? new AbortController() : undefined;
+    const { clock } = this.#raw;
+    using scope = new WaitScope(
+      clock,
+      Infinity,
+      () => '',
+      this.#options.signal,
+      this.#uncreated?.signal,
+    );
+    const { signal } = scope;
     this.#messages = resumedWatch(this.#raw, sharedLinks(this.#raw), request, {
       signal,
       requireLeader: requireLeader ?? false,
       seenRevision: BigInt(seenRevision),
       ...(onResumed === undefined ? {} : { onResumed }),
       onCreated: (revision) => {
-        this.#tellCreated(counterFromWire('revision', revision));
+        this.#uncreated = undefined;
+        this.#tellCreated(this.#fixedRevision ?? counterFromWire('revision', revision));
       },
     });
     for await (const answer of this.#messages) {
+      // Once `fixStart` has replaced this request, the next one delivers these events.
+      if (startRevision === 0 && this.#fixedRevision !== undefined) signal.throwIfAborted();
       if (answer.canceled) throw cancelled(answer, await causeOfCancel(this.#raw, request, answer));
       yield this.#batch(answer);
     }
