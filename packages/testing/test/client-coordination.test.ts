@@ -1,6 +1,6 @@
 /** Goal: the edge cases of `getMany`, counters, read-write locks and delayed jobs. Method: one scenario for each, in virtual time. */
-import { Client, prefix, put, text } from '@kv/client';
-import { StatusError } from '@kv/client/transport';
+import { Client, prefix, put, text, when } from '@kv/client';
+import { StatusError, type Transport } from '@kv/client/transport';
 import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createTestCluster } from '../src/index.js';
 import { intercepted, type Interceptor } from './client-faults.js';
@@ -60,6 +60,96 @@ describe('a lock under a shared lease', () => {
     await using lock = await cluster.waitFor(locker.lock('l', { lease }));
     expect(await late?.()).toBeDefined();
     expect(await client.kv.find(lock.key)).toBeDefined();
+  });
+});
+
+describe('a watch that is slow to be created', () => {
+  test('sees a put of its client that did not wait for it', async () => {
+    const connection = cluster.connection();
+    let delayed: (() => void)[] | undefined = [];
+    const transport: Transport = {
+      channel: (endpoint, options) => {
+        const channel = connection.transport.channel(endpoint, options);
+        const stream = channel.stream.bind(channel);
+        channel.stream = (...args) => {
+          const call = stream(...args);
+          const send = call.send.bind(call);
+          call.send = (message) => {
+            if (delayed === undefined) send(message);
+            else delayed.push(send.bind(call, message));
+          };
+          return call;
+        };
+        return channel;
+      },
+    };
+    await using slow = await Client.open({ ...connection, transport });
+    await using watch = slow.watch(prefix('k/'));
+    await slow.kv.put('k/first', '');
+    for (const send of delayed) send();
+    delayed = undefined;
+    await watch.created();
+    await slow.kv.put('k/second', '');
+    const keys: string[] = [];
+    for await (const batch of watch) {
+      keys.push(...batch.events.map(({ kv }) => kv.keyText()));
+      if (keys.includes('k/second')) break;
+    }
+    expect(keys).toEqual(['k/first', 'k/second']);
+  });
+});
+
+describe('a work queue', () => {
+  test.each(['own', 'shared'])(
+    'gives back the attempt of an aborted take under its %s lease',
+    async (kind) => {
+      await client.queue('q').add('job');
+      const abort = new AbortController();
+      await using consumer = await faultyClient(async (count, send) => {
+        const response = await send();
+        // The first transaction reads the queue, and the second claims the job.
+        if (count === 2) abort.abort(new Error('shutting down'));
+        return response;
+      });
+      const shared = kind === 'shared' ? { lease: await consumer.lease.session(60) } : {};
+      const taking = consumer.queue('q').take({ ...shared, signal: abort.signal });
+      await expect(cluster.waitFor(taking)).rejects.toThrow('shutting down');
+      await using job = await cluster.waitFor(client.queue('q').take());
+      expect(job.attempt).toBe(1);
+    },
+  );
+
+  test('adds jobs only if their transaction succeeds', async () => {
+    const queue = client.queue('q');
+    const order = () =>
+      client.kv.transact({
+        if: [when.missing('order')],
+        then: [
+          put('order', ''),
+          queue.addOperation('now'),
+          queue.addOperation('later', { delaySeconds: 60 }),
+        ],
+      });
+    expect([(await order()).succeeded, (await order()).succeeded]).toEqual([true, false]);
+    expect([await queue.size(), (await queue.delayed()).length]).toEqual([1, 1]);
+  });
+
+  test('keeps why and when a job failed, until it is retried or discarded', async () => {
+    const queue = client.queue('q');
+    await queue.add('job', { id: 'a' });
+    await (await queue.take({ attemptsMax: 1 })).fail(new Error('no printer'));
+    const [failed] = await queue.failed();
+    expect(failed).toMatchObject({
+      reason: 'Error: no printer',
+      failedAt: expect.any(Date) as unknown,
+    });
+    const name = { id: 'a', priority: 50_000 };
+    await queue.retry(name);
+    expect(await client.kv.count(prefix('q/'))).toBe(1);
+    await (await queue.take({ attemptsMax: 1 })).release();
+    expect((await queue.failed())[0]?.reason).toContain('released without');
+    expect([await queue.discard(name), await queue.discard(name)]).toEqual([true, false]);
+    expect(await client.kv.count(prefix('q/'))).toBe(0);
   });
 });
 

@@ -234,7 +234,7 @@ describe('a job that always fails', () => {
     expect(failed.map((item) => [item.id, item.priority, item.text()])).toEqual([
       ['bad', 50_000, 'bad'],
     ]);
-    expect([await queue.size(), await client.kv.count({ prefix: 'mails/' })]).toEqual([0, 1]);
+    expect([await queue.size(), await client.kv.count({ prefix: 'mails/' })]).toEqual([0, 2]);
     expect(await Promise.all([...failed, ...failed].map((item) => queue.retry(item)))).toEqual([
       true,
       false,

@@ -33,6 +33,7 @@ export class Job<Value = Uint8Array> extends Held {
   readonly #name: string;
   readonly #stored: Uint8Array;
   #isDone = false;
+  #reason = 'the job was released without `done`';
   /** The item, decoded by the codec of the queue. If the codec refuses it, reading this throws `KvError` of code `codec`. */
   declare readonly value: Value;
   /** The revision at which the item was added. */
@@ -82,6 +83,14 @@ export class Job<Value = Uint8Array> extends Held {
     await this.release();
   }
 
+  /**
+   * Like `release`, with a reason: a text or an error. If this was the last attempt, `Queue.failed` shows the reason, cut to 1,000 characters.
+   */
+  fail(reason: unknown): Promise<void> {
+    this.#reason = String(reason);
+    return this.release();
+  }
+
   /** @internal */
   protected override releasedError(): KvError {
     const [state, remedy] = this.#isDone
@@ -99,9 +108,13 @@ export class Job<Value = Uint8Array> extends Held {
     if (this.#isDone) return;
     const { keys, count, attemptsMax, retryDelaySeconds } = this.#attempt;
     if (count >= attemptsMax) {
-      const isSetAside = await this.#unclaim(keys.setAside(this.#name, this.#stored)).catch(
-        () => false,
-      );
+      const failure = {
+        atMs: this.#client.raw.clock.wallMs?.() ?? Date.now(),
+        reason: this.#reason,
+      };
+      const isSetAside = await this.#unclaim(
+        keys.setAside(this.#name, this.#stored, failure),
+      ).catch(() => false);
       if (isSetAside) return;
     }
     // The first retry is immediate: a consumer that shuts down hands its item to the next one.

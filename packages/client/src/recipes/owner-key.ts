@@ -7,7 +7,7 @@
 import { KvError } from '../calls/errors.js';
 import { atMost, GIVE_UP_MS_MAX, patiently, unlessAborted } from '../calls/wait.js';
 import type { KeyValue } from '../data/key-value.js';
-import { del, when } from '../operations/operation.js';
+import { del, when, type Operations } from '../operations/operation.js';
 import type { HeldLease, RecipeClient } from './recipe-client.js';
 
 /** What a caller of a recipe works with while it waits. */
@@ -38,6 +38,13 @@ export interface Creation {
   readonly existing: KeyValue | undefined;
 }
 
+export interface CreationOptions {
+  /** Whether a transient error ends the attempt. */
+  readonly once?: boolean;
+  /** Takes back what the transaction writes beside the key. It runs together with the deletion of the key. */
+  readonly undo?: Operations;
+}
+
 /** By the signal of the session, which every object that stands for the lease shares, and which is collected with it. */
 const reservedKeys = new WeakMap<AbortSignal, Set<string>>();
 
@@ -57,21 +64,24 @@ function reserve({ signal }: HeldLease, key: string): () => void {
 
 /**
  * Creates `key`, which must not be reserved, by the transaction that `create` sends. Resolves with the position, or with the failed transaction.
- * `once`: a transient error is not retried. A caller that fails or gives up leaves no key behind under a lease that lives on.
+ * A caller that fails or gives up deletes the key, if its lease lives on. A request that is applied only after that
+ * leaves the key until the lease ends.
  */
 export async function createOwnerKey(
   { client, lease, ownsLease, signal }: Attempt,
   key: string,
   create: (signal: AbortSignal) => Promise<Creation>,
-  once = false,
+  { once = false, undo = [] }: CreationOptions = {},
 ): Promise<QueuePosition | Creation> {
   const unreserve = reserve(lease, key);
+  // A lease of its own is revoked, which deletes the key but nothing else.
+  const needsCleanup = !ownsLease || undo.length > 0;
   const sent = { mayExist: false, request: Promise.resolve<unknown>(undefined) };
   const send = async (): Promise<QueuePosition | Creation> => {
     const isRetry = sent.mayExist;
     sent.mayExist = true;
-    // Under a shared lease the request is not cancelled with the caller: the cleanup has to come after it.
-    const request = create(ownsLease ? signal : lease.signal);
+    // A cleanup has to come after the request, so the request is then not cancelled with the caller.
+    const request = create(needsCleanup ? lease.signal : signal);
     sent.request = request;
     const creation = await unlessAborted(request, signal).catch((error: unknown) => {
       const isRefused = !signal.aborted && error instanceof KvError && error.outcome === 'definite';
@@ -90,10 +100,9 @@ export async function createOwnerKey(
     signal.throwIfAborted();
     return await (once ? send() : patiently(send, signal, client.raw));
   } catch (error) {
-    // A lease of its own is revoked, which deletes the key.
-    if (ownsLease || !sent.mayExist) unreserve();
+    if (!needsCleanup || !sent.mayExist) unreserve();
     else {
-      const cleanup = deleteAfter(sent.request, client, lease, key).finally(unreserve);
+      const cleanup = deleteAfter(sent.request, client, lease, key, undo).finally(unreserve);
       await atMost(GIVE_UP_MS_MAX, cleanup, client.raw);
     }
     throw error;
@@ -105,6 +114,7 @@ async function deleteAfter(
   client: RecipeClient,
   lease: HeldLease,
   key: string,
+  undo: Operations,
 ): Promise<void> {
   await request.catch(() => undefined);
   const { signal } = lease;
@@ -114,7 +124,7 @@ async function deleteAfter(
   // So the deletion names this key by its create revision.
   const transaction = {
     if: [when.createRevision(key, '=', found.createRevision)],
-    then: [del(key)],
+    then: [del(key), ...undo],
   };
   await patiently(() => client.kv.transact(transaction, { signal }), signal, client.raw);
 }

@@ -110,7 +110,7 @@ export async function joinEmptyQueue(
       const { succeeded, revision } = await client.kv.transact(transaction, { signal });
       return { succeeded, revision, existing: undefined };
     };
-    const created = await createOwnerKey(attempt, key, create, true);
+    const created = await createOwnerKey(attempt, key, create, { once: true });
     if ('key' in created) return created;
     const { waiters, revision } = await readWaiters(client, name, 1, { signal });
     if (waiters.length > 0) return undefined;

@@ -4,7 +4,14 @@
  */
 import type { CallSettings } from '../calls/raw.js';
 import type { KeyValue } from '../data/key-value.js';
-import { del, get, put, when, type GetOperation } from '../operations/operation.js';
+import {
+  del,
+  get,
+  put,
+  when,
+  type GetOperation,
+  type Transaction,
+} from '../operations/operation.js';
 import type { QueueKeys } from './queue-keys.js';
 import type { RecipeClient } from './recipe-client.js';
 
@@ -30,13 +37,8 @@ export class QueueSchedule {
     this.#keys = keys;
   }
 
-  /** False if a job of this name is delayed or in the queue already. */
-  async add(
-    job: string,
-    value: Uint8Array,
-    dueMs: number,
-    settings: CallSettings,
-  ): Promise<boolean> {
+  /** The transaction that adds a delayed job. It fails if a job of this name is delayed or in the queue already. */
+  adding(job: string, value: Uint8Array, dueMs: number): Transaction {
     const keys = this.#keys;
     const time = String(dueMs).padStart(TIME_DIGITS, '0');
     const [index, scheduled] = [
@@ -44,14 +46,10 @@ export class QueueSchedule {
       keys.key('scheduled', `${time}/${job}`),
     ];
     // The third condition makes this request larger than the one that moves the job, so a job that was accepted can always be moved.
-    const { succeeded } = await this.#client.kv.transact(
-      {
-        if: [when.missing(keys.key('items', job)), when.missing(index), when.missing(scheduled)],
-        then: [put(scheduled, value), put(index, time)],
-      },
-      settings,
-    );
-    return succeeded;
+    return {
+      if: [when.missing(keys.key('items', job)), when.missing(index), when.missing(scheduled)],
+      then: [put(scheduled, value), put(index, time)],
+    };
   }
 
   /** False if the job is not delayed, or has been moved into the queue. */

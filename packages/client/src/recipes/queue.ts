@@ -13,7 +13,16 @@ import { backoff, patiently, WaitScope, type WaitLimits } from '../calls/wait.js
 import { bytes, checkCodec, type Codec } from '../data/codec.js';
 import type { Bytes } from '../data/data.js';
 import type { KeyValue } from '../data/key-value.js';
-import { del, find, get, put, when, type Condition } from '../operations/operation.js';
+import {
+  del,
+  find,
+  get,
+  put,
+  when,
+  type Condition,
+  type NestedOperation,
+  type Transaction,
+} from '../operations/operation.js';
 import { Job } from './job.js';
 import { underLease, type LeaseOptions } from './lease-scope.js';
 import {
@@ -24,7 +33,7 @@ import {
   type QueuePosition,
 } from './owner-key.js';
 import { encodePayload, withPayload } from './payload.js';
-import { jobName, parseJobName, QueueKeys } from './queue-keys.js';
+import { jobName, parseFailure, parseJobName, QueueKeys } from './queue-keys.js';
 import { untilChanged } from './queue-position.js';
 import { QueueSchedule, type ScheduledJob } from './queue-schedule.js';
 import type { RecipeClient } from './recipe-client.js';
@@ -65,6 +74,10 @@ export interface TakeOptions extends LeaseOptions, WaitLimits {
 export interface FailedJob<Value = Uint8Array> {
   readonly id: string;
   readonly priority: number;
+  /** What the last attempt passed to `Job.fail`, or else how that attempt ended. Absent if a client of version 0.3 has set the item aside. */
+  readonly reason?: string;
+  /** When the item was set aside, by the clock of the consumer that did it. Absent in the same case. */
+  readonly failedAt?: Date;
   /** If the codec refuses the item, reading this throws `KvError` of code `codec`. */
   readonly value: Value;
   /** The item as text. */
@@ -128,35 +141,50 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
 
   /** Adds an item behind those of its priority, now or after a delay. False if one with this `id` and priority is in the queue or delayed already. */
   async add(value: Input, options: AddOptions = {}): Promise<boolean> {
+    const { transaction, itemOnly } = this.#adding(value, options);
+    const settings = callSettings(options);
+    const run = async (chosen: Transaction): Promise<boolean> =>
+      (await this.#client.kv.transact(chosen, settings)).succeeded;
+    try {
+      return await run(transaction);
+    } catch (error) {
+      // A producer that was set up for version 0.2 may have permission for `<name>/items/` only.
+      const isRefused = error instanceof KvError && error.outcome === 'definite';
+      if (isRefused && error.code === 'permissionDenied' && itemOnly !== undefined)
+        return run(itemOnly);
+      throw error;
+    }
+  }
+
+  /**
+   * Returns an operation that does what `add` does, for a transaction of the client or namespace that this queue belongs to. The item is then added
+   * together with the transaction's other writes, or not at all. The operation's result has `succeeded: false` if the `id` exists already.
+   */
+  addOperation(value: Input, options: Omit<AddOptions, keyof CallSettings> = {}): NestedOperation {
+    return { type: 'txn', ...this.#adding(value, options).transaction };
+  }
+
+  /** `itemOnly` is a weaker form of the transaction that touches only `<name>/items/`, if there is one. */
+  #adding(
+    value: Input,
+    options: AddOptions,
+  ): { readonly transaction: Transaction; readonly itemOnly?: Transaction } {
     const {
       priority = PRIORITY_DEFAULT,
       id = crypto.randomUUID(),
       delaySeconds,
       runAt,
     } = checked(options, 'queue.add');
-    const settings = callSettings(options);
     const job = checkedJobName({ priority, id });
     const nowMs = this.#wallMs();
     const dueMs = dueTimeOf(delaySeconds ?? undefined, runAt ?? undefined, nowMs);
     const encoded = encodePayload(this.#codec, value, `an item of queue "${this.name}"`);
-    if (dueMs > nowMs) return this.#schedule.add(job, encoded, dueMs, settings);
+    if (dueMs > nowMs) return { transaction: this.#schedule.adding(job, encoded, dueMs) };
     const key = this.#keys.key('items', job);
-    const addUnless = async (...existing: readonly string[]): Promise<boolean> => {
-      const transaction = {
-        if: existing.map((each) => when.missing(each)),
-        then: [put(key, encoded)],
-      };
-      return (await this.#client.kv.transact(transaction, settings)).succeeded;
-    };
-    if (options.id === undefined) return addUnless(key);
-    try {
-      return await addUnless(key, this.#keys.key('due-times', job));
-    } catch (error) {
-      // A producer that was set up for version 0.2 may have permission for `<name>/items/` only.
-      const isRefused = error instanceof KvError && error.outcome === 'definite';
-      if (isRefused && error.code === 'permissionDenied') return addUnless(key);
-      throw error;
-    }
+    const itemOnly = { if: [when.missing(key)], then: [put(key, encoded)] };
+    if (options.id === undefined) return { transaction: itemOnly };
+    const notDelayed = when.missing(this.#keys.key('due-times', job));
+    return { transaction: { ...itemOnly, if: [...itemOnly.if, notDelayed] }, itemOnly };
   }
 
   /** The delayed items that have not entered the queue yet, the earliest first. */
@@ -212,7 +240,20 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
     const kvs = await this.#client.kv
       .range(this.#keys.range('failed'), checked(settings, 'call'))
       .toArray();
-    return kvs.map((kv) => this.#listed(this.#keys.jobOf('failed', kv), kv, {}));
+    if (kvs.length === 0) return [];
+    const records = await this.#client.kv.range(this.#keys.range('failures'), settings).toArray();
+    const recordOf = new Map(records.map((kv) => [this.#keys.jobOf('failures', kv), kv]));
+    return kvs.map((kv) => {
+      const job = this.#keys.jobOf('failed', kv);
+      const record = recordOf.get(job);
+      // An older client leaves the record behind when it retries the item.
+      const failure = record?.modRevision === kv.modRevision ? parseFailure(record) : undefined;
+      return this.#listed(
+        job,
+        kv,
+        failure ? { reason: failure.reason, failedAt: new Date(failure.atMs) } : {},
+      );
+    });
   }
 
   /** Returns an item of `failed` to the queue, with no attempts counted. False if it is not set aside, or an item with its id is in the queue. */
@@ -227,7 +268,7 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
     const { succeeded } = await this.#client.kv.transact(
       {
         if: [when.modRevision(from, '=', kv.modRevision), when.missing(to)],
-        then: [put(to, kv.bytes), del(from)],
+        then: [put(to, kv.bytes), del(from), del(this.#keys.key('failures', job))],
       },
       settings,
     );
@@ -239,8 +280,13 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
     failed: Pick<FailedJob, 'id' | 'priority'>,
     settings: CallSettings = {},
   ): Promise<boolean> {
-    const key = this.#keys.key('failed', checkedJobName(failed));
-    return (await this.#client.kv.delete(key, checked(settings, 'call'))).deleted > 0;
+    const job = checkedJobName(failed);
+    const then = [
+      del(this.#keys.key('failed', job)),
+      del(this.#keys.key('failures', job)),
+    ] as const;
+    const { results } = await this.#client.kv.transact({ then }, checked(settings, 'call'));
+    return (results[0]?.deleted ?? 0) > 0;
   }
 
   #wallMs(): number {
@@ -380,17 +426,21 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
   ): Promise<QueuePosition | undefined> {
     const { lease } = attempt;
     const key = this.#keys.key('claims', job);
+    const counter = this.#keys.key('attempts', job);
     const then = [
       put(key, lease.id.toString(16), { lease }),
-      put(this.#keys.key('attempts', job), String(attemptsBefore + 1)),
+      put(counter, String(attemptsBefore + 1)),
     ];
-    const created = await createOwnerKey(attempt, key, async (signal): Promise<Creation> => {
+    // A caller that gives up before it has the job has not run it, so it gives the attempt back.
+    const undo = [attemptsBefore === 0 ? del(counter) : put(counter, String(attemptsBefore))];
+    const create = async (signal: AbortSignal): Promise<Creation> => {
       const { succeeded, revision, results } = await this.#client.kv.transact(
         { if: untouched, then, else: [find(key)] },
         { signal },
       );
       return { succeeded, revision, existing: succeeded ? undefined : results[0] };
-    });
+    };
+    const created = await createOwnerKey(attempt, key, create, { undo });
     return 'key' in created ? created : undefined;
   }
 
@@ -399,7 +449,11 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
     { job, item, untouched }: Candidate,
     { client, signal }: Attempt,
   ): Promise<boolean> {
-    const transaction = { if: untouched, then: this.#keys.setAside(job, item.bytes) };
+    const failure = {
+      atMs: this.#wallMs(),
+      reason: 'the last consumer stopped, or lost its lease',
+    };
+    const transaction = { if: untouched, then: this.#keys.setAside(job, item.bytes, failure) };
     try {
       await patiently(() => client.kv.transact(transaction, { signal }), signal, client.raw);
       return true;

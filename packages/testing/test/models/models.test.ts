@@ -128,7 +128,8 @@ function queue(world: World): Model {
       expect(added.filter((id) => !finished.has(id) && !failed.includes(id))).toEqual([]);
       expect(failed.filter((id) => done.has(id) || !added.includes(id))).toEqual([]);
       expect(failed.filter((id) => id.startsWith('good')).length).toBeLessThan(added.length / 4);
-      expect(await world.admin.kv.count({ prefix: 'mails/' })).toBe(failed.length);
+      // A job that was set aside keeps its item and the record of its failure.
+      expect(await world.admin.kv.count({ prefix: 'mails/' })).toBe(2 * failed.length);
     },
   };
 }
