@@ -9,6 +9,7 @@ import { PeerError, errorOf } from '@kv/member';
 import { explainRefusal } from './certificate-refusal.js';
 import { collect } from './collect-body.js';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
+import { lookUpPeer } from '../tls/host-lookups.js';
 import {
   BODY_BYTES_MAX,
   PIPELINE_POSTS_MAX,
@@ -204,7 +205,9 @@ export class HttpClient {
     const send = isSecure(url) ? secureRequest : request;
     const all = isSecure(url) ? { ...this.#tls?.current, ...options } : options;
     const [, socketPath, host, path = '/'] = SOCKET_URL.exec(url) ?? [];
-    return socketPath === undefined ? send(url, all) : send({ ...all, socketPath, host, path });
+    return socketPath === undefined
+      ? send(url, { ...all, lookup: lookUpPeer })
+      : send({ ...all, socketPath, host, path });
   }
 }
 

@@ -3,7 +3,8 @@
  * client/pkg/transport/listener_tls.go).
  */
 import type { X509Certificate } from 'node:crypto';
-import { lookup, reverse } from 'node:dns/promises';
+import { reverse } from 'node:dns/promises';
+import { hostLookups } from './host-lookups.js';
 
 /** A DNS resolver: the system's, or a fake in tests. Both methods reject if the lookup finds nothing. */
 export interface Resolver {
@@ -15,7 +16,7 @@ export interface Resolver {
 
 export const systemResolver: Resolver = {
   reverse,
-  forward: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
+  forward: async (name) => (await hostLookups.addressesOf(name)).map(({ address }) => address),
 };
 
 const alternatives = (certificate: X509Certificate, kind: string): readonly string[] =>
