@@ -2,7 +2,10 @@
  * Sends the requests for one S3 bucket, and remembers the bucket's region once the server has redirected a request
  * there.
  */
+import type { AgentOptions } from 'node:https';
+import { createSecureContext } from 'node:tls';
 import type { S3Client, S3Package } from './s3-client.js';
+import { trustedAuthorities } from './s3-trust.js';
 
 const CONNECT_MS = 10_000;
 /** How long a connection may stay silent before its request fails. */
@@ -81,7 +84,11 @@ export class S3Connection {
       this.#clients.get(region) ??
       new this.#sdk.S3Client({
         region,
-        requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: IDLE_MS },
+        requestHandler: {
+          connectionTimeout: CONNECT_MS,
+          socketTimeout: IDLE_MS,
+          httpsAgent: agentOptions(),
+        },
         // Not every server supports the SDK's newer checksums. Uploads carry Content-MD5 instead, and every backup file
         // ends with its own SHA-256.
         requestChecksumCalculation: 'WHEN_REQUIRED',
@@ -91,6 +98,12 @@ export class S3Connection {
     this.#clients.set(region, client);
     return client;
   }
+}
+
+/** One context serves all connections, because parsing a few hundred authorities for each would block the thread. */
+function agentOptions(): AgentOptions {
+  const ca = trustedAuthorities(process.env);
+  return ca === undefined ? {} : { secureContext: createSecureContext({ ca }) };
 }
 
 function regionNamedBy(error: unknown): string | undefined {
