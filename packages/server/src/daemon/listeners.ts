@@ -20,6 +20,8 @@ import { StartError } from './start-error.js';
  * etcd reserves the same number.
  */
 const DESCRIPTORS_RESERVED = 150;
+/** How many of the reserved descriptors the peer listeners may use when clients have taken all others. The metrics listeners may use half of them. */
+const RESERVED_CONNECTIONS = 60;
 /** The connection limit if the system does not report a limit on file descriptors. */
 const CONNECTIONS_MAX_UNKNOWN = 100_000;
 
@@ -205,7 +207,9 @@ export async function openListeners(
   logger: Logger,
   budget?: ListenerOptions['budget'],
 ): Promise<Listeners> {
-  const common = { logger, connectionsMax: connectionsMax(), reusePort: daemon.socketReusePort };
+  const clientsMax = connectionsMax();
+  const openCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  const common = { logger, connectionsMax: clientsMax, reusePort: daemon.socketReusePort };
   const tls = daemonTls(daemon, logger);
   const { ioThreads = 0 } = daemon;
   const plainly = (options: ListenerOptions): Promise<Listener> => Listener.open(options);
@@ -218,7 +222,9 @@ export async function openListeners(
     urls: readonly EtcdUrl[],
     endpoint: 'client' | 'peer',
     openListener: (options: ListenerOptions) => Promise<T>,
+    reserved = 0,
   ): Promise<readonly T[]> => {
+    const allConnections = { open: openCount, max: clientsMax + reserved };
     const listeners: T[] = [];
     // A peer address with both schemes stays an error, as in etcd: it would admit peers that have no certificate.
     for (const url of endpoint === 'client' ? onePerAddress(urls) : urls) {
@@ -236,7 +242,14 @@ export async function openListeners(
           hint: 'clients without TLS need no certificate; remove the plain URL once all clients use TLS',
         });
       }
-      const options = { ...common, ...counted, endpoint, ownFamilyOnly, allowsPlaintext };
+      const options = {
+        ...common,
+        ...counted,
+        endpoint,
+        ownFamilyOnly,
+        allowsPlaintext,
+        allConnections,
+      };
       const listener = await open(url, options, tls[endpoint], openListener);
       opened.push(listener);
       listeners.push(listener);
@@ -247,13 +260,23 @@ export async function openListeners(
     logger.log('info', 'configuring peer listeners', {
       'listen-peer-urls': texts(daemon.listenPeerUrls),
     });
-    const peer = await openAll(daemon.listenPeerUrls.map(asPeersDialIt), 'peer', plainly);
+    const peer = await openAll(
+      daemon.listenPeerUrls.map(asPeersDialIt),
+      'peer',
+      plainly,
+      RESERVED_CONNECTIONS,
+    );
     logger.log('info', 'configuring client listeners', {
       'listen-client-urls': texts(daemon.listenClientUrls),
     });
     const client = await openAll(daemon.listenClientUrls, 'client', threaded);
     const clientHttp = await openAll(daemon.listenClientHttpUrls, 'client', plainly);
-    const metrics = await openAll(daemon.listenMetricsUrls, 'client', plainly);
+    const metrics = await openAll(
+      daemon.listenMetricsUrls,
+      'client',
+      plainly,
+      RESERVED_CONNECTIONS / 2,
+    );
     return { peer, client, clientHttp, metrics, toPeers: tls.toPeers };
   } catch (error) {
     await Promise.all(opened.map((listener) => listener.close()));

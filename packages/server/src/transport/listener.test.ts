@@ -147,6 +147,22 @@ describe('a listener', () => {
     await expect.poll(() => get(listener).catch(() => 'refused')).toBe('hello');
   });
 
+  it('shares a count with other listeners, in which some have more room', async () => {
+    const count = new Int32Array(new SharedArrayBuffer(4));
+    const openWith = async (max: number) => {
+      const listener = await open({ allConnections: { open: count, max } });
+      listener.serve({ http: hello });
+      return listener;
+    };
+    const [one, other, forPeers] = [await openWith(1), await openWith(1), await openWith(2)];
+    const first = dial(one);
+    await expect.poll(() => count[0]).toBe(1);
+    await closed(dial(other));
+    expect(await get(forPeers)).toBe('hello');
+    first.destroy();
+    await expect.poll(() => get(other).catch(() => 'refused')).toBe('hello');
+  });
+
   it('ends connections that never send a whole request head, however slowly they go on', async () => {
     const listener = await open({ requestHeadTimeoutMs: 200 });
     listener.serve({ http: hello });

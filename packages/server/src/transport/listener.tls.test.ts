@@ -344,8 +344,11 @@ describe('a TLS listener', () => {
     await expect.poll(rejections).toEqual(['i/o timeout']);
   });
 
-  it('counts its connections, and is closed when they are', async () => {
-    const listener = await open({}, { connectionsMax: 1 });
+  it.each([
+    ['by itself', { connectionsMax: 1 }],
+    ['with other listeners', { allConnections: { open: new Int32Array(1), max: 1 } }],
+  ])('counts its connections %s, and is closed when they are', async (_how, limit) => {
+    const listener = await open({}, limit);
     const first = await say(listener, preface, h2);
     expect((await say(listener, preface, h2)).answer).not.toBe('rpc');
     first.socket.destroy();

@@ -93,6 +93,11 @@ export interface ListenerOptions {
   readonly logger: Logger;
   /** The most connections that may be open. Further connections are closed immediately. */
   readonly connectionsMax: number;
+  /**
+   * A second limit, on the connections of all listeners of the process together. `open` has one element, their number, in memory that the I/O
+   * threads share. This listener closes a new connection if `max` are open.
+   */
+  readonly allConnections?: { readonly open: Int32Array; readonly max: number };
   readonly reusePort?: boolean;
   /**
    * Whether a wildcard address binds only its own IP family, so that another listener can bind the other family. The
@@ -181,9 +186,7 @@ export class Listener implements AsyncDisposable {
     this.#sweeper.unref();
     this.#server.maxConnections = options.connectionsMax;
     this.#server.on('drop', () => {
-      options.logger.log('warn', 'closed a connection: too many are open', {
-        'connections-max': options.connectionsMax,
-      });
+      this.#logTooMany(options.connectionsMax);
     });
   }
 
@@ -307,8 +310,34 @@ export class Listener implements AsyncDisposable {
     for (const [socket, untilMs] of this.#waitingUntil) if (untilMs < nowMs) socket.destroy();
   }
 
+  /** Counts the socket among the connections of the process. Closes it and returns false if there is no room for it. */
+  #count(socket: Socket): boolean {
+    const { allConnections: all } = this.#options;
+    if (all === undefined) return true;
+    if (Atomics.add(all.open, 0, 1) < all.max) {
+      socket.on('close', this.#uncount);
+      return true;
+    }
+    this.#uncount();
+    socket.destroy();
+    this.#logTooMany(all.max);
+    return false;
+  }
+
+  readonly #uncount = (): void => {
+    const { allConnections: all } = this.#options;
+    if (all !== undefined) Atomics.sub(all.open, 0, 1);
+  };
+
+  #logTooMany(max: number): void {
+    this.#options.logger.log('warn', 'closed a connection: too many are open', {
+      'connections-max': max,
+    });
+  }
+
   #accept(socket: Socket): void {
     acceptBursts.accepted();
+    if (!this.#count(socket)) return;
     if (this.#accounts?.admit(socket) === false) return;
     this.#own(socket);
     this.#begin(socket);
