@@ -1,6 +1,6 @@
 /** The memory limit is the smallest hard limit up the cgroup hierarchy. Method: the kernel's files as texts. */
 import { expect, it } from 'vitest';
-import { cgroupMemoryLimit, warnOfLowMemory } from './memory-limit.js';
+import { cgroupMemoryLimit, followMemoryLimit, warnOfLowMemory } from './memory-limit.js';
 
 const V1_UNLIMITED = '9223372036854771712\n';
 const V2_MOUNT = '30 24 0:26 / /sys/fs/cgroup rw shared:4 - cgroup2 cgroup2 rw,nsdelegate\n';
@@ -56,4 +56,10 @@ it('a limit below the minimum gets a warning that names the minimum', () => {
   const log = (_level: string, message: string): void => void lines.push(message);
   for (const mib of [128, 256]) warnOfLowMemory(mib * 1024 * 1024, { enabled: () => true, log });
   expect(lines).toEqual(['the memory limit is below the minimum of 256 MiB']);
+});
+
+it('sees a changed limit within ten seconds, without reading it at every call', () => {
+  const limits = [1000, 2000];
+  const limitAt = followMemoryLimit(() => limits.shift() ?? 0);
+  expect([0, 9999, 10_000, 10_001].map(limitAt)).toEqual([1000, 1000, 2000, 2000]);
 });

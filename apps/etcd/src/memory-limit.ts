@@ -76,6 +76,20 @@ export function processMemoryLimit(): number {
   return Math.min(limitBytes || Infinity, totalmem());
 }
 
+/** How long a limit that was read is used. A pod can be resized while it runs. */
+const LIMIT_AGE_MS_MAX = 10_000;
+
+/** Returns a function that gives the limit at a monotonic time, and calls `read` again when the last result is old. */
+export function followMemoryLimit(
+  read: () => number = processMemoryLimit,
+): (nowMs: number) => number {
+  let last = { bytes: 0, atMs: -Infinity };
+  return (nowMs) => {
+    if (nowMs - last.atMs >= LIMIT_AGE_MS_MAX) last = { bytes: read(), atMs: nowMs };
+    return last.bytes;
+  };
+}
+
 /**
  * Logs a warning at the start if the memory limit is so low that the member will refuse writes after very little data.
  */

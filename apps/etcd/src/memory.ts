@@ -12,7 +12,7 @@ import { limitDeadBuffers, type MemoryGauge } from '@kv/server';
 import { heapLimit, nearestLimit, provokeCollection } from '@kv/server/daemon';
 import { findAllocator, keepSpareMemory, limitFreedMemory } from './allocator.js';
 import { countBuffers, HAS_LITTLE_MEMORY, letHeapGrow, limitYoungGeneration } from './heap.js';
-import { processMemoryLimit } from './memory-limit.js';
+import { followMemoryLimit } from './memory-limit.js';
 
 /**
  * Above this fraction of a memory limit, the memory gauge triggers garbage collections. It is a little below the
@@ -62,7 +62,7 @@ export function memoryGauge(): MemoryGauge {
     letHeapGrow(heapBytes);
     countBuffers(externalBytes);
   }).observe({ entryTypes: ['gc'] });
-  const processLimitBytes = processMemoryLimit();
+  const processLimitAt = followMemoryLimit();
   const heapLimitBytes = heapLimit(
     [process.env['NODE_OPTIONS'], ...process.execArgv].join(' '),
     getHeapStatistics().heap_size_limit,
@@ -77,8 +77,9 @@ export function memoryGauge(): MemoryGauge {
   let collectedAtMs = 0;
   return () => {
     const externalBytes = bufferBytes();
-    const use = nearestLimit({ heapBytes, heapLimitBytes, externalBytes, processLimitBytes });
     const nowMs = performance.now();
+    const processLimitBytes = processLimitAt(nowMs);
+    const use = nearestLimit({ heapBytes, heapLimitBytes, externalBytes, processLimitBytes });
     const isDue = nowMs - collectedAtMs > COLLECTION_INTERVAL_MS;
     if (isDue && use.usedBytes > NEARLY_FULL_FRACTION * use.limitBytes) {
       collectedAtMs = nowMs;
