@@ -1,7 +1,7 @@
 /**
  * Goal: a member whose files are deleted while it runs acknowledges no further write, and its data can still be saved.
  * Method: delete or move the directories of real daemons, save snapshots with `kvctl`, and restore them.
- * Promise: deleted-wal
+ * Promise: kept
  */
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,7 @@
 /**
  * Goal: a member that cannot serve yet is alive, is not ready, and says what it waits for, while its gRPC clients wait as before.
  * Method: real daemons whose peers are missing, examined with probes and with `kvctl doctor`.
+ * Promise: visible
  */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,0 +1,34 @@
+/** Goal: the metrics give the free space of both disks and the size of what repairs have set aside. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { PrometheusMetrics } from '../http/prometheus.js';
+import { diskMetrics, freeBytesIn } from './disk-metrics.js';
+
+it('counts free blocks in units of frsize, which is smaller than bsize on virtiofs', () => {
+  expect(freeBytesIn({ blocks: 20, bavail: 10, bsize: 2 ** 20, frsize: 4096 })).toBe(40_960);
+  expect(freeBytesIn({ blocks: 20, bavail: 10, bsize: 4096 })).toBe(40_960);
+  expect(freeBytesIn({ blocks: 0, bavail: 0, bsize: 4096 })).toBeUndefined();
+});
+
+it('reports only the folders that exist', async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'kv-disk-'));
+  onTestFinished(() => {
+    rmSync(dataDir, { recursive: true });
+  });
+  const metrics = new PrometheusMetrics();
+  diskMetrics(metrics, { dataDir, walDir: join(dataDir, 'elsewhere') });
+  const series = async (): Promise<unknown> => (await metrics.expose()).match(/^kv_\S+ [1-9]/gm);
+  expect(await series()).toBeNull();
+
+  for (const folder of ['elsewhere', 'member/snap', 'member/set-aside/1']) {
+    mkdirSync(join(dataDir, folder), { recursive: true });
+  }
+  writeFileSync(join(dataDir, 'member/set-aside/1/db'), Buffer.alloc(100_000, 'data'));
+  expect(await series()).toEqual([
+    expect.stringContaining('kv_disk_free_bytes{disk="data"}'),
+    expect.stringContaining('kv_disk_free_bytes{disk="wal"}'),
+    expect.stringContaining('kv_disk_set_aside_bytes'),
+  ]);
+});
