@@ -185,7 +185,12 @@ describe.skipIf(reference === undefined)('with etcd', () => {
         const [member] = await startCluster([{ program }]);
         const { checks } = await expectHealthy(kvctlFor(member));
         const incomplete = checks.filter(({ status }) => status !== 'passed');
-        expect(incomplete.map(({ name }) => name)).toEqual(['integrity', 'memory', 'backup']);
+        expect(incomplete.map(({ name }) => name)).toEqual([
+          'free-space',
+          'integrity',
+          'memory',
+          'backup',
+        ]);
       }),
     );
   });

@@ -111,6 +111,11 @@ describe.skipIf(reference === undefined)('with etcd', () => {
       expect([code, findings]).toEqual([0, []]);
       expect(checks.filter(({ status }) => status !== 'passed')).toEqual([
         {
+          name: 'free-space',
+          status: 'incomplete',
+          notChecked: ['etcd does not report its free disk space'],
+        },
+        {
           name: 'integrity',
           status: 'incomplete',
           notChecked: ['etcd does not check its data continuously'],

@@ -4,13 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { PrometheusMetrics } from '../http/prometheus.js';
-import { diskMetrics, freeBytesIn } from './disk-metrics.js';
-
-it('counts free blocks in units of frsize, which is smaller than bsize on virtiofs', () => {
-  expect(freeBytesIn({ blocks: 20, bavail: 10, bsize: 2 ** 20, frsize: 4096 })).toBe(40_960);
-  expect(freeBytesIn({ blocks: 20, bavail: 10, bsize: 4096 })).toBe(40_960);
-  expect(freeBytesIn({ blocks: 0, bavail: 0, bsize: 4096 })).toBeUndefined();
-});
+import { diskMetrics } from './disk-metrics.js';
 
 it('reports only the folders that exist', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'kv-disk-'));

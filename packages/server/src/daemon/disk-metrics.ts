@@ -2,33 +2,15 @@
 import { lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MemberConfig } from '@kv/member';
+import { availableBytes } from '@kv/wire/disk';
 import { sampledFamily } from '../http/exposition.js';
 import type { PrometheusMetrics } from '../http/prometheus.js';
 
-/** What `statfs` reports. Node has `frsize` since release 26. */
-export interface BlockCounts {
-  readonly blocks: number;
-  readonly bavail: number;
-  readonly bsize: number;
-  readonly frsize?: number;
-}
-
-/**
- * Returns the bytes that this user may still write, or undefined for a file system that reports no size. The counts are in units of
- * `frsize`. `bsize` is only the preferred size of a transfer, which is 256 times as large on virtiofs.
- */
-export function freeBytesIn({
-  blocks,
-  bavail,
-  bsize,
-  frsize = 0,
-}: BlockCounts): number | undefined {
-  return blocks === 0 ? undefined : bavail * (frsize > 0 ? frsize : bsize);
-}
-
+/** Returns undefined for a file system that reports no size. */
 function freeBytesOf(folder: string): number | undefined {
   try {
-    return freeBytesIn(statfsSync(folder));
+    const free = availableBytes(statfsSync(folder));
+    return Number.isFinite(free) ? free : undefined;
   } catch {
     // The folder does not exist yet, or no longer.
     return undefined;
