@@ -135,9 +135,11 @@ it(
     await startAll([b], '--force-new-cluster');
     const { code, text } = await kvctl([a, b], 'doctor');
     expect([code, text]).toEqual([7, expect.stringContaining('CRITICAL cluster-forked')]);
+    expect(text).toContain('"Resolve a fork" in the manual');
     for (const member of [a, b]) expect(text).toContain(await identityOf(member));
     c.start();
     await c.process.exit;
+    expect(c.process.lines.at(-1)?.['hint']).toContain('"Add a member" in the manual');
     expect(c.process.stderr).toContain('data-dir used by this member must be removed');
   },
 );

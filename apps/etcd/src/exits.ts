@@ -94,7 +94,8 @@ function textOf(problem: Problem): string {
 export function fail(logger: Logger, error: unknown, title = 'discovery failed'): never {
   const hint = hintFor(error);
   if (codesOf(error).includes('MemberError.removed')) {
-    // The member has already logged its removal.
+    // The member has already logged its removal, in etcd's words, which do not say how it can return.
+    logger.log('warn', 'this member exits because the cluster has removed it', { hint });
     printPlainReason(`the cluster has removed this member: ${hint ?? ''}`);
     process.exit(ExitCode.success);
   }

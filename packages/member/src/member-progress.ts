@@ -1,5 +1,6 @@
 /** Explains why a loaded member is not ready: it restores a snapshot, replays its log, has no leader, or has withdrawn. */
 import type { MemberParts } from './assemble.js';
+import { WITHDRAWN_HINT } from './founding-and-repair/member-machine/texts.js';
 import { hexOf } from './ports/int64.js';
 import type { MemberRecord } from './ports/member-record.js';
 import type { StartPhase, StartProgress } from './ports/start-progress.js';
@@ -8,8 +9,6 @@ import { FINDING_TEXTS } from './services/integrity/finding.js';
 /** A member that has this many committed entries left to apply is replaying its log, and not merely busy. */
 const REPLAY_ENTRIES_MIN = 1000;
 
-export const WITHDRAWN_HINT =
-  'do not stop this member before you have saved its data with "kvctl snapshot save": its open store may be the last copy';
 const UNCONNECTED_HINT =
   'check that those members run, and that this one can reach their peer URLs. One that runs says at /readyz what it waits for';
 

@@ -15,7 +15,8 @@ import { errorOf, MemberError, removedError, type DamageError } from './ports/er
 import type { MemberConfig } from './ports/member-config.js';
 import type { StartProgress } from './ports/start-progress.js';
 import type { MemberHandle, MemberView, Withdrawal } from './member-handle.js';
-import { progressOf, WITHDRAWN_HINT, withdrawnProgress } from './member-progress.js';
+import { WITHDRAWN_HINT } from './founding-and-repair/member-machine/texts.js';
+import { progressOf, withdrawnProgress } from './member-progress.js';
 import { LogPresence } from './services/integrity/log-presence.js';
 import { withDefaults, type MemberPorts, type ResolvedPorts } from './member-ports.js';
 import { AfterApply } from './after-apply.js';

@@ -66,6 +66,15 @@ it('keeps the last copy when all data directories are deleted under load', SLOW,
   state = 'ended';
   await Promise.all(writers);
   expect(late).toEqual([]);
+  // The way out of a lost quorum begins with stopping the members, so their logs must not point to it.
+  const hints = (): readonly unknown[] =>
+    members.flatMap(({ process }) =>
+      process.lines.flatMap(({ msg, hint }) =>
+        msg === 'autopilot waits for the cluster' ? (hint ?? []) : [],
+      ),
+    );
+  await expect.poll(hints).not.toEqual([]);
+  for (const hint of hints()) expect(hint).toMatch(/^do not stop this member/);
 
   for (const { name, clientUrl } of members) {
     await succeed(`kvctl --endpoints=${clientUrl} snapshot save ${folder}/${name}.db`);

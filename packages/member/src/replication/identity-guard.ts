@@ -29,7 +29,7 @@ const PEERS_MAX = 64;
 const HINT: string =
   'two clusters were founded or restored with the same flags, and each has its own data. Find out which one holds the data that ' +
   'you need, for example with "kvctl get --consistency=s" at a member of each. Then stop the members of the other one, and keep ' +
-  'their data directories, because those may hold the only copy of acknowledged writes';
+  'their data directories, because those may hold the only copy of acknowledged writes. "Resolve a fork" in the manual has the further steps';
 
 interface Refusal {
   readonly atMs: number;

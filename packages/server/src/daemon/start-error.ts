@@ -74,7 +74,7 @@ const HINTS: Readonly<Record<string, string>> = {
   'MemberError.damaged_data': 'keep a copy of the data directory before you change anything in it',
   'MemberError.unsupported_data': 'start the version that wrote this data directory',
   'MemberError.removed':
-    'to let it join again, add it as a new member and start it with a new --data-dir',
+    'to let it return, move its data directory away, and follow "Add a member" in the manual',
   'MemberError.bootstrap_failed':
     '--initial-cluster must name this member with its peer URLs, and all other members. With --initial-cluster-state=existing, ' +
     'it must name exactly the members that "kvctl member list" shows, including this one',

@@ -8,7 +8,7 @@ import { counted } from './text.js';
 const START_TOLERANCE_MS = 2000;
 
 const ADVICE =
-  'Two clusters were founded or restored with the same flags, and each has its own data. Find out which one holds the data that you need, for example with "kvctl get --consistency=s" at a member of each. Then stop the members of the other one, and keep their data directories, because those may hold the only copy of acknowledged writes.';
+  'Two clusters were founded or restored with the same flags, and each has its own data. Find out which one holds the data that you need, for example with "kvctl get --consistency=s" at a member of each. Then stop the members of the other one, and keep their data directories, because those may hold the only copy of acknowledged writes. "Resolve a fork" in the manual has the further steps.';
 
 export function checkForks({ facts }: Cluster, notes: Notes): void {
   const endpoints = ownEndpoints(facts.endpoints);

@@ -18,6 +18,7 @@ import {
   NO_RESPONSE,
   OLDER_PEER,
   otherCluster,
+  WITHDRAWN_HINT,
 } from './texts.js';
 import type {
   Answered,
@@ -131,7 +132,7 @@ export function unanswered(
   if (isInDoubt(move) && silentRounds >= REMOVAL_ROUNDS) return acceptRemoval(move);
   return silentRounds >= PEERLESS_ROUNDS
     ? move.refuse(cannotRepair(damage.reason, 'it knows no other member'))
-    : retry(move.waiting(NO_RESPONSE, isInDoubt(move) || !hasPeers ? undefined : NO_LEADER_HINT));
+    : retry(move.waiting(NO_RESPONSE, isInDoubt(move) || !hasPeers ? undefined : quorumHint(move)));
 }
 
 /** Nearly always an operator has removed a member that hears of its removal, and then it exits without a word about repairs. */
@@ -210,7 +211,12 @@ function waitingFor(move: Move, reason: string, neededBytes: number | undefined)
   if (neededBytes !== undefined) {
     return move.waiting(...lacksRoom(move.flags, neededBytes), NO_ROOM_PAUSE_MS);
   }
-  return move.waiting(reason, reason === NO_LEADER ? NO_LEADER_HINT : undefined);
+  return move.waiting(reason, reason === NO_LEADER ? quorumHint(move) : undefined);
+}
+
+/** Recovering a quorum begins with stopping the members, which would destroy a store that only this process still has open. */
+function quorumHint({ memory }: Move): string {
+  return memory.damage?.kind === 'stillOpen' ? WITHDRAWN_HINT : NO_LEADER_HINT;
 }
 
 /** The cluster sees nothing to repair: this member's place has never been used, or it has none. It never founds a cluster because of that. */

@@ -17,6 +17,8 @@ export const NO_DATA_HINT: string =
   'their data, see "Restore a cluster" in the manual';
 export const NO_LEADER_HINT =
   'a repair needs a quorum of healthy members. Start those that are down. If a majority has lost its data, see "Recover from a lost quorum" in the manual';
+export const WITHDRAWN_HINT =
+  'do not stop this member before you have saved its data with "kvctl snapshot save": its open store may be the last copy';
 export const STRICT_HINT =
   'start every member of --initial-cluster, each with the same --initial-cluster, --initial-cluster-token and --strict-founding';
 export const ASKING_HINT = 'do not remove this member unless the cluster refuses the repair';
