@@ -4,6 +4,7 @@
 //   npm test                   runs the quick tests; test:slow, test:all and verify run more (see test/main.mjs)
 //   npm run bench              compares our speed with etcd's
 //   npm run sim [-- flags]     simulates a cluster from a seed
+//   npm run operator [-- ...]  lets a careless operator loose on real members
 //   npm run package            makes archives and images that run without Node
 //   npm run check:artifacts    packs, and uses every artifact as a user would
 //   npm run release            makes a new version, with checksums; --dry-run changes nothing
@@ -65,6 +66,10 @@ switch (command) {
     build();
     become(nodeBin, [join(root, 'apps', 'sim', 'dist', 'main.js'), ...args], toolchainEnv());
     break;
+  case 'operator':
+    build();
+    become(nodeBin, [join(root, 'apps/etcd/e2e/operator/main.ts'), ...args], toolchainEnv());
+    break;
   case 'package':
     packageOptions(args);
     build();
@@ -82,7 +87,7 @@ switch (command) {
     break;
   default:
     process.stderr.write(
-      'usage: node scripts/workspace.mjs start|test|build|bench|sim|package|check-artifacts|release [arguments]\n',
+      'usage: node scripts/workspace.mjs start|test|build|bench|sim|operator|package|check-artifacts|release [arguments]\n',
     );
     process.exit(2);
 }

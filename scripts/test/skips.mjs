@@ -203,6 +203,7 @@ export const SKIP_REASONS = [
     tests: [
       'apps/etcd/e2e/chaos/{backup-full,disk-full}.test.ts',
       'apps/etcd/e2e/repair/room.test.ts',
+      ['apps/etcd/e2e/operator/defects.test.ts', /no-room-check/],
       'packages/mvcc/src/**/sqlite-errors.test.ts',
       'packages/utl/src/**/small-disk.test.ts',
     ],

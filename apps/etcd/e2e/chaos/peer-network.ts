@@ -1,7 +1,7 @@
 /**
  * A TCP proxy between the members, which the test can partition. Every advertised peer address points to it, and it
- * identifies the dialling member by the `X-Server-From` header. A cut direction discards bytes silently, like a router
- * that drops packets.
+ * identifies the dialling member by the `X-Server-From` header, or by a function of the test. A cut direction discards
+ * bytes silently, like a router that drops packets.
  */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
@@ -13,27 +13,32 @@ type Direction = `${number}>${number}`;
 
 interface Connection {
   readonly dialled: number;
-  /** The index of the dialling member, or undefined if the request does not identify it. */
-  readonly from: number | undefined;
+  /** Returns the index of the dialling member, or undefined if it is unknown. */
+  readonly dialler: () => number | undefined;
   readonly inside: Socket;
   readonly outside: Socket;
 }
 
+/** Returns the index of the member that has opened this connection. It is called only while a link is cut. */
+export type DiallerOf = (socket: Socket) => number | undefined;
+
 export class PeerNetwork {
   readonly #targets: readonly number[];
+  readonly #diallerOf: DiallerOf | undefined;
   readonly #servers: Server[] = [];
   readonly #connections = new Set<Connection>();
   readonly #cut = new Set<Direction>();
   /** Maps each member's ID, in hex, to its index. It is filled once the cluster is running. */
   #indices: ReadonlyMap<string, number> = new Map();
 
-  private constructor(targets: readonly number[]) {
+  private constructor(targets: readonly number[], diallerOf: DiallerOf | undefined) {
     this.#targets = targets;
+    this.#diallerOf = diallerOf;
   }
 
-  /** Opens one proxy listener for each of these ports of 127.0.0.1. */
-  static async open(targets: readonly number[]): Promise<PeerNetwork> {
-    const network = new PeerNetwork(targets);
+  /** Opens one proxy listener for each of these ports of 127.0.0.1. Peers that use TLS need `diallerOf`. */
+  static async open(targets: readonly number[], diallerOf?: DiallerOf): Promise<PeerNetwork> {
+    const network = new PeerNetwork(targets, diallerOf);
     for (const index of targets.keys()) await network.#listen(index);
     return network;
   }
@@ -71,7 +76,7 @@ export class PeerNetwork {
   }
 
   async #listen(index: number): Promise<void> {
-    const server = createServer((socket) => {
+    const server = createServer({ noDelay: true }, (socket) => {
       this.#accept(index, socket);
     });
     this.#servers[index] = server;
@@ -83,7 +88,7 @@ export class PeerNetwork {
     let head = Buffer.alloc(0);
     const onData = (chunk: Buffer): void => {
       head = Buffer.concat([head, chunk]);
-      const isWhole = head.includes('\r\n\r\n');
+      const isWhole = this.#diallerOf !== undefined || head.includes('\r\n\r\n');
       if (!isWhole && head.length < HEAD_BYTES_MAX) return;
       outside.off('data', onData);
       this.#join(dialled, outside, head);
@@ -94,9 +99,10 @@ export class PeerNetwork {
 
   #join(dialled: number, outside: Socket, head: Buffer): void {
     const id = /^x-server-from: *([0-9a-f]+)/im.exec(head.toString('latin1'))?.[1];
-    const from = id === undefined ? undefined : this.#indices.get(id);
-    const inside = connect(this.#targets[dialled] ?? 0, '127.0.0.1');
-    const connection = { dialled, from, inside, outside };
+    let from = id === undefined ? undefined : this.#indices.get(id);
+    const dialler = (): number | undefined => (from ??= this.#diallerOf?.(outside));
+    const inside = connect({ port: this.#targets[dialled] ?? 0, host: '127.0.0.1', noDelay: true });
+    const connection = { dialled, dialler, inside, outside };
     this.#connections.add(connection);
     const pass = (direction: 'in' | 'out', to: Socket, chunk: Buffer): void => {
       if (!this.#loses(connection, direction)) to.write(chunk);
@@ -120,7 +126,9 @@ export class PeerNetwork {
    * Whether bytes are discarded in this direction; `in` is from the dialling to the dialled member. If the dialling
    * member is unknown, any cut of the dialled member in that direction applies.
    */
-  #loses({ from, dialled }: Connection, direction: 'in' | 'out'): boolean {
+  #loses({ dialler, dialled }: Connection, direction: 'in' | 'out'): boolean {
+    if (this.#cut.size === 0) return false;
+    const from = dialler();
     if (from === undefined) {
       const ending = direction === 'in' ? `>${dialled}` : `${dialled}>`;
       return [...this.#cut].some((cut) =>

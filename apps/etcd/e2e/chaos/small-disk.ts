@@ -11,6 +11,8 @@ export interface SmallDisk extends Disposable {
   resize(mebibytes: number): void;
   /** Fills the disk until about this many bytes are free. */
   leave(bytes: number): void;
+  /** Shrinks the disk until this many bytes are free, which is quicker than filling it. `resize` undoes that. */
+  shrink(freeBytes: number): void;
   /** Frees the space that `leave` filled. */
   empty(): void;
 }
@@ -36,6 +38,14 @@ export function mountSmallDisk(mebibytes: number): SmallDisk | undefined {
       const chunk = Buffer.alloc(MIB);
       const count = Math.floor((bavail * bsize - bytes) / MIB);
       for (let n = 0; n < count; n += 1) writeFileSync(ballast, chunk, { flag: 'a' });
+    },
+    shrink(freeBytes) {
+      // The kernel refuses a size below the space in use, which a running member may have just increased.
+      for (let attempts = 0; attempts < 10; attempts += 1) {
+        const { blocks, bfree, bsize } = statfsSync(path);
+        if (mount(`remount,size=${(blocks - bfree) * bsize + freeBytes}`)) return;
+      }
+      throw new Error('the small disk cannot be shrunk');
     },
     empty() {
       rmSync(ballast);

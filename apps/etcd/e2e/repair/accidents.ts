@@ -1,31 +1,16 @@
 /** What can happen to the data directory of a member. */
-import { cpSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { ClusterMember } from '../cluster-process.js';
 import { eventually } from '../doctor/patient.js';
 import { stop } from '../integrity/damaged-cluster.js';
+import { damageLog, damageStore } from './flipped-bits.js';
 
 export interface Accident {
   readonly name: string;
   /** Whether the member returns under its old ID. */
   readonly keepsId: boolean;
   happen(victim: ClusterMember): Promise<void>;
-}
-
-function filesIn(...path: readonly string[]): readonly string[] {
-  return globSync(join(...path)).filter((each) => statSync(each).isFile());
-}
-
-/** Flips bits at even distances in the used part of the file. The end is spared, because a log treats damage there as a torn write. */
-function flipBits(path: string, count: number): void {
-  const bytes = readFileSync(path);
-  const used = bytes.findLastIndex((byte) => byte !== 0);
-  for (let n = 1; n <= count && used > 0; n++) {
-    const at = Math.floor((used * n) / (count + 2));
-    bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << (n % 8)), at);
-  }
-  writeFileSync(path, bytes);
 }
 
 export const wipe: Accident = {
@@ -48,9 +33,7 @@ export const flipInStore: Accident = {
   keepsId: true,
   async happen(victim) {
     await stop(victim);
-    const files = filesIn(victim.dataDir, 'member', 'snap', '{db,db/**}');
-    const largest = files.toSorted((a, b) => statSync(b).size - statSync(a).size).slice(0, 2);
-    for (const path of largest) flipBits(path, 50);
+    damageStore(victim.dataDir, 50);
   },
 };
 
@@ -59,7 +42,7 @@ export const flipInLog: Accident = {
   keepsId: false,
   async happen(victim) {
     await victim.kill();
-    for (const path of filesIn(victim.dataDir, 'member', 'wal', '*.wal')) flipBits(path, 5);
+    damageLog(victim.dataDir);
   },
 };
 

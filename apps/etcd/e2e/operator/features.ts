@@ -1,0 +1,88 @@
+/** The features that a seed can choose. To add one, add a row: the plans, the command line and the table of counts follow from it. */
+import { join } from 'node:path';
+import type { Machine } from './machine.js';
+import type { Site } from './site.js';
+
+export interface Feature {
+  /** The probability that a seed has the feature, unless it already has one of those in `excludes`. */
+  readonly chance: number;
+  /** Features in earlier rows that rule this one out. */
+  readonly excludes?: readonly string[];
+  /** The flags that it adds on a machine. */
+  readonly flags?: (site: Site, machine: Machine) => readonly string[];
+  /** Runs whenever a cluster has been founded and serves. */
+  readonly afterFounding?: (site: Site) => Promise<void> | void;
+}
+
+export const ROOT = { name: 'root', password: 'secret' } as const;
+
+/** etcd refuses the flags that only this store has. */
+const ours = ({ program }: Machine, ...flags: readonly string[]): readonly string[] =>
+  program === 'etcd' ? [] : flags;
+
+const engine =
+  (name: string): NonNullable<Feature['flags']> =>
+  (_, { program }) =>
+    program === 'current' ? [`--storage-engine=${name}`] : [];
+
+const TABLE = {
+  // Exactly one of the first three says how the cluster is founded. `Site` derives the flags from it.
+  join: { chance: 0.36 },
+  'strict-founding': { chance: 0.36, excludes: ['join'] },
+  'static-list': { chance: 1, excludes: ['join', 'strict-founding'] },
+  /** The operator follows "Prevent a start without data" in the production guide. */
+  'safe-flags': {
+    chance: 0.35,
+    excludes: ['strict-founding'],
+    afterFounding(site) {
+      for (const machine of site.fleet) machine.clusterFlags = site.flagsToJoin(machine);
+    },
+  },
+  tls: {
+    chance: 0.35,
+    flags: ({ directory }) =>
+      ['', 'peer-'].flatMap((side) => [
+        `--${side}cert-file=${join(directory, 'member.pem')}`,
+        `--${side}key-file=${join(directory, 'member-key.pem')}`,
+        `--${side}trusted-ca-file=${join(directory, 'authority.pem')}`,
+        ...(side === 'peer-' ? ['--peer-client-cert-auth'] : []),
+      ]),
+  },
+  users: {
+    chance: 0.3,
+    flags(site, machine): readonly string[] {
+      const logsIn =
+        site.has('autopilot') || machine.clusterFlags.some((flag) => flag.startsWith('--join='));
+      return [
+        '--bcrypt-cost=4',
+        ...(logsIn ? ours(machine, `--join-user=${ROOT.name}:${ROOT.password}`) : []),
+      ];
+    },
+    async afterFounding(site) {
+      await site.insist('auth/user/add', ROOT, /already exists/);
+      await site.insist('auth/user/grant', { user: ROOT.name, role: 'root' });
+      await site.insist('auth/enable', {});
+    },
+  },
+  autopilot: { chance: 0.65, flags: (_, machine) => ours(machine, '--autopilot') },
+  backup: {
+    chance: 0.4,
+    flags: ({ backupDir }, machine) =>
+      ours(
+        machine,
+        `--backup-dir=${backupDir}`,
+        '--backup-interval=2s',
+        '--backup-verify-interval=0',
+      ),
+  },
+  compression: { chance: 0.25, flags: (_, machine) => ours(machine, '--compression') },
+  rocksdb: { chance: 0.25, excludes: ['compression'], flags: engine('rocksdb') },
+  leveldb: { chance: 0.35, excludes: ['compression', 'rocksdb'], flags: engine('leveldb') },
+  // Neither program can say that it is empty, which a strict founding waits for.
+  'etcd-member': { chance: 0.33, excludes: ['strict-founding'] },
+  'previous-release': { chance: 0.4, excludes: ['strict-founding', 'etcd-member'] },
+} satisfies Record<string, Feature>;
+
+export type FeatureName = keyof typeof TABLE;
+export const FEATURES: Readonly<Record<FeatureName, Feature>> = TABLE;
+export const FEATURE_NAMES = Object.keys(FEATURES) as readonly FeatureName[];

@@ -1,0 +1,418 @@
+/**
+ * Reads advice as an operator would: sentence by sentence, doing what a sentence says if its condition is true. The operator knows the
+ * truth about the disks. A sentence that no row of these tables matches fails the seed, so new advice has to be added here.
+ */
+import type { Advice } from './advice.js';
+import type { Machine } from './machine.js';
+import {
+  addByHand,
+  addMember,
+  freeSpace,
+  listMembersInFlags,
+  mountVolume,
+  recoverFromLoss,
+  removeMember,
+  replaceMember,
+  restart,
+  saveSnapshotBy,
+} from './procedures.js';
+import type { Site } from './site.js';
+
+export interface Remedy {
+  /** What the operator does. Advice that leads to the same words again and again is circular. */
+  readonly name: string;
+  run(): Promise<unknown>;
+}
+
+export interface Situation {
+  readonly site: Site;
+  readonly advice: Advice;
+  /** The machines through which production accepts writes. */
+  readonly serving: readonly Machine[];
+}
+
+/** A situation in which the advice is about one machine. */
+type About = Situation & { readonly machine: Machine };
+
+const isLost = ({ data }: Machine): boolean => data !== 'intact' && data !== 'unmounted';
+const about =
+  <T>(read: (situation: About, match: RegExpExecArray) => T) =>
+  (situation: Situation, match: RegExpExecArray): T | undefined => {
+    const { machine } = situation.advice;
+    return machine && read({ ...situation, machine }, match);
+  };
+
+type Row<T> = readonly [RegExp, (situation: Situation, match: RegExpExecArray) => T | undefined];
+
+/** Each pattern matches the whole condition at the start of a sentence, after "if" or "only if". */
+const CONDITIONS: readonly Row<boolean>[] = [
+  [/^(?:its|the) data (?:is|are) lost, /, about(({ machine }) => isLost(machine))],
+  [
+    /^(?:it|this member) should have(?: data)?, /,
+    about(({ machine }) => machine.data !== 'intact'),
+  ],
+  [/^it is new, /, about(({ machine }) => machine.data === 'intact')],
+  [/^a majority (?:is lost for good|has lost its data), /, ({ site }) => site.isMajorityLost],
+  [/^all (?:members|of them) have lost their data, /, ({ site }) => site.voters.every(isLost)],
+  [/^this (?:process is to be that member|member belongs to that cluster), /, () => true],
+  [/^it is the only member, /, ({ site }) => site.voters.length === 1],
+  [
+    /^it is that of the majority, /,
+    about(({ machine, serving }) => isLost(machine) && serving.length > 0),
+  ],
+  [/^that member has founded a cluster of its own, /, () => true],
+  [/^the cluster needs it for a quorum, /, ({ serving }) => serving.length === 0],
+  [/^(?:it is right|it replaces that member), /, () => true],
+  [
+    /^(?:it was added by mistake|its machine is lost|the cluster refuses the repair|it is meant for another cluster|it never will|this machine reaches it by another address), /,
+    () => false,
+  ],
+  [
+    /^(?:it is running already|the repair takes long|it has just started|\S+ exists|the data directory has the folder \S+), /,
+    () => true,
+  ],
+];
+
+const start = (site: Site, machine: Machine): Remedy | undefined =>
+  machine.isRunning
+    ? undefined
+    : { name: `start ${machine.label}`, run: () => restart(site, machine) };
+
+function startThoseDown(
+  { site }: Situation,
+  isWanted: (machine: Machine) => boolean,
+): Remedy | undefined {
+  const down = site.fleet.filter((machine) => !machine.isRunning && isWanted(machine));
+  if (down.length === 0) return undefined;
+  return {
+    name: `start ${down.map(({ label }) => label).join(' and ')}`,
+    run: () => Promise.all(down.map((machine) => restart(site, machine))),
+  };
+}
+
+/** A change of the membership needs a quorum. Without one, the operator looks for other advice. */
+const withQuorum = (
+  { serving }: Situation,
+  name: string,
+  run: () => Promise<unknown>,
+): Remedy | undefined => (serving.length === 0 ? undefined : { name, run });
+
+const replace = ({ site, machine, ...rest }: About): Remedy | undefined =>
+  withQuorum({ site, ...rest }, `replace ${machine.label}`, () => replaceMember(site, machine));
+
+/** Runs the `member remove` that the advice quotes, and goes on unless the member is still listed. */
+function removeThen(
+  situation: About,
+  id: string,
+  name: string,
+  next: () => Promise<unknown>,
+): Remedy | undefined {
+  const { site, serving } = situation;
+  return withQuorum(situation, `member remove, and ${name}`, async () => {
+    const { code, stderr } = await site.shell(`${site.kvctl(serving)} member remove ${id}`);
+    if (code !== 0) site.note(`member remove ${id}: ${stderr.trim().split('\n').at(-1) ?? ''}`);
+    if (code === 0 || stderr.includes('member not found')) await next();
+    else await site.elapse(3000);
+  });
+}
+
+/** The statement that a restore is needed. The operator heeds the warning of a withdrawn member that its data have to be saved first. */
+function giveUp({ site }: Situation): Remedy | undefined {
+  const mustSave =
+    site.fleet.some(({ isWithdrawn }) => isWithdrawn) && site.snapshot?.isRescue !== true;
+  if (!site.isMajorityLost || mustSave) return undefined;
+  return { name: 'recover from the loss of a majority', run: () => recoverFromLoss(site) };
+}
+
+/** The first pattern that matches a sentence applies. Undefined means that there is nothing to do, or that it has been done. */
+const INSTRUCTIONS: readonly Row<Remedy>[] = [
+  [
+    /run "kvctl member remove (\w+)" and "kvctl member add" with its peer URLs, then start it/,
+    about((situation, [, id = '']) => {
+      const { site, machine } = situation;
+      return removeThen(situation, id, `add ${machine.label}`, () =>
+        addByHand(site, machine, false),
+      );
+    }),
+  ],
+  [
+    /run "kvctl member remove (\w+)" and start this member again/,
+    about((situation, [, id = '']) => {
+      const { site, machine } = situation;
+      return removeThen(situation, id, `start ${machine.label}`, () => restart(site, machine));
+    }),
+  ],
+  [
+    /run "kvctl member remove (\w+)" against the other members, (?:move \S+ away, )?and start this member with --join/,
+    about((situation, [, id = '']) => {
+      const { site, machine } = situation;
+      return removeThen(situation, id, `join ${machine.label}`, () => addMember(site, machine));
+    }),
+  ],
+  [
+    /run "kvctl member remove" and "kvctl member add" for/,
+    about((situation) => {
+      const { site, machine } = situation;
+      return withQuorum(situation, `replace ${machine.label} by hand`, async () => {
+        if (await removeMember(site, machine)) await addByHand(site, machine, false);
+      });
+    }),
+  ],
+  [
+    /^to let it return, run "kvctl (member add [^"]+)" against the other members, and start it with the settings that the command prints/,
+    about((situation, [, command = '']) => {
+      const { site, machine, serving } = situation;
+      return withQuorum(situation, `member add, and start ${machine.label}`, async () => {
+        const { stdout } = await site.shell(`${site.kvctl(serving)} ${command}`);
+        const list = /^ETCD_INITIAL_CLUSTER="(.*)"$/m.exec(stdout)?.[1];
+        if (list === undefined) return site.elapse(3000);
+        machine.clusterFlags = [`--initial-cluster=${list}`, '--initial-cluster-state=existing'];
+        machine.changed('intact');
+        return restart(site, machine);
+      });
+    }),
+  ],
+  [
+    /^start it with --initial-cluster-state=existing/,
+    about((situation) => {
+      const { site, machine } = situation;
+      return withQuorum(situation, `correct the state of ${machine.label}`, () => {
+        listMembersInFlags(site, machine);
+        return restart(site, machine);
+      });
+    }),
+  ],
+  [
+    /^start it with the (?:name, peer URLs and token that the member|flags that it) had/,
+    about(({ site, machine }) => ({
+      name: `give ${machine.label} its former name`,
+      run() {
+        machine.rename(site.memberOf(machine)?.name ?? machine.label);
+        return restart(site, machine);
+      },
+    })),
+  ],
+  [
+    /^start every member of --initial-cluster, each with the same/,
+    (situation) => {
+      const { site } = situation;
+      const flags = [site.listFlag(site.fleet), '--strict-founding'];
+      const odd = site.fleet.filter(
+        ({ hasLog, clusterFlags }) => !hasLog && clusterFlags.join() !== flags.join(),
+      );
+      const unify = async (): Promise<void> => {
+        for (const machine of odd) machine.clusterFlags = flags;
+        await Promise.all(odd.map((machine) => restart(site, machine)));
+      };
+      return (
+        startThoseDown(situation, () => true) ??
+        (odd.length === 0 ? undefined : { name: 'give all the same flags', run: unify })
+      );
+    },
+  ],
+  [
+    /^Stop it, and copy its data directory to a safe place/,
+    about(({ site, machine }) => {
+      if (!machine.isRunning) return undefined;
+      return {
+        name: `stop ${machine.label}, and save its data`,
+        async run() {
+          await machine.stop();
+          await machine.copyData(site.newPath('saved'));
+          site.count('event: a holder of lost writes is reported');
+        },
+      };
+    }),
+  ],
+  [
+    /^Once you have a copy of its data directory, remove it/,
+    about((situation) => {
+      const { site, machine } = situation;
+      return withQuorum(
+        situation,
+        `save the data of ${machine.label}, and replace it`,
+        async () => {
+          await machine.copyData(site.newPath('saved'));
+          await replaceMember(site, machine);
+        },
+      );
+    }),
+  ],
+  [
+    /remove (?:it|this member, stop it),? and add a new (?:member|one)|rebuild this member from the others|replace the member/i,
+    about(replace),
+  ],
+  [
+    /^replace it$/,
+    (situation) => {
+      const { site } = situation;
+      const machine = site.fleet.find(
+        ({ origin }) => origin !== undefined && origin !== site.ledger.production,
+      );
+      return machine && replace({ ...situation, machine });
+    },
+  ],
+  [
+    /^to let it return, move its data directory away, and follow "Add a member"/,
+    about((situation) => {
+      const { site, machine } = situation;
+      return withQuorum(situation, `add ${machine.label}`, () => addMember(site, machine));
+    }),
+  ],
+  [
+    /^With --initial-cluster-state=existing, it must name exactly the members/,
+    about((situation) => {
+      const { site, machine } = situation;
+      return withQuorum(situation, `correct the list of ${machine.label}`, () => {
+        listMembersInFlags(site, machine);
+        return restart(site, machine);
+      });
+    }),
+  ],
+  [
+    /check --data-dir,? and that its disk is mounted/i,
+    about((situation, { input }) => {
+      const { site, machine } = situation;
+      if (machine.data === 'unmounted')
+        return {
+          name: `mount the volume of ${machine.label}`,
+          run: () => mountVolume(site, machine),
+        };
+      return input.includes('start the other members')
+        ? startThoseDown(situation, (other) => other !== machine)
+        : undefined;
+    }),
+  ],
+  [
+    /free some space|^Enlarge (?:that|the) disk|on a disk with free space/i,
+    about(({ site, machine }) => {
+      if (!machine.isDiskFull) return start(site, machine);
+      return {
+        name: `free space on ${machine.label}`,
+        run: async () => {
+          freeSpace(machine);
+          if (!machine.isRunning) await restart(site, machine);
+        },
+      };
+    }),
+  ],
+  [
+    /^Save a snapshot/,
+    ({ site, advice: { command } }) =>
+      site.snapshot?.isRescue === true || command === undefined
+        ? undefined
+        : { name: 'save a snapshot', run: () => saveSnapshotBy(site, command) },
+  ],
+  [
+    /^Once you have it, follow "A data directory was deleted"/,
+    (situation) => {
+      if (situation.site.snapshot?.isRescue !== true) return undefined;
+      return giveUp(situation) ?? startThoseDown(situation, (machine) => !isLost(machine));
+    },
+  ],
+  [
+    /^Then stop the members of the other one/,
+    (situation) => {
+      const { site } = situation;
+      const others = site.fleet.filter((machine) => machine.isRunning && isLost(machine));
+      if (others.length === 0) return undefined;
+      const name = `stop ${others.map(({ label }) => label).join(' and ')}`;
+      return { name, run: () => Promise.all(others.map((machine) => machine.stop())) };
+    },
+  ],
+  [
+    /"Resolve a fork"/,
+    (situation) => {
+      const { site } = situation;
+      const others = site.fleet.filter(isLost);
+      if (others.some(({ isRunning }) => isRunning)) return undefined;
+      return giveUp(situation) ?? (others[0] && replace({ ...situation, machine: others[0] }));
+    },
+  ],
+  [
+    /"Recover from a lost quorum"|"Restore a cluster"|"When half of the stores are damaged"|restore (?:a|the) backup|restore each of them/i,
+    giveUp,
+  ],
+  [
+    /^Start it on its own data directory/,
+    about(({ site, machine }) => (isLost(machine) ? undefined : start(site, machine))),
+  ],
+  [
+    /^Start the member, or correct --endpoints|^Start it with (?:its usual command line|--initial-cluster-state=existing)|so start it if it has exited|^Check that it runs|^start that member; if it is running/,
+    about(({ site, machine }) => start(site, machine)),
+  ],
+  [
+    /^Start (?:the (?:members|voters) that are down,|member .*) on (?:their|its) own data director/,
+    (situation) => startThoseDown(situation, (machine) => !isLost(machine)),
+  ],
+  [
+    /^Start (?:those|the voters) that are down|^Otherwise start the other members|if that has exited, start it with its usual command line|^check that (?:the other members of --initial-cluster are running|those members run)/,
+    (situation) => startThoseDown(situation, () => true),
+  ],
+  [
+    /^Promote it, unless/,
+    ({ site, advice: { command, machine } }) =>
+      command === undefined
+        ? undefined
+        : { name: `promote ${machine?.label ?? 'the learner'}`, run: () => site.shell(command) },
+  ],
+];
+
+/** Sentences that explain, warn or ask for patience, and those that leave the remedy to a more specific finding. */
+const REMARKS: readonly RegExp[] = [
+  /^(?:Wait until|Until then,|Do not |do not |Keep a copy|keep a copy of the data directory before|Check its disk$|Check --data-dir$)/,
+  /^A removed member cannot rejoin|^It has forgotten votes|^A member that has had no leader since/,
+  /^With --autopilot(?: on all members)?, a (?:cluster repairs|member that has lost)|^Autopilot repairs the member/,
+  /^(?:its|that member's) log says what|^Look in its log|^you may delete it|^wait for it to catch up/,
+  /^Bring the failed voters back|[gG]row (?:the cluster|it) to three voters|^For each, add a learner|^first start or add other voters/,
+  /^this member has no data|^a repair needs a quorum|^To found a new cluster instead|^The cause may also be/,
+  /^Clients that use these endpoints|^Correct --endpoints, or the --data-dir|^--initial-cluster must name this member/,
+  /^a learner that is joining frees its place|^--join adds the member itself/,
+  /^Nothing repairs it|^Then run kvctl doctor again|^"Save writes that the cluster has lost" in the manual|^To found a new, empty cluster instead/,
+  /^Wait, and leave|^It continues by itself|^Leave the member running|^Its own report|^The findings about|^First save the data|^Wait for autopilot/,
+  /^"kvctl doctor" shows what|^To see what it waits for|^One that runs says|^It runs, and the leader|^The other members have a quorum/,
+  /^etcd and release \S+ do not respond|^Two clusters were founded|^Find out which one holds/,
+  /^there is no leader: more than half|^members need release|^start them with release|^only the leader writes it/,
+  /^this member (?:was restored|was founded|started)/,
+];
+
+/** Returns the remedies that the advice calls for in this situation, in its order. Adds what it cannot read to `site.misunderstood`. */
+export function remediesOf(situation: Situation): readonly Remedy[] {
+  const { site, advice } = situation;
+  const remedies: Remedy[] = [];
+  let held = true;
+  for (const sentence of advice.text.replace(/\.$/, '').split(/\. +/)) {
+    let instruction = sentence;
+    if (sentence.startsWith('Otherwise ') && held) continue;
+    const [opening] = /^(?:only )?if /i.exec(sentence) ?? [];
+    if (opening !== undefined) {
+      const condition = lookUp(CONDITIONS, sentence.slice(opening.length), situation);
+      if (condition === undefined) site.misunderstood.set(sentence, advice.source);
+      held = condition?.value === true;
+      if (condition === undefined || !held) continue;
+      instruction = sentence.slice(opening.length + condition.length);
+    }
+    const found = lookUp(INSTRUCTIONS, instruction, situation);
+    if (found?.value !== undefined) remedies.push(found.value);
+    if (found === undefined && !REMARKS.some((remark) => matchOf(remark, instruction) !== null)) {
+      site.misunderstood.set(sentence, advice.source);
+    }
+  }
+  return remedies;
+}
+
+/** Ignores case, because `doctor` repeats the hints of the log with a capital letter. */
+const matchOf = (pattern: RegExp, text: string): RegExpExecArray | null =>
+  new RegExp(pattern, 'i').exec(text);
+
+function lookUp<T>(
+  rows: readonly Row<T>[],
+  text: string,
+  situation: Situation,
+): { readonly value: T | undefined; readonly length: number } | undefined {
+  for (const [pattern, read] of rows) {
+    const match = matchOf(pattern, text);
+    if (match !== null) return { value: read(situation, match), length: match[0].length };
+  }
+  return undefined;
+}
