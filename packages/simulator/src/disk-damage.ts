@@ -240,7 +240,7 @@ export class DiskDamage implements NetworkObserver {
     // A process whose directory was deleted under it has forgotten nothing.
     if (damage?.process !== process) return;
     const vouches = message.type === 'MsgAppResp' || message.type === 'MsgVoteResp';
-    if (damage?.kind === 'rollback' && vouches && !message.reject) {
+    if (damage.kind === 'rollback' && vouches && !message.reject) {
       this.#fail('state-hash', `${name} sends ${message.type} from a rolled-back disk`);
     }
   }

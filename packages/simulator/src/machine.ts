@@ -22,6 +22,7 @@ import {
   type MemberPorts,
   type PasswordHasher,
   type PeerTransport,
+  type Withdrawal,
   type Witness,
 } from '@kv/member';
 import { restoreOn } from '@kv/member/internals';
@@ -107,6 +108,8 @@ export interface Process {
   readonly hadBackup: boolean;
   /** The error that this process has to repair before it opens its member. */
   readonly failure: Error | undefined;
+  /** The withdrawn process that was granted the repair which this one carries out. In the daemon, the two are one process. */
+  readonly predecessor: Process | undefined;
 }
 
 /** A copy of everything that a machine has stored, as `kill -9` would leave it. */
@@ -156,6 +159,8 @@ export class Machine {
   /** The range of a sync's duration in milliseconds, with both ends inclusive. */
   syncMs: readonly [number, number] = [1, 3];
   readonly #parts: MachineParts;
+  /** For each error that carries a granted repair, the withdrawn process that has asked for it. */
+  readonly #grantees = new WeakMap<Error, Process>();
   #lives = 0;
   /** The in-memory store, used unless the simulation keeps stores on the simulated disk. */
   #memory: MemoryBackend;
@@ -234,6 +239,7 @@ export class Machine {
       seen: { callers: false, room: false },
       hadBackup: this.backup?.clusterId() !== undefined,
       failure,
+      predecessor: failure && this.#grantees.get(failure),
     };
     this.process = process;
     this.#parts.listener.note(`${process.actor.name} starts`);
@@ -438,7 +444,25 @@ export class Machine {
     });
     const repair = new SelfRepair(config, { ...ports, host });
     const bootstrap = { ...ports.bootstrap, decide: () => repair.decide() };
-    return repair.prepare(process.failure).then(() => Member.open(config, { ...ports, bootstrap }));
+    return repair.prepare(process.failure).then(async () => {
+      const member = await Member.open(config, { ...ports, bootstrap });
+      void Member.withdrawn(member).then((withdrawal) =>
+        this.#withdrawn(process, withdrawal, new SelfRepair(config, { ...ports, host })),
+      );
+      return member;
+    });
+  }
+
+  /** Asks for a repair while the withdrawn member stays open, as the daemon does. If the cluster refuses, the operator stops the process. */
+  async #withdrawn(
+    process: Process,
+    { loss, known }: Withdrawal,
+    repair: SelfRepair,
+  ): Promise<void> {
+    process.member = undefined;
+    const error = await repair.awaitGrant(loss, new AbortController().signal, known).catch(errorOf);
+    this.#grantees.set(error, process);
+    this.#ended(process, error);
   }
 
   /**

@@ -92,7 +92,8 @@ export class ProcessDisk implements FileSystem {
 
   open(path: string, mode: OpenMode): FileHandle {
     const guard = this.#guard;
-    const handle = guard.run(() => this.#disk().open(path, mode));
+    const disk = this.#disk();
+    const handle = guard.run(() => disk.open(path, mode));
     return {
       path,
       size: () => guard.run(() => handle.size()),
@@ -109,7 +110,7 @@ export class ProcessDisk implements FileSystem {
           handle.syncNow();
         });
       },
-      isInPlace: () => handle.isInPlace?.() ?? true,
+      isInPlace: () => disk === this.#disk() && (handle.isInPlace?.() ?? true),
       close: () => {
         guard.run(() => {
           handle.close();

@@ -6,7 +6,7 @@
  */
 import { expect, it } from 'vitest';
 import { simulate, Statistics } from './index.js';
-import { mistakes, operatorActions } from './operator/actions.js';
+import { operatorActions, type Mistake, type OperatorAction } from './operator/actions.js';
 
 const SEEDS = 20;
 
@@ -23,28 +23,45 @@ it(`keeps every promise in ${SEEDS} seeds, and repairs both stores and logs besi
   expect(total.actions.size).toBeGreaterThan(operatorActions.length / 2);
 }, 600_000);
 
-it('keeps every promise while the operator does each of its actions', async () => {
-  const total = new Statistics();
-  const missing = (): readonly string[] =>
-    operatorActions.filter((each) => !total.actions.has(each));
-  for (let seed = 1; seed <= 60 && missing().length > 0; seed++) {
-    // Few clients and no other faults keep these seeds short, and leave the minority that may fail to the operator.
+it.each<[OperatorAction, readonly Mistake[]]>([
+  ['wipeLoneFounder', ['wipe']],
+  ['wipeStrictFounder', ['wipe']],
+  ['followAdvice', ['wipe', 'remove']],
+  ['mountLate', ['mountLate']],
+  ['deleteDirectory', ['deleteDirectory']],
+  ['startStranger', ['stranger']],
+])(
+  'keeps every promise when the operator does %s',
+  async (action, mistakes) => {
+    // Without other faults, the minority that may fail is left to the operator.
     const overrides = {
       machines: 3,
       clients: 1,
-      watchers: 1,
-      lockers: 0,
       thinkMs: 500,
+      safetyMs: 10_000,
       faultEveryMs: new Map(),
       damagesMajority: false,
-      operator: { mistakes, everyMs: 700, foundsAlone: seed % 3 === 0, hasBackup: seed % 4 === 0 },
+      config: {
+        autopilot: true,
+        strictFounding: action === 'wipeStrictFounder',
+        strictReconfigCheck: false,
+      },
+      operator: {
+        mistakes,
+        everyMs: 700,
+        foundsAlone: action === 'wipeLoneFounder',
+        hasBackup: false,
+      },
     };
-    const { violation, lines, statistics } = await simulate(seed, { autopilot: true, overrides });
-    expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
-    total.add(statistics);
-  }
-  expect(missing()).toEqual([]);
-}, 600_000);
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const { violation, lines, statistics } = await simulate(seed, { overrides });
+      expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
+      if (statistics.actions.has(action)) return;
+    }
+    expect.fail(`${action} did not occur in ${SEEDS} seeds`);
+  },
+  600_000,
+);
 
 it.each([
   [

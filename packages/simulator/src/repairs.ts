@@ -12,7 +12,7 @@ import { Actor } from '@kv/member/testing';
 import type { LogChecker } from './checkers/log-checker.js';
 import type { Connections } from './connection.js';
 import type { Fleet } from './fleet.js';
-import type { Machine } from './machine.js';
+import type { Machine, Process } from './machine.js';
 import { ROOM_BYTES, type Lost } from './repair-host.js';
 import type { Timeline } from './timeline.js';
 import { Violation } from './violation.js';
@@ -67,6 +67,10 @@ export class Repairs {
     const { damage, config, process } = machine;
     if (damage === undefined || error === process?.failure || !isRepairable(config, error))
       return false;
+    const isRemoved = error instanceof MemberError && error.code === 'removed';
+    if (machine.hasLostDirectory && !isRemoved && !this.#isGranted(process, 'log')) {
+      this.#fail(`${machine.name} closes its deleted store without a grant`);
+    }
     machine.kill(error.message);
     machine.start(error);
     return true;
@@ -120,15 +124,19 @@ export class Repairs {
 
   /** The log must have recorded a repair for this very process, and the process must have seen room to finish it. */
   #checkGrant({ process, name, disk }: Machine, lost: Lost): void {
+    const asker = process?.predecessor ?? process;
+    if (!this.#isGranted(asker, lost)) this.#fail(`${name} sets its ${lost} aside without a grant`);
+    if (disk.freeBytes() < ROOM_BYTES && asker?.seen.room !== true) {
+      this.#fail(`${name} sets its ${lost} aside without room to finish`);
+    }
+  }
+
+  #isGranted(process: Process | undefined, lost: Lost): boolean {
     const tickets = [...(process?.earlyTexts.values() ?? [])];
-    const isGranted = this.#parts.log.features.grants.some(
+    return this.#parts.log.features.grants.some(
       ({ ticket, replacedId }) =>
         tickets.includes(ticket) && (lost === 'store' || replacedId !== undefined),
     );
-    if (!isGranted) this.#fail(`${name} sets its ${lost} aside without a grant`);
-    if (disk.freeBytes() < ROOM_BYTES && process?.seen.room !== true) {
-      this.#fail(`${name} sets its ${lost} aside without room to finish`);
-    }
   }
 
   #findProblem(): string | undefined {
