@@ -213,7 +213,7 @@ describe('the judgement', () => {
   });
 
   it('names the holder of lost writes, and proposes its removal only once it is stopped', () => {
-    const { state } = damage('b', 'conflict');
+    const { state = {} } = damage('b', 'conflict');
     const running = judge({ state }, silent).findings;
     expect(running.map(({ id }) => id)).toEqual(['log-conflict', 'no-fault-tolerance']);
     expect([running[0]?.advice, running[0]?.steps]).toEqual([

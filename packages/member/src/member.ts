@@ -394,6 +394,7 @@ export class Member implements MemberHandle, RevisionSource {
       clusterId: identity.clusterId,
       memberId: identity.memberId,
       fingerprint: replica.startingState.fingerprint,
+      clusterIdentity: state.identity.current,
       peerUrls: state.membership.others(identity.memberId).flatMap(({ peerUrls }) => peerUrls),
     };
     void quiet.then(() => {

@@ -1,13 +1,12 @@
 /** Goal: only probes get through before a member serves, however their first bytes are split. Method: real ClientHellos, cut at every byte. */
 import { once } from 'node:events';
-import { Duplex, PassThrough } from 'node:stream';
+import { duplexPair } from 'node:stream';
 import { connect } from 'node:tls';
 import { expect, it } from 'vitest';
 import { earlyArrivalOf, type EarlyArrival } from './early-arrivals.js';
 
 async function helloOf(protocols: readonly string[]): Promise<Buffer> {
-  const sent = new PassThrough();
-  const socket = Duplex.from({ readable: new PassThrough(), writable: sent });
+  const [socket, sent] = duplexPair();
   const client = connect({
     socket,
     ...(protocols.length > 0 && { ALPNProtocols: [...protocols] }),
