@@ -124,7 +124,7 @@ async function approach(target: Target, signal: AbortSignal): Promise<Approached
   const waiting = waitingOf(page.value);
   if (waiting?.phase === 'withdrawn') return { handshake, waiting };
   if (waiting !== undefined) {
-    return { handshake, waiting, obstacle: failed('waiting', 'it does not serve clients yet') };
+    return { handshake, waiting, obstacle: failed('other', 'it does not serve clients yet') };
   }
   const version = await getPage(target, '/version', signal);
   if (version.value?.status === 200) return { handshake };

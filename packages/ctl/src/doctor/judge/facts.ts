@@ -24,8 +24,6 @@ export interface Failure {
     | 'credentials'
     /** The server responded that it does not have this. */
     | 'absent'
-    /** The member runs, but does not serve clients yet. */
-    | 'waiting'
     | 'other';
   readonly reason: string;
 }
