@@ -53,7 +53,7 @@ it('fails while two endpoints show different identities, and writes to at most o
   const [opened, skip] = await open(a, b);
   await using client = opened;
   const message = `the endpoints lead to different clusters: ${a.endpoint} has the identity one, ${b.endpoint} has the identity other`;
-  const refusal = { code: 'differentClusters', outcome: 'definite', message };
+  const refusal = { code: 'config', outcome: 'definite', message };
   await expect(writeToAll(client, a, b)).rejects.toMatchObject(refusal);
   expect(Math.min(a.state.puts, b.state.puts)).toBe(0);
   await expect(client.kv.put('k', 'v')).rejects.toMatchObject(refusal);
@@ -71,7 +71,7 @@ it('carries on when the other cluster stops', async () => {
   const b = await member('other');
   const [opened, skip] = await open(a, b);
   await using client = opened;
-  await expect(writeToAll(client, a, b)).rejects.toMatchObject({ code: 'differentClusters' });
+  await expect(writeToAll(client, a, b)).rejects.toMatchObject({ code: 'config' });
   await b[Symbol.asyncDispose]();
   skip(2000);
   await writeToAll(client, a);
@@ -100,7 +100,7 @@ it('accepts endpoints without an identity, and notices one that appears later', 
   upgraded.state.identity = 'other';
   skip(60_000);
   const write = () => client.kv.put('k', 'v').catch((error: unknown) => error);
-  await expect.poll(write, { timeout: 20_000 }).toMatchObject({ code: 'differentClusters' });
+  await expect.poll(write, { timeout: 20_000 }).toMatchObject({ code: 'config' });
 });
 
 it('asks once for each connection, and never with a single endpoint', async () => {

@@ -11,7 +11,7 @@ export type { ConnectionErrorCode } from '@kv/rpc/client';
 
 /** Codes beside those of the wire. */
 export type ClientErrorCode =
-  /** An option or an address makes no sense; nothing was sent. */
+  /** An option or an address makes no sense, or the endpoints lead to different clusters; nothing was sent. */
   | 'config'
   /** The client was closed, before or during the call. */
   | 'closed'
@@ -29,8 +29,6 @@ export type ClientErrorCode =
   | 'leaseLost'
   /** A snapshot that does not match its checksum, or ended early. */
   | 'snapshotCorrupt'
-  /** Two endpoints lead to different clusters, or to two foundings of one; nothing was sent. */
-  | 'differentClusters'
   | ConnectionErrorCode
   /** What was held is no longer: a lock, a lead, a place, or the lease under them. */
   | 'lost'

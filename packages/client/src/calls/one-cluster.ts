@@ -17,6 +17,9 @@ const FRESH_MS = 30_000;
 /** The same for an endpoint that did not respond, and for all endpoints while they differ. */
 const RETRY_MS = 1_000;
 
+const REMEDY =
+  'Run `kvctl doctor` with these endpoints, which explains how to find the cluster that has your data.';
+
 interface Shown {
   /** Empty if the endpoint has shown none. */
   identity: string;
@@ -48,7 +51,7 @@ export class OneCluster {
 
   /**
    * Returns undefined if a call may use the channel at once, which is the usual case. Otherwise the call must wait for the
-   * promise, which rejects with the `KvError` `differentClusters` if two endpoints show different identities.
+   * promise, which rejects with a `KvError` of code `config` if two endpoints show different identities.
    */
   admit(channel: Channel): Promise<void> | undefined {
     const shown = this.#shown.get(channel) ?? this.#meet(channel);
@@ -60,7 +63,7 @@ export class OneCluster {
     const isDue = this.#conflict !== undefined && nowMs >= this.#conflict.staleAtMs;
     return Promise.resolve(shown.first ?? (isDue ? this.#compare() : this.#comparing)).then(() => {
       if (this.#conflict === undefined) return;
-      throw new KvError('differentClusters', this.#conflict.text, { outcome: 'definite' });
+      throw new KvError('config', this.#conflict.text, { outcome: 'definite', remedy: REMEDY });
     });
   }
 

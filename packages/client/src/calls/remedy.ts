@@ -23,8 +23,6 @@ const REMEDIES: Readonly<Partial<Record<ErrorReason, string>>> = {
   limit: 'Raise the limit that the message names, or keep less data.',
   notReady: 'Await `ready` first.',
   snapshotCorrupt: 'Take the snapshot again.',
-  differentClusters:
-    'Run `kvctl doctor` with these endpoints, which explains how to find the cluster that has your data.',
   noSpace:
     'Compact the history, defragment the members and disarm the alarm, or raise `--quota-backend-bytes` on the members.',
   requestTooLarge: 'Split the request, or raise `--max-request-bytes` on the members.',
