@@ -16,8 +16,6 @@ export interface Certificates {
   readonly other: Pair;
   /** As `valid`, but its time is over. */
   readonly expired: Pair;
-  /** As `valid`, but only a client may use it. */
-  readonly clientOnly: Pair;
 }
 
 const CONFIGURATION = `[ca]
@@ -34,9 +32,6 @@ commonName=supplied
 [e]
 subjectAltName=IP:127.0.0.1,DNS:db.example
 basicConstraints=CA:true
-[client]
-subjectAltName=IP:127.0.0.1
-extendedKeyUsage=clientAuth
 `;
 
 export function makeCertificates(): Certificates | undefined {
@@ -45,7 +40,6 @@ export function makeCertificates(): Certificates | undefined {
     return {
       valid: makePair(dir, 'valid', ['-days', '2']),
       other: makePair(dir, 'other', ['-days', '2']),
-      clientOnly: makePair(dir, 'client', ['-days', '2', '-extensions', 'client']),
       expired: makePair(dir, 'expired', [
         '-startdate',
         '20200101000000Z',

@@ -55,7 +55,7 @@ const transports = [
 ] as const;
 
 if (certificates !== undefined) {
-  const { valid, other, expired, clientOnly } = certificates;
+  const { valid, other, expired } = certificates;
   const ca = valid.cert;
   describe.each(transports)('%s over TLS', (_name, transport) => {
     test('a server that the given authority vouches for', async () => {
@@ -77,7 +77,6 @@ if (certificates !== undefined) {
     test.each([
       ['an unknown authority', 'certificateUntrusted', valid, { ca: other.cert }],
       ['an expired certificate', 'certificateExpired', expired, { ca: expired.cert }],
-      ['a certificate for clients', 'certificateWrongPurpose', clientOnly, { ca: clientOnly.cert }],
       [
         'a certificate for another name',
         'certificateNameMismatch',

@@ -37,3 +37,9 @@ it.each([
     expect(hint?.includes('may have been applied')).toBe(mayBe);
   },
 );
+
+it("blames the member's certificate, not the endpoints, if that has the wrong purpose", () => {
+  const message = 'no answer within 2000 ms (a:2379: unsuitable certificate purpose)';
+  const error = new KvError('deadline', message, { outcome: 'definite', reason: 'noConnection' });
+  expect(remedyOf(error)).toContain('serverAuth');
+});

@@ -21,8 +21,6 @@ const SENTENCES: Readonly<Partial<Record<KvError['code'], string>>> = {
     "The member's certificate has expired or is not yet valid: renew it, or check the clocks of both machines.",
   certificateNameMismatch:
     "The member's certificate is for another name: use one of the names in the certificate in --endpoints.",
-  certificateWrongPurpose:
-    "The member's certificate may not be used by a server: give it a --cert-file with the extended key usage serverAuth.",
   clientCertificateRefused:
     'The member requires a client certificate signed by a CA in its --trusted-ca-file: give --cert and --key.',
   userEmpty:
@@ -59,10 +57,14 @@ const MEMBER_CHANGE_UNKNOWN =
 const MEMBER_CHANGE_PATH = /^\/etcdserverpb\.Cluster\/Member(Add|Remove|Update|Promote)$/;
 const WRITE_UNKNOWN = 'The write may have been applied despite this error.';
 const KEY_WRITE_PATH = /^\/etcdserverpb\.KV\/(Put|DeleteRange|Txn)$/;
+const WRONG_PURPOSE =
+  "The member's certificate may not be used by a server: give it a --cert-file with the extended key usage serverAuth.";
 const ROOT_NEEDED = 'This needs a user with the role root.';
 
 /** Where one code has several causes. */
 function sentenceFor({ code, message, methodPath, reason }: KvError): string | undefined {
+  // OpenSSL says `unsuitable certificate purpose`, or `unsupported` in older versions.
+  if (reason === 'noConnection' && message.includes('certificate purpose')) return WRONG_PURPOSE;
   if (code === 'deadline' && reason === 'noConnection') return NO_CONNECTION;
   if (code === 'deadline' && MEMBER_CHANGE_PATH.test(methodPath ?? ''))
     return MEMBER_CHANGE_UNKNOWN;

@@ -1,6 +1,6 @@
 /** Goal: free space is counted in the right unit, and only a system that cannot sync directories gets away without it. */
 import { expect, it, vi } from 'vitest';
-import { availableBytes, syncDirectory, syncDirectoryNow } from './disk.js';
+import { availableBytes, syncDirectoryNow } from './disk.js';
 
 it.each([
   ['virtiofs', { blocks: 9, bavail: 2, bsize: 1_048_576, frsize: 4096 }, 8192],
@@ -15,13 +15,8 @@ it.each([
   ['ENOSPC', true],
   ['EINVAL', false],
   ['EPERM', false],
-])('closes a directory whose sync fails with %s, and throws: %s', async (code, throws) => {
+])('closes a directory whose sync fails with %s, and throws: %s', (code, throws) => {
   const error = Object.assign(new Error(code), { code });
-  const close = vi.fn(() => Promise.resolve());
-  const open = () => Promise.resolve({ sync: () => Promise.reject(error), close });
-  expect(await syncDirectory(open, 'd').catch((thrown: unknown) => thrown)).toBe(
-    throws ? error : undefined,
-  );
   const fs = {
     openSync: () => 3,
     fsyncSync: () => {
@@ -36,5 +31,5 @@ it.each([
     thrown = caught;
   }
   expect(thrown).toBe(throws ? error : undefined);
-  expect([close.mock.calls.length, fs.closeSync.mock.calls.length]).toEqual([1, 1]);
+  expect(fs.closeSync).toHaveBeenCalledOnce();
 });

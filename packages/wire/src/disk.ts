@@ -30,25 +30,6 @@ export function cannotSyncDirectories(error: unknown): boolean {
   );
 }
 
-/** `open` of `node:fs/promises`. */
-type OpenFile = (
-  path: string,
-  flags: 'r',
-) => Promise<{ sync(): Promise<void>; close(): Promise<void> }>;
-
-/** Syncs a directory, so that the names that were created, changed or removed in it survive a power loss. */
-export async function syncDirectory(open: OpenFile, path: string): Promise<void> {
-  let directory;
-  try {
-    directory = await open(path, 'r');
-    await directory.sync();
-  } catch (error) {
-    if (!cannotSyncDirectories(error)) throw error;
-  } finally {
-    await directory?.close();
-  }
-}
-
 /** The functions of `node:fs` that {@link syncDirectoryNow} calls. */
 export interface BlockingFiles {
   openSync(path: string, flags: 'r'): number;
@@ -56,7 +37,7 @@ export interface BlockingFiles {
   closeSync(descriptor: number): void;
 }
 
-/** Like {@link syncDirectory}, but blocks the calling thread. */
+/** Syncs a directory, so that the names that were created, changed or removed in it survive a power loss. It blocks the calling thread. */
 export function syncDirectoryNow(fs: BlockingFiles, path: string): void {
   let descriptor;
   try {

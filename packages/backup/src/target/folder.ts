@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { syncDirectory } from '@kv/wire/disk';
+import { cannotSyncDirectories } from '@kv/wire/disk';
 import type { BackupTarget, StoredFile } from './target.js';
 
 /** The suffix of a file that is still being written. The file gets its final name by a rename. */
@@ -69,7 +69,7 @@ export class FolderTarget implements BackupTarget {
       await rm(unfinished, { force: true }).catch(() => undefined);
       throw error;
     }
-    await syncDirectory(open, dirname(path));
+    await syncDirectory(dirname(path));
   }
 
   async remove(name: string): Promise<void> {
@@ -125,6 +125,19 @@ async function makeFolder(path: string): Promise<void> {
   if (outermost === undefined) return;
   const existing = dirname(resolve(outermost));
   for (let made = resolve(path); made.length > existing.length; made = dirname(made)) {
-    await syncDirectory(open, dirname(made));
+    await syncDirectory(dirname(made));
+  }
+}
+
+/** Syncs a directory, so that changes of the names in it survive a power loss. */
+async function syncDirectory(path: string): Promise<void> {
+  let directory;
+  try {
+    directory = await open(path, 'r');
+    await directory.sync();
+  } catch (error) {
+    if (!cannotSyncDirectories(error)) throw error;
+  } finally {
+    await directory?.close();
   }
 }

@@ -10,8 +10,6 @@ export const SOCKET_REMEDIES: Readonly<Partial<Record<ConnectionErrorCode, strin
   certificateExpired: "Renew the member's certificate, and check the clocks of both machines.",
   certificateNameMismatch:
     'Use a host name that the certificate is valid for, or set `tls.serverName` to such a name.',
-  certificateWrongPurpose:
-    'Give the member a certificate with the extended key usage `serverAuth`.',
   clientCertificateRefused:
     'Set `tls.cert` and `tls.key` to a client certificate that is signed by a CA that the member trusts.',
 };

@@ -16,8 +16,6 @@ export type ConnectionErrorCode =
   | 'certificateExpired'
   /** The member's certificate is for another name. */
   | 'certificateNameMismatch'
-  /** The member's certificate may not be used by a server. */
-  | 'certificateWrongPurpose'
   /** The member refused our certificate, or misses one. */
   | 'clientCertificateRefused';
 
@@ -44,7 +42,6 @@ const BY_NODE_CODE: Readonly<Record<string, ConnectionErrorCode>> = {
   CERT_HAS_EXPIRED: 'certificateExpired',
   CERT_NOT_YET_VALID: 'certificateExpired',
   ERR_TLS_CERT_ALTNAME_INVALID: 'certificateNameMismatch',
-  INVALID_PURPOSE: 'certificateWrongPurpose',
   DEPTH_ZERO_SELF_SIGNED_CERT: 'certificateUntrusted',
   SELF_SIGNED_CERT_IN_CHAIN: 'certificateUntrusted',
   UNABLE_TO_GET_ISSUER_CERT: 'certificateUntrusted',
@@ -100,7 +97,6 @@ const LASTING: ReadonlySet<string> = new Set<ConnectionErrorCode>([
   'certificateUntrusted',
   'certificateExpired',
   'certificateNameMismatch',
-  'certificateWrongPurpose',
   'clientCertificateRefused',
 ]);
 

@@ -40,7 +40,6 @@ const CONNECTION_HINTS: Partial<Record<ConnectionErrorCode, string>> = {
   certificateUntrusted: "set --join-cacert to the CA that has signed the cluster's certificates",
   certificateExpired: "renew that member's certificate, or correct this machine's clock",
   certificateNameMismatch: "in --join, use a host for which that member's certificate is valid",
-  certificateWrongPurpose: 'give that member a --cert-file with the extended key usage serverAuth',
   clientCertificateRefused:
     "set --join-cert and --join-key to a client certificate that the cluster trusts. That member's log says why it refused this one",
 };
