@@ -9,7 +9,7 @@ import type { PeerTransport } from '../../ports/peer-transport.js';
 import type { ConflictGuard } from '../../replication/conflict/conflict-guard.js';
 import type { DigestMarks } from './digest-marks.js';
 import type { Findings } from './findings.js';
-import { exchangeReports, type Report } from './report.js';
+import { exchangeReports, findingFields, findingOf, type Report } from './report.js';
 import { judge, type Verdict } from './verdict.js';
 
 export interface ComparisonParts {
@@ -58,7 +58,7 @@ export class Comparison {
     const own = {
       from: self,
       summaries,
-      finding: findings.own,
+      ...findingFields(findings.own),
       history: conflicts.recentHistory(),
     };
     const reports = await Promise.all(asked.map((id) => this.#ask(id, own)));
@@ -70,12 +70,14 @@ export class Comparison {
   /** Notifies all peers of this member's finding. Never rejects. */
   async announce(): Promise<void> {
     const { self, findings, peers, detecting } = this.#parts;
-    const own = { from: self, summaries: [], finding: findings.own };
+    const own = { from: self, summaries: [], ...findingFields(findings.own) };
     await Promise.all(Array.from(detecting, (id) => exchangeReports(peers, id, own)));
   }
 
   /** Responds to a peer's report. Returns undefined if the sender is not another member. */
-  answer({ from, summaries, finding, history }: Report): Report | undefined {
+  answer(report: Report): Report | undefined {
+    const { from, summaries, history } = report;
+    const finding = findingOf(report);
     const { self, marks, findings, conflicts, isMember } = this.#parts;
     if (from === self || !isMember(from)) return undefined;
     if (finding !== undefined) findings.add(from, finding);
@@ -85,7 +87,7 @@ export class Comparison {
     return {
       from: self,
       summaries: own,
-      finding: findings.own,
+      ...findingFields(findings.own),
       history: conflicts.recentHistory(),
     };
   }
@@ -94,7 +96,8 @@ export class Comparison {
     const { findings, conflicts, peers } = this.#parts;
     const before = findings.of(id);
     const report = await exchangeReports(peers, id, own);
-    if (report?.finding !== undefined) findings.add(id, report.finding);
+    const finding = report && findingOf(report);
+    if (finding !== undefined) findings.add(id, finding);
     // A finding that arrived while this request was in flight may be newer than the response.
     else if (report !== undefined && findings.of(id) === before) findings.clear(id);
     return conflicts.compare(id, report?.history) ? undefined : report;

@@ -8,7 +8,7 @@ import type { MemberId } from '../../ports/ids.js';
 import { hexOf } from '../../ports/int64.js';
 import { fieldsOf, idIn, parseJson, textIn } from '../../ports/json.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
-import { findingIn, type Finding } from './finding.js';
+import { findingIn, type Finding, type FindingKind } from './finding.js';
 
 export const INTEGRITY_PATH = '/kv/integrity';
 
@@ -16,14 +16,33 @@ const TIMEOUT_MS = 1000;
 const SUMMARIES_MAX = 8;
 const TEXT_LENGTH_MAX = 200;
 
+interface ReportedFinding extends Finding {
+  readonly kind: Exclude<FindingKind, 'conflict'>;
+}
+
 /** Both the request and the response. The response has summaries at those indexes of the request for which the responder has one. */
 export interface Report {
   readonly from: MemberId;
   readonly summaries: readonly ContentSummary[];
   /** The sender's finding about itself. */
-  readonly finding: Finding | undefined;
+  readonly finding: ReportedFinding | undefined;
+  /** The evidence of a finding of the kind `conflict`. It has its own field, because release 0.3.0 has exported the kinds of `finding`. */
+  readonly conflict?: string | undefined;
   /** The latest part of the sender's commit history. Release 0.3.0 sends none. */
   readonly history?: string | undefined;
+}
+
+/** Returns the fields of a report that carry this finding. */
+export function findingFields(finding: Finding | undefined): Pick<Report, 'finding' | 'conflict'> {
+  if (finding === undefined) return { finding };
+  const { kind, evidence } = finding;
+  return kind === 'conflict'
+    ? { finding: undefined, conflict: evidence }
+    : { finding: { kind, evidence } };
+}
+
+export function findingOf({ finding, conflict }: Report): Finding | undefined {
+  return conflict === undefined ? finding : { kind: 'conflict', evidence: conflict };
 }
 
 export function encodeReport(report: Report): Uint8Array {
@@ -32,12 +51,15 @@ export function encodeReport(report: Report): Uint8Array {
 
 /** Returns undefined if the bytes are not a report. */
 export function decodeReport(bytes: Uint8Array): Report | undefined {
-  const { from, summaries, finding, history } = fieldsOf(parseJson(textOf(bytes)));
+  const { from, summaries, finding, conflict, history } = fieldsOf(parseJson(textOf(bytes)));
   const id = idIn(from);
   if (id === undefined) return undefined;
   if (!Array.isArray(summaries) || summaries.length > SUMMARIES_MAX) return undefined;
   if (!summaries.every(isSummary)) return undefined;
-  return { from: id, summaries, finding: findingIn(finding), history: textIn(history) };
+  const found = findingIn(
+    conflict === undefined ? finding : { kind: 'conflict', evidence: conflict },
+  );
+  return { from: id, summaries, ...findingFields(found), history: textIn(history) };
 }
 
 function isSummary(value: unknown): value is ContentSummary {
