@@ -74,7 +74,7 @@ export class Statistics {
   logsRepaired = 0;
   /** The number of clusters in which a majority was damaged and nothing was discarded. */
   majoritiesDamaged = 0;
-  /** The number of founders without data that founded their cluster again, because nothing could show them that it existed. */
+  /** The number of members without data that gave their ID a second log, because nothing could show them that they had run. */
   foundedAgain = 0;
 
   acted(action: OperatorAction, count = 1): void {

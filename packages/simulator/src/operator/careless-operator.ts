@@ -106,16 +106,17 @@ export class CarelessOperator {
     const { timeline, chance, options } = this.#parts;
     timeline.after(chance.waitMs(options.everyMs), this.#actor, () => {
       if (this.#phase !== 'careless') return;
-      this.#act();
       this.#plan();
+      this.#act();
     });
   }
 
   #tend(): void {
     this.#parts.timeline.after(TEND_MS, this.#actor, () => {
       if (this.#phase === 'gone') return;
-      this.#places.tend();
+      // Looking at a member can touch its store, and a power failure there ends this event.
       this.#tend();
+      this.#places.tend();
     });
   }
 
