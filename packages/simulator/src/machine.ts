@@ -59,6 +59,8 @@ export interface MachineListener {
 
 export interface MachineParts {
   readonly index: number;
+  /** The machine's name, if another machine has the same index. The secrets of its processes derive from it. */
+  readonly name?: string;
   readonly timeline: Timeline;
   readonly chance: Chance;
   readonly clockRate: number;
@@ -173,7 +175,7 @@ export class Machine {
     this.#parts = parts;
     this.index = index;
     this.isOlder = isOlder;
-    this.name = machineName(index);
+    this.name = parts.name ?? machineName(index);
     this.clock = new MachineClock(timeline, {
       rate: clockRate,
       originMs: 1_000_000 * (index + 1),

@@ -40,6 +40,7 @@ export class Strangers {
     const ownId = foundingMemberId([peerUrlOf(machine.index)], NAME);
     const stranger: Machine = new Machine({
       index: machine.index,
+      name: `stranger-at-${machine.name}`,
       timeline,
       chance: chance.fork(),
       clockRate: 1,
@@ -49,9 +50,7 @@ export class Strangers {
       sabotage: undefined,
       openStore: undefined,
       listener: {
-        note: (text) => {
-          note(`the stranger at ${text}`);
-        },
+        note,
         logged: () => undefined,
         gone: () => undefined,
         ended: (_, error) => {
@@ -62,7 +61,7 @@ export class Strangers {
       transport: () => ({
         ...noPeers,
         start: ({ memberId }) => {
-          if (memberId !== ownId) this.#fail(`the stranger at ${machine.name} runs as a member`);
+          if (memberId !== ownId) this.#fail(`${stranger.name} runs as a member`);
         },
       }),
       bootstrap: (process) => {
@@ -91,8 +90,7 @@ export class Strangers {
     const asker = this.#processes.find(({ earlyTexts }) =>
       [...earlyTexts.values()].includes(ticket),
     );
-    if (asker !== undefined)
-      this.#fail(`the stranger at ${asker.machine.name} is granted a repair`);
+    if (asker !== undefined) this.#fail(`${asker.machine.name} is granted a repair`);
   }
 
   #configAt({ index, config }: Machine): Partial<MemberConfig> {
