@@ -14,7 +14,7 @@ export {
   statusOf,
   textOf,
 } from './doctor/gather/responses.js';
-export { diagnose } from './doctor/judge/diagnose.js';
+export { diagnose } from './doctor/judge/released-ids.js';
 export { durationText, printable, shellWord } from './doctor/judge/text.js';
 export { hasCode, RpcStore } from './rpc-store.js';
 export { remainder, spaceView, trafficView, weightOf } from './top/rates.js';
@@ -25,6 +25,7 @@ export type { PlannedStep } from './changes/plan.js';
 export type { Bytes, Content, Pair, Span, Step } from './changes/store.js';
 export type { Families } from './doctor/gather/metrics.js';
 export type { Page } from './doctor/gather/responses.js';
-export type { CheckResult, Diagnosis, ReportedFinding } from './doctor/judge/diagnose.js';
+export type { CheckResult } from './doctor/judge/diagnose.js';
+export type { Diagnosis, ReportedFinding } from './doctor/judge/released-ids.js';
 export type { Backup, Member, Observed, Sample, Status } from './doctor/judge/facts.js';
 export type { Order, Rates, Sizes, SpaceView, TrafficView } from './top/rates.js';

@@ -40,7 +40,10 @@ export function Findings({
       )}
       {findings.map((finding) => (
         <details
-          key={finding.id + (finding.severity === 'info' ? '' : finding.summary.replace(/\d/g, ''))}
+          key={
+            (finding.exactId ?? finding.id) +
+            (finding.severity === 'info' ? '' : finding.summary.replace(/\d/g, ''))
+          }
           class="finding"
           open={finding.severity === 'critical'}
         >

@@ -55,7 +55,11 @@ export function respond(
   }
   const member = findPlace(view, asked);
   if (member === undefined) {
-    return decided(state, isBetweenIds(asked, repairs) ? waiting(GETTING_NEW_ID) : STRANGER);
+    if (isBetweenIds(asked, repairs)) return decided(state, waiting(GETTING_NEW_ID));
+    // After this response, the asker may take a place that an operator has added at its peer URL. So it has to match that place.
+    const withoutId = { ...asked, lost: 'log', memberId: undefined } as const;
+    const added = findPlace(view, withoutId);
+    return decided(state, (added && findMismatch(view, added, withoutId)) ?? STRANGER);
   }
   const request = asked.memberId === member.id ? asked : ({ ...asked, lost: 'log' } as const);
   const refusal = findMismatch(view, member, request) ?? findRefusal(view, member, request);

@@ -1,0 +1,39 @@
+/**
+ * The diagnosis for programs that import it. Release 0.3.0 gave them the IDs of findings as a closed type, over which they may switch
+ * exhaustively. So a later finding has the closest of those IDs, and its own in `exactId`.
+ */
+import * as exact from './diagnose.js';
+import type { Facts } from './facts.js';
+import type { FindingId, Limits } from './finding.js';
+
+type LaterId =
+  'cluster-forked' | 'log-conflict' | 'wal-deleted' | 'member-waiting' | 'disk-space-low';
+
+const CLOSEST: Readonly<Record<LaterId, Exclude<FindingId, LaterId>>> = {
+  'cluster-forked': 'different-clusters',
+  'log-conflict': 'stores-disagree',
+  'wal-deleted': 'store-damaged',
+  'member-waiting': 'member-down',
+  'disk-space-low': 'quota-nearly-full',
+};
+
+export interface ReportedFinding extends exact.ReportedFinding {
+  readonly id: Exclude<FindingId, LaterId>;
+  /** The ID that `kvctl doctor` prints, if it differs from `id`. More values may be added. */
+  readonly exactId?: string;
+}
+
+export interface Diagnosis extends exact.Diagnosis {
+  readonly findings: readonly ReportedFinding[];
+}
+
+const isLater = (id: FindingId): id is LaterId => Object.hasOwn(CLOSEST, id);
+
+/** `ignored` holds the IDs that `kvctl doctor` prints. */
+export function diagnose(facts: Facts, limits: Limits, ignored?: readonly FindingId[]): Diagnosis {
+  const diagnosis = exact.diagnose(facts, limits, ignored);
+  const findings = diagnosis.findings.map(({ id, ...rest }): ReportedFinding =>
+    isLater(id) ? { ...rest, id: CLOSEST[id], exactId: id } : { ...rest, id },
+  );
+  return { ...diagnosis, findings };
+}
