@@ -335,6 +335,17 @@ describe('a member that waits', () => {
     expect(steps).toEqual([save, save, save]);
   });
 
+  it('has no snapshot saved from a member that keeps its data, where a login needs a quorum', () => {
+    const leaderless: Change = {
+      state: { hasLeader: false, isLeader: false, appliedIndex: 5002 },
+      endpoint: { read: failed },
+    };
+    expect(stepsOf(judge(leaderless, withdrawn(5000), withdrawn(5001)))).toMatchObject([
+      { endpoints: ['https://c:2379'] },
+      { endpoints: ['https://c:2379'] },
+    ]);
+  });
+
   it('gets only the advice about its lost writes if it holds any', () => {
     const leader: Change = { state: { damage: [{ memberId: 'b', kind: 'conflict' }] } };
     expect(judge(leader, waiting).findings.map(({ id }) => id)).not.toContain('member-waiting');

@@ -64,11 +64,12 @@ function remedyOfWithdrawn(
     };
   }
   // A member acknowledges a write only after it has applied it, so the one that has applied most has them all.
-  const [newest] = cluster.responders.toSorted(
-    (a, b) => b.state.appliedIndex - a.state.appliedIndex,
-  );
+  // Only the stores of withdrawn members are at risk. Any other member also needs a quorum for a login, and so may allow no snapshot.
+  const [newest] = cluster.responders
+    .filter(({ endpoint }) => endpoint.waiting?.phase === 'withdrawn')
+    .toSorted((a, b) => b.state.appliedIndex - a.state.appliedIndex);
   return {
-    advice: `Do not stop any member: the open stores may be the last copies of the data. Save a snapshot${newest === undefined ? '' : ` from ${newest.label}, which has applied the most`}. Once you have it, follow "A data directory was deleted" in the manual.`,
+    advice: `Do not stop any member: the open stores may be the last copies of the data. Save a snapshot${newest === undefined ? '' : ` from ${newest.label}, which has the newest of them`}. Once you have it, or if it cannot be saved, follow "A data directory was deleted" in the manual.`,
     steps: newest === undefined ? [] : [memberStep(newest, ['snapshot', 'save', 'rescued.db'])],
   };
 }
