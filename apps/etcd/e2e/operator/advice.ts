@@ -44,8 +44,15 @@ const ACCEPTED = [
 ];
 
 export async function runDoctor(site: Site, machines = site.fleet): Promise<readonly Finding[]> {
+  // `doctor` uses up its timeouts on a member that is paused or has no quorum. Only a cluster that should respond gets long ones.
+  const seconds = site.fleet.every(
+    ({ isReady, isPaused, isCutOff, data }) =>
+      isReady && !isPaused && !isCutOff && data === 'intact',
+  )
+    ? 20
+    : 6;
   const { stdout, stderr } = await site.shell(
-    `${site.kvctl(machines)} --dial-timeout=2s --command-timeout=3s doctor --sample-interval=100ms --ignore=${ACCEPTED.join()} -w json`,
+    `ETCDCTL_DIAL_TIMEOUT=${seconds}s ETCDCTL_COMMAND_TIMEOUT=${seconds}s ${site.kvctl(machines)} doctor --sample-interval=100ms --ignore=${ACCEPTED.join()} -w json`,
   );
   if (!stdout.startsWith('{')) throw new Error(`doctor prints no report: ${stderr}`);
   return (JSON.parse(stdout) as { readonly findings: readonly Finding[] }).findings;

@@ -13,6 +13,7 @@ import {
   awaitStarts,
   checkTwoClusters,
   expectCleanReport,
+  keepBackup,
   recover,
 } from './recovery.js';
 import { ETCD, Site, type SiteOptions } from './site.js';
@@ -64,6 +65,7 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Out
     await found(site);
     for (const feature of features) site.count(`feature: ${feature}`);
     for (const step of steps) {
+      if (begun === 0 || steps[begun - 1]?.action === 'recover') await keepBackup(site);
       begun += 1;
       await take(site, step);
     }

@@ -1,10 +1,10 @@
-/** The clients of production: each machine has one that writes about once a second, and one that watches those writes. */
+/** The clients of production: each machine has one that writes every two seconds, and one that watches those writes. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { decode, encode, type Response } from './gateway.js';
 import { KEY_PREFIX, Violation, type Ledger } from './ledger.js';
 import type { Machine } from './machine.js';
 
-const WRITE_PAUSE_MS = 700;
+const WRITE_PAUSE_MS = 2000;
 const READ_ALL_MS = 30_000;
 const ORIGIN = encode('origin');
 const ALL_WRITES = { key: encode(KEY_PREFIX), range_end: encode('w0') };

@@ -22,6 +22,13 @@ export function noteGaps(site: Site): void {
   }
 }
 
+/** Call this when a snapshot has failed. RocksDB and LevelDB open their files only when they need them, so deleted ones may be unreadable. */
+export function noteFailedSnapshot(site: Site, machine: Machine): void {
+  if (!machine.isWithdrawn || !(site.has('rocksdb') || site.has('leveldb'))) return;
+  machine.isUnreadable = true;
+  site.enterGap(machine, 'the deleted files of this engine cannot be read');
+}
+
 /** Whether the flags let a member without data found a cluster. */
 export function mayFound({ clusterFlags }: Machine): boolean {
   return !clusterFlags.some((flag) => /^--join=|^--initial-cluster-state=existing$/.test(flag));
@@ -54,9 +61,13 @@ function mayTakePartUnnoticed(site: Site, machine: Machine): boolean {
   const takesFormerId =
     machine.data === 'old' || machine.clusterFlags.includes('--initial-cluster-state=existing');
   return (
-    takesFormerId && site.voters.some((other) => other !== machine && !isWitness(machine, other))
+    takesFormerId &&
+    site.voters.some((other) => other !== machine && hasServed(other) && !isWitness(machine, other))
   );
 }
+
+const hasServed = ({ heldRevision, data }: Machine): boolean =>
+  heldRevision > 0 || data !== 'intact';
 
 /** Whether `other` runs on production's data, and `machine` can talk to it. */
 function isWitness(machine: Machine, other: Machine): boolean {

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { ROOT } from './features.js';
 
-const CALL_MS = 4000;
+const CALL_MS = 8000;
 const NEEDS_LOGIN = /user name is empty|invalid auth token|revision of auth store is old/;
 
 export interface KeyValue {
@@ -61,8 +61,9 @@ export class Gateway {
     try {
       return await this.#call(path, body, ms);
     } catch (error) {
-      if (!NEEDS_LOGIN.test(String(error))) throw error;
+      // After a restore, a member waits for the log index in an old token, so a timeout can be due to the token too.
       this.#token = undefined;
+      if (!NEEDS_LOGIN.test(String(error))) throw error;
       this.#token = (await this.#call('auth/authenticate', ROOT, ms)).token;
       return this.#call(path, body, ms);
     }
@@ -84,6 +85,10 @@ export class Gateway {
     } finally {
       response.on('error', () => undefined).destroy();
     }
+  }
+
+  forgetToken(): void {
+    this.#token = undefined;
   }
 
   close(): void {

@@ -52,6 +52,8 @@ export class Machine {
   volume: Copy | undefined;
   /** Whether the last process found no log when it started, and its directory has not been changed since. */
   startedEmpty = false;
+  /** Whether the store of the withdrawn member has turned out to be unreadable, in the known gap of RocksDB and LevelDB. */
+  isUnreadable = false;
   isPaused = false;
   isCutOff = false;
   isDiskFull = false;
@@ -129,6 +131,7 @@ export class Machine {
     this.heldRevision = heldRevision;
     this.origin = undefined;
     this.startedEmpty = false;
+    this.isUnreadable = false;
     this.#changedAt = { process: Math.max(0, this.processes.length - 1), line: this.lines.length };
   }
 

@@ -1,4 +1,5 @@
 /** The procedures of the manual, carried out as it describes them. Advice refers to them, and actions use parts of them. */
+import { noteFailedSnapshot } from './gaps.js';
 import { hexOf } from './gateway.js';
 import { Violation } from './ledger.js';
 import type { Machine } from './machine.js';
@@ -104,10 +105,7 @@ export async function mountVolume(site: Site, machine: Machine): Promise<void> {
 
 /** Saves a snapshot through the machine, and keeps it if it is the newest. Resolves with the error if that fails. */
 export function saveSnapshot(site: Site, machine: Machine): Promise<string | undefined> {
-  return saveSnapshotBy(
-    site,
-    `${site.kvctl([machine])} --dial-timeout=20s --command-timeout=60s snapshot save saved.db`,
-  );
+  return saveSnapshotBy(site, `${site.kvctl([machine])} snapshot save saved.db`);
 }
 
 /** The same for a command line that ends with the name of the file. */
@@ -117,7 +115,13 @@ export async function saveSnapshotBy(site: Site, command: string): Promise<strin
   const { code, stdout, stderr } = await site.shell(
     `${command} >&2 && mv ${file} ${path} && kvutl snapshot status ${path} -w json`,
   );
-  if (code !== 0) return stderr.trim();
+  if (code !== 0) {
+    const error = stderr.trim().split('\n').at(-1) ?? '';
+    site.note(`no snapshot is saved: ${error}`);
+    const source = site.fleet.find(({ addresses }) => command.includes(addresses.clientUrl));
+    if (source !== undefined) noteFailedSnapshot(site, source);
+    return error;
+  }
   const { revision } = JSON.parse(stdout) as { readonly revision: number };
   site.note(`save a snapshot at revision ${revision}`);
   if (revision >= (site.snapshot?.revision ?? 0))
@@ -183,7 +187,9 @@ export async function restore(
   const { snapshot, history, ledger } = site;
   // No restore may lose what a member still had in its open files.
   const open = machines.filter(({ isWithdrawn }) => isWithdrawn).map(({ label }) => label);
-  const rescuable = ledger.highestRevisionOf(open);
+  const rescuable = machines.some(({ isUnreadable }) => isUnreadable)
+    ? 0
+    : ledger.highestRevisionOf(open);
   await Promise.all(machines.map(clear));
   const token = options.keepsToken === true ? 'production' : `restored-${ledger.size}`;
   const isContinuous = history !== undefined && snapshot?.isRescue !== true;

@@ -5,7 +5,7 @@ import { FEATURES, FEATURE_NAMES } from './features.js';
 import { mayFound } from './gaps.js';
 import { Violation } from './ledger.js';
 import type { Machine } from './machine.js';
-import { forgetBackups, saveSnapshot } from './procedures.js';
+import { forgetBackups, saveSnapshot, saveSnapshotBy } from './procedures.js';
 import { remediesOf, type Remedy } from './remedies.js';
 import { PATIENCE_MS, type Site } from './site.js';
 
@@ -177,7 +177,7 @@ export async function checkTwoClusters(site: Site): Promise<void> {
   }
 }
 
-/** Compares every member's store with the ledger, and notes the backups from which the operator could restore. */
+/** Compares every member's store with the ledger. */
 async function checkpoint(site: Site): Promise<void> {
   const { ledger, fleet } = site;
   const count = ledger.size;
@@ -196,17 +196,21 @@ async function checkpoint(site: Site): Promise<void> {
   site.note(
     `healthy; ${count} writes and events checked, ${excused} writes lost with an excuse so far`,
   );
+}
+
+/** Makes sure that the operator has something to restore, as a nightly job would. The cluster must be healthy. */
+export async function keepBackup(site: Site): Promise<void> {
+  if (site.has('backup') && site.history === undefined) {
+    const ours = site.fleet.filter(({ program }) => program !== 'etcd');
+    const { stdout } = await site.shell(`${site.kvctl(ours)} backup status -w json`);
+    site.history = /"history":"(\w+)"/.exec(stdout)?.[1];
+  }
   await site.until('a snapshot is saved', async () => {
+    if (site.history !== undefined || site.snapshot !== undefined) return true;
     const [machine] = await site.serving();
-    if (site.snapshot === undefined && machine !== undefined) await saveSnapshot(site, machine);
-    return site.snapshot !== undefined;
+    return machine !== undefined && (await saveSnapshot(site, machine)) === undefined;
   });
   if (site.snapshot !== undefined) site.snapshot.isRescue = false;
-  if (!site.has('backup') || site.history !== undefined) return;
-  const { stdout } = await site.shell(
-    `${site.kvctl(fleet.filter(({ program }) => program !== 'etcd'))} backup status -w json`,
-  );
-  site.history = /"history":"(\w+)"/.exec(stdout)?.[1];
 }
 
 /** At the end of a seed, `doctor` must agree that the cluster is healthy. */
@@ -235,7 +239,9 @@ export async function runAdvice(site: Site): Promise<boolean> {
   if (advice?.command !== undefined) {
     const { command } = advice;
     const name = command.replaceAll(/ --\S+/g, '');
-    await follow(site, advice, { name, run: () => site.shell(command) });
+    const run = (): Promise<unknown> =>
+      name.includes('snapshot save') ? saveSnapshotBy(site, command) : site.shell(command);
+    await follow(site, advice, { name, run });
     site.count("event: doctor's command is run unread");
   } else if (options[0] !== undefined) await follow(site, options[0].advice, options[0].remedy);
   return advice !== undefined || options.length > 0;

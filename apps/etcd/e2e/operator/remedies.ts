@@ -116,11 +116,15 @@ function removeThen(
   });
 }
 
-/** The statement that a restore is needed. The operator heeds the warning of a withdrawn member that its data have to be saved first. */
+/** The operator heeds the warning of a withdrawn member that its data have to be saved before it is stopped. */
+const mustSave = ({ fleet, snapshot }: Site): boolean =>
+  fleet.some(({ isWithdrawn }) => isWithdrawn) &&
+  !fleet.some(({ isUnreadable }) => isUnreadable) &&
+  snapshot?.isRescue !== true;
+
+/** Follows the statement that a restore is needed. */
 function giveUp({ site }: Situation): Remedy | undefined {
-  const mustSave =
-    site.fleet.some(({ isWithdrawn }) => isWithdrawn) && site.snapshot?.isRescue !== true;
-  if (!site.isMajorityLost || mustSave) return undefined;
+  if (!site.isMajorityLost || mustSave(site)) return undefined;
   return { name: 'recover from the loss of a majority', run: () => recoverFromLoss(site) };
 }
 
@@ -299,14 +303,14 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
   [
     /^Save a snapshot/,
     ({ site, advice: { command } }) =>
-      site.snapshot?.isRescue === true || command === undefined
+      !mustSave(site) || command === undefined
         ? undefined
         : { name: 'save a snapshot', run: () => saveSnapshotBy(site, command) },
   ],
   [
-    /^Once you have it, follow "A data directory was deleted"/,
+    /^Once you have it, or if it cannot be saved, follow "A data directory was deleted"/,
     (situation) => {
-      if (situation.site.snapshot?.isRescue !== true) return undefined;
+      if (mustSave(situation.site)) return undefined;
       return giveUp(situation) ?? startThoseDown(situation, (machine) => !isLost(machine));
     },
   ],
@@ -372,6 +376,7 @@ const REMARKS: readonly RegExp[] = [
   /^Wait, and leave|^It continues by itself|^Leave the member running|^Its own report|^The findings about|^First save the data|^Wait for autopilot/,
   /^"kvctl doctor" shows what|^To see what it waits for|^One that runs says|^It runs, and the leader|^The other members have a quorum/,
   /^etcd and release \S+ do not respond|^Two clusters were founded|^Find out which one holds/,
+  /^Check that the leader can write to the target|^Until that is fixed, take backups/,
   /^there is no leader: more than half|^members need release|^start them with release|^only the leader writes it/,
   /^this member (?:was restored|was founded|started)/,
 ];

@@ -19,11 +19,12 @@ import { diallerOf, Machine } from './machine.js';
 
 export const ETCD: string = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcd');
 export const DISK_MIB = 1024;
-export const ELECTION_MS = 1200;
+export const ELECTION_MS = 1500;
 /** How long the campaign waits for something that must happen. It only ends a seed that hangs. */
 export const PATIENCE_MS = 150_000;
 
-const POLL_MS = 500;
+const POLL_MS = 700;
+const POLL_MS_MAX = 3000;
 const BIN = fileURLToPath(new URL('../../../../bin', import.meta.url));
 const COMPILE_CACHE = fileURLToPath(new URL('../../node_modules/.cache/compiled', import.meta.url));
 /** Three founders, and room to add two members. */
@@ -238,7 +239,7 @@ export class Site implements AsyncDisposable {
       ...[`--name=${machine.name}`, `--data-dir=${machine.dataDir}`],
       ...[`--listen-client-urls=${clientUrl}`, `--advertise-client-urls=${clientUrl}`],
       ...[`--listen-peer-urls=${listenPeerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
-      ...[`--heartbeat-interval=${ELECTION_MS / 6}`, `--election-timeout=${ELECTION_MS}`],
+      ...[`--heartbeat-interval=${ELECTION_MS / 5}`, `--election-timeout=${ELECTION_MS}`],
       '--initial-cluster-token=production',
       ...this.featureFlags(machine),
       ...flags,
@@ -249,6 +250,7 @@ export class Site implements AsyncDisposable {
       ? { NODE_OPTIONS: `--import=${plantingModule(defect)}` }
       : { NODE_COMPILE_CACHE: COMPILE_CACHE };
     machine.startedEmpty = !machine.hasLog;
+    machine.gateway.forgetToken();
     machine.processes.push(new DaemonProcess({ args, env, ...(program && { program }) }));
     this.note(
       `start ${machine.label} (data: ${machine.data}) ${flags.join(' ').replaceAll(/=\S*\/\/\S*/g, '')}`,
@@ -339,7 +341,8 @@ export class Site implements AsyncDisposable {
       this.#assertNoCrash();
       if (await condition()) return true;
       if (performance.now() > deadlineMs) return false;
-      await pause(POLL_MS);
+      // A condition that has been false for long is checked less often, because most conditions cost the members CPU time.
+      await pause(Math.min(POLL_MS_MAX, POLL_MS + (performance.now() - deadlineMs + ms) / 5));
     }
   }
 
@@ -372,7 +375,13 @@ export class Site implements AsyncDisposable {
 
   /** Runs a command line in the operator's shell, which has `kvctl` and `kvutl`. */
   shell(command: string): Promise<Output> {
-    const env = { PATH: `${BIN}:${process.env['PATH'] ?? ''}`, NODE_COMPILE_CACHE: COMPILE_CACHE };
+    const env = {
+      PATH: `${BIN}:${process.env['PATH'] ?? ''}`,
+      NODE_COMPILE_CACHE: COMPILE_CACHE,
+      // A busy test machine can need more than the defaults.
+      ETCDCTL_DIAL_TIMEOUT: '20s',
+      ETCDCTL_COMMAND_TIMEOUT: '20s',
+    };
     const options = {
       cwd: this.directory,
       env,
