@@ -17,7 +17,7 @@ const NEEDS_REPLACEMENT =
 /** Returns undefined if the error advises nothing, so that the member is just started again. */
 export function adviceIn(error: Error): Advice | undefined {
   const text = `${error.message} ${'hint' in error ? String(error.hint) : ''}`;
-  const name = /has the name "([^"]+)".*start it with the name/.exec(text)?.[1];
+  const name = /has the name "([^"]+)".*start it with the (name|flags)/.exec(text)?.[1];
   if (name !== undefined) return { type: 'useName', name };
   if (NEEDS_REPLACEMENT.test(text)) return { type: 'replace' };
   if (text.includes('member add')) return { type: 'add' };
