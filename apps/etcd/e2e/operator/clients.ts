@@ -37,12 +37,9 @@ export async function write(machine: Machine, ledger: Ledger): Promise<Written |
   const origin = originIn(response.responses?.at(-2)?.response_range) ?? '';
   const revision = Number(response.header?.revision);
   ledger.record({ by: 'response', machine: machine.label, key, origin, revision });
-  if (machine.process === process && machine.wasReadySinceChange) {
-    machine.origin = origin;
-    if (origin === ledger.production) {
-      machine.data = 'intact';
-      machine.heldRevision = revision;
-    }
+  if (origin === ledger.production && machine.process === process && machine.wasReadySinceChange) {
+    machine.data = 'intact';
+    machine.heldRevision = revision;
   }
   return { origin, revision, clusterId: response.header?.cluster_id ?? '' };
 }

@@ -47,8 +47,7 @@ export class Machine {
   data: Data = 'intact';
   /** The data directory certainly holds production's writes up to this revision. */
   heldRevision = 0;
-  /** The founding whose data the member has last served. See `Ledger`. */
-  origin: string | undefined;
+
   volume: Copy | undefined;
   /** Whether the last process found no log when it started, and its directory has not been changed since. */
   startedEmpty = false;
@@ -129,7 +128,7 @@ export class Machine {
   changed(data: Data, heldRevision = 0): void {
     this.data = data;
     this.heldRevision = heldRevision;
-    this.origin = undefined;
+
     this.startedEmpty = false;
     this.isUnreadable = false;
     this.#changedAt = { process: Math.max(0, this.processes.length - 1), line: this.lines.length };

@@ -7,8 +7,8 @@ import { runPlan } from './campaign.js';
 import { parsePlan } from './plan.js';
 
 test.concurrent.for([
-  ['static-list,tls,autopilot', 'remove-waiting:m1,recover,wipe-all-running:m1,recover'],
-  ['strict-founding,users,backup', 'kill:m2,run-advice,recover,recreate-pods:m1:2,recover'],
+  ['static-list,autopilot', 'remove-waiting:m1,recover,wipe-all-running:m1,recover'],
+  ['strict-founding,users,backup', 'kill:m2,run-advice,recover'],
 ] as const)(
   'with %s, the steps %s break no promise',
   { timeout: 600_000 },

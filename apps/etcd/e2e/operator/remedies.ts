@@ -60,11 +60,14 @@ const CONDITIONS: readonly Row<boolean>[] = [
     /^it is that of the majority, /,
     about(({ machine, serving }) => isLost(machine) && serving.length > 0),
   ],
-  [/^that member has founded a cluster of its own, /, () => true],
+  [
+    /^that member has founded a cluster of its own, or is left over from before a restore, |^the member that differs has no data of this cluster, /,
+    () => true,
+  ],
   [/^the cluster needs it for a quorum, /, ({ serving }) => serving.length === 0],
   [/^(?:it is right|it replaces that member), /, () => true],
   [
-    /^(?:it was added by mistake|its machine is lost|the cluster refuses the repair|it is meant for another cluster|it never will|this machine reaches it by another address), /,
+    /^(?:it was added by mistake|the whole cluster is to begin anew|that is there|its machine is lost|the cluster refuses the repair|it is meant for another cluster|it never will|this machine reaches it by another address), /,
     () => false,
   ],
   [
@@ -215,7 +218,7 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
     },
   ],
   [
-    /^Stop it, and copy its data directory to a safe place/,
+    /^Stop (?:it|this member), and copy its data directory to a safe place/,
     about(({ site, machine }) => {
       if (!machine.isRunning) return undefined;
       return {
@@ -247,12 +250,10 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
     about(replace),
   ],
   [
-    /^replace it$/,
+    /^replace it(?: with "kvctl member remove"|$)/,
     (situation) => {
       const { site } = situation;
-      const machine = site.fleet.find(
-        ({ origin }) => origin !== undefined && origin !== site.ledger.production,
-      );
+      const machine = site.fleet.find((each) => each.isRunning && isLost(each));
       return machine && replace({ ...situation, machine });
     },
   ],
@@ -288,7 +289,7 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
     }),
   ],
   [
-    /free some space|^Enlarge (?:that|the) disk|on a disk with free space/i,
+    /free some space|^check the disk and the permissions|^Delete the folder member\/set-aside|^Enlarge (?:that|the) disk|on a disk with free space/i,
     about(({ site, machine }) => {
       if (!machine.isDiskFull) return start(site, machine);
       return {
@@ -350,7 +351,7 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
     (situation) => startThoseDown(situation, (machine) => !isLost(machine)),
   ],
   [
-    /^Start (?:those|the voters) that are down|^Otherwise start the other members|if that has exited, start it with its usual command line|^check that (?:the other members of --initial-cluster are running|those members run)/,
+    /^Start (?:those|the voters) that are down|, and start the members that are down|^the other members must be running|^Otherwise start the other members|if that has exited, start it with its usual command line|^check that (?:the other members of --initial-cluster are running|those members run)/,
     (situation) => startThoseDown(situation, () => true),
   ],
   [
@@ -377,8 +378,10 @@ const REMARKS: readonly RegExp[] = [
   /^"kvctl doctor" shows what|^To see what it waits for|^One that runs says|^It runs, and the leader|^The other members have a quorum/,
   /^etcd and release \S+ do not respond|^Two clusters were founded|^Find out which one holds/,
   /^Check that the leader can write to the target|^Until that is fixed, take backups/,
+  /^compare the flags with|^Too many stores are damaged|^Remove no member|^The cluster is repairing|^It holds the damaged data/,
+  /^the two members were bootstrapped with different|^look for "rejected connection/,
   /^there is no leader: more than half|^members need release|^start them with release|^only the leader writes it/,
-  /^this member (?:was restored|was founded|started)/,
+  /^this member (?:was restored|began with an empty store|started)/,
 ];
 
 /** Returns the remedies that the advice calls for in this situation, in its order. Adds what it cannot read to `site.misunderstood`. */

@@ -44,7 +44,7 @@ describe('what to do about an error', () => {
     ['MvccError', 'disk-full', 'free some space'],
     ['WalError', 'crc-mismatch', 'damaged'],
     ['WalError', 'sync-failed', 'check it'],
-    ['MemberError', 'removed', 'new --data-dir'],
+    ['MemberError', 'removed', 'move its data directory away'],
   ])('for %s %s says "%s"', (name, code, words) => {
     expect(hintFor(coded(name, code))).toContain(words);
   });
@@ -52,6 +52,7 @@ describe('what to do about an error', () => {
 
 it.each([
   ['cannot fetch cluster info from peer urls: could not retrieve', 'that its disk is mounted'],
+  ['cannot fetch cluster info from peer urls: all are empty', 'see "Restore a cluster"'],
   ['d is the data directory of another member: it belongs to m2', 'do not copy that of another'],
 ])('the hint for "%s" is about the data directory', (message, hint) => {
   expect(hintFor(new Error(message))).toContain(hint);

@@ -112,7 +112,8 @@ const HINTS_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
   [
     /^cannot fetch cluster info from peer urls.*$/s,
     'this member has no data, and no other member responded. If it should have data, check --data-dir and that its disk is mounted, and ' +
-      'keep --initial-cluster-state=existing. If it is new, check that the other members of --initial-cluster are running',
+      'keep --initial-cluster-state=existing. If it is new, check that the other members of --initial-cluster are running. ' +
+      'If all members have lost their data, see "Restore a cluster" in the manual',
   ],
   [
     /^cannot fetch the version of the cluster.*$/s,

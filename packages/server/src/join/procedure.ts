@@ -23,6 +23,11 @@ const PEER_PATIENCE_MS = 10_000;
 /** On an overloaded machine, one or two attempts can use up that time. */
 const PEER_ATTEMPTS_MIN = 5;
 
+/** A cluster that is only starting or electing a leader lists its members sooner than this. */
+const SILENCE_MS = 20_000;
+const SILENCE_HINT =
+  'check the addresses of --join, and start the members that are down. If a majority has lost its data, see "Recover from a lost quorum" in the manual';
+
 export interface JoinPorts extends WaitPorts {
   readonly cluster: ClusterApi;
   readonly peers: PeerChecks;
@@ -60,6 +65,8 @@ class Procedure {
   #record: JoinRecord | undefined;
   /** Counts the failed requests, and so selects the address of the next one. */
   #failures = 0;
+  /** When the requests for the member list began to fail. Undefined if the last one succeeded. */
+  #silentSinceMs: number | undefined;
 
   constructor(candidate: Candidate, ports: JoinPorts, record: JoinRecord | undefined) {
     this.#candidate = candidate;
@@ -86,9 +93,17 @@ class Procedure {
       const isGiven = this.#candidate.addresses.includes(url);
       if (error.outcome === 'misconfigured' && isGiven) throw error;
       this.#failures += 1;
-      await this.#waiting.because(error);
+      const hint = error.hint ?? (state.step === 'list' ? this.#hintAfterSilence() : undefined);
+      await this.#waiting.because({ message: error.message, hint });
       return LIST;
     }
+  }
+
+  /** If all members have lost their data and have `--join`, they wait for each other for ever, so the operator has to be told. */
+  #hintAfterSilence(): string | undefined {
+    const nowMs = this.#ports.clock.monotonicMs();
+    this.#silentSinceMs ??= nowMs;
+    return nowMs - this.#silentSinceMs >= SILENCE_MS ? SILENCE_HINT : undefined;
   }
 
   #address(): string {
@@ -129,6 +144,7 @@ class Procedure {
 
   async #list(url: string): Promise<State> {
     const cluster = await this.#ports.cluster.list(url);
+    this.#silentSinceMs = undefined;
     this.#checkClusterId(url, cluster);
     const own = findOwnLearner(this.#record, cluster.members);
     const others = cluster.members.filter((member) => member !== own);

@@ -86,6 +86,6 @@ function findOtherClusters(endpoints: readonly EndpointFacts[], notes: Notes): v
     summary: 'The endpoints belong to different clusters. Only one of them was examined.',
     evidence: known.map((each) => `${each.url} is in cluster ${clusterIdOf(each) ?? ''}`),
     advice:
-      'Clients that use these endpoints write to different stores. Correct --endpoints, or the --data-dir of the odd member. If that member has founded a cluster of its own, replace it.',
+      'Clients that use these endpoints write to different stores. Correct --endpoints, or the --data-dir of the odd member. If that member has founded a cluster of its own, or is left over from before a restore, replace it.',
   });
 }
