@@ -27,8 +27,13 @@ it.each([
       isReady: true,
       lastError: undefined,
       whenReady: () => Promise.resolve(),
-      unary: (_method, _request, options) =>
+      unary: (path, _request, options) =>
         new Promise((respond, reject) => {
+          // The client first asks for the identity of the cluster, and these endpoints know none.
+          if (path !== kvService.range.path) {
+            respond(new Uint8Array(0));
+            return;
+          }
           asked.push({ options, respond });
           options.signal.addEventListener('abort', () => {
             reject(options.signal.reason as Error);

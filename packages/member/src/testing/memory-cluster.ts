@@ -28,6 +28,15 @@ const LOOKUP_TURNS_MAX = 1000;
 /** The injected dependencies that all members of the cluster share. */
 type SharedPorts = Pick<MemoryMemberOptions, 'signedTokens'>;
 
+/** A member that has failed has closed its store, and responds to nobody. */
+function respondsAs(member: MemoryMember, id: MemberId): boolean {
+  try {
+    return MemoryCluster.idOf(member) === id;
+  } catch {
+    return false;
+  }
+}
+
 export class MemoryCluster {
   readonly clock: FakeClock = new FakeClock();
   readonly network: MemoryNetwork = new MemoryNetwork(this.clock);
@@ -122,7 +131,7 @@ export class MemoryCluster {
   ): Promise<MemoryCluster> {
     const cluster = new MemoryCluster(size, config, seed, logger, ports);
     cluster.network.answers = async (id, request) => {
-      const asked = cluster.members.find((m) => m.isOpen && MemoryCluster.idOf(m) === id);
+      const asked = cluster.members.find((m) => m.isOpen && respondsAs(m, id));
       return asked === undefined ? undefined : await askMember(asked.member, request);
     };
     for (const member of cluster.members) await member.start();

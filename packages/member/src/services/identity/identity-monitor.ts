@@ -79,6 +79,8 @@ export class IdentityMonitor {
     ports.logger.log('info', 'learned the identity of the cluster', {
       'cluster-identity': current,
     });
+    // A synced store beside a WAL that is never synced would keep the member from starting after a power failure.
+    if (this.#context.config.unsafeNoFsync) return;
     // After a crash, the member meets its peers before it has replayed its WAL. If the store had lost the identity, the
     // members of another founding would admit it, and take it for a witness that their disks were rolled back.
     this.#syncs++;

@@ -12,7 +12,7 @@
  * and a move that left frames behind is repeated.
  */
 import { closeSync, fdatasync, openSync } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { open, realpath } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { invariant } from '@kv/wire';
@@ -183,7 +183,8 @@ export class Checkpointer {
    */
   async #syncLog(): Promise<void> {
     try {
-      this.#log ??= await open(`${this.#path}-wal`, 'r+');
+      // If the store is a symbolic link, SQLite keeps its WAL beside the target.
+      this.#log ??= await open(`${await realpath(this.#path)}-wal`, 'r+');
       await this.#log.datasync();
     } catch (error) {
       throw engineError(error, `${this.#path}-wal`, 'sync');
