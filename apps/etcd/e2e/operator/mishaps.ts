@@ -7,7 +7,7 @@ import { Violation } from './ledger.js';
 import type { Machine } from './machine.js';
 import { mountVolume, saveSnapshot } from './procedures.js';
 import { awaitStarts } from './recovery.js';
-import { ELECTION_MS, type Site } from './site.js';
+import { ELECTION_MS, PATIENCE_MS, type Site } from './site.js';
 
 const MIB = 1024 * 1024;
 /** Long enough for the others to elect a leader, and to notice that the victim is gone. */
@@ -56,7 +56,12 @@ export async function wipeAllRunning(site: Site): Promise<boolean> {
   const needed = site.ledger.highestRevisionOf(current.map(({ label }) => label));
   const { snapshot } = site;
   for (const machine of current) {
-    const error = await saveSnapshot(site, machine);
+    let error = undefined as string | undefined;
+    // On a busy machine, a member that has kept its store open can miss a timeout.
+    await site.within(PATIENCE_MS, async () => {
+      error = await saveSnapshot(site, machine);
+      return error?.includes('deadline exceeded') !== true || !machine.isReady;
+    });
     if (error === undefined || machine.isUnreadable) continue;
     throw new Violation(
       'no readable copy is given up',
