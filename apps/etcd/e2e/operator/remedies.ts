@@ -52,7 +52,10 @@ const CONDITIONS: readonly Row<boolean>[] = [
     about(({ machine }) => machine.data !== 'intact'),
   ],
   [/^it is new, /, about(({ machine }) => machine.data === 'intact')],
-  [/^a majority (?:is lost for good|has lost its data), /, ({ site }) => site.isMajorityLost],
+  [
+    /^(?:a majority (?:is lost for good|has lost its data)|it was restored from a backup), /,
+    ({ site }) => site.isMajorityLost,
+  ],
   [/^all (?:members|of them) have lost their data, /, ({ site }) => site.voters.every(isLost)],
   [/^this (?:process is to be that member|member belongs to that cluster), /, () => true],
   [/^it is the only member, /, ({ site }) => site.voters.length === 1],
@@ -67,7 +70,7 @@ const CONDITIONS: readonly Row<boolean>[] = [
   [/^the cluster needs it for a quorum, /, ({ serving }) => serving.length === 0],
   [/^(?:it is right|it replaces that member), /, () => true],
   [
-    /^(?:it was added by mistake|the whole cluster is to begin anew|that is there|its machine is lost|the cluster refuses the repair|it is meant for another cluster|it never will|this machine reaches it by another address), /,
+    /^(?:it was added by mistake|it has founded too early or with other flags|that is there|its machine is lost|the cluster refuses the repair|it is meant for another cluster|it never will|this machine reaches it by another address), /,
     () => false,
   ],
   [

@@ -104,7 +104,13 @@ it(
       `respond that they are empty: ${machines.map(({ peerUrl }) => peerUrl).join(', ')}"`;
     const [early, second] = [start(a), start(b)];
     await logs(early, waitsFor(c));
-    await early.end();
+    // A founder without the flag founds by itself. The others must neither follow it nor take it for their own past.
+    const hasty = site.start(c, flags.slice(1));
+    await logs(
+      early,
+      `the member at ${c.peerUrl} has founded or restored the cluster without this`,
+    );
+    await Promise.all([early.end(), wipe(c, hasty)]);
     const [first, third] = [start(a), start(c)];
     await Promise.all([first, second, third].map((process) => process.line(READY)));
     await site.kvctl(a, 'put', 'greeting', 'hello');
@@ -123,8 +129,9 @@ it(
 
     // Two empty members of three would be a majority. Only the backup is left to show the cluster.
     await Promise.all([first.end(), wipe(b, second), wipe(c, added)]);
-    const warned = start(b);
-    await logs(warned, 'has a backup of its cluster');
+    // After a restore, the flags would have another token than the cluster in the backup, as they do here.
+    const warned = site.start(b, [...flags, '--initial-cluster-token=before-the-restore']);
+    await logs(warned, 'has a backup of an existing cluster');
     await Promise.all([wipe(b, warned), wipe({ ...b, dataDir: backup })]);
     const empty = [start(b), start(c)];
     await Promise.all(empty.map((process) => logs(process, waitsFor(a))));

@@ -2,7 +2,7 @@
  * Goal: a large file is synced in steps while it is written. One large sync at the end would delay other writers on the
  * same disk.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type * as promises from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -37,4 +37,13 @@ async function* chunks(mebibytes: number): AsyncGenerator<Uint8Array> {
 it('a few mebibytes wait for the disk at most', async () => {
   await new FolderTarget(folder).write('image', chunks(15), new AbortController().signal);
   expect(sizesAtSync.map((bytes) => bytes / MIB)).toEqual([4, 8, 12, 15]);
+});
+
+it('does not look into lost+found, which a member may not read', async () => {
+  const volume = join(folder, 'volume');
+  for (const name of ['lost+found', 'cluster']) {
+    mkdirSync(join(volume, name), { recursive: true });
+    writeFileSync(join(volume, name, 'file'), '');
+  }
+  expect(await new FolderTarget(volume).list()).toEqual([{ name: 'cluster/file', bytes: 0 }]);
 });

@@ -98,8 +98,13 @@ export class FolderTarget implements BackupTarget {
     // Only a missing root folder counts as an empty target. If a subfolder disappears during `readdir`, the listing
     // fails instead of appearing empty.
     if ((await stat(this.address).catch(unlessMissing)) === undefined) return [];
-    const entries = await readdir(this.address, options);
-    return entries
+    const top = await readdir(this.address, { withFileTypes: true });
+    // The root of a file system has this folder, which only the superuser may read.
+    const folders = top.filter((entry) => entry.isDirectory() && entry.name !== 'lost+found');
+    const below = await Promise.all(
+      folders.map(({ name }) => readdir(join(this.address, name), options)),
+    );
+    return [...top, ...below.flat()]
       .filter((entry) => entry.isFile())
       .map((entry) => relative(this.address, join(entry.parentPath, entry.name)))
       .map((path) => path.split(sep).join('/'));

@@ -64,8 +64,8 @@ export class Scenario {
   }
 
   programOf(at: number, role: Role): Program {
-    const program = this.#programs.get(at + role) ?? this.#configure(at, role);
-    this.#programs.set(at + role, program);
+    const program = this.#programs.get(`${at} ${role}`) ?? this.#configure(at, role);
+    this.#programs.set(`${at} ${role}`, program);
     return program;
   }
 

@@ -25,7 +25,10 @@ export function repairHost(
     callers: () => routes.callers,
     setAside: (lost) => setAside({ dataDir, walDir, lost, now: new Date() }),
     ...(repairLogin && { logIn: (urls) => logIn(repairLogin, config, urls) }),
-    ...(backup && { findBackup: (clusterId) => findBackup(backup.address, hexOf(clusterId)) }),
+    ...(backup && {
+      findBackup: (clusterId, isAny) =>
+        findBackup(backup.address, isAny === true ? '' : hexOf(clusterId)),
+    }),
   };
 }
 
@@ -60,17 +63,20 @@ async function logIn(
   }
 }
 
+/** `below` is the subfolder of one cluster, or empty for all. Files of other programs may lie beside those subfolders. */
 async function findBackup(address: string, below: string): Promise<string | undefined> {
   try {
     const target = await openTarget(address, below);
     try {
-      return (await target.list()).length > 0 ? target.address : undefined;
+      const isBackup = ({ name }: { readonly name: string }): boolean =>
+        below !== '' || /^[\da-f]{8,16}\//.test(name);
+      return (await target.list()).some(isBackup) ? target.address : undefined;
     } finally {
       target.close();
     }
   } catch (error) {
     throw new StartError('discovery failed', `--backup-dir: ${errorOf(error).message}`, {
-      hint: 'with --autopilot, a member without data founds a cluster only after it has seen that the backup holds no earlier history',
+      hint: 'with --autopilot or --strict-founding, a member without data founds a cluster only after it has seen that the backup holds no earlier history',
     });
   }
 }

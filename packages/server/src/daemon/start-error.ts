@@ -107,7 +107,7 @@ const HINTS_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
     /^member ([\da-f]+) has already been bootstrapped$/,
     'the others know this member, and its data directory is empty: check --data-dir, and that its disk is mounted. ' +
       'If the data is lost, run "kvctl member remove $1" and "kvctl member add" with its peer URLs, ' +
-      'then start it with --initial-cluster-state=existing. If the whole cluster is to begin anew, stop all members and empty their data directories',
+      'then start it with --initial-cluster-state=existing. If a majority has lost its data, see "Recover from a lost quorum" in the manual instead',
   ],
   [
     /^cannot fetch cluster info from peer urls.*$/s,

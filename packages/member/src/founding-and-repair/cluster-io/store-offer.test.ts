@@ -17,10 +17,9 @@ it.each([true, false])(
       exportImage: () => Promise.resolve(image),
     };
     const replica = { retention: { keepForRepair: () => undefined }, appliedIndex: { index: 5 } };
-    const offer = new StoreOffer(
-      { ports: { clock }, storage: { store }, replica } as never,
-      { lacksAgreement: () => 'no comparison yet' } as never,
-    );
+    const offer = new StoreOffer({ ports: { clock }, storage: { store }, replica } as never, {
+      lacksAgreement: () => 'no comparison yet',
+    });
     for (const compactRevision of [3, 3, 4]) {
       expect(close).not.toHaveBeenCalled();
       store.compactRevision = compactRevision;

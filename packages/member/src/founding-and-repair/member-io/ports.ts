@@ -20,8 +20,8 @@ export interface RepairHost {
   setAside(lost: Lost): Promise<string>;
   /** Logs in as the configured user, and resolves with the token. It is absent if no user is configured. */
   readonly logIn?: (clientUrls: readonly string[]) => Promise<string>;
-  /** Resolves with the address of the configured backup if it has files of this cluster. */
-  readonly findBackup?: (clusterId: ClusterId) => Promise<string | undefined>;
+  /** Resolves with the address of the configured backup if it has files of this cluster, or with `isAny` of any cluster. */
+  readonly findBackup?: (clusterId: ClusterId, isAny?: boolean) => Promise<string | undefined>;
   /** Receives what the member is doing or waiting for, whenever that may have changed. */
   readonly report?: (progress: StartProgress) => void;
 }

@@ -151,7 +151,10 @@ export class Runner {
         return { type: 'surveyed', sightings, callers: host.callers() };
       }
       case 'checkBackup':
-        return { type: 'backupChecked', address: await host.findBackup?.(question.clusterId) };
+        return {
+          type: 'backupChecked',
+          address: await host.findBackup?.(question.clusterId, question.isAny),
+        };
       case 'ask': {
         const freeBytes = freeBytesFor(this.#dirs, this.#ports);
         const heard = await this.#asker.ask(question.urls, question.plea, freeBytes);

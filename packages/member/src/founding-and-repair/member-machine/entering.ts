@@ -15,9 +15,13 @@ export function enter(move: Move, { clusterId, members, place }: SeenCluster): M
     const { failedJoin } = memory;
     const wasBlocked = failedJoin?.peerUrls !== undefined;
     const mayRetry = failedJoin === undefined || (wasBlocked && place === undefined);
-    return mayRetry
-      ? move.waiting('the member is about to join the cluster').join()
-      : move.end({ type: 'giveUp' });
+    if (!mayRetry) return move.end({ type: 'giveUp' });
+    const message = 'this member was removed from its cluster, so it joins as a new member';
+    const told =
+      place === undefined && move.hasRun
+        ? move.doing({ type: 'log', level: 'warn', message })
+        : move;
+    return told.waiting('the member is about to join the cluster').join();
   }
   if (place === undefined && (move.hasRun || entry.type === 'found')) {
     return move.refuse(wasRemoved(flags, clusterId));

@@ -1,7 +1,7 @@
 /** Decides whether a founder that has seen no running cluster founds one. Every founding is decided in this file. */
 import type { Move } from './moves.js';
 import { hasPublished } from './seen-cluster.js';
-import { clusterExists, hasRunBefore, NO_DATA_HINT, NO_RESPONSE, STRICT_HINT } from './texts.js';
+import { clusterExists, hasRunBefore, NO_DATA_HINT, silenceIn, STRICT_HINT } from './texts.js';
 import type { FounderEntry, MemberStep, SeenCluster, Sighting } from './types.js';
 
 /** The pause between two surveys while only an operator can help. */
@@ -47,13 +47,14 @@ export function foundUnlessKnown(
   const checkBackup = (nonces?: readonly string[]): MemberStep =>
     move.to(
       { type: 'checkingBackup', nonces },
-      { type: 'checkBackup', clusterId: entry.clusterId },
+      // A restore gives the cluster another id than the one that follows from the flags.
+      { type: 'checkBackup', clusterId: entry.clusterId, isAny: entry.isStrict },
     );
   const checksBackup = flags.isCareful && flags.hasBackup;
   if (checksBackup && memory.backup === undefined) return checkBackup();
-  if (move.knowsCluster) return neverFound(move);
+  if (move.knowsCluster) return neverFound(move, sightings);
   // A listed founder that has just dialled this one may be founding too, or may run the cluster. Only its response can tell.
-  if (flags.isCareful && memory.callers.length > 0) {
+  if (flags.isCareful && !entry.isStrict && memory.callers.length > 0) {
     return move
       .waiting(`${memory.callers.join()} has connected to this member, but does not respond yet`)
       .survey();
@@ -88,24 +89,24 @@ function heedPeers(move: Move, entry: FounderEntry, sightings: readonly Sighting
   if (memory.callers.some((url) => !flags.listedUrls.includes(url))) {
     return move.remembering({ peerUrls: memory.urls });
   }
-  const isKnown = sightings.some(({ standing }) =>
-    standing?.type === 'known'
-      ? (standing.clusterId ?? entry.clusterId) === entry.clusterId
-      : entry.isStrict && standing?.type === 'founded' && standing.clusterId === entry.clusterId,
+  const isKnown = sightings.some(
+    ({ standing }) =>
+      standing?.type === 'known' && (standing.clusterId ?? entry.clusterId) === entry.clusterId,
   );
   return isKnown ? move.remembering({ clusterId: entry.clusterId }) : move;
 }
 
-function neverFound(move: Move): MemberStep {
+function neverFound(move: Move, sightings: readonly Sighting[]): MemberStep {
   const { flags, memory } = move;
   const { formerId } = memory.known;
   if (!flags.isCareful && formerId !== undefined) return move.refuse(hasRunBefore(flags, formerId));
   const address = memory.backup?.address;
   const refusal = clusterExists(flags, memory.known.clusterId, address);
   if (!flags.isCareful || memory.urls.length === 0) return move.refuse(refusal);
+  const silence = silenceIn(sightings);
   return address === undefined
-    ? move.waiting(NO_RESPONSE, NO_DATA_HINT).survey()
-    : move.waiting(`${refusal.message}, and ${NO_RESPONSE}`, refusal.hint, STUCK_PAUSE_MS).survey();
+    ? move.waiting(silence, NO_DATA_HINT).survey()
+    : move.waiting(`${refusal.message}, and ${silence}`, refusal.hint, STUCK_PAUSE_MS).survey();
 }
 
 /** Returns the nonces of the empty founders, and the peer URLs that have not responded as one. */
@@ -120,7 +121,13 @@ function collect(
   const others = otherIds.map((id) => empty.find(({ memberId }) => memberId === id)?.nonce);
   const nonces = [memory.record?.nonce, ...others].filter((nonce) => nonce !== undefined);
   if (nonces.length > otherIds.length) return { nonces: nonces.sort(), missing: [] };
-  const silent = flags.listedUrls.filter((listed) => !empty.some(({ url }) => url === listed));
+  const hasOtherFlags = (listed: string): boolean =>
+    sightings.some(
+      ({ url, standing }) => url === listed && (standing?.clusterId ?? clusterId) !== clusterId,
+    );
+  const silent = flags.listedUrls
+    .filter((listed) => !empty.some(({ url }) => url === listed))
+    .map((url) => (hasOtherFlags(url) ? `${url} (it runs with another list or token)` : url));
   return { nonces, missing: silent.length > 0 ? silent : flags.listedUrls };
 }
 

@@ -47,10 +47,8 @@ export class Move {
 
   /** Whether the directory, the backup or a peer has shown that the cluster exists. */
   get knowsCluster(): boolean {
-    const { entry } = this.flags;
     const { clusterId, peerUrls } = this.memory.known;
-    const isOwn = entry.type === 'found' && clusterId === entry.clusterId;
-    return this.hasRun || isOwn || peerUrls.length > 0;
+    return this.hasRun || clusterId !== undefined || peerUrls.length > 0;
   }
 
   with(change: Partial<Memory>, ...actions: readonly Action[]): Move {
@@ -121,7 +119,7 @@ export class Move {
   }
 
   #phase(): StartProgress['phase'] {
-    if (this.hasRun) return 'repairing';
+    if (this.hasRun && this.flags.repairs) return 'repairing';
     return this.flags.entry.type === 'found' && !this.knowsCluster ? 'founding' : 'joining';
   }
 }

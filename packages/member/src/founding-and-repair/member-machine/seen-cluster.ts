@@ -30,7 +30,7 @@ export function pickCluster(move: Move, sightings: readonly Sighting[]): SeenClu
   const { flags, memory } = move;
   // The operator may have moved the founder to another peer URL.
   const founderId = flags.entry.type === 'found' ? flags.entry.memberId : undefined;
-  const lists = sightings.flatMap(({ cluster }) => cluster ?? []);
+  const lists = sightings.flatMap(({ url, cluster }) => (cluster ? [{ url, ...cluster }] : []));
   const seen = lists.map((list): SeenCluster => {
     const same = lists.filter(({ clusterId }) => clusterId === list.clusterId);
     return {

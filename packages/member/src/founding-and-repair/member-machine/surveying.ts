@@ -4,8 +4,8 @@ import { ask, pleaOf, unanswered } from './asking.js';
 import { enter } from './entering.js';
 import { followFounding, foundBeside, foundUnlessKnown, hasUnusedPlace } from './founding.js';
 import type { Move } from './moves.js';
-import { findMismatch, hasPublished, isUnrelated, pickCluster } from './seen-cluster.js';
-import { NO_DATA_HINT, NO_RESPONSE, otherCluster } from './texts.js';
+import { findMismatch, hasPublished, isAdded, isUnrelated, pickCluster } from './seen-cluster.js';
+import { NO_DATA_HINT, otherCluster, silenceIn, unfinishedFounding } from './texts.js';
 import type { MemberStep, SeenCluster, Sighting, Surveyed } from './types.js';
 
 export function surveyed(
@@ -23,6 +23,13 @@ export function surveyed(
     if (following !== undefined) return following;
   }
   if (cluster === undefined) return withoutCluster(move, sightings, nonces);
+  // A cluster that has never had a quorum is most likely one founder with wrong flags, so this member is not the one to correct.
+  const hasHadQuorum = cluster.isEstablished || cluster.members.some(isAdded);
+  if (entry.type === 'found' && !hasHadQuorum && !move.hasRun) {
+    const refusal = unfinishedFounding(entry, cluster);
+    if (entry.isStrict) return move.waiting(refusal.message, refusal.hint).survey();
+    if (cluster.clusterId !== entry.clusterId) return move.refuse(refusal);
+  }
   if (isUnrelated(move, cluster)) {
     return entry.type === 'found' && !move.knowsCluster
       ? refuseOther(
@@ -82,7 +89,7 @@ function withoutCluster(
   const { damage, urls } = move.memory;
   if (damage !== undefined) return unanswered(move, damage, (next) => next.survey());
   if (entry.type === 'found') return foundUnlessKnown(move, entry, sightings, nonces);
-  if (urls.length > 0) return move.waiting(NO_RESPONSE, NO_DATA_HINT).survey();
+  if (urls.length > 0) return move.waiting(silenceIn(sightings), NO_DATA_HINT).survey();
   return move.end({ type: entry.type === 'join' ? 'giveUp' : 'joinListed' });
 }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { humanBytes } from '../../ports/human-bytes.js';
 import type { ClusterId, MemberId } from '../../ports/ids.js';
 import { hexOf } from '../../ports/int64.js';
-import type { Flags, Refusal, SeenCluster } from './types.js';
+import type { Flags, FounderEntry, Refusal, SeenCluster, Sighting } from './types.js';
 
 export const NO_RESPONSE = 'no other member responds';
 export const EMPTY_DIRECTORY = 'the data directory is empty';
@@ -24,6 +24,32 @@ export const STRICT_HINT =
 export const ASKING_HINT = 'do not remove this member unless the cluster refuses the repair';
 export const LOGIN_HINT = 'check --join-user, its password, and --join-cacert';
 
+/** Says why a survey has found no running member. */
+export function silenceIn(sightings: readonly Sighting[]): string {
+  const waiting = sightings.filter(
+    ({ standing }) => standing !== undefined && standing.type !== 'founded',
+  );
+  if (waiting.length === 0) return NO_RESPONSE;
+  return `the only members that respond have no usable data either: ${waiting.map(({ url }) => url).join(', ')}`;
+}
+
+export function unfinishedFounding(
+  entry: FounderEntry,
+  { url, clusterId }: SeenCluster,
+): Required<Refusal> {
+  const how =
+    clusterId === entry.clusterId
+      ? 'the cluster without this data directory'
+      : `the cluster ${hexOf(clusterId)}, and this member's flags describe the cluster ${hexOf(entry.clusterId)}`;
+  return {
+    code: 'bootstrap_failed',
+    message: `the member at ${url} has founded or restored ${how}. It has not had a quorum yet`,
+    hint:
+      'compare the flags with those of that member. If it was restored from a backup, restore this one too: see "Restore a cluster" in the manual. ' +
+      'If it has founded too early or with other flags, stop it, move the folder member out of its data directory, and start it with the release and the flags of this one',
+  };
+}
+
 export function lacksRoom({ memberDir }: Flags, neededBytes: number): readonly [string, string] {
   return [
     `the repair needs ${humanBytes(neededBytes)} of free space, and the disk of ${memberDir} has less`,
@@ -39,20 +65,24 @@ export function cannotRepair(problem: string, reason: string): Refusal {
 
 /** `address` is that of the backup, if it is what shows the cluster. */
 export function clusterExists(
-  { memberDir }: Flags,
+  { memberDir, entry }: Flags,
   clusterId: ClusterId | undefined,
   address: string | undefined,
 ): Required<Refusal> {
   const cluster = clusterId === undefined ? 'its cluster' : `its cluster ${hexOf(clusterId)}`;
+  const isStrict = entry.type === 'found' && entry.isStrict;
+  const change = isStrict
+    ? 'another --initial-cluster-token and an empty --backup-dir'
+    : 'another --initial-cluster-token';
   return {
     code: 'damaged_data',
     message:
       address === undefined
         ? `this member has no data, but it has learned that ${cluster} exists`
-        : `this member has no data, but ${address} has a backup of ${cluster}`,
+        : `this member has no data, but ${address} has a backup of ${isStrict ? 'an existing cluster' : cluster}`,
     hint:
       `${CHECK_MOUNT}, and start the other members if there are any. If all members have lost their data, stop them, move ${memberDir} away, and ` +
-      'restore a backup with "kvutl snapshot restore". To found a new, empty cluster instead, move that folder away and use another --initial-cluster-token',
+      `restore a backup with "kvutl snapshot restore". To found a new, empty cluster instead, stop all members, move ${memberDir} away on each, and use ${change}`,
   };
 }
 

@@ -69,6 +69,8 @@ export interface FailedJoin {
 
 /** A running cluster, as the responses of one survey show it. */
 export interface SeenCluster extends RemoteCluster {
+  /** The peer URL that has responded with this list. */
+  readonly url: string;
   /** The member that has a peer URL of this process, or else its id as a founder. */
   readonly place: MemberRecord | undefined;
   /** Whether a member has published its client URLs, which needs a quorum. */
@@ -85,7 +87,7 @@ export interface Memory {
   readonly urls: readonly string[];
   /** The peer URLs of the members that have tried to connect to this process, while it may still found a cluster. */
   readonly callers: readonly string[];
-  /** Undefined until the backup has been checked. The address is set if the backup has files of this cluster. */
+  /** Undefined until the backup has been checked. The address is set if the backup has files that count. */
   readonly backup: { readonly address: string | undefined } | undefined;
   readonly failedJoin: FailedJoin | undefined;
   /** The member that, according to the leader, has this process's peer URL. */
@@ -185,7 +187,8 @@ export type Action =
 /** An effect whose result is the next event. */
 export type Question =
   | { readonly type: 'survey'; readonly urls: readonly string[]; readonly asksStanding: boolean }
-  | { readonly type: 'checkBackup'; readonly clusterId: ClusterId }
+  /** With `isAny`, the files of every cluster count. */
+  | { readonly type: 'checkBackup'; readonly clusterId: ClusterId; readonly isAny: boolean }
   /** Runs the procedure of `--join`. If that succeeds, it ends the machine with the new identity. */
   | { readonly type: 'join' }
   | { readonly type: 'ask'; readonly urls: readonly string[]; readonly plea: Plea }

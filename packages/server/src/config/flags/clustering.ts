@@ -36,7 +36,7 @@ export const CLUSTERING_FLAGS = [
     name: 'strict-founding',
     type: 'bool',
     default: 'false',
-    text: 'Found the cluster only when every member of --initial-cluster has responded that it is empty, and --backup-dir has no backup of it. The same flags are then safe at every start. Set it on all members.',
+    text: 'Found the cluster only when every member of --initial-cluster has responded that it is empty, and --backup-dir holds no backup. The same flags are then safe at every start. Set it on all members.',
     isOwn: true,
     fields: { member: 'strictFounding' },
   },
