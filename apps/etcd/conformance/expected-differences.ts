@@ -17,6 +17,12 @@ export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
     line: /^lost candidate/,
     reason: 'etcd tells a candidate that it leads although its key was deleted while it waited',
   },
+  {
+    script: 'elections',
+    line: /^campaign again/,
+    reason:
+      'etcd writes the new value after it has joined the queue, so its header has the revision before that write',
+  },
 ];
 
 /** A transcript line that differs from the reference. */
