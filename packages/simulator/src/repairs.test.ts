@@ -38,7 +38,7 @@ it.each<[OperatorAction, readonly Mistake[]]>([
       machines: 3,
       clients: 1,
       thinkMs: 500,
-      safetyMs: 10_000,
+      safetyMs: action === 'wipeLoneFounder' ? 40_000 : 10_000,
       faultEveryMs: new Map(),
       damagesMajority: false,
       config: {
@@ -48,7 +48,8 @@ it.each<[OperatorAction, readonly Mistake[]]>([
       },
       operator: {
         mistakes,
-        everyMs: 700,
+        // A lone founder's cluster needs time to grow first.
+        everyMs: action === 'wipeLoneFounder' ? 8000 : 700,
         foundsAlone: action === 'wipeLoneFounder',
         hasBackup: false,
       },

@@ -125,9 +125,17 @@ export class CarelessOperator {
     if (!log.features.canRepair) return;
     // The member that is already in trouble gets most of the attention.
     const troubled = [...fleet.damaged, ...fleet.lost, ...fleet.removed];
-    const machine = chance.pick(
-      troubled.length > 0 && chance.happens(0.7) ? troubled : fleet.members,
+    // A founder that lists only itself may lose its disk only once the cluster has grown and is healthy, which is too rare to leave to chance.
+    const loneFounder = fleet.members.find(
+      (each) =>
+        each.config.initialClusterState === 'new' &&
+        each.config.initialCluster.length === 1 &&
+        each.damage === undefined &&
+        this.#places.mayLoseDisk(each),
     );
+    const machine =
+      loneFounder ??
+      chance.pick(troubled.length > 0 && chance.happens(0.7) ? troubled : fleet.members);
     const make: Readonly<Record<Mistake, () => void>> = {
       wipe: this.#wipe.bind(this, machine),
       remove: this.#places.removeAbsent.bind(this.#places, machine),
