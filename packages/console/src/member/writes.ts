@@ -23,6 +23,8 @@ function isWritten(result: AtomicResult): boolean {
     case 'tooLarge':
       throw new Error(`${problemText(result.error)} Nothing was written.`);
     case 'unknown':
+      // The member may have responded: a full store reports an error even for a write that it has applied.
+      throw new Error(`${problemText(result.error)} Check before you try again.`);
     case 'undecided':
       throw new Error(
         'The response was lost, so the change may or may not have been written. Check before you try again.',
