@@ -65,10 +65,12 @@ export class Places {
 
   /** Whether the machine may lose what is on its disk now, without costing the cluster its quorum. */
   mayLoseDisk(machine: Machine): boolean {
-    const { damage, foundings, log } = this.#parts;
+    const { churn, damage, foundings, log } = this.#parts;
     const { standing, memberId } = machine;
     if (standing !== 'member' || memberId === undefined) return standing === 'removed';
     if (machine.damage === undefined) return damage.mayDamage(machine);
+    // A repair makes its member a voter again before it ends, and the quorum may then depend on that member.
+    if (machine.damage.kind === 'repairing' && !churn.canLose(memberId)) return false;
     // No peer can tell that a member has run until it has published its name.
     const isUnknown =
       log.membership.find(memberId)?.hasPublished === false &&
