@@ -173,7 +173,10 @@ export class Churn {
     else this.promote(id);
   }
 
+  /** Promotes a learner, unless its disk has failed and the larger quorum could not be reached without it. */
   promote(id: MemberId): void {
+    const open = this.#open;
+    if (open.isSafeWith([], []) && !open.isSafeWith([], [], [id])) return;
     this.#parts.note(`${this.#nameOf(id)} is to be promoted`);
     const request = MemberPromoteRequest.create({ ID: id });
     this.#ask({ kind: 'promote', id }, clusterService.memberPromote, request);

@@ -52,17 +52,27 @@ export class OpenChanges {
   }
 
   /**
-   * Returns whether a majority of the voters would still have their disks after these additional removals and disk
-   * losses, whichever open changes take effect. Additions only help, so the worst case is that all open removals
-   * succeed.
+   * Returns whether a majority of the voters would still have their disks after these additional removals, disk
+   * losses and promotions, whichever open changes take effect. In the worst case, all open removals succeed, and so do
+   * the promotions of those learners whose disks have failed. Other additions only help.
    */
-  isSafeWith(removals: readonly MemberId[], losses: readonly MemberId[]): boolean {
+  isSafeWith(
+    removals: readonly MemberId[],
+    losses: readonly MemberId[],
+    promotions: readonly MemberId[] = [],
+  ): boolean {
     const failed = [...this.#fleet.lost, ...this.#fleet.damaged];
     const lost = new Set([...failed.map(({ memberId }) => memberId), ...losses]);
     const leaving = new Set([...this.leaving, ...removals].filter((id) => !lost.has(id)));
     const left = this.#model.voters.filter(({ id }) => !leaving.has(id));
     const dark = left.filter(({ id }) => lost.has(id));
-    return left.length > 2 * dark.length;
+    const open = [...this.#changes].flatMap((change) =>
+      change.kind === 'promote' ? change.id : [],
+    );
+    const darkLearners = [...new Set([...open, ...promotions])].filter(
+      (id) => lost.has(id) && this.#model.find(id)?.isLearner === true,
+    );
+    return left.length + darkLearners.length > 2 * (dark.length + darkLearners.length);
   }
 
   #canHappen(change: OpenChange): boolean {

@@ -180,7 +180,7 @@ export class Repairs {
   #noticeRepaired(): void {
     const { fleet, log, note } = this.#parts;
     if (log.features.isRepairing) return;
-    for (const machine of fleet.voters) {
+    for (const machine of [...fleet.voters, ...fleet.learners]) {
       const { damage, member, memberId, name } = machine;
       if (damage?.kind !== 'repairing' || member === undefined) continue;
       note(`${name} is repaired`);
