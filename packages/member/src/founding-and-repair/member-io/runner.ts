@@ -90,7 +90,7 @@ export class Runner {
         case 'reopen':
           return next;
         case 'join': {
-          invariant(options.join !== undefined, 'only a member with --join is told to join');
+          invariant(options.join !== undefined, 'the join step requires --join');
           const result = await options.join.run();
           if (!('error' in result)) return { type: 'granted', joining: result satisfies Joining };
           const { error, ...learned } = result;

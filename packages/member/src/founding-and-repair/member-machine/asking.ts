@@ -135,7 +135,10 @@ export function unanswered(
     : retry(move.waiting(NO_RESPONSE, isInDoubt(move) || !hasPeers ? undefined : quorumHint(move)));
 }
 
-/** Nearly always an operator has removed a member that hears of its removal, and then it exits without a word about repairs. */
+/**
+ * Whether a peer has reported this member as removed, and it is still unknown whether an operator or a repair removed it. It is nearly
+ * always an operator, so the member does not announce a repair yet.
+ */
 function isInDoubt({ memory }: Move): boolean {
   return memory.damage?.kind === 'removal' && !memory.hasAsked;
 }

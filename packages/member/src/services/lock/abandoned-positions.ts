@@ -55,7 +55,7 @@ export interface KeyClaim {
   isOwnWrite(revision: bigint): boolean;
   /** `revision` is that of the write with which the request joined the queue. */
   abandon(revision: bigint): void;
-  /** Records that the caller is told that it holds the lock, which outdates all earlier writes. */
+  /** Records that the request has acquired the lock, which supersedes all earlier writes. */
   hold(): void;
   release(): void;
 }
