@@ -200,7 +200,8 @@ async function checkpoint(site: Site): Promise<void> {
 
 /** Makes sure that the operator has something to restore, as a nightly job would. The cluster must be healthy. */
 export async function keepBackup(site: Site): Promise<void> {
-  if (site.has('backup') && site.history === undefined) {
+  // The history is looked up each time, because a cluster that has lost entries in a known gap begins a new one.
+  if (site.has('backup')) {
     const ours = site.fleet.filter(({ program }) => program !== 'etcd');
     const { stdout } = await site.shell(`${site.kvctl(ours)} backup status -w json`);
     site.history = /"history":"(\w+)"/.exec(stdout)?.[1];

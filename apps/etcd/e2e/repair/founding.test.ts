@@ -128,7 +128,11 @@ it(
     expect(await site.kvctl(c, 'get', 'greeting')).toContain('hello');
 
     // Two empty members of three would be a majority. Only the backup is left to show the cluster.
-    await Promise.all([first.end(), wipe(b, second), wipe(c, added)]);
+    // The first member must remember that the added one has started. After a kill, it might not have stored that yet.
+    await site.kvctl(a, 'get', 'greeting');
+    await Promise.all([wipe(b, second), wipe(c, added)]);
+    first.kill('SIGTERM');
+    await first.exit;
     // After a restore, the flags would have another token than the cluster in the backup, as they do here.
     const warned = site.start(b, [...flags, '--initial-cluster-token=before-the-restore']);
     await logs(warned, 'has a backup of an existing cluster');
