@@ -134,6 +134,17 @@ describe('two clusters with one ID', () => {
     expect(fork(changes)?.evidence).toContain(evidence);
   });
 
+  it('save the open store of a withdrawn member before anything is stopped or removed', () => {
+    const waiting = { phase: 'withdrawn', name: 'c', reason: '', peerUrls: [], awaitsRepair: true };
+    const leftOver: Change = { ...identity('2'), endpoint: { waiting, read: failed } };
+    const { findings } = judge(identity('1'), identity('1'), leftOver);
+    expect(findings.flatMap(({ steps }) => steps)).toEqual([
+      { endpoints: ['https://c:2379'], args: ['snapshot', 'save', 'rescued.db'] },
+    ]);
+    expect(findings.find(({ id }) => id === 'cluster-forked')?.advice).toMatch(/^First save/);
+    expect(findings.find(({ id }) => id === 'wal-deleted')?.advice).toMatch(/^Do not stop it yet/);
+  });
+
   it.each<[string, ...Change[]]>([
     ['a member has no identity', identity('1'), {}, identity('1')],
     ['the cluster IDs differ', identity('1'), {}, { state: { clusterId: '2', identity: '2' } }],

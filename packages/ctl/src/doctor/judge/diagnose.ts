@@ -112,9 +112,15 @@ export function diagnose(
     status: examined.length === 0 ? 'unknown' : status,
     examined,
     identities: identitiesIn(facts),
-    findings: isForked ? findings.map((each) => ({ ...each, steps: [], restarts: [] })) : findings,
+    findings: isForked ? findings.map(withoutChanges) : findings,
     checks,
   };
+}
+
+/** Keeps only the commands that save a snapshot, which are safe at any member. */
+function withoutChanges(finding: ReportedFinding): ReportedFinding {
+  const steps = finding.steps.filter(({ args }) => args[0] === 'snapshot' && args[1] === 'save');
+  return { ...finding, steps, restarts: [] };
 }
 
 function identitiesIn({ endpoints }: Facts): readonly EndpointIdentity[] {

@@ -1,7 +1,7 @@
 /** Checks that the members with one cluster ID are one cluster. The ID follows from the flags, so a second founding has it too. */
 import { isBalanced, ownEndpoints, stateOf, type Cluster } from './cluster.js';
 import type { EndpointFacts } from './facts.js';
-import type { Notes } from './finding.js';
+import type { Finding, Notes } from './finding.js';
 import { counted } from './text.js';
 
 /** etcd derives the start of its process from the machine's boot time, which can move by a second between two scrapes. */
@@ -10,26 +10,34 @@ const START_TOLERANCE_MS = 2000;
 const ADVICE =
   'Two clusters were founded or restored with the same flags, and each has its own data. Find out which one holds the data that you need, for example with "kvctl get --consistency=s" at a member of each. Then stop the members of the other one, and keep their data directories, because those may hold the only copy of acknowledged writes. "Resolve a fork" in the manual has the further steps.';
 
-export function checkForks({ facts }: Cluster, notes: Notes): void {
+/** Stopping a member whose WAL was deleted can destroy its data, so that comes before the advice to stop members. */
+const SAVE_FIRST = 'First save the data, as the finding wal-deleted says.';
+
+export function checkForks(cluster: Cluster, notes: Notes): void {
+  const fork = forkIn(cluster);
+  if (fork === undefined) return;
+  const hasWithdrawn = cluster.waiters.some(({ waiting }) => waiting.phase === 'withdrawn');
+  const advice = hasWithdrawn ? `${SAVE_FIRST} ${ADVICE}` : ADVICE;
+  notes.find({ id: 'cluster-forked', ...fork, advice });
+}
+
+/** Returns what shows that two clusters run under one ID, or undefined if nothing does. */
+export function forkIn({ facts }: Cluster): Pick<Finding, 'summary' | 'evidence'> | undefined {
   const endpoints = ownEndpoints(facts.endpoints);
   const single = endpoints.filter((endpoint) => !isBalanced(endpoint));
   const evidence = differentIdentities(endpoints) ?? disjointLists(single) ?? twoLeaders(single);
   if (evidence !== undefined) {
-    const summary = 'Two separate clusters serve under one cluster ID.';
-    notes.find({ id: 'cluster-forked', summary, evidence, advice: ADVICE });
-    return;
+    return { summary: 'Two separate clusters serve under one cluster ID.', evidence };
   }
   const refusing = endpoints.flatMap(({ url, now }) => {
     const count = now.metrics.value?.refusedPeers ?? 0;
     return count === 0 ? [] : [`${url} refuses ${counted(count, 'peer')} with another identity`];
   });
-  if (refusing.length === 0) return;
-  notes.find({
-    id: 'cluster-forked',
+  if (refusing.length === 0) return undefined;
+  return {
     summary: 'A member of another cluster with the same cluster ID is running.',
     evidence: [...refusing, 'the log line "refused a peer of another founding" names the peer'],
-    advice: ADVICE,
-  });
+  };
 }
 
 /** An identity counts only if both samples show it. The members of a cluster that is restored in between change theirs. */

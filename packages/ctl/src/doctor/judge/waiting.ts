@@ -8,6 +8,7 @@ import {
 } from './cluster.js';
 import type { Waiting } from './facts.js';
 import type { Finding, Notes } from './finding.js';
+import { forkIn } from './forks.js';
 import { bytesText, capitalized, usageText } from './text.js';
 
 /** Each continues a sentence whose subject is the member. A later release may have more phases. */
@@ -53,8 +54,16 @@ function progressOf({ doneBytes, totalBytes = 0 }: Waiting): readonly string[] {
 
 function remedyOfWithdrawn(
   cluster: Cluster,
-  { id, waiting }: Waiter,
+  { id, waiting, endpoint }: Waiter,
 ): Pick<Finding, 'advice' | 'steps'> {
+  // The quorum may be that of the other cluster, which lacks this member's writes and would never repair it.
+  if (forkIn(cluster) !== undefined) {
+    return {
+      advice:
+        'Do not stop it yet: its open store may be the only copy of its writes. Save a snapshot from it. Once you have that, follow the finding cluster-forked.',
+      steps: [{ endpoints: [endpoint.url], args: ['snapshot', 'save', 'rescued.db'] }],
+    };
+  }
   if (cluster.hasQuorum && waiting.awaitsRepair) return { advice: NO_ACTION };
   if (cluster.hasQuorum) {
     return {
