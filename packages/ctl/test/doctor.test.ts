@@ -108,6 +108,17 @@ const damage = (memberId: string, kind: string): Change => ({
   state: { damage: [{ memberId, kind }] },
 });
 
+it.each<[string, Change]>([
+  ['is etcd', { state: { isEtcd: true } }],
+  ['has no --backup-dir', { endpoint: { backup: { failure: { kind: 'absent', reason: '' } } } }],
+])('moves the leadership if the backup is outdated because the leader %s', (_, leader) => {
+  const outdated: Change = { backup: { upToDateAtMs: NOW_MS - HOUR_MS } };
+  const { findings } = judge(leader, outdated, outdated);
+  expect(findings.find(({ id }) => id === 'backup-outdated')?.steps).toEqual([
+    { endpoints: ['https://a:2379'], args: ['move-leader', 'b'] },
+  ]);
+});
+
 describe('two clusters with one ID', () => {
   const listing = (...ids: readonly string[]): Partial<EndpointFacts> => ({
     members: {

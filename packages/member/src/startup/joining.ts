@@ -40,12 +40,11 @@ export async function joinCluster(config: MemberConfig, ports: BootstrapPorts): 
       'cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs',
     );
   }
+  // The list in the flags of a member that has run for long is usually outdated. Its error would hide that the data is missing.
+  const advertised = config.initialAdvertisePeerUrls.toSorted().join();
+  refuseIfUsed(cluster.members.find(({ peerUrls }) => peerUrls.toSorted().join() === advertised));
   const own = await findOwn(config, cluster, ports);
-  // A voter that has published its client URLs has run before, and has forgotten its votes and the entries that it acknowledged. Under its
-  // old id it could help to elect a leader that lacks committed entries. etcd lets it join.
-  if (!own.isLearner && own.clientUrls.length > 0) {
-    throw failed(`member ${hexOf(own.id)} has already been bootstrapped`);
-  }
+  refuseIfUsed(own);
   const others = cluster.members.filter(({ id }) => id !== own.id);
   const { type } = await checkVersion(others, requestTimeoutMs, ports);
   if (type === 'unanswered')
@@ -59,6 +58,15 @@ export async function joinCluster(config: MemberConfig, ports: BootstrapPorts): 
     'cluster-id': hexOf(cluster.clusterId),
   });
   return { memberId: own.id, clusterId: cluster.clusterId, others };
+}
+
+/**
+ * A voter that has published its client URLs has run before, and has forgotten its votes and the entries that it acknowledged. Under its
+ * old id it could help to elect a leader that lacks committed entries. etcd lets it join.
+ */
+function refuseIfUsed(place: MemberRecord | undefined): void {
+  if (place === undefined || place.isLearner || place.clientUrls.length === 0) return;
+  throw failed(`member ${hexOf(place.id)} has already been bootstrapped`);
 }
 
 /**

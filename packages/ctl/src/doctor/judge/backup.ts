@@ -1,7 +1,14 @@
 /** Checks that the continuous backup is set up on all members, up to date, and verified. */
-import { everyMetrics, memberTimeMs, restartsOf, type Cluster, type Responder } from './cluster.js';
+import {
+  everyMetrics,
+  memberStep,
+  memberTimeMs,
+  restartsOf,
+  type Cluster,
+  type Responder,
+} from './cluster.js';
 import type { Backup } from './facts.js';
-import type { Limits, Notes } from './finding.js';
+import type { Finding, Limits, Notes } from './finding.js';
 import { DAY_MS, durationText, HOUR_MS, timeText } from './text.js';
 
 /** How a member's `error` begins to describe a failed restore verification. */
@@ -55,6 +62,29 @@ export function checkBackup(cluster: Cluster, notes: Notes, limits: Limits): voi
   });
 }
 
+/** Only the leader writes the backup, so nothing is wrong with the target if the leader is etcd or has no `--backup-dir`. */
+function remedyOfOutdated({ leader, responders }: Cluster): Pick<Finding, 'advice' | 'steps'> {
+  const successor = responders.find(
+    ({ state, endpoint }) =>
+      !state.isLeader &&
+      !state.isLearner &&
+      endpoint.read.value === true &&
+      endpoint.backup.value !== undefined,
+  );
+  const keepsNone =
+    leader?.endpoint.now.metrics.value?.isEtcd === true ||
+    leader?.endpoint.backup.failure?.kind === 'absent';
+  if (leader === undefined || successor === undefined || !keepsNone) {
+    return {
+      advice: `Check that the leader can write to the target, and that the target has free space. ${STOPGAP}`,
+    };
+  }
+  return {
+    advice: `Move the leadership to ${successor.label}, because the leader keeps no continuous backup. Writes pause briefly.`,
+    steps: [memberStep(leader, ['move-leader', successor.state.id])],
+  };
+}
+
 function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limits): void {
   const { target, upToDateAtMs, verifiedAtMs, error } = keeper.backup;
   const nowMs = memberTimeMs(cluster, keeper);
@@ -75,7 +105,7 @@ function checkAges(cluster: Cluster, keeper: Keeper, notes: Notes, limits: Limit
           : `its newest restore point is ${age(upToDateAtMs)}`,
         ...reported,
       ],
-      advice: `Check that the leader can write to the target, and that the target has free space. ${STOPGAP}`,
+      ...remedyOfOutdated(cluster),
     });
   } else if (upToDateAtMs === undefined) notes.gap('the first backup has not been written yet');
 

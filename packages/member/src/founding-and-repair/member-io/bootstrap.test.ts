@@ -222,6 +222,9 @@ describe('a member that joins', () => {
     const started = { name: 'c', clientUrls: ['http://10.0.0.3:2379'] };
     says(B, [...members.slice(0, 2), record(3n, C, started)]);
     expect(await refusal(configOf('existing'))).toBe('member 3 has already been bootstrapped');
+    // The cause is the same if the cluster has grown since the flags were written.
+    says(B, [...members.slice(0, 2), record(3n, C, started), record(4n, 'http://10.0.0.4:2380')]);
+    expect(await refusal(configOf('existing'))).toBe('member 3 has already been bootstrapped');
     says(B, [...members.slice(0, 2), record(3n, C, { ...started, isLearner: true })]);
     expect(await refusal(configOf('existing'))).toBe('none');
   });
