@@ -29,6 +29,13 @@ const CONSTANTS = {
   message: 'Write the name of a module constant in UPPER_CASE.',
 };
 
+/** `toMatchObject` compares a RegExp as an object without properties, so it matches any string. */
+const BARE_REGEXP = {
+  selector:
+    "CallExpression[callee.property.name='toMatchObject'] :matches(Property, ArrayExpression) > Literal[regex]",
+  message: 'A RegExp inside toMatchObject checks nothing. Use expect.stringMatching.',
+};
+
 export default tseslint.config(
   {
     ignores: [
@@ -83,8 +90,9 @@ export default tseslint.config(
   {
     files: ['**/*.{ts,tsx}'],
     ignores: ['**/*.test.ts'],
-    rules: { 'no-restricted-syntax': ['error', PRIVATE_MEMBERS, CONSTANTS] },
+    rules: { 'no-restricted-syntax': ['error', PRIVATE_MEMBERS, CONSTANTS, BARE_REGEXP] },
   },
+  { files: ['**/*.test.ts'], rules: { 'no-restricted-syntax': ['error', BARE_REGEXP] } },
   {
     files: PURE_CORES,
     ignores: ['**/*.test.ts', '**/testing/**'],

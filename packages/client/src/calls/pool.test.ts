@@ -158,7 +158,7 @@ describe('no connection', () => {
     await expect(take()).rejects.toMatchObject({
       code: 'certificateExpired',
       outcome: 'definite',
-      message: /a:1: .*b:1: .*c:1: /,
+      message: expect.stringMatching(/a:1: .*b:1: .*c:1: /) as unknown,
     });
   });
 

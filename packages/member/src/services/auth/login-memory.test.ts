@@ -90,15 +90,18 @@ it('a user who logs in without end loses own unused tokens, and others keep thei
 
 it('logins that wait are counted, and the oldest are shed beyond the budget', async () => {
   const { member, budget } = await open(4 * MIB);
-  const request = authService.authenticate.request.encode({
-    name: 'x'.repeat(MIB / 4),
-    password: '',
+  // Each login has a name of its own, so that the limit on failed logins refuses none of them.
+  const calls = Array.from({ length: 20 }, (_, n) => {
+    const name = String(n).padEnd(MIB / 4, 'x');
+    const request = authService.authenticate.request.encode({ name, password: '' });
+    return member.begin(authService.authenticate, request);
   });
-  const calls = Array.from({ length: 20 }, () => member.begin(authService.authenticate, request));
   expect(budget.usedBytes).toBeGreaterThan(5 * MIB);
   await member.clock.settle();
   expect(calls[0]?.end).toMatchObject(TOO_MANY);
-  expect(calls.at(-1)?.end).toMatchObject({ error: { message: /authentication failed/ } });
+  expect(calls.at(-1)?.end).toMatchObject({
+    error: { message: expect.stringMatching(/authentication failed/) as unknown },
+  });
   expect(budget.usedBytes).toBe(0);
 });
 
