@@ -116,7 +116,7 @@ export function writeLibrary(target, { types, tops = ALL, external = [] }) {
       writeFileSync(join(target, path), text.replace(/\n\/\/# sourceMappingURL=.*\n?$/, '\n'));
     }
   }
-  cpSync(join(root, 'LICENSE'), join(target, 'LICENSE'));
+  for (const name of ['LICENSE', 'NOTICE']) cpSync(join(root, name), join(target, name));
   return Object.assign({}, ...[...packages.values()].map(bindingsOf));
 }
 

@@ -14,7 +14,15 @@ import { has } from './programs.mjs';
 import { archiveFolder, run } from './run.mjs';
 
 /** What the archive contains beside the programs. */
-const DOCUMENTS = ['LICENSE', 'README.md', 'SECURITY.md', 'deploy', 'docs'];
+const DOCUMENTS = [
+  'CHANGELOG.md',
+  'LICENSE',
+  'NOTICE',
+  'README.md',
+  'SECURITY.md',
+  'deploy',
+  'docs',
+];
 
 const options = packageOptions(process.argv.slice(2));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));

@@ -44,7 +44,7 @@ export function testFilesOf(dir) {
 /** Returns the environment of a test process. The quick tier does not see etcd or moto, so it behaves alike on every machine. */
 function testEnv(isQuick) {
   // The user's settings for etcd would change the programs under test, and npm's settings for this script would change nested npm calls.
-  const isForeign = (name) => /^ETCD(CTL|UTL)?_|^npm_(?!config_registry$)/.test(name);
+  const isForeign = (name) => /^ETCD(CTL|UTL)?_|^KV_SHARD$|^npm_(?!config_registry$)/.test(name);
   const env = Object.fromEntries(
     Object.entries(toolchainEnv()).filter(([name]) => !isForeign(name)),
   );
@@ -120,6 +120,17 @@ export function testJobs(tier) {
   });
 }
 
+/** Divides the jobs into `count` parts of about equal duration, and returns the part with this number, counted from 1. */
+export function shardOf(jobs, number, count) {
+  const shards = Array.from({ length: count }, () => ({ jobs: [], seconds: 0 }));
+  for (const job of jobs.toSorted((a, b) => b.seconds - a.seconds)) {
+    const shortest = shards.reduce((best, each) => (each.seconds < best.seconds ? each : best));
+    shortest.jobs.push(job);
+    shortest.seconds += job.seconds;
+  }
+  return shards[number - 1].jobs;
+}
+
 /**
  * Returns a job that passes if `command` exits with 0.
  * @returns {Job}
@@ -156,7 +167,7 @@ export function lintJobs() {
   ];
 }
 
-/** Returns the checks that are not tests: lint, format, the types of tests and benchmarks, and the packed packages. */
+/** Returns the checks that are not tests: lint, format, the types of tests and benchmarks, the packed packages, licences and compatibility. */
 export function checkJobs() {
   const pnpm = (...args) => [nodeBin, pnpmScript, ...args];
   const script = (name) => [nodeBin, join(root, 'scripts', 'package', name)];
@@ -170,6 +181,17 @@ export function checkJobs() {
     ...lintJobs(),
     checkJob({ name: 'format', command: pnpm('run', 'format'), seconds: 90 }),
     checkJob({ name: 'archive and image', command: script('check.mjs'), seconds: 60 }),
+    checkJob({ name: 'licences', command: [nodeBin, 'scripts/check-licences.mjs'], seconds: 5 }),
+    checkJob({
+      name: 'types of released versions',
+      command: [nodeBin, 'compatibility/types.mjs', 'check', '.'],
+      seconds: 120,
+    }),
+    checkJob({
+      name: 'data of released versions',
+      command: ['compatibility/data.sh', 'check', '.'],
+      seconds: 300,
+    }),
     ...packageDirs(root).flatMap(ofPackage),
   ];
 }

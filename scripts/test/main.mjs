@@ -2,8 +2,10 @@
 //   main.mjs quick|slow|all [PACKAGE [FILE...] [VITEST_OPTION...]]   one tier or all three, of the workspace or of one package
 //   main.mjs here [FILE...] [VITEST_OPTION...]                      the quick and slow tiers of the package in the working directory
 //   main.mjs verify [COMMAND...]                                    the checks, each COMMAND as one more check, then quick and slow
+//   main.mjs check                                                  the checks alone
 //   main.mjs lint                                                   the linter alone
 // A FILE is any part of a path. A file that is named runs whichever tier it belongs to.
+// With KV_SHARD=2/3, a run of whole tiers takes the second of three parts.
 import { rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { relative } from 'node:path';
@@ -11,7 +13,7 @@ import { build } from '../build.mjs';
 import { root } from '../toolchain.mjs';
 import { packageDirs, readManifest } from '../workspace-state.mjs';
 import { checkJob, checkJobs, lintJobs, testFilesOf, testJobs, vitestJob } from './jobs.mjs';
-import { RESULTS, WEIGHT_PER_CORE } from './jobs.mjs';
+import { RESULTS, shardOf, WEIGHT_PER_CORE } from './jobs.mjs';
 import { interruptProcesses, schedule } from './processes.mjs';
 import { outcomeOfCheck, summaryOf } from './report.mjs';
 import { tierOf } from './tiers.mjs';
@@ -50,9 +52,17 @@ function packageJob(dir, tiers, args) {
   return vitestJob({ name: dir, dir, files, isLive: true, options: args.slice(filters.length) });
 }
 
+function ownShard(jobs) {
+  const shard = process.env['KV_SHARD'] ?? '1/1';
+  const [number, count] = /^(\d+)\/(\d+)$/.exec(shard)?.slice(1).map(Number) ?? [];
+  if (!(number >= 1 && number <= count)) refuse(`KV_SHARD must look like 2/3, but is ${shard}.`);
+  return shardOf(jobs, number, count);
+}
+
 /** Returns the jobs in phases. A phase starts when the previous one has finished. */
 function plan(command, args) {
   if (command === 'lint') return [lintJobs()];
+  if (command === 'check') return [checkJobs()];
   const tiers = TIERS_OF_COMMAND[command] ?? refuse(`Unknown command: ${command}`);
   if (command === 'here') return [[packageJob(relative(root, process.cwd()), tiers, args)]];
   if (command === 'verify') {
@@ -62,7 +72,7 @@ function plan(command, args) {
     // The slow tier comes second, because a COMMAND may install programs that it needs.
     return [[...checkJobs(), ...more, ...testJobs('quick')], testJobs('slow')];
   }
-  if (args.length === 0) return [tiers.flatMap(testJobs)];
+  if (args.length === 0) return [ownShard(tiers.flatMap(testJobs))];
   const [target, ...rest] = args;
   const dirs = packageDirs(root);
   const owner = dirs.find((dir) => `${target}/`.startsWith(`${dir}/`));

@@ -146,6 +146,7 @@ export const SKIP_REASONS = [
     guidesNeeding('promtool'),
     'apps/etcd/e2e/monitoring.test.ts',
   ),
+  missing('actionlint', () => isOnPath('actionlint'), 'tidy/src/workflows.test.ts'),
   missing('systemd-analyze', () => isOnPath('systemd-analyze'), [
     'apps/etcd/e2e/deploy.test.ts',
     /^systemd/,

@@ -88,6 +88,7 @@ export const TIERS = [
   ['packages/server/src/config/{former-settings,reference}.test.ts', 'slow', 25],
   ['packages/snapshot/src/snapshot.test.ts', 'slow', 4],
   ['packages/wal/test/etcd.test.ts', 'slow', 20],
+  ['tidy/src/workflows.test.ts', 'slow', 1],
 
   ['packages/mvcc/src/**/{power-loss,store.model,backend.contract}.test.ts', 'quick', 35],
   ['packages/mvcc/src/**/{kill,replace,sqlite-backend}.test.ts', 'quick', 20],

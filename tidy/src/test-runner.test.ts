@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, mkdtempDisposableSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join, matchesGlob } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { shardOf } from '../../scripts/test/jobs.mjs';
 import { schedule } from '../../scripts/test/processes.mjs';
 import { SKIP_REASONS } from '../../scripts/test/skips.mjs';
 import { TIERS, tierOf } from '../../scripts/test/tiers.mjs';
@@ -40,6 +41,15 @@ describe('the tables of tiers and skips', () => {
       .flatMap(filesOf);
     expect(needing.filter((path) => tierOf(path).tier === 'quick')).toEqual([]);
   });
+});
+
+it('shards have every job once, and about equal durations', () => {
+  const jobs = [1, 50, 30, 20, 49].map((seconds) => ({ seconds }));
+  expect([1, 2, 3].map((number) => shardOf(jobs, number, 3) as unknown)).toEqual([
+    [{ seconds: 50 }],
+    [{ seconds: 49 }, { seconds: 1 }],
+    [{ seconds: 30 }, { seconds: 20 }],
+  ]);
 });
 
 it('the scheduler starts heavy and long jobs first, and stays within its capacity', async () => {
