@@ -279,6 +279,9 @@ importers:
       '@kv/backup':
         specifier: workspace:*
         version: link:../../packages/backup
+      '@kv/client':
+        specifier: workspace:*
+        version: link:../../packages/client
       '@kv/engine':
         specifier: workspace:*
         version: link:../../packages/engine

@@ -74,6 +74,7 @@ export const TIERS = [
   ['packages/simulator/src/defects.test.ts', 'slow', 80],
   ['packages/simulator/src/repairs.test.ts', 'slow', 20],
   ['packages/simulator/src/retries/simulation.test.ts', 'slow', 15],
+  ['apps/sim/src/outcomes.test.ts', 'slow', 10],
   ['packages/testing/test/{readme,models/models}.test.ts', 'slow', 50],
   ['packages/utl/src/**/{copied-store,interruptions}.test.ts', 'slow', 70],
   ['packages/utl/src/**/{small-disk,system-calls}.test.ts', 'slow', 10],

@@ -88,6 +88,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/etcdctl': ['@kv/cli/signals', '@kv/ctl'],
   '@kv/sim': [
     '@kv/backup',
+    '@kv/client',
     '@kv/engine',
     '@kv/member',
     '@kv/mvcc',

@@ -4,6 +4,7 @@ import { argv, exit, stdout } from 'node:process';
 import { simulatorCommand, type Options } from './options.js';
 import { runClusters } from './run-clusters.js';
 import { runLifecycles } from './run-lifecycles.js';
+import { runOutcomes } from './run-outcomes.js';
 import { runRetries } from './run-retries.js';
 
 const MS_PER_MINUTE = 60_000;
@@ -19,6 +20,7 @@ const options = command.parse(words, { from: 'user' }).opts<Options>();
 let run = runClusters;
 if (options.lifecycle === true) run = runLifecycles;
 else if (options.retries === true) run = runRetries;
+else if (options.outcomes === true) run = runOutcomes;
 // Unlike `exit`, this lets a pipe take all of the output first.
 process.exitCode = await run(seedsOf(options), options);
 

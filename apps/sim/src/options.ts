@@ -12,6 +12,7 @@ import {
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { lifecycleDefects } from './lifecycle/defects.js';
 import { SIMULATED_ENGINES, type SimulatedEngine } from './engine-stores.js';
+import { outcomeDefects } from './outcome-defects.js';
 
 const FAULTS: readonly (FaultKind | DamageKind)[] = [...faultKinds, ...damageKinds];
 
@@ -24,6 +25,8 @@ export interface Options {
   readonly lifecycle?: true;
   /** Runs the retry simulation instead of the cluster simulator. */
   readonly retries?: true;
+  /** Runs the outcome simulation instead of the cluster simulator. */
+  readonly outcomes?: true;
   /** Runs the members with `--autopilot`, damages their disks often, and adds the careless operator. */
   readonly autopilot?: true;
   /** A defect of the simulation that is run. */
@@ -46,7 +49,8 @@ Exit codes: 0 all is well, 1 correctness, 2 liveness, 3 crash, 64 usage.
 Faults:  ${FAULTS.join(', ')}
 Defects: ${namesOf(defects)}
 Defects with --lifecycle: ${namesOf(lifecycleDefects)}
-Defects with --retries: ${namesOf(retryDefects)}`;
+Defects with --retries: ${namesOf(retryDefects)}
+Defects with --outcomes: ${namesOf(outcomeDefects)}`;
 
 /** Its `parse` ends the process for `--help` and for mistakes, unless `exitOverride` says otherwise. */
 export function simulatorCommand(): Command {
@@ -90,9 +94,15 @@ export function simulatorCommand(): Command {
     )
     .addOption(
       new Option(
+        '--outcomes',
+        'compares the errors of the client library with the log, and repeats lock requests, instead',
+      ).conflicts(['fault', 'engine', 'lifecycle', 'retries']),
+    )
+    .addOption(
+      new Option(
         '--autopilot',
         'damages disks often, lets the clusters repair themselves, and adds a careless operator',
-      ).conflicts(['engine', 'lifecycle', 'retries']),
+      ).conflicts(['engine', 'lifecycle', 'retries', 'outcomes']),
     )
     .option('--all', 'goes on after a seed that fails')
     .option('--verbose', 'prints what happens, line by line')
@@ -103,6 +113,7 @@ export function simulatorCommand(): Command {
       for (const [mode, own] of [
         ['lifecycle', lifecycleDefects],
         ['retries', retryDefects],
+        ['outcomes', outcomeDefects],
       ] as const) {
         const isOwn = own.some((each) => each === defect);
         if (isOwn === (options[mode] === true)) continue;
@@ -136,10 +147,10 @@ function numberOf(text: string): number {
 }
 
 function defectOf(name: string): Pick<Defect, 'name'> {
-  const defect =
-    findDefect(name) ?? [...lifecycleDefects, ...retryDefects].find((each) => each.name === name);
+  const others = [...lifecycleDefects, ...retryDefects, ...outcomeDefects];
+  const defect = findDefect(name) ?? others.find((each) => each.name === name);
   if (defect !== undefined) return defect;
-  const known = namesOf([...defects, ...lifecycleDefects, ...retryDefects]);
+  const known = namesOf([...defects, ...others]);
   throw new InvalidArgumentError(`There is no such defect; there are ${known}.`);
 }
 

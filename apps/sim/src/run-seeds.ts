@@ -1,4 +1,4 @@
-/** The loop over seeds that the lifecycle and retry simulations share. It prints how each seed ended, and a summary. */
+/** The loop over seeds that the lifecycle, retry and outcome simulations share. It prints how each seed ended, and a summary. */
 import { stdout } from 'node:process';
 import { exitCodes } from '@kv/simulator';
 import type { Options } from './options.js';

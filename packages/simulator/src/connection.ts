@@ -179,7 +179,7 @@ function find(
 }
 
 /** The server side of a unary request. */
-class UnaryEnd implements UnaryCall {
+export class UnaryEnd implements UnaryCall {
   readonly metadata: Metadata;
   readonly peer: Peer = PEER;
   readonly deadlineMs: undefined;

@@ -12,7 +12,7 @@ export { ReadIndexRounds } from '../replication/read-index-rounds.js';
 export { NOTHING as NOTHING_SEEN } from '../replication/rollback/durable-state.js';
 export { PeerStates } from '../replication/rollback/peer-states.js';
 export { RollbackGuard } from '../replication/rollback/rollback-guard.js';
-export { decodeCommand } from '../requests/entry-codec.js';
+export { decodeCommand, RequestField } from '../requests/entry-codec.js';
 export { revisionTimes, usersAndRoles } from '../requests/features.js';
 export { idempotencyKeys } from '../requests/features/idempotency-keys.js';
 export { repair, type RepairState } from '../requests/features/repair.js';

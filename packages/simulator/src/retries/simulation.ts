@@ -9,9 +9,9 @@ import { Actor } from '@kv/member/testing';
 import { featuresService } from '@kv/proto/features';
 import { Chance } from '../chance.js';
 import { Connections } from '../connection.js';
-import { findingIn } from '../findings.js';
-import { Machine, machineName, peerUrlOf } from '../machine.js';
+import { machineName, peerUrlOf, type Machine } from '../machine.js';
 import { CALM_NETWORK, Network } from '../network.js';
+import { plainMachine } from '../plain-machine.js';
 import { Timeline } from '../timeline.js';
 import { Trace } from '../trace.js';
 import { promised, Violation } from '../violation.js';
@@ -282,50 +282,16 @@ class RetrySimulation {
   }
 
   #machine(index: number, config: Partial<MemberConfig>): Machine {
-    return new Machine({
-      index,
-      config,
+    return plainMachine(index, config, {
       timeline: this.#timeline,
-      chance: this.#chance.fork(),
-      clockRate: 1,
-      isOlder: false,
-      commitBatchesMax: this.#chance.pick([1, 8]),
-      sabotage: undefined,
-      openStore: undefined,
-      listener: {
-        note: (text) => {
-          this.#note(text);
-        },
-        logged: (_, __, message, fields) => {
-          const finding = findingIn(message, fields);
-          if (finding === undefined) return;
-          this.#timeline.fail(new Violation('correctness', 'member-ended', finding.text));
-        },
-        gone: () => {
-          this.#network.processGone(index);
-        },
-        ended: ({ name }, cause) => {
-          this.#timeline.fail(
-            new Violation('crash', 'member-ended', `${name}: ${cause.message}`, { cause }),
-          );
-        },
+      network: this.#network,
+      chance: this.#chance,
+      note: (text) => {
+        this.#note(text);
       },
-      transport: (process) => this.#network.transport(process),
-      bootstrap: (process) => this.#network.bootstrap(process),
-      toJoin: () => [],
-      witness: ({ machine, actor }) => ({
-        applied: (entries, changes) => {
-          if (actor.hasEnded) return;
-          machine.applied = entries.at(-1)?.index ?? machine.applied;
-          try {
-            this.#ledger.applied(actor.name, changes);
-          } catch (error) {
-            // A witness must not throw.
-            if (!(error instanceof Violation)) throw error;
-            this.#timeline.fail(error);
-          }
-        },
-      }),
+      applied: (member, changes) => {
+        this.#ledger.applied(member, changes);
+      },
     });
   }
 
