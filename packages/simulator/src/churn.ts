@@ -19,6 +19,7 @@ import {
   MemberUpdateRequest,
   type UnaryMethod,
 } from '@kv/proto';
+import { findWireErrorKey, provesNoEffect, wireErrorOf } from '@kv/proto/errors';
 import type { MemberId } from '@kv/member';
 import { Actor } from '@kv/member/testing';
 import type { Chance } from './chance.js';
@@ -267,7 +268,8 @@ export class Churn {
         const { message } = outcome;
         note(`the operator hears: ${message}`);
         if (STRICT.includes(message)) this.refused += 1;
-        else if (outcome.type === 'unknown' && change.kind !== 'harmless') return;
+        else if (outcome.type === 'unknown' && change.kind !== 'harmless' && !isRefusal(message))
+          return;
       }
       this.#open.end(change);
       if (change.kind === 'add') this.#countAddition(change.machine, -1);
@@ -305,4 +307,10 @@ export class Churn {
   #nameOf(id: MemberId): string {
     return this.#parts.fleet.find(id)?.name ?? id.toString(16);
   }
+}
+
+/** An operator reads the text of an error. A member that has forwarded a promotion twice sends a refusal's text with another code. */
+function isRefusal(message: string): boolean {
+  const key = findWireErrorKey(message);
+  return key !== undefined && provesNoEffect(wireErrorOf(key));
 }

@@ -44,6 +44,8 @@ export interface LeaderQuestion {
    * retried.
    */
   readonly heard: (answer: PeerAnswer) => boolean;
+  /** Called before a retry. The leader may have carried out the request that it follows, or may still do so. */
+  readonly unsettled?: () => void;
   readonly failed: (why: 'noLeader' | 'timedOut') => void;
 }
 
@@ -103,13 +105,18 @@ class LeaderRequest {
       .then((answer) => {
         if (this.#isDone) return;
         if (heard(answer)) this.#isDone = true;
-        else this.#retry();
+        else this.#forwardAgain();
       })
       .catch(() => {
         // The leader was unreachable or its response was malformed. Retry, because another member may be the leader by
         // now.
-        this.#retry();
+        this.#forwardAgain();
       });
+  }
+
+  #forwardAgain(): void {
+    this.#question.unsettled?.();
+    this.#retry();
   }
 
   #retry(): void {

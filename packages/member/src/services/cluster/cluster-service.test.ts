@@ -212,6 +212,25 @@ describe('MemberPromote', () => {
     }
   });
 
+  it('does not have the code of a refusal after a forwarded request has ended without a result', async () => {
+    const leader = await open(3);
+    const [follower = leader] = cluster.others(leader);
+    const { answers } = cluster.network;
+    let lostCount = 0;
+    cluster.network.answers = async (to, request) => {
+      const answer = await answers(to, request);
+      const isLost = request.path.startsWith('/members/promote/') && lostCount++ === 0;
+      return answer && isLost ? { ...answer, status: 500 } : answer;
+    };
+    const request = MemberPromoteRequest.encode({ ID: MemoryCluster.idOf(leader) }).finish();
+    for (const code of [14, 9]) {
+      const call = follower.begin(clusterService.memberPromote, request);
+      await cluster.until(() => call.end !== undefined, 'the promotion ends');
+      const message = 'etcdserver: can only promote a learner member';
+      expect(call.end).toMatchObject({ error: { code, message } });
+    }
+  });
+
   it('without a leader fails when time is up', async () => {
     const leader = await open(3);
     const [follower] = cluster.others(leader);

@@ -12,8 +12,9 @@ import {
   MemberUpdateResponse,
 } from '@kv/proto';
 import type { Member, ResponseHeader } from '@kv/proto';
+import { provesNoEffect } from '@kv/proto/errors';
 import type { ConfChange } from '@kv/raft';
-import type { UnaryCall } from '@kv/rpc';
+import { RpcCode, RpcError, type UnaryCall } from '@kv/rpc';
 import type { Clock } from '../../ports/clock.js';
 import { addedMemberId } from '../../startup/identity.js';
 import { memberToJson, type MemberRecord } from '../../ports/member-record.js';
@@ -33,7 +34,7 @@ import type { Scheduler } from '../fairness/scheduler.js';
 import type { ResponseHeaders } from '../header.js';
 import { hexOf } from '../../ports/int64.js';
 import { readRequest } from '../request-bytes.js';
-import { rpcErrorOf } from '../status.js';
+import { rpcErrorOf, type CallProblem } from '../status.js';
 
 export interface ClusterServiceParts {
   readonly membership: Membership;
@@ -145,15 +146,21 @@ export class ClusterService {
   readonly promote = (call: UnaryCall & Identifiable): void => {
     const request = readRequest(call, () => MemberPromoteRequest.decode(call.request));
     if (request === undefined) return;
+    let isUnsettled = false;
+    const fail = (problem: CallProblem): void => {
+      const error = rpcErrorOf(problem);
+      // The code of a refusal would tell the client that nothing has changed. The text stays, because clients of etcd match on it.
+      const impliesTooMuch = isUnsettled && provesNoEffect(error);
+      call.fail(impliesTooMuch ? new RpcError(RpcCode.unavailable, error.message) : error);
+    };
     const listener: PromotionListener = {
       promoted: (members) => {
         call.reply(MemberPromoteResponse.encode(this.#commonFields(members)).finish());
       },
-      failed: (failure) => {
-        call.fail(rpcErrorOf(failure));
-      },
-      denied: (problem) => {
-        call.fail(rpcErrorOf(problem));
+      failed: fail,
+      denied: fail,
+      unsettled: () => {
+        isUnsettled = true;
       },
     };
     // Forward the token to the leader only if it was validated here. While authentication is disabled, there is no

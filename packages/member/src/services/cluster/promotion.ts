@@ -84,6 +84,8 @@ export interface PromotionListener {
    * leader is retried until it times out.
    */
   denied?(problem: AccessProblem): void;
+  /** Called when a forwarded request has ended without a result. A later refusal then does not show that the learner was not promoted. */
+  unsettled?(): void;
 }
 
 export interface PromotionOptions {
@@ -178,6 +180,7 @@ class Promoting {
         return () => undefined;
       },
       heard: (response) => this.#onLeaderResponse(response),
+      unsettled: () => this.#listener.unsettled?.(),
       failed: (why) => {
         this.#fail(why);
       },
