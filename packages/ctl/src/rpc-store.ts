@@ -103,9 +103,10 @@ export class RpcStore implements Store {
       return { type: (await this.#txn(guards, steps.map(this.#writeOf))) ? 'written' : 'conflict' };
     } catch (error) {
       if (!isKvError(error)) throw error;
+      // This comes first: the refusal of a retry with an idempotency key says nothing about the attempts before it.
+      if (error.outcome === 'unknown') return { type: 'unknown', error };
       if (isTooLarge(error)) return { type: 'tooLarge', error };
       if (error.code === 'leaseNotFound') return { type: 'leaseGone', error };
-      if (error.outcome === 'unknown') return { type: 'unknown', error };
       throw error;
     }
   }

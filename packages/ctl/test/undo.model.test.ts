@@ -233,3 +233,37 @@ test('a resumed plan does not write a key again that was deleted after its batch
   expect(readPlan([...lines, ...progress.split('\n')]).steps).toEqual(steps.slice(1));
   expect(() => readPlan(lines.slice(0, -1))).toThrow('the plan was cut off');
 });
+
+const CREATION: Step = { key: 'k', guard: 0n, before: undefined, after: { value: 'v', lease: 0n } };
+
+/** A store that applies the first write and loses its response. `later` runs before each further write. */
+function losingFirstResponse(later: (store: ModelStore) => void): ModelStore {
+  const store = new ModelStore();
+  const write = store.write.bind(store);
+  store.write = async (steps) => {
+    if (store.revision > FIRST_REVISION) later(store);
+    const result = await write(steps);
+    return result.type === 'written' ? { type: 'unknown', error: new Error('lost') } : result;
+  };
+  return store;
+}
+
+test('a refused retry does not hide that the first write may have been applied', async () => {
+  const refuse = (): never => {
+    throw new Error('connection refused');
+  };
+  expect(await applyAtomically(losingFirstResponse(refuse), [CREATION])).toMatchObject({
+    type: 'unknown',
+  });
+  const batches = applyInBatches(losingFirstResponse(refuse), [CREATION], 'fail');
+  await expect(all(batches)).rejects.toThrow('lost');
+});
+
+test('a key that changes after a lost response is not reported as unwritten', async () => {
+  const store = losingFirstResponse((each) => {
+    each.commit([['k', { value: 'of another client', lease: 0n }]]);
+  });
+  expect(await all(applyInBatches(store, [CREATION], 'fail'))).toMatchObject([
+    { left: [{ reason: 'changed', mayBeWritten: true }] },
+  ]);
+});

@@ -17,6 +17,8 @@ export type GoneLeasePolicy = 'fail' | 'skip' | 'detach';
 export interface LeftStep {
   readonly step: Step;
   readonly reason: 'changed' | 'leaseGone' | 'tooLarge';
+  /** Set if the key changed after a write of this step whose outcome is unknown, so that the step may have been made before the change. */
+  readonly mayBeWritten?: boolean;
 }
 
 /** Reads the keys. Returns the steps that can still be made, and those whose key has neither its planned nor its wanted state. */
@@ -45,9 +47,16 @@ export type AtomicResult =
 
 /** Makes all steps in one transaction, or none. */
 export async function applyAtomically(store: Store, steps: readonly Step[]): Promise<AtomicResult> {
+  const first = await store.write(steps);
+  if (first.type !== 'unknown') return first;
+  // A later failure, such as a refused connection, must not hide that the first request may have been applied.
+  return settle(store, steps).catch(() => first);
+}
+
+/** Repeats a write whose outcome is unknown, and reads the keys if it no longer succeeds. */
+async function settle(store: Store, steps: readonly Step[]): Promise<AtomicResult> {
   let result = await store.write(steps);
-  if (result.type !== 'unknown') return result;
-  for (let attempt = 1; attempt < ATTEMPTS_MAX && result.type === 'unknown'; attempt++) {
+  for (let attempt = 2; attempt < ATTEMPTS_MAX && result.type === 'unknown'; attempt++) {
     result = await store.write(steps);
   }
   if (result.type === 'written' || result.type === 'unknown') return result;
@@ -91,8 +100,13 @@ async function applyBatch(
   const left: LeftStep[] = [];
   let open = batch;
   let failures = 0;
+  let unknown: { readonly error: unknown } | undefined;
+  // A later failure must not hide that an earlier request may have been applied.
+  const fail = (error: unknown): never => {
+    throw unknown === undefined ? error : unknown.error;
+  };
   while (open.length > 0) {
-    const result = await store.write(open);
+    const result = await store.write(open).catch(fail);
     switch (result.type) {
       case 'written':
         return left;
@@ -100,10 +114,12 @@ async function applyBatch(
         return batch.length > 1 ? 'tooLarge' : batch.map((step) => ({ step, reason: 'tooLarge' }));
       case 'unknown':
         if (++failures >= ATTEMPTS_MAX) throw result.error;
+        unknown = result;
         break;
       case 'conflict': {
-        const found = await review(store, open, policy === 'detach');
-        left.push(...found.changed.map((step) => ({ step, reason: 'changed' as const })));
+        const found = await review(store, open, policy === 'detach').catch(fail);
+        const why = { reason: 'changed', ...(unknown && { mayBeWritten: true }) } as const;
+        left.push(...found.changed.map((step) => ({ step, ...why })));
         // A key that was created and deleted again meanwhile passes the review, so there may be nothing to drop.
         if (found.open.length === open.length && ++failures >= ATTEMPTS_MAX) {
           throw new Error('other clients keep changing the keys of the plan');

@@ -173,9 +173,10 @@ function Review(props: {
       <Problem error={error}>
         {left.length > 0 && (
           <ul>
-            {left.map(({ step, reason }) => (
+            {left.map(({ step, reason, mayBeWritten }) => (
               <li>
                 <Key bytes={step.key} /> {REASONS[reason]}.
+                {mayBeWritten && ' It may have been written before that change.'}
               </li>
             ))}
           </ul>

@@ -260,9 +260,13 @@ async function writeInBatches(
       const leftSteps = left.map(({ step }) => step);
       appendToPlan(path, progressLine(settled, leftSteps));
       done += settled.length - left.length;
-      for (const { step, reason } of left) {
+      for (const { step, reason, mayBeWritten } of left) {
         progress.clear();
-        io.stdout(`Not written: ${quote(step.key)}, because ${REASONS[reason]}.\n`);
+        io.stdout(
+          mayBeWritten === true
+            ? `Perhaps written: ${quote(step.key)}. A write of it may have been applied, but another client has changed it.\n`
+            : `Not written: ${quote(step.key)}, because ${REASONS[reason]}.\n`,
+        );
         if (reason !== 'leaseGone' || policy !== 'skip') missed++;
       }
       progress.add(settled.length);
