@@ -274,12 +274,12 @@ function refuseParts(): never {
   throw new StatusError(RpcCode.cancelled, 'a large response is left to the first attempt');
 }
 
-/** The call waits for its authentication as long as it may, and what fails there is no word on the call: it has not left. */
+/** The call waits for its authentication as long as it may. If that fails, the call's earlier attempts decide the outcome. */
 async function authenticated<T>(call: Call, authentication: Promise<T>): Promise<T> {
   try {
     return await unlessAborted(authentication, call.scope.signal);
   } catch (error) {
-    throw call.handedOver ? error : withOutcome(error, 'definite');
+    throw withOutcome(error, call.handedOver && !isRead(call.path) ? 'unknown' : 'definite');
   }
 }
 

@@ -130,6 +130,11 @@ export function withOutcome(error: unknown, outcome: Outcome): unknown {
   return changed(error, { outcome });
 }
 
+/** Whether the error reports a request that may have taken effect, or may still. */
+export function isUnknown(error: unknown): boolean {
+  return error instanceof KvError && error.outcome === 'unknown';
+}
+
 /** The same error with something else to say. */
 export function changed(
   error: KvError,

@@ -8,7 +8,7 @@ import type { DeleteRangeRequest, PutRequest, TxnRequest, TxnResponse } from '@k
 import { LeaseGrantRequest, leaseService } from '@kv/proto/lease';
 import { latin1 } from '../calls/bytes.js';
 import { callSettings } from '../calls/call-options.js';
-import { KvError } from '../calls/errors.js';
+import { isUnknown, KvError } from '../calls/errors.js';
 import { refuseIdempotencyKey, withoutIdempotency } from '../calls/metadata.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
 import { atMost, GIVE_UP_MS_MAX } from '../calls/wait.js';
@@ -88,8 +88,7 @@ export class KeyLeases {
       return await write({ ...rest, lease: id } as Options);
     } catch (error) {
       // The put may have been applied, and revoking its lease would then delete the key.
-      const isUnknown = error instanceof KvError && error.outcome === 'unknown';
-      if (isUnknown || options.signal?.aborted === true) this.#unused.delete(id);
+      if (isUnknown(error) || options.signal?.aborted === true) this.#unused.delete(id);
       throw error;
     } finally {
       if (this.#unused.delete(id)) await this.#revokeEmpty([id], options);

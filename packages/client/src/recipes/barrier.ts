@@ -2,7 +2,7 @@
 import { checkName } from '../calls/arguments.js';
 import { checked, checkHeldLease } from '../calls/call-options.js';
 import { bytesOf, type Bytes } from '../data/data.js';
-import { KvError } from '../calls/errors.js';
+import { KvError, withOutcome } from '../calls/errors.js';
 import { del, find, get, put, when } from '../operations/operation.js';
 import type { CallSettings } from '../calls/raw.js';
 import { patiently, WaitScope, type WaitLimits } from '../calls/wait.js';
@@ -95,17 +95,27 @@ export class DoubleBarrier {
     const attempt = { client: this.#client, lease: this.#lease, ownsLease: false, signal };
     const position = this.#position ?? (await joinQueue(attempt, waiters, ''));
     this.#position = position;
+    const start = { isSent: false };
     try {
-      while (!(await patiently(() => this.#await(position, signal), signal, this.#client.raw)));
+      while (
+        !(await patiently(() => this.#await(position, start, signal), signal, this.#client.raw))
+      );
     } catch (error) {
       this.#position = undefined;
       await abandonQueue(this.#client, position);
-      throw error;
+      throw start.isSent ? withOutcome(error, 'unknown') : error;
     }
   }
 
-  /** True when all have entered; false when events may have been missed and it has to be called again. */
-  async #await(position: QueuePosition, signal: AbortSignal): Promise<boolean> {
+  /**
+   * True when all have entered; false when events may have been missed and it has to be called again. Sets `start.isSent` before it sends the
+   * write that lets all participants begin.
+   */
+  async #await(
+    position: QueuePosition,
+    start: { isSent: boolean },
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const first = { keysOnly: true, limit: this.count, sortBy: 'createRevision' } as const;
     const state = await this.#client.kv.transact(
       { if: [stillThere(position)], then: [get(this.#waiters, first), find(this.#readyKey)] },
@@ -119,8 +129,11 @@ export class DoubleBarrier {
       throw new KvError('limit', message, { outcome: 'definite' });
     }
     if (last?.createRevision === position.createRevision) {
-      await this.#client.kv.put(this.#readyKey, '', { signal });
-      return true;
+      // Without the condition, a put that is applied late would start the next round before its participants have entered.
+      const transaction = { if: [stillThere(position)], then: [put(this.#readyKey, '')] };
+      start.isSent = true;
+      if ((await this.#client.kv.transact(transaction, { signal })).succeeded) return true;
+      throw lost(`the place ${position.key}`);
     }
     // The last participant puts the key after we have entered.
     if (ready !== undefined && ready.modRevision > position.createRevision) return true;
@@ -128,12 +141,17 @@ export class DoubleBarrier {
     return untilChanged(this.#client, this.#readyKey, options);
   }
 
-  /** Waits until all have left; no limit by default. */
+  /** Waits until all have left; no limit by default. After an error, this participant may have left all the same. */
   async leave(limits: WaitLimits = {}): Promise<void> {
     const position = this.#position;
     if (position === undefined) return;
     using scope = this.#scope(limits, 'has not ended');
-    const { signal } = scope;
+    await this.#leave(position, scope.signal).catch((error: unknown) => {
+      throw withOutcome(error, 'unknown');
+    });
+  }
+
+  async #leave(position: QueuePosition, signal: AbortSignal): Promise<void> {
     await leaveQueue(this.#client, position, signal);
     this.#position = undefined;
     const isEmpty = async (): Promise<boolean> => {

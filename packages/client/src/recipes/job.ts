@@ -1,5 +1,5 @@
 /** An item of a work queue while a consumer works on it, and what happens to it when the consumer does not finish. */
-import { KvError } from '../calls/errors.js';
+import { isUnknown, KvError } from '../calls/errors.js';
 import type { CallSettings } from '../calls/raw.js';
 import { del, put, type Operations } from '../operations/operation.js';
 import { bytes, type Codec } from '../data/codec.js';
@@ -33,6 +33,8 @@ export class Job<Value = Uint8Array> extends Held {
   readonly #name: string;
   readonly #stored: Uint8Array;
   #isDone = false;
+  /** Whether a `done` has failed that may have been applied. */
+  #mayBeDone = false;
   #reason = 'the job was released without `done`';
   /** The item, decoded by the codec of the queue. If the codec refuses it, reading this throws `KvError` of code `codec`. */
   declare readonly value: Value;
@@ -68,7 +70,10 @@ export class Job<Value = Uint8Array> extends Held {
     return new TextDecoder().decode(this.#stored);
   }
 
-  /** Removes the item from the queue. Rejects with `lost` when another consumer may have it by now. */
+  /**
+   * Removes the item from the queue. Rejects with `lost` when another consumer may have it by now. The outcome of that error is
+   * `unknown` if an earlier call, which failed, may have removed the item.
+   */
   async done(settings: CallSettings = {}): Promise<void> {
     const { keys } = this.#attempt;
     const then = [
@@ -77,8 +82,14 @@ export class Job<Value = Uint8Array> extends Held {
       del(this.key),
     ];
     this.stopWatching();
-    const { succeeded } = await this.#client.kv.transact({ if: [this.guard], then }, settings);
-    if (!succeeded) throw this.notHeldError();
+    const { succeeded } = await this.#client.kv
+      .transact({ if: [this.guard], then }, settings)
+      .catch((error: unknown) => {
+        this.#mayBeDone ||= isUnknown(error) || settings.signal?.aborted === true;
+        throw error;
+      });
+    if (!succeeded)
+      throw this.#mayBeDone && !this.#isDone ? this.#undecidedError() : this.notHeldError();
     this.#isDone = true;
     await this.release();
   }
@@ -89,6 +100,11 @@ export class Job<Value = Uint8Array> extends Held {
   fail(reason: unknown): Promise<void> {
     this.#reason = String(reason);
     return this.release();
+  }
+
+  #undecidedError(): KvError {
+    const message = `job "${this.id}" is no longer held; an earlier \`done\` that failed may have removed it`;
+    return new KvError('lost', message, { outcome: 'unknown' });
   }
 
   /** @internal */

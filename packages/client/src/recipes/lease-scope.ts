@@ -1,5 +1,5 @@
 /** Waiting for something under a lease: the caller's, or one of its own, which is taken anew when an outage has outlasted it. */
-import { KvError } from '../calls/errors.js';
+import { isUnknown, KvError, withOutcome } from '../calls/errors.js';
 import { mayPass } from '../calls/troubles.js';
 import {
   atMost,
@@ -56,7 +56,11 @@ export async function underLease<T>(
       return await act({ lease, ownsLease, signal, client: listening.client });
     } catch (error) {
       if (ownsLease) await atMost(GIVE_UP_MS_MAX, lease.close(), client.raw);
-      limits.signal.throwIfAborted();
+      if (limits.signal.aborted) {
+        // The deadline must not hide that the attempt may have left something behind.
+        const reason: unknown = limits.signal.reason;
+        throw isUnknown(error) ? withOutcome(reason, 'unknown') : reason;
+      }
       if (once || !ownsLease || !(mayPass(error, client.raw) || isLoss(error))) throw error;
     }
   }

@@ -4,10 +4,10 @@
  * After an unknown outcome the request is sent again, and a key that then exists under the caller's lease is taken to be the caller's. That is only
  * correct if no other caller with the same lease uses that key, so callers in this process reserve a key before they create it.
  */
-import { KvError } from '../calls/errors.js';
+import { KvError, withOutcome } from '../calls/errors.js';
 import { atMost, GIVE_UP_MS_MAX, patiently, unlessAborted } from '../calls/wait.js';
 import type { KeyValue } from '../data/key-value.js';
-import { del, when, type Operations } from '../operations/operation.js';
+import { del, when, type Operations, type Transaction } from '../operations/operation.js';
 import type { HeldLease, RecipeClient } from './recipe-client.js';
 
 /** What a caller of a recipe works with while it waits. */
@@ -43,6 +43,8 @@ export interface CreationOptions {
   readonly once?: boolean;
   /** Takes back what the transaction writes beside the key. It runs together with the deletion of the key. */
   readonly undo?: Operations;
+  /** Makes the conditions of the transaction false for good. It is sent before the cleanup if a request may still be on its way. */
+  readonly fence?: Transaction;
 }
 
 /** By the signal of the session, which every object that stands for the lease shares, and which is collected with it. */
@@ -64,28 +66,33 @@ function reserve({ signal }: HeldLease, key: string): () => void {
 
 /**
  * Creates `key`, which must not be reserved, by the transaction that `create` sends. Resolves with the position, or with the failed transaction.
- * A caller that fails or gives up deletes the key, if its lease lives on. A request that is applied only after that
- * leaves the key until the lease ends.
+ * A caller that fails or gives up deletes the key, if its lease lives on. Without a `fence`, a request that is applied only after that
+ * leaves the key until the lease ends, so the error has the outcome `unknown`.
  */
 export async function createOwnerKey(
   { client, lease, ownsLease, signal }: Attempt,
   key: string,
   create: (signal: AbortSignal) => Promise<Creation>,
-  { once = false, undo = [] }: CreationOptions = {},
+  { once = false, undo = [], fence }: CreationOptions = {},
 ): Promise<QueuePosition | Creation> {
   const unreserve = reserve(lease, key);
   // A lease of its own is revoked, which deletes the key but nothing else.
   const needsCleanup = !ownsLease || undo.length > 0;
-  const sent = { mayExist: false, request: Promise.resolve<unknown>(undefined) };
+  const sent = {
+    mayExist: false,
+    mayComeLate: false,
+    request: Promise.resolve<unknown>(undefined),
+  };
   const send = async (): Promise<QueuePosition | Creation> => {
     const isRetry = sent.mayExist;
     sent.mayExist = true;
     // A cleanup has to come after the request, so the request is then not cancelled with the caller.
     const request = create(needsCleanup ? lease.signal : signal);
-    sent.request = request;
+    sent.request = request.catch((error: unknown) => {
+      sent.mayComeLate ||= !isRefusal(error);
+    });
     const creation = await unlessAborted(request, signal).catch((error: unknown) => {
-      const isRefused = !signal.aborted && error instanceof KvError && error.outcome === 'definite';
-      if (isRefused) sent.mayExist = isRetry;
+      if (!signal.aborted && isRefusal(error)) sent.mayExist = isRetry;
       throw error;
     });
     const { succeeded, revision, existing } = creation;
@@ -100,23 +107,39 @@ export async function createOwnerKey(
     signal.throwIfAborted();
     return await (once ? send() : patiently(send, signal, client.raw));
   } catch (error) {
-    if (!needsCleanup || !sent.mayExist) unreserve();
-    else {
-      const cleanup = deleteAfter(sent.request, client, lease, key, undo).finally(unreserve);
-      await atMost(GIVE_UP_MS_MAX, cleanup, client.raw);
+    if (!needsCleanup || !sent.mayExist) {
+      unreserve();
+      throw error;
     }
-    throw error;
+    const cleanup = { isFinal: false };
+    const cleanUp = async (): Promise<void> => {
+      await sent.request;
+      if (sent.mayComeLate && fence !== undefined) await transactPatiently(client, lease, fence);
+      await deleteOwnKey(client, lease, key, undo);
+      cleanup.isFinal = !sent.mayComeLate || fence !== undefined;
+    };
+    await atMost(GIVE_UP_MS_MAX, cleanUp().finally(unreserve), client.raw);
+    throw cleanup.isFinal ? error : withOutcome(error, 'unknown');
   }
 }
 
-async function deleteAfter(
-  request: Promise<unknown>,
+const isRefusal = (error: unknown): boolean =>
+  error instanceof KvError && error.outcome === 'definite';
+
+async function transactPatiently(
+  { kv, raw }: RecipeClient,
+  { signal }: HeldLease,
+  transaction: Transaction,
+): Promise<void> {
+  await patiently(() => kv.transact(transaction, { signal }), signal, raw);
+}
+
+async function deleteOwnKey(
   client: RecipeClient,
   lease: HeldLease,
   key: string,
   undo: Operations,
 ): Promise<void> {
-  await request.catch(() => undefined);
   const { signal } = lease;
   const found = await patiently(() => client.kv.find(key, { signal }), signal, client.raw);
   if (found?.lease !== lease.id) return;
@@ -126,5 +149,5 @@ async function deleteAfter(
     if: [when.createRevision(key, '=', found.createRevision)],
     then: [del(key), ...undo],
   };
-  await patiently(() => client.kv.transact(transaction, { signal }), signal, client.raw);
+  await transactPatiently(client, lease, transaction);
 }

@@ -432,7 +432,9 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
       put(counter, String(attemptsBefore + 1)),
     ];
     // A caller that gives up before it has the job has not run it, so it gives the attempt back.
-    const undo = [attemptsBefore === 0 ? del(counter) : put(counter, String(attemptsBefore))];
+    // It writes even a count of 0: deleting the counter would make `untouched` true again for a claim that is still on its way.
+    const undo = [put(counter, String(attemptsBefore))];
+    const fence = { if: untouched, then: undo };
     const create = async (signal: AbortSignal): Promise<Creation> => {
       const { succeeded, revision, results } = await this.#client.kv.transact(
         { if: untouched, then, else: [find(key)] },
@@ -440,7 +442,7 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
       );
       return { succeeded, revision, existing: succeeded ? undefined : results[0] };
     };
-    const created = await createOwnerKey(attempt, key, create, { undo });
+    const created = await createOwnerKey(attempt, key, create, { undo, fence });
     return 'key' in created ? created : undefined;
   }
 

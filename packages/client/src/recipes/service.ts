@@ -13,7 +13,7 @@ import { cacheOf } from '../cache/open.js';
 import type { KeyValue } from '../data/key-value.js';
 import type { Json } from '../data/codec.js';
 import { strictJson } from '../data/strict-json.js';
-import { KvError } from '../calls/errors.js';
+import { KvError, withOutcome } from '../calls/errors.js';
 import type { CallSettings } from '../calls/raw.js';
 import { isMistakenSetting, isPassing } from '../calls/troubles.js';
 import { isEndOf, untilClosed } from '../calls/until-closed.js';
@@ -148,13 +148,20 @@ export class Registration implements AsyncDisposable {
       });
   }
 
-  /** Replaces the address and the metadata of the instance. */
+  /**
+   * Replaces the address and the metadata of the instance. The registration keeps them even if this rejects, and writes them when it next
+   * writes its key, so the outcome of an error is always `unknown`.
+   */
   async update(address: string, metadata: Json = null, settings: CallSettings = {}): Promise<void> {
     checked(settings, 'call');
     this.#value = valueOf(this.#service, address, metadata);
     const lease = this.#lease;
     if (lease === undefined) return;
-    await this.#client.kv.put(this.key, this.#value, { ...settings, lease: lease.id });
+    try {
+      await this.#client.kv.put(this.key, this.#value, { ...settings, lease: lease.id });
+    } catch (error) {
+      throw withOutcome(error, 'unknown');
+    }
   }
 
   /** Withdraws it at once. Idempotent. */
@@ -225,11 +232,14 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  /** Waits until the key is missing, or a restore has brought back an older value. Another registration that has replaced it is left alone. */
+  /**
+   * Waits until the key is missing or has an older value, which a restore can bring back, and so can a failed put that is applied late.
+   * Another registration that has replaced it is left alone.
+   */
   async #untilPutIsDue(lease: HeldLease, putRevision: number, signal: AbortSignal): Promise<void> {
     const { kv, raw } = this.#client;
     for (let afterRevision = putRevision; ;) {
-      const watch = { afterRevision, only: 'delete', signal } as const;
+      const watch = { afterRevision, signal };
       await patiently(() => untilChanged(this.#client, this.key, watch), signal, raw);
       const { kvs, revision } = await patiently(() => kv.get(this.key, { signal }), signal, raw);
       const [stored] = kvs;
