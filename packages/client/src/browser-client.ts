@@ -1,5 +1,6 @@
 /** The client for web pages and web workers: the common client over the JSON gateway. */
 import { BaseClient } from './base-client.js';
+import { CacheableKeys } from './cache/cacheable-keys.js';
 import { checkRecord, wrongArgument } from './calls/arguments.js';
 import { KvError } from './calls/errors.js';
 import type { ClientOptions as NodeOptions } from './calls/options.js';
@@ -7,7 +8,6 @@ import { RawClient } from './calls/raw.js';
 import { bytes, type Codec } from './data/codec.js';
 import type { Bytes } from './data/data.js';
 import { Scope } from './data/scope.js';
-import { KvClient } from './kv/kv.js';
 import { gatewayTransport } from './transport/gateway/transport.js';
 
 const NODE_ONLY = ['tls', 'transport', 'syncIntervalMs'] as const;
@@ -24,7 +24,7 @@ export interface ClientOptions extends Omit<NodeOptions, 'endpoints' | (typeof N
 }
 
 export class Client extends BaseClient {
-  readonly kv: KvClient;
+  readonly kv: CacheableKeys;
 
   /** Checks the options; the first call connects. Throws `KvError` of code `config`, or `TypeError` for a value of the wrong type. */
   static async open(options: ClientOptions): Promise<Client> {
@@ -45,16 +45,16 @@ export class Client extends BaseClient {
 
   private constructor(raw: RawClient) {
     super(raw);
-    this.kv = new KvClient(raw, new Scope(new Uint8Array(0), bytes));
+    this.kv = new CacheableKeys(raw, new Scope(new Uint8Array(0), bytes));
   }
 
   /** See `KvClient.namespace`. */
-  namespace(prefix: Bytes): KvClient {
+  namespace(prefix: Bytes): CacheableKeys {
     return this.kv.namespace(prefix);
   }
 
   /** See `KvClient.withCodec`. */
-  withCodec<Value, Input = Value>(codec: Codec<Value, Input>): KvClient<Value, Input> {
+  withCodec<Value, Input = Value>(codec: Codec<Value, Input>): CacheableKeys<Value, Input> {
     return this.kv.withCodec(codec);
   }
 }

@@ -9,6 +9,7 @@ export { del, find, get, put, when } from './operations/operation.js';
 
 export type { ClientOptions } from './browser-client.js';
 export type { CacheChange, CacheOptions, CacheState } from './cache/cache.js';
+export type { CacheableKeys } from './cache/cacheable-keys.js';
 export type { KeyChange } from './cache/contents.js';
 export type { Clock, Timer } from './calls/clock.js';
 export type { Codec, Json, JsonCodec } from './data/codec.js';

@@ -187,3 +187,35 @@ test.each(['refuses', 'is silent'])(
     }
   },
 );
+
+describe('without a first connection', () => {
+  test.each([
+    ['refuses', { code: 'connectionRefused' }],
+    ['is silent', { code: 'deadline', reason: 'noConnection' }],
+  ])('cache.ready and watch.created reject when the port %s', async (kind, error) => {
+    await using silent = await socketServer(() => undefined);
+    const endpoint = kind === 'refuses' ? dead : silent.endpoint;
+    await using client = await Client.open({ endpoints: [endpoint], firstConnectionTimeoutMs: 50 });
+    client.raw.firstContact.onMissing = () => undefined;
+    await using cache = client.cache('a');
+    await using watch = client.watch('a');
+    if (kind === 'refuses') await expect.poll(() => client.raw.problem.cause).toBeDefined();
+    const expected = { ...error, message: expect.stringContaining(endpoint) as string };
+    await expect(cache.ready).rejects.toMatchObject(expected);
+    await expect(watch.created()).rejects.toMatchObject(expected);
+    // A limit of the caller's own replaces the client's.
+    await expect(watch.created({ timeoutMs: 100 })).rejects.toThrow('within 100 ms');
+  });
+
+  test('a cache keeps trying, and is ready once the store has started', async () => {
+    const [port = 0] = await freePorts(1);
+    const endpoints = [`127.0.0.1:${port}`];
+    await using client = await Client.open({ endpoints, firstConnectionTimeoutMs: 50 });
+    client.raw.firstContact.onMissing = () => undefined;
+    await using cache = client.cache('a');
+    await expect(cache.ready).rejects.toThrow(endpoints[0]);
+    expect(cache.state).toBe('listing');
+    await using _server = await fakeServer(reads, {}, undefined, endpoints[0]);
+    await expect.poll(() => cache.ready.then(() => true), { timeout: 30_000 }).toBe(true);
+  });
+});

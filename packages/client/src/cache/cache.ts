@@ -70,7 +70,8 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
   #state: CacheState = 'listing';
   #error: unknown;
   /** Resolves when the first listing is in; rejects when the cache fails or closes before. */
-  readonly ready: Promise<void>;
+  readonly #listed: Promise<void>;
+  #ready: Promise<void> | undefined;
 
   /** @internal Begins to fill at once. `name` is what messages call the range. Programs use `client.cache` or `cacheOf`. */
   constructor(source: CacheSource<Value>, name: string, options: CacheOptions = {}) {
@@ -78,11 +79,11 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     this.#keysMax = bound('keysMax', options.keysMax ?? 1_000_000);
     const bytesMax = bound('bytesMax', options.bytesMax ?? 256 * 1024 * 1024);
     this.#contents = new Contents(name, { keysMax: this.#keysMax, bytesMax });
-    this.ready = new Promise((resolve, reject) => {
+    this.#listed = new Promise((resolve, reject) => {
       this.#waiters.add({ revision: 0, resolve, reject });
     });
     // Whoever does not look at `ready` learns of the failure from the next read.
-    this.ready.catch(() => undefined);
+    this.#listed.catch(() => undefined);
     const { signal } = options;
     const stop = (): void => {
       this.#end('closed', signal?.reason);
@@ -92,6 +93,20 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
       signal?.removeEventListener('abort', stop);
     });
     if (signal?.aborted === true) stop();
+  }
+
+  /**
+   * Resolves when the first listing is in; rejects when the cache fails or closes before. It also rejects if the client has never been
+   * connected after its `firstConnectionTimeoutMs`. The cache keeps trying then, and `ready` can be awaited again.
+   */
+  get ready(): Promise<void> {
+    if (this.#ready === undefined) {
+      this.#ready = this.#source.ambient.unlessUnreachable?.(this.#listed) ?? this.#listed;
+      this.#ready.catch(() => {
+        this.#ready = undefined;
+      });
+    }
+    return this.#ready;
   }
 
   get state(): CacheState {

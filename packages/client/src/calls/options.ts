@@ -45,6 +45,11 @@ export interface ClientOptions {
   readonly token?: string;
   /** Time limit of a call that names none. Default 5 000; Infinity for none. */
   readonly timeoutMs?: number;
+  /**
+   * How long `cache.ready` and `watch.created()` wait while the client has never been connected. They then reject with the reason, although
+   * the cache or watch keeps trying. Default 30 000, or `timeoutMs` if that is longer; Infinity for no limit.
+   */
+  readonly firstConnectionTimeoutMs?: number;
   /** Time limit of authentication. Default 2 000. */
   readonly dialTimeoutMs?: number;
   /**
@@ -86,6 +91,7 @@ export interface CheckedOptions {
   readonly auth: AuthOptions | undefined;
   readonly token: string | undefined;
   readonly timeoutMs: number;
+  readonly firstConnectionTimeoutMs: number;
   readonly dialTimeoutMs: number;
   readonly keepAliveMs: number;
   readonly keepAliveTimeoutMs: number;
@@ -124,12 +130,17 @@ export function checkOptions(options: ClientOptions): CheckedOptions {
   if (hasTls && plain !== undefined) {
     throw configError(`endpoint "${plain.text}" is not encrypted, but TLS options are given`);
   }
+  const timeoutMs = checkTimeout('timeoutMs', options.timeoutMs ?? 5_000);
   return Object.freeze({
     endpoints,
     tls: platform.withTlsFiles(options.tls ?? {}),
     auth: options.auth,
     token: options.token,
-    timeoutMs: checkTimeout('timeoutMs', options.timeoutMs ?? 5_000),
+    timeoutMs,
+    firstConnectionTimeoutMs: checkTimeout(
+      'firstConnectionTimeoutMs',
+      options.firstConnectionTimeoutMs ?? Math.max(30_000, timeoutMs),
+    ),
     dialTimeoutMs: checkTimeout('dialTimeoutMs', options.dialTimeoutMs ?? 2_000),
     keepAliveMs: Math.max(
       KEEP_ALIVE_MS_MIN,
@@ -156,6 +167,7 @@ const OPTION_NAMES = [
   'auth',
   'token',
   'timeoutMs',
+  'firstConnectionTimeoutMs',
   'dialTimeoutMs',
   'keepAliveMs',
   'keepAliveTimeoutMs',

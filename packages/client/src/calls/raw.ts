@@ -36,7 +36,7 @@ import { Pool } from './pool.js';
 import { isRead } from './retry.js';
 import type { CallMetadata, CallSettings, StreamSettings } from './settings.js';
 import { TokenSource, isRenewable } from './token.js';
-import { unlessAborted } from './wait.js';
+import { unlessAborted, WaitScope, type Unfulfilled } from './wait.js';
 
 export type { MessageStream } from './message-stream.js';
 export type { CallMetadata, CallSettings, StreamSettings } from './settings.js';
@@ -431,6 +431,30 @@ export class RawClient implements AsyncDisposable {
    */
   beginning(begun: Promise<unknown>, secure?: () => Promise<unknown>): void {
     this.#beginnings.add(begun, secure);
+  }
+
+  /**
+   * Settles as `waiting` does, but rejects if the client has still never been connected after `firstConnectionTimeoutMs`.
+   *
+   * @internal
+   */
+  unlessUnreachable<T>(waiting: Promise<T>): Promise<T> {
+    const limitMs = this.#options.firstConnectionTimeoutMs;
+    if (this.wasConnected || limitMs === Infinity) return waiting;
+    const what = (): Unfulfilled => ({
+      what: `no connection to ${this.endpoints.join(', ')}`,
+      ...this.problem,
+    });
+    const scope = new WaitScope(this.clock, limitMs, what);
+    return unlessAborted(waiting, scope.signal)
+      .catch((error: unknown) => {
+        if (!scope.signal.aborted) throw error;
+        if (this.wasConnected) return waiting;
+        throw this.#pool.connectionProblem() ?? error;
+      })
+      .finally(() => {
+        scope[Symbol.dispose]();
+      });
   }
 
   /**

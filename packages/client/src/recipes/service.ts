@@ -88,7 +88,8 @@ export class Service {
 
   async *#watch(signal: AbortSignal): AsyncGenerator<readonly ServiceEndpoint[], void, undefined> {
     await using cache = cacheOf(this.#client, { prefix: `${this.name}/` });
-    await unlessAborted(cache.ready, signal);
+    // Unlike `cache.ready`, this has no limit for the first connection: the loop could not continue after an error.
+    await cache.movedBeyond(0, { signal });
     for (let told = ''; ;) {
       const endpoints = endpointsOf(this.name, cache);
       const text = JSON.stringify(endpoints);

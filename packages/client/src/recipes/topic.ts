@@ -116,7 +116,7 @@ export class Topic<Value = Uint8Array, Input = Bytes> {
     const next = cursor === undefined ? fromRevision : await cursor.open(fromRevision);
     if (next > 0) return this.#watchAfter(next - 1, signal);
     const watch = this.#client.kv.watch(this.name, { only: 'put', signal });
-    return { watch, afterRevision: await watch.created() };
+    return { watch, afterRevision: await watch.created({ timeoutMs: Infinity }) };
   }
 
   #watchAfter(afterRevision: number, signal: AbortSignal): Opened {

@@ -198,14 +198,18 @@ export class Watch<Batch>
 
   /**
    * Resolves when the server has made the watch (or answered the first list), with the revision at which it begins: every later change will be yielded. Rejects
-   * with what ended the watch before, or at the limits, by default none; the watch goes on then.
+   * with what ended the watch before, or at the limits; the watch goes on then. Without `timeoutMs`, the only limit is the client's
+   * `firstConnectionTimeoutMs`, which applies while it has never been connected.
    */
   async created(limits: WaitLimits = {}): Promise<number> {
     const { signal, timeoutMs = Infinity } = checked(limits, 'wait');
     const what = (): Unfulfilled => ({ what: 'the watch was not created', ...this.#raw.problem });
     const scope = new WaitScope(this.#raw.clock, timeoutMs, what, signal);
     try {
-      return await unlessAborted(this.#source.created, scope.signal);
+      const created = unlessAborted(this.#source.created, scope.signal);
+      return await (limits.timeoutMs === undefined
+        ? this.#raw.unlessUnreachable(created)
+        : created);
     } finally {
       scope[Symbol.dispose]();
     }

@@ -4,7 +4,6 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { cacheOf } from '../../src/cache/open.js';
 import { json } from '../../src/data/codec.js';
 import { prefix } from '../../src/data/data.js';
 import { FaultyProxy } from '../faulty-proxy.js';
@@ -55,7 +54,7 @@ export function cachesSuite(context: SuiteContext): void {
       await using client = await open(context);
       const kv = client.namespace('app/').withCodec(json<{ readonly port: number }>());
       await kv.put('config', { port: 1 });
-      await using cache = cacheOf({ kv, raw: client.raw }, prefix(''));
+      await using cache = kv.cache(prefix(''));
       await cache.ready;
       expect(cache.get('config')?.value.port).toBe(1);
       // A copy of its own, and no Buffer.
