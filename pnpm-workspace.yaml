@@ -31,6 +31,7 @@ catalog:
   eslint: 10.15.0
   etcd3: 1.1.2
   fast-check: 4.10.2
+  fs-native-extensions: 1.6.0
   jose: 6.3.1
   preact: 11.3.0
   prettier: 3.10.1

@@ -41,7 +41,7 @@ function unpackNode(lib, work, arch) {
 /** What third-party packages ship for compilers, bundlers, readers of their source and other processors. Licences stay. */
 function isUnused(path, arch) {
   const folders =
-    /\/((better-sqlite3|classic-level|rocksdb-js)\/(deps|src)|@types|node-addon-api|undici-types|dist-types|build\/esnext|\.bin|\.pnpm)$/;
+    /\/((better-sqlite3|classic-level|fs-native-extensions|rocksdb-js)\/(deps|src)|@types|node-addon-api|undici-types|dist-types|build\/esnext|\.bin|\.pnpm)$/;
   if (folders.test(path)) return true;
   // Either prebuilds/linux-x64.node or prebuilds/linux-x64/NAME.node.
   if (path.includes('/prebuilds/')) {

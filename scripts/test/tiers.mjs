@@ -84,6 +84,7 @@ export const TIERS = [
   ['packages/backup/src/target/s3.test.ts', 'slow', 5],
   ['packages/bolt/src/bolt.model.test.ts', 'slow', 3],
   ['packages/ctl/test/golden.test.ts', 'slow', 1],
+  ['packages/mvcc/src/backend/sqlite/kernel-lock.test.ts', 'slow', 1],
   ['packages/raft/test/oracle.test.ts', 'slow', 3],
   ['packages/rpc/src/server/h2spec.test.ts', 'slow', 1],
   ['packages/server/src/config/{former-settings,reference}.test.ts', 'slow', 25],

@@ -103,6 +103,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
 /** Which packages may use a library from outside: the ports stay ports. */
 const outside: Readonly<Record<string, readonly string[]>> = {
   'better-sqlite3': ['@kv/mvcc'],
+  'fs-native-extensions': ['@kv/mvcc'],
   '@harperfast/rocksdb-js': ['@kv/engine-rocksdb'],
   'classic-level': ['@kv/engine-leveldb'],
   '@grpc/grpc-js': ['@kv/client', '@kv/server', '@kv/rpc'],

@@ -1,25 +1,44 @@
 /**
- * Keeps a second process from opening a store. Node has no file locks but SQLite does, so the lock is an exclusive
- * transaction on a small, separate database file. The kernel releases it however the process exits, so an operator
- * never has to remove a stale lock.
+ * Keeps a second process from opening a store, with a lock on a separate, empty file. The kernel releases the lock however the process
+ * exits, so an operator never has to remove a stale one.
  */
-import { existsSync, realpathSync } from 'node:fs';
-import Database from 'better-sqlite3';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { MvccError } from '../../errors.js';
 import { checkNodeVersion } from './engine-version.js';
-import { engineError, resultCode } from './sqlite-errors.js';
+import { tryLockFile, type Unlock } from './kernel-lock.js';
+import { engineError } from './sqlite-errors.js';
 
-/** The files whose locks this process holds. */
+/** The files whose locks this thread has acquired. */
 const heldHere = new Set<string>();
+/** For each reserved lock, by the inode of its file: the function that lends it, or returns undefined while it is lent. */
+const reserved = new Map<string, () => Unlock | undefined>();
+
+function inodeOf(path: string): string {
+  const stats = statSync(path, { bigint: true, throwIfNoEntry: false });
+  return stats === undefined ? '' : `${stats.dev}:${stats.ino}`;
+}
+
+function lock(path: string): Unlock {
+  checkNodeVersion(process.versions.node);
+  let unlock: Unlock | undefined;
+  try {
+    const lend = reserved.size === 0 ? undefined : reserved.get(inodeOf(path));
+    unlock = lend === undefined ? tryLockFile(path) : lend();
+  } catch (error) {
+    throw engineError(error, path, 'locking');
+  }
+  if (unlock !== undefined) return unlock;
+  throw new MvccError(
+    'in-use',
+    `${path} is locked: another process has this store open. Stop it, or use another data directory`,
+  );
+}
 
 export class LockFile {
-  readonly #database: Database.Database;
-  readonly #file: string;
+  #unlock: Unlock | undefined;
 
-  private constructor(database: Database.Database) {
-    this.#database = database;
-    this.#file = realpathSync(database.name);
-    heldHere.add(this.#file);
+  private constructor(unlock: Unlock) {
+    this.#unlock = unlock;
   }
 
   /** Whether this process holds the lock file at `path`, and so has the store open. */
@@ -29,29 +48,44 @@ export class LockFile {
 
   /** Takes the lock. Throws MvccError `in-use` if this or another process holds it. */
   static acquire(path: string): LockFile {
-    checkNodeVersion(process.versions.node);
-    let database: Database.Database | undefined;
-    try {
-      database = new Database(path, { timeout: 0 });
-      // Nothing is ever written, so no journal is needed. Keeping it in memory avoids a second file next to the lock
-      // file.
-      database.pragma('journal_mode = MEMORY');
-      database.exec('BEGIN EXCLUSIVE');
-    } catch (error) {
-      database?.close();
-      if (!resultCode(error).startsWith('SQLITE_BUSY')) throw engineError(error, path, 'locking');
-      throw new MvccError(
-        'in-use',
-        `${path} is locked: another process has this store open. Stop it, or use another data directory`,
-        { cause: error },
-      );
-    }
-    return new LockFile(database);
+    const unlock = lock(path);
+    const file = realpathSync(path);
+    heldHere.add(file);
+    return new LockFile(() => {
+      heldHere.delete(file);
+      unlock();
+    });
+  }
+
+  /**
+   * Takes the lock ahead of the code that will `acquire` it in this thread, so that no other process can get it in between. Others are
+   * excluded until both the reservation and the acquired lock have been released. Throws as `acquire` does.
+   */
+  static reserve(path: string): LockFile {
+    if (reserved.has(inodeOf(path))) throw new MvccError('in-use', `${path} is reserved already`);
+    const unlock = lock(path);
+    const inode = inodeOf(path);
+    let isLent = false;
+    let isReserved = true;
+    reserved.set(inode, () => {
+      if (isLent) return undefined;
+      isLent = true;
+      return () => {
+        isLent = false;
+        if (!isReserved) unlock();
+      };
+    });
+    return new LockFile(() => {
+      reserved.delete(inode);
+      isReserved = false;
+      if (!isLent) unlock();
+    });
   }
 
   /** Releases the lock. Idempotent. */
   release(): void {
-    this.#database.close();
-    heldHere.delete(this.#file);
+    const unlock = this.#unlock;
+    this.#unlock = undefined;
+    unlock?.();
   }
 }
