@@ -158,6 +158,28 @@ describe('a target', () => {
     await closing;
   });
 
+  it.each([
+    ['works', () => Promise.resolve(), true, 2],
+    ['fails', () => Promise.reject(new Error('away')), false, 0],
+    ['never answers', () => new Promise<void>(() => undefined), false, 0],
+  ])(
+    'that %s is finished before its first round, with a true report',
+    async (kind, obstacle, isComplete, revision) => {
+      const memory = await openMember();
+      const target = new MemoryTarget();
+      await put(memory, 'a');
+      target.obstacle = obstacle;
+      let result: boolean | undefined;
+      // Only the target that never answers needs the limit, and the simulated clock must not outrun the others.
+      void start(memory, target)
+        .finish(kind === 'never answers' ? 1000 : 1e9)
+        .then((each) => (result = each));
+      await until(memory.clock, () => result !== undefined, 'the backup is finished');
+      target.obstacle = () => Promise.resolve();
+      expect([result, await newestIn(target)]).toEqual([isComplete, revision]);
+    },
+  );
+
   it('gets a new full backup when the log no longer has what it lacks', async () => {
     const memory = await openMember(20);
     const target = new MemoryTarget();

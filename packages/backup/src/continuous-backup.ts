@@ -74,6 +74,8 @@ const FULL_BACKUP_LOG_BYTES_MIN: number = 64 * 1024 * 1024;
  * A failed full backup is retried only after this many backup intervals, because each attempt copies the whole store.
  */
 const FULL_BACKUP_RETRY_INTERVALS = 5;
+/** `finish` needs one round to start a full backup and one to write the log after it. The others allow for a failure. */
+const FINISH_ROUNDS_MAX = 4;
 /** How long `close` waits for running tasks after it has aborted them. */
 const CLOSE_MS = 1000;
 /**
@@ -105,6 +107,7 @@ export class ContinuousBackup {
   #isAdvancing = false;
   #needsFullBackup = false;
   #wasLeader = false;
+  #isFinishing = false;
   #logBytesAtLastRound = 0;
   #timer: { cancel(): void } | undefined;
   #closing: Promise<void> | undefined;
@@ -182,6 +185,31 @@ export class ContinuousBackup {
   close(graceMs: number = 0): Promise<void> {
     this.#closing ??= this.#close(graceMs);
     return this.#closing;
+  }
+
+  /**
+   * Writes everything that the member has applied, including a full backup if one is due, and then closes. Resolves to
+   * whether the backup has all of it. Gives up after `limitMs`.
+   */
+  async finish(limitMs: number): Promise<boolean> {
+    const { index } = this.#parts.source.position();
+    const isComplete = (): boolean =>
+      this.#history?.reachesEnd === true && (this.#history.end?.index ?? -1) >= index;
+    const write = async (): Promise<void> => {
+      this.#fullBackups.postponeBy(0);
+      for (let round = 0; round < FINISH_ROUNDS_MAX; round++) {
+        await this.#rounds.idle();
+        await this.#fullBackups.idle();
+        if (this.#closing !== undefined) return;
+        await this.#rounds.run(() => this.#round());
+        if (isComplete() && !this.#fullBackups.isBusy) return;
+      }
+    };
+    this.#isFinishing = true;
+    this.#timer?.cancel();
+    await this.#within(limitMs, write());
+    await this.close();
+    return isComplete();
   }
 
   async #close(graceMs: number): Promise<void> {
@@ -334,7 +362,7 @@ export class ContinuousBackup {
     if (history.reachesEnd) this.#reports.succeeded('backup', clock.wallMs());
     if (wasUploading || this.#fullBackups.isBusy || this.#closing !== undefined) return;
     if (this.#fullBackupIsDue(history)) this.#startFullBackup(history, false);
-    else this.#verifications.startIfDue(history);
+    else if (!this.#isFinishing) this.#verifications.startIfDue(history);
   }
 
   #fullBackupIsDue({ runs: [run], reachesEnd }: BackupHistory): boolean {

@@ -6,7 +6,7 @@
  * `--force-new-cluster`, continues an older history that it descends from. So the file is not synced, and a file that
  * cannot be read counts as empty.
  */
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FORK_CAUSES, type EntryId, type ForkCause } from './file-name.js';
 import type { RestorePoint } from './restore-point.js';
@@ -43,17 +43,25 @@ export interface LineageStore {
 const FILE = 'backup-lineage.json';
 const NOTHING: Lineage = { entries: [] };
 
-/** Returns an object that reads and writes `member/backup-lineage.json` in this data directory. */
-export function lineageFile(dataDir: string): LineageStore {
-  const path = join(dataDir, 'member', FILE);
+/**
+ * Returns an object that reads and writes `member/backup-lineage.json` in this data directory. An embedded store writes
+ * the file without its extension, because tools such as nodemon restart an application whenever a `.json` file in its
+ * folder changes. Both names are read. A restore and earlier releases write only the first, so it takes precedence.
+ */
+export function lineageFile(dataDir: string, isEmbedded: boolean = false): LineageStore {
+  const usual = join(dataDir, 'member', FILE);
+  const embedded = join(dataDir, 'member', 'backup-lineage');
+  const [path, other] = isEmbedded ? [embedded, usual] : [usual, embedded];
   return {
     read: () =>
-      readFile(path, 'utf8')
+      readFile(usual, 'utf8')
+        .catch(() => readFile(embedded, 'utf8'))
         .then(parseLineage)
         .catch(() => NOTHING),
     write: async (lineage) => {
       await writeFile(`${path}.tmp`, JSON.stringify(lineage), { mode: 0o600 });
       await rename(`${path}.tmp`, path);
+      await rm(other, { force: true });
     },
   };
 }

@@ -5,6 +5,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
@@ -99,13 +100,40 @@ describe('a second open', () => {
     await client.kv.put('still', 'works');
   });
 
-  it('is refused in another process, even after the application has lost the lock by copying the files', async () => {
+  it('is refused in another process, even after the application has copied the files', async () => {
     const dataDir = folder();
     await using client = await openEmbedded({ dataDir });
     const code = `await openEmbedded({ dataDir }).catch(({ code, message }) => console.log(code, message.includes('process ${process.pid} ')));`;
     expect(await startApplication(dataDir, code).ended).toEqual(printed('inUse true'));
     if (process.platform === 'linux') readFileSync(join(dataDir, 'member', 'snap', 'db.lock'));
     expect(await startApplication(dataDir, code).ended).toEqual(printed('inUse true'));
+    await client.kv.put('still', 'works');
+  });
+
+  it('is refused after a copy where the holder is invisible, as it is from another container', async () => {
+    const dataDir = folder();
+    await using client = await openEmbedded({ dataDir });
+    readFileSync(join(dataDir, 'member', 'snap', 'db.lock'));
+    readFileSync(join(dataDir, 'member', 'wal', '.lock.tmp'));
+    for (const name of ['holder', 'holder.json'])
+      rmSync(join(dataDir, 'member', name), { force: true });
+    const code = 'await openEmbedded({ dataDir }).catch(({ code }) => console.log(code));';
+    expect(await startApplication(dataDir, code).ended).toEqual(printed('inUse'));
+    await client.kv.put('still', 'works');
+  });
+
+  it('leaves the socket to the one of several simultaneous processes that gets a new directory', async () => {
+    const dataDir = join(folder(), 'data');
+    const url = `unix://${join(folder(), 'kv.sock')}`;
+    const code = `console.log(await openEmbedded({ dataDir, listen: ['${url}'] }).then(() => 'opened', ({ code }) => code));`;
+    const applications = [1, 2, 3].map(() => startApplication(dataDir, code));
+    await expect
+      .poll(() => applications.map(({ stdout }) => stdout()).sort(), { timeout: 60_000 })
+      .toEqual(['inUse\n', 'inUse\n', 'opened\n']);
+    await expect(openEmbedded({ dataDir: folder(), listen: [url] })).rejects.toMatchObject({
+      code: 'listen',
+    });
+    await using client = await Client.open({ endpoints: [url], timeoutMs: 60_000 });
     await client.kv.put('still', 'works');
   });
 

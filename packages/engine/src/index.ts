@@ -3,7 +3,7 @@ export { convertStore } from './convert-store.js';
 export type { Converted, ConvertOptions } from './convert-store.js';
 export { engineNames, isEngineName, loadEngine, StorageEngineError } from './engines.js';
 export type { EngineName, LoadEngine, StorageEngineErrorCode } from './engines.js';
-export { findEngine, openStore } from './member-store.js';
+export { findEngine, openStore, reserveStore } from './member-store.js';
 export type { OpenStoreOptions } from './member-store.js';
 export type { Copies, ReadSnapshot, ReceivedStore } from './copies.js';
 export { EngineBackend } from './engine-backend.js';

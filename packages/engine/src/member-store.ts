@@ -76,6 +76,11 @@ export function findEngine(path: string): EngineName | undefined {
   return name !== undefined && isEngineName(name) ? name : undefined;
 }
 
+/** Locks the store at `path` against other processes before this thread opens it. See `LockFile.reserve`. */
+export function reserveStore(path: string): { release(): void } {
+  return LockFile.reserve(`${path}.lock`);
+}
+
 /** Finishes a conversion that was interrupted after its commit point. */
 function finishConversion(path: string): void {
   const real = followLinks(path);

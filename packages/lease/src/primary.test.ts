@@ -27,6 +27,17 @@ function grantAt(member: Member, lease: number, ttlSeconds: number, nowMs: numbe
 }
 
 describe('expiry', () => {
+  test('a grant and a renewal are announced, but no promotion and no refused renewal', () => {
+    const extended: LeaseId[] = [];
+    const member = leader({ beforeExtension: (each) => extended.push(each) });
+    grantAt(member, 1, 5, 0);
+    grantAt(member, 2, 5, 0);
+    member.primary.promote(0, ELECTION_MS);
+    member.primary.renew(id(2), 5_000);
+    member.primary.renew(id(1), 6_000);
+    expect(extended).toEqual([1n, 2n, 2n]);
+  });
+
   test('a lease is offered at its ttl, not a millisecond before', () => {
     const member = leader();
     grantAt(member, 1, 5, 10);

@@ -26,6 +26,8 @@ export interface PrimaryOptions {
   readonly checkpointIntervalMs?: number;
   /** After this an offered lease that is still there is offered again. Default 7 s, the request timeout. */
   readonly revokeRetryMs?: number;
+  /** Called before a renewal or a grant starts the countdown of a lease with its full TTL. */
+  readonly beforeExtension?: (id: LeaseId) => void;
 }
 
 /** The answer to a keep-alive. */
@@ -72,6 +74,7 @@ const EXPIRED = { type: 'expired' } as const;
 export class Primary {
   readonly #lessor: Lessor;
   readonly #revokeRetryMs: number;
+  readonly #beforeExtension: PrimaryOptions['beforeExtension'];
   readonly #checkpoints: CheckpointSchedule;
   readonly #offers = new DeadlineHeap();
   readonly #countdowns = new Map<LeaseId, Countdown>();
@@ -86,6 +89,7 @@ export class Primary {
   constructor(lessor: Lessor, options: PrimaryOptions = {}) {
     this.#lessor = lessor;
     this.#revokeRetryMs = options.revokeRetryMs ?? REVOKE_RETRY_MS;
+    this.#beforeExtension = options.beforeExtension;
     const intervalMs = options.checkpointIntervalMs ?? CHECKPOINT_INTERVAL_MS;
     this.#checkpoints = new CheckpointSchedule(options.checkpoints === true, intervalMs);
     lessor.observe({
@@ -181,6 +185,7 @@ export class Primary {
     const countdown = this.#countdowns.get(id);
     if (countdown === undefined) return NOT_FOUND;
     if (countdown.expiryMs <= this.#nowMs) return EXPIRED;
+    this.#beforeExtension?.(id);
     const { lease } = countdown;
     countdown.expiryMs = this.#nowMs + lease.ttlSeconds * 1000;
     this.#offers.move(countdown.offer, countdown.expiryMs);
@@ -273,6 +278,7 @@ export class Primary {
       const lease = this.#lessor.find(id);
       // Revoked since, or granted, revoked and granted again: then the first of the two has started it.
       if (lease === undefined || this.#countdowns.has(id)) continue;
+      this.#beforeExtension?.(id);
       this.#start(lease, now + lease.ttlSeconds * 1000);
     }
   }

@@ -219,6 +219,11 @@ export class Member implements MemberHandle, RevisionSource {
     return member.#parts.leases.engine.times();
   }
 
+  /** Sets the one function that is called before a lease is renewed or granted. */
+  static beforeLeaseExtension(member: Member, listener: (id: bigint) => void): void {
+    member.#parts.leases.engine.beforeExtension = listener;
+  }
+
   /** See `LeaseEngine.resume`. */
   static resumeLeases(member: Member, times: LeaseTimes): Promise<void> {
     return member.#parts.leases.engine.resume(times);

@@ -26,7 +26,7 @@ export function claim(dataDir: string): () => void {
   if (claimed.has(path)) {
     throw new EmbeddedError(
       'inUse',
-      `data directory ${dataDir} is in use by this process: share the client that has it open, or await its close() first`,
+      `data directory ${dataDir} is in use by this process: share the client that has it open, or await its close() first. If a development server reloads this module, keep the client in globalThis`,
     );
   }
   claimed.add(path);

@@ -15,7 +15,10 @@ export interface EmbeddedClient extends Client {
   readonly failed: Promise<EmbeddedError>;
   /** The URLs on which the store listens, with the assigned port in place of port 0. Empty without the option `listen`. */
   readonly urls: readonly string[];
-  /** Closes the client, then stops the store and releases its data directory. Rejects with `EmbeddedError` if that fails. Idempotent. */
+  /**
+   * Closes the client, then completes the backup if there is one, stops the store and releases its data directory. Rejects with
+   * `EmbeddedError` if that fails. Idempotent.
+   */
   close(): Promise<void>;
 }
 

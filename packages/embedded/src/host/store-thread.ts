@@ -5,6 +5,7 @@ import { EmbeddedError } from '../shared/embedded-error.js';
 import { PortSocket } from '../shared/port-socket.js';
 import type { Failure, StoreReply, StoreRequest, StoreSettings } from '../shared/protocol.js';
 import { claim } from './claim.js';
+import { installationError, storeModule } from './installation.js';
 
 const MIB = 1024 * 1024;
 /** V8's default would let the young generation take up to 192 MiB beside the limit. */
@@ -67,8 +68,7 @@ export class StoreThread {
 
   #startThread(): RequestThread<StoreRequest, StoreReply, Failure> {
     return new RequestThread({
-      // A worker thread runs compiled code only. This path is right from `src` as well as from `dist`.
-      module: new URL('../../dist/store/worker.js', import.meta.url),
+      module: storeModule(),
       name: 'the thread of the embedded store',
       resourceLimits: {
         // A limit that is too low is refused by the thread itself, which needs some memory to do so.
@@ -109,7 +109,10 @@ export class StoreThread {
   }
 
   #explain(error: unknown): EmbeddedError {
-    if (error instanceof EmbeddedError) return error;
+    // An optional package that is missing, such as the client for S3, has a `config` error of its own.
+    if (error instanceof EmbeddedError && error.code === 'config') return error;
+    const known = installationError(error) ?? error;
+    if (known instanceof EmbeddedError) return known;
     const cause = error instanceof ThreadError ? error.cause : undefined;
     if ((cause as { readonly code?: unknown } | undefined)?.code === 'ERR_WORKER_OUT_OF_MEMORY') {
       const limit = `${Math.floor(this.#settings.memoryBytes / MIB)} MiB`;

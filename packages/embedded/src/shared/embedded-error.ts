@@ -2,7 +2,7 @@
 import { brandError, CodedError } from '@kv/wire';
 
 export type EmbeddedErrorCode =
-  /** An option or a flag is invalid. */
+  /** An option or a flag is invalid, or the package has been bundled or is incomplete. */
   | 'config'
   /** This version of Node cannot run the store. */
   | 'unsupportedNode'

@@ -12,6 +12,8 @@ export interface BackupPorts {
   readonly dataDir: string;
   /** Whether the member was started with `--force-new-cluster`. */
   readonly isForced?: boolean;
+  /** Whether the member runs inside an application. */
+  readonly isEmbedded?: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -27,7 +29,7 @@ const SCRATCH = 'backup-trial';
 export async function openBackup(
   { address, settings }: BackupConfig,
   member: Member,
-  { dataDir, ...ports }: BackupPorts,
+  { dataDir, isEmbedded, ...ports }: BackupPorts,
 ): Promise<ContinuousBackup> {
   const source = member.backupSource();
   if (
@@ -46,7 +48,7 @@ export async function openBackup(
     source,
     target: await openTarget(address, below),
     settings,
-    lineage: lineageFile(dataDir),
+    lineage: lineageFile(dataDir, isEmbedded),
     tryOut: tryOutInThread(place, source),
   });
   backup.start();

@@ -1,20 +1,32 @@
-/** Starts the continuous backup if `--backup-dir` is set. */
+/** Starts the continuous backup if `--backup-dir` is set, and completes it when a standalone member stops. */
 import { BackupError } from '@kv/backup';
 import type { ContinuousBackup } from '@kv/backup';
 import { systemClock } from '@kv/member';
 import type { Logger, Member, MemberConfig, Metrics } from '@kv/member';
+import { CodedError } from '@kv/wire';
 import { openBackup } from '../backup/open-backup.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { StartError } from './start-error.js';
+
+/** How long a standalone member may take to complete its backup when it stops. */
+const FINISH_MS = 60_000;
+
+class IncompleteBackupError extends CodedError<'io'> {}
 
 export interface BackupOptions {
   readonly member: Pick<MemberConfig, 'dataDir' | 'forceNewCluster'>;
   readonly daemon: Pick<DaemonConfig, 'backup'>;
   readonly logger: Logger;
+  readonly isStandalone?: boolean;
 }
 
 export async function backupPort(
-  { member: { dataDir, forceNewCluster }, daemon: { backup }, logger }: BackupOptions,
+  {
+    member: { dataDir, forceNewCluster },
+    daemon: { backup },
+    logger,
+    isStandalone = false,
+  }: BackupOptions,
   member: Member,
   metrics: Metrics,
 ): Promise<ContinuousBackup | undefined> {
@@ -23,6 +35,7 @@ export async function backupPort(
     return await openBackup(backup, member, {
       dataDir,
       isForced: forceNewCluster,
+      isEmbedded: isStandalone,
       clock: systemClock,
       logger,
       metrics,
@@ -32,4 +45,18 @@ export async function backupPort(
     if (!(error instanceof BackupError)) throw error;
     throw new StartError('discovery failed', `--backup-dir: ${error.message}`, { cause: error });
   }
+}
+
+/**
+ * Completes and closes the backup of a standalone member, which has no successor to do that and may never run for long. Returns an error if
+ * the backup still lacks something.
+ */
+export async function finishBackup(
+  backup: ContinuousBackup | undefined,
+): Promise<Error | undefined> {
+  if (backup === undefined || (await backup.finish(FINISH_MS))) return undefined;
+  const { target, error } = backup.status();
+  const reason = error || `it was not written within ${FINISH_MS / 1000} s`;
+  const message = `the store is closed and has all its writes, but the backup in ${target} is incomplete: ${reason}`;
+  return new IncompleteBackupError('io', message);
 }

@@ -41,15 +41,15 @@ import {
   inUseError,
   inspectDataDir,
   prepareDataDir,
-  refuseHeldDataDir,
   removeHolder,
   writeHolder,
 } from './data-dir.js';
+import { DataDirClaim } from './data-dir-claim.js';
 import type { Joiner } from './joiner.js';
 import { LateRoutes } from './late-routes.js';
 import { resumeLeaseTimes, saveLeaseTimes } from './lease-times.js';
 import { adoptEtcd } from './adopt-etcd.js';
-import { backupPort } from './backup.js';
+import { backupPort, finishBackup } from './backup.js';
 import { allOf, openListeners } from './listeners.js';
 import type { Listeners } from './listeners.js';
 import { systemResolver } from './names.js';
@@ -156,6 +156,8 @@ export class Daemon {
   static async start(options: DaemonOptions): Promise<Daemon> {
     const { member: config, daemon, logger, isStandalone = false, collectYoungGarbage } = options;
     const first = options.previousClosed === undefined ? inspect(config, logger) : undefined;
+    using claim = new DataDirClaim(config.dataDir, isStandalone);
+    if (first !== undefined) claim.take();
     const metrics = new PrometheusMetrics({ withProcess: true });
     const limitBytes = options.budgetBytes;
     const clients = openClientBudget({ limitBytes, clock: systemClock, logger, metrics });
@@ -178,7 +180,7 @@ export class Daemon {
       // Read the key files of `--auth-token` before an etcd data directory is converted to our format, so that a
       // mistake in the flags stops the start while that directory is still unchanged.
       const users = userPorts(daemon, logger);
-      refuseHeldDataDir(config.dataDir);
+      claim.take();
       refuseMarkedDataDir(config.dataDir);
       if (isStandalone) refuseEtcdData(config.dataDir);
       const state = await adoptEtcd(options, before, report);
@@ -236,7 +238,7 @@ export class Daemon {
       const running = { member, metrics, tracing, backup, clients, probes, closing, failed };
       const started = new Daemon(options, listeners, running);
       try {
-        writeHolder(config.dataDir, config.advertiseClientUrls);
+        writeHolder(config.dataDir, config.advertiseClientUrls, isStandalone);
         // The WAL now holds the member's identity. If the record of a join outlived the first acknowledgement, a member that lost its WAL
         // could take the same ID again. It is removed without --join too, because the flags may have changed since it was written.
         await recordFile(config.dataDir).remove();
@@ -273,7 +275,7 @@ export class Daemon {
 
   /**
    * Stops gracefully: gives requests in progress a bounded time to finish, hands over leadership, and closes the
-   * member. Idempotent.
+   * member. A standalone member first completes its backup, and rejects after closing if it could not. Idempotent.
    */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
@@ -331,7 +333,9 @@ export class Daemon {
     let isReady = false;
     const warm = this.#options.warmsUp ? warmUp(logger, () => isReady) : undefined;
     const ready = isStandalone
-      ? readyAlone(member, config.dataDir).then(() => resumeLeaseTimes(member, config.dataDir))
+      ? readyAlone(member, config.dataDir).then(() =>
+          resumeLeaseTimes(member, config.dataDir, logger),
+        )
       : member.ready;
     // A learner refuses most requests, so a member that is joining serves clients only once it is a voter.
     const promoted = Promise.resolve(joiner?.promote(member)).then(() => ready);
@@ -392,15 +396,22 @@ export class Daemon {
     this.#closing.abort();
     const { client, clientHttp, metrics, peer } = this.#listeners;
     const member = this.#member;
-    await Promise.all([
+    const { isStandalone = false } = this.#options;
+    const drained = Promise.all([
       ...[...client, ...clientHttp, ...metrics].map((listener) => listener.close(STOP_GRACE_MS)),
       ...this.#transports.map((transport) => transport.stop(STOP_GRACE_MS)),
+    ]);
+    const backupError = isStandalone
+      ? await drained.then(() => finishBackup(this.#backup))
+      : undefined;
+    await Promise.all([
+      drained,
       // Only the leader writes the backup, so flush the backup before handing over leadership.
       Promise.resolve(this.#backup?.close(STOP_GRACE_MS)).then(() =>
         member.handOver(STOP_GRACE_MS),
       ),
     ]);
-    if (this.#options.isStandalone === true) saveLeaseTimes(member, config.dataDir, logger);
+    if (isStandalone) saveLeaseTimes(member, config.dataDir, logger);
     await Promise.all([member.close(), this.#tracing?.close(STOP_GRACE_MS)]);
     // The peer listeners close last, because the leadership transfer needs them.
     const addresses = peer.map(({ address }) => address);
@@ -412,6 +423,7 @@ export class Daemon {
     this.#clients.close();
     removeHolder(config.dataDir);
     logger.log('info', 'closed etcd server', fields);
+    if (backupError !== undefined) throw backupError;
   }
 
   async #abort(): Promise<void> {

@@ -1,10 +1,10 @@
 /**
  * Inspects and prepares the data directory, and records which process uses it.
  *
- * The lock on the directory belongs to the store: an exclusive transaction on `member/snap/db.lock`, which the kernel
- * releases however the process exits. That lock does not reveal who holds it, so a running member writes
- * `member/holder.json`, and a process that is locked out quotes it in its error. The file of a killed process stays
- * behind. That is harmless, because the file counts only while some process holds the lock or has the lock file open.
+ * The lock on the directory is the store's, on `member/snap/db.lock`. It does not reveal who holds it, so a running
+ * member writes a holder file, and a process that is locked out quotes it in its error. The file of a killed process
+ * stays behind. That is harmless, because the file counts only while some process holds the lock or has the lock file
+ * open.
  */
 import {
   chmodSync,
@@ -103,7 +103,12 @@ export function makeDirectories(path: string): boolean {
   const missing: string[] = [];
   for (let at = resolve(path); !existsSync(at); at = dirname(at)) missing.unshift(at);
   for (const directory of missing) {
-    mkdirSync(directory, { mode: PRIVATE });
+    try {
+      mkdirSync(directory, { mode: PRIVATE });
+    } catch (error) {
+      // Another process that starts at the same time may have been quicker.
+      if (codeOf(error) !== 'EEXIST' || !existsSync(directory)) throw error;
+    }
     syncDirectory(dirname(directory));
   }
   return missing.length > 0;
@@ -153,7 +158,7 @@ function modeText(mode: number): string {
   return `d${bits.join('')}`;
 }
 
-/** The content of `holder.json`, which identifies the process that uses the data directory. */
+/** The content of the holder file, which identifies the process that uses the data directory. */
 export interface Holder {
   readonly pid: number;
   readonly host: string;
@@ -161,10 +166,21 @@ export interface Holder {
   readonly clientUrls: readonly string[];
 }
 
-const holderPath = (dataDir: string): string => join(dataDir, 'member', 'holder.json');
+/**
+ * An embedded store uses the name without an extension, because tools such as nodemon restart an application whenever a `.json` file in
+ * its folder changes. Earlier releases write only `holder.json` and leave the other file alone, so `holder.json` is read first.
+ */
+const holderPaths = (dataDir: string): readonly [daemon: string, embedded: string] => [
+  join(dataDir, 'member', 'holder.json'),
+  join(dataDir, 'member', 'holder'),
+];
 
-/** Writes `holder.json`. The caller must hold the lock on the data directory. */
-export function writeHolder(dataDir: string, clientUrls: readonly string[]): void {
+/** Writes the holder file. The caller must hold the lock on the data directory. */
+export function writeHolder(
+  dataDir: string,
+  clientUrls: readonly string[],
+  isEmbedded: boolean = false,
+): void {
   const holder: Holder = {
     pid: process.pid,
     host: hostname(),
@@ -172,21 +188,27 @@ export function writeHolder(dataDir: string, clientUrls: readonly string[]): voi
     clientUrls,
   };
   try {
-    writeFileSync(holderPath(dataDir), `${JSON.stringify(holder)}\n`, { mode: 0o600 });
+    removeHolder(dataDir);
+    writeFileSync(holderPaths(dataDir)[isEmbedded ? 1 : 0], `${JSON.stringify(holder)}\n`, {
+      mode: 0o600,
+    });
   } catch {
     // The file only improves an error message, so the start continues. If the disk is full, the next write that matters
     // reports it.
   }
 }
 
-/** Removes `holder.json` after a clean stop. */
+/** Removes the holder file after a clean stop. */
 export function removeHolder(dataDir: string): void {
-  rmSync(holderPath(dataDir), { force: true });
+  for (const path of holderPaths(dataDir)) rmSync(path, { force: true });
 }
 
 function readHolder(dataDir: string): Holder | undefined {
   try {
-    const holder: unknown = JSON.parse(readFileSync(holderPath(dataDir), 'utf8'));
+    const [daemon, embedded] = holderPaths(dataDir);
+    const holder: unknown = JSON.parse(
+      readFileSync(existsSync(daemon) ? daemon : embedded, 'utf8'),
+    );
     return isHolder(holder) ? holder : undefined;
   } catch {
     return undefined;
@@ -195,7 +217,7 @@ function readHolder(dataDir: string): Holder | undefined {
 
 /**
  * Describes the process that holds the data directory, for an error message: `process 123 on a (since …, serving
- * http://…)`. Returns `another process` if `holder.json` cannot be read.
+ * http://…)`. Returns `another process` if the holder file cannot be read.
  */
 function describeHolder(dataDir: string): string {
   const holder = readHolder(dataDir);
@@ -224,10 +246,10 @@ function inodeOf(path: string): string | undefined {
 }
 
 /**
- * Throws if the process that `holder.json` names still has the lock file open. This needs Linux's /proc, and does nothing without it.
+ * Throws if the process that the holder file names still has the lock file open. This needs Linux's /proc, and does nothing without it.
  *
- * The lock alone is not enough for a member inside an application. A POSIX lock belongs to the process: it does not exclude a second copy
- * of SQLite in that process, and the process loses it when any of its code closes the file, for example after copying the directory.
+ * The lock alone is not enough if the holder is an embedded store of release 0.3.0. That has only a POSIX lock, which its process loses when
+ * any of its code closes the file, for example after copying the directory.
  */
 export function refuseHeldDataDir(dataDir: string): void {
   const holder = readHolder(dataDir);

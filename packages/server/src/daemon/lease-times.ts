@@ -1,13 +1,25 @@
 /**
- * Carries the remaining time of leases from a clean stop of a standalone member to its next start. A new leader gives
- * every lease its full TTL, so in a program that runs briefly and often, no lease would ever expire. etcd's lease
- * checkpoints do not solve that: they hold whole seconds, rounded up, and leave out the time between two runs.
+ * Carries the remaining time of leases from one run of a standalone member to the next. A new leader gives every lease
+ * its full TTL, so in a program that runs briefly and often, no lease would ever expire. etcd's lease checkpoints do
+ * not solve that: they hold whole seconds, rounded up, and leave out the time between two runs.
+ *
+ * The times are saved at a clean stop, and also at the start, because the run may end in any other way. The first line
+ * of the file holds them. Each further line is the ID of a lease that has been renewed or granted again since, whose
+ * saved time therefore no longer counts.
  *
  * The file is only a hint. If it is missing, damaged or outdated, leases start with their full TTL, which is safe.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import {
+  appendFileSync,
+  existsSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
 import { Member, systemClock, type Logger } from '@kv/member';
+import { syncDirectory } from './data-dir.js';
 
 /** A reading of the wall clock, and of the machine's monotonic clock, which all processes share until a reboot. */
 export interface Instant {
@@ -20,7 +32,10 @@ interface Saved extends Instant {
   readonly leases: readonly (readonly [id: string, remainingMs: number])[];
 }
 
-const pathIn = (dataDir: string): string => join(dataDir, 'member', 'lease-times.json');
+/** The name has no extension, because tools such as nodemon restart an application whenever a `.json` file in its folder changes. */
+const pathIn = (dataDir: string): string => join(dataDir, 'member', 'lease-times');
+/** The file of release 0.3.0, which has only the first line. */
+const releasedPathIn = (dataDir: string): string => `${pathIn(dataDir)}.json`;
 
 const now = (): Instant => ({
   wallMs: systemClock.wallMs(),
@@ -37,28 +52,58 @@ export function elapsedMs(from: Instant, to: Instant): number {
   return Math.max(0, Math.min(machineMs, to.wallMs - from.wallMs));
 }
 
-/** Call this when no client can renew a lease any more, and before the member releases the data directory. */
+/** Saves the times, and keeps the file correct from then on. The member must still hold the data directory. */
 export function saveLeaseTimes(member: Member, dataDir: string, logger: Logger): void {
   const times = Member.leaseTimes(member);
   if (times === undefined) return;
   const leases = Array.from(times.remainingMs, ([id, leftMs]) => [String(id), leftMs] as const);
   const saved: Saved = { term: times.term, ...now(), leases };
+  const path = pathIn(dataDir);
   try {
-    writeFileSync(pathIn(dataDir), JSON.stringify(saved), { mode: 0o600 });
+    rmSync(releasedPathIn(dataDir), { force: true });
+    // Overwriting the file in place could, after a power loss, leave its old first line without the lines that correct it.
+    writeFileSync(`${path}.tmp`, JSON.stringify(saved), { mode: 0o600 });
+    renameSync(`${path}.tmp`, path);
   } catch (error) {
     logger.log('warn', 'failed to save the remaining time of leases', { error: String(error) });
+    return;
+  }
+  const listed = new Set(times.remainingMs.keys());
+  Member.beforeLeaseExtension(member, (id) => {
+    if (!listed.has(id)) return;
+    withdraw(path, id);
+    listed.delete(id);
+  });
+}
+
+/** Makes sure that the saved time of a lease is never used, even after a power loss: it would let the lease expire early. */
+function withdraw(path: string, id: bigint): void {
+  try {
+    appendFileSync(path, `\n${id}`, { mode: 0o600, flush: true });
+  } catch {
+    // This works on a full disk too. If it fails as well, the error keeps the extension from being acknowledged.
+    rmSync(path, { force: true });
+    syncDirectory(dirname(path));
   }
 }
 
 /** Call this when the member is ready, and before it serves clients. */
-export async function resumeLeaseTimes(member: Member, dataDir: string): Promise<void> {
+export async function resumeLeaseTimes(
+  member: Member,
+  dataDir: string,
+  logger: Logger,
+): Promise<void> {
   const times = readLeaseTimes(dataDir);
   if (times !== undefined) await Member.resumeLeases(member, times);
+  saveLeaseTimes(member, dataDir, logger);
 }
 
 function readLeaseTimes(dataDir: string): ReturnType<typeof Member.leaseTimes> {
   try {
-    const saved = JSON.parse(readFileSync(pathIn(dataDir), 'utf8')) as Saved;
+    // Every save removes the file of release 0.3.0, so it is the newer one if it exists.
+    const path = existsSync(releasedPathIn(dataDir)) ? releasedPathIn(dataDir) : pathIn(dataDir);
+    const [first = '', ...extended] = readFileSync(path, 'utf8').split('\n');
+    const saved = JSON.parse(first) as Saved;
     const numbers = [
       saved.term,
       saved.wallMs,
@@ -68,7 +113,9 @@ function readLeaseTimes(dataDir: string): ReturnType<typeof Member.leaseTimes> {
     if (!numbers.every(Number.isFinite)) return undefined;
     const closedMs = elapsedMs(saved, now());
     const leases = saved.leases.map(([id, leftMs]) => [BigInt(id), leftMs - closedMs] as const);
-    return { term: saved.term, remainingMs: new Map(leases) };
+    const remainingMs = new Map(leases);
+    for (const id of extended) remainingMs.delete(BigInt(id));
+    return { term: saved.term, remainingMs };
   } catch {
     return undefined;
   }

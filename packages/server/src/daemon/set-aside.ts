@@ -48,7 +48,7 @@ export async function setAside({ dataDir, walDir, lost, now }: SetAsideOptions):
           {
             directory: memberDir,
             target: 'member',
-            selects: (name) => name === 'backup-lineage.json',
+            selects: (name) => /^backup-lineage(\.json)?$/.test(name),
           },
         ];
   const home = join(memberDir, FOLDER);

@@ -267,6 +267,8 @@ describe('a listener', () => {
     expect(existsSync(path)).toBe(true);
     const listener = await open({ address: { path } });
     expect(listener.address).toBe(path);
+    await expect(open({ address: { path } })).rejects.toMatchObject({ code: 'EADDRINUSE' });
+    expect(existsSync(path)).toBe(true);
     await listener.close();
     expect(existsSync(path)).toBe(false);
     writeFileSync(path, 'precious');

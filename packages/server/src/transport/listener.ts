@@ -2,9 +2,9 @@
  * A listening socket, with or without TLS. The first bytes of each connection decide whether it goes to the gRPC
  * transport or to the HTTP/1.1 server. The listener tracks every connection until it closes.
  */
-import { lstatSync, unlinkSync } from 'node:fs';
+import { lstatSync, rmSync } from 'node:fs';
 import type { RequestListener } from 'node:http';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import type { AddressInfo, ListenOptions, Server, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { acceptBursts, remoteAddressOf } from '@kv/rpc';
@@ -198,7 +198,7 @@ export class Listener implements AsyncDisposable {
     const listener = new Listener(options);
     const { address } = options;
     // A Unix socket file that a killed process left behind must not prevent the start.
-    if ('path' in address) removeStale(address.path);
+    if ('path' in address) await removeStale(address.path);
     try {
       if ('path' in address) await listener.#listen(address);
       else {
@@ -455,7 +455,20 @@ export class Listener implements AsyncDisposable {
   }
 }
 
-/** Removes a leftover Unix socket file. Any other kind of file is left alone, in case the path was given by mistake. */
-function removeStale(path: string): void {
-  if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() === true) unlinkSync(path);
+/**
+ * Removes a leftover Unix socket file. A socket on which a process still listens is left alone, and so is any other kind of file, in case
+ * the path was given by mistake. Binding the path then fails.
+ */
+async function removeStale(path: string): Promise<void> {
+  if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() !== true) return;
+  const isInUse = await new Promise<boolean>((resolve) => {
+    const probe = connect(path, () => {
+      probe.destroy();
+      resolve(true);
+    }).on('error', (error: NodeJS.ErrnoException) => {
+      // EAGAIN means that the listener's backlog is full.
+      resolve(error.code === 'EAGAIN');
+    });
+  });
+  if (!isInUse) rmSync(path, { force: true });
 }

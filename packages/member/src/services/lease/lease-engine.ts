@@ -65,12 +65,15 @@ export class LeaseEngine {
    * at all, because a later leader may have renewed the lease in the meantime.
    */
   #term: Term | undefined;
+  /** Called before a lease is renewed or granted, so that a saved result of `times` can be corrected in time. */
+  beforeExtension: ((id: LeaseId) => void) | undefined;
 
   constructor(parts: LeaseEngineParts) {
     this.#parts = parts;
     this.#primary = new Primary(parts.lessor, {
       checkpoints: parts.checkpoint,
       checkpointIntervalMs: parts.checkpointIntervalMs,
+      beforeExtension: (id) => this.beforeExtension?.(id),
     });
     this.#expired = parts.metrics.counter(
       'etcd_debugging_server_lease_expired_total',
@@ -143,8 +146,8 @@ export class LeaseEngine {
 
   /**
    * Continues the countdowns of the previous term, and resolves when it has tried to revoke the leases that have expired.
-   * Renewals are not logged, so the times must be the last ones of their term, and no client may have been served in this
-   * term. Times of any other term are ignored, because a leader in between may have renewed the leases.
+   * Renewals are not logged, so the times must leave out every lease that was extended after they were taken, and no client
+   * may have been served in this term. Times of any other term are ignored, because a leader in between may have renewed the leases.
    */
   resume({ term, remainingMs }: LeaseTimes): Promise<void> {
     if (this.#term !== term + 1) return Promise.resolve();
