@@ -36,6 +36,14 @@ let addon: { readonly loaded: LockAddon | undefined } | undefined;
 
 const open = (path: string): number => openSync(path, constants.O_RDWR | constants.O_CREAT, 0o644);
 
+function close(descriptor: number): void {
+  try {
+    closeSync(descriptor);
+  } catch {
+    // Nothing was written, and the lock ends even if `close` fails. An error here would hide the outcome of the caller's work.
+  }
+}
+
 /** Locks the file, and creates it if necessary. Returns undefined if the file is locked already, by this process or another. */
 export function tryLockFile(path: string): Unlock | undefined {
   const { loaded } = (addon ??= { loaded: loadAddon() });
@@ -45,22 +53,23 @@ export function tryLockFile(path: string): Unlock | undefined {
   try {
     isLocked = loaded.tryLock(descriptor);
   } catch (error) {
-    closeSync(descriptor);
+    close(descriptor);
     // Some sandboxes and file systems have only the classic locks.
     if (!['EINVAL', 'ENOSYS', 'ENOTSUP'].includes(resultCode(error))) throw error;
     return tryLockWithoutAddon(path);
   }
   if (!isLocked) {
-    closeSync(descriptor);
+    close(descriptor);
     return undefined;
   }
   return () => {
     // Closing alone would leave the lock with a child process that another thread has forked, until that child calls exec.
     try {
       loaded.unlock(descriptor);
-    } finally {
-      closeSync(descriptor);
+    } catch {
+      // Closing releases the lock too.
     }
+    close(descriptor);
   };
 }
 
@@ -79,13 +88,13 @@ export function tryLockWithoutAddon(path: string): Unlock | undefined {
     if (status === CONFLICT && stderr.length === 0) return undefined;
     unlock = tryLockWithSqlite(path);
   } finally {
-    if (unlock === undefined) closeSync(descriptor);
+    if (unlock === undefined) close(descriptor);
   }
   // On NFS the two kinds of lock exclude each other, so the obstacle may have been our own `flock`.
   if (unlock === undefined) return tryLockWithSqlite(path);
   return () => {
     unlock();
-    closeSync(descriptor);
+    close(descriptor);
   };
 }
 
