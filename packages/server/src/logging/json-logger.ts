@@ -34,9 +34,13 @@ const OWN_FRAMES = 2;
  * Returns the source location that called the logger, and the stack trace. Like zap, it shortens the location to folder
  * and file; `dist` and `src` are skipped because they carry no information.
  */
-function callSite(): CallSite {
+function callSite(hasStack: boolean): CallSite {
   const holder: { stack?: string } = {};
+  const { stackTraceLimit } = Error;
+  // Formatting the frames is most of the cost of a line, and an overloaded member logs a warning for every request.
+  if (!hasStack) Error.stackTraceLimit = OWN_FRAMES + 1;
   Error.captureStackTrace(holder);
+  Error.stackTraceLimit = stackTraceLimit;
   const frames = (holder.stack ?? '').split('\n').slice(1 + OWN_FRAMES);
   return {
     caller: shortPlace(frames[0] ?? ''),
@@ -71,14 +75,15 @@ class LineLogger implements Logger {
   log(level: LogLevel, message: string, fields: LogFields = {}): void {
     if (!this.enabled(level)) return;
     if (!this.#sampler.admits(level, message, performance.now())) return;
-    const { caller, stack } = callSite();
+    const hasStack = SEVERITY[level] >= SEVERITY.error;
+    const { caller, stack } = callSite(hasStack);
     const line = {
       level,
       timeMs: performance.timeOrigin + performance.now(),
       caller,
       message,
       fields,
-      stack: SEVERITY[level] >= SEVERITY.error ? stack : undefined,
+      stack: hasStack ? stack : undefined,
     };
     this.#sink.write(this.#format === 'json' ? jsonLine(line) : consoleLine(line), level);
   }

@@ -1,0 +1,49 @@
+// Goal: V8 compiles less only while the process is starved. Method: feed the meter with times, and record the V8 flags that are set.
+import { setFlagsFromString } from 'node:v8';
+import { afterEach, expect, it, vi } from 'vitest';
+import { SAMPLE_MS, optimizeLessWhileStarved } from './starvation.js';
+
+vi.mock('node:v8', () => ({ setFlagsFromString: vi.fn() }));
+afterEach(() => {
+  vi.useRealTimers();
+  vi.clearAllMocks();
+});
+
+/** Starts the watch, and returns a function that runs samples and then returns all flags that have been set. */
+function watch(): (samples: number, lateMs: number, coreShare: number) => unknown[] {
+  vi.useFakeTimers();
+  let now = { monotonicMs: 0, cpuMs: 0 };
+  optimizeLessWhileStarved(() => now);
+  return (samples, lateMs, coreShare) => {
+    const passedMs = SAMPLE_MS + lateMs;
+    for (let n = 0; n < samples; n++) {
+      now = { monotonicMs: now.monotonicMs + passedMs, cpuMs: now.cpuMs + coreShare * passedMs };
+      vi.advanceTimersByTime(SAMPLE_MS);
+    }
+    return vi.mocked(setFlagsFromString).mock.calls.flat();
+  };
+}
+
+const LESS = '--minimum-invocations-before-optimization=20000';
+const USUAL = '--minimum-invocations-before-optimization=2';
+
+it('changes nothing in a process that is idle, or late because it is busy', () => {
+  const run = watch();
+  expect(run(100, 1, 0.01)).toEqual([]);
+  expect(run(100, 80, 0.9)).toEqual([]);
+});
+
+it('holds the compilers back within a second, and not only for the samples that are late', () => {
+  const run = watch();
+  expect(run(3, 40, 0.04)).toEqual([LESS]);
+  expect(run(3, 0, 0.04)).toEqual([LESS]);
+  expect(run(30, 0, 0.04)).toEqual([LESS, USUAL]);
+});
+
+it('forgets a long pause within five seconds, and at once if there is work and CPU time', () => {
+  const run = watch();
+  expect(run(1, 600_000, 0)).toEqual([LESS]);
+  expect(run(15, 0, 0.01)).toEqual([LESS, USUAL]);
+  run(1, 600_000, 0);
+  expect(run(1, 0, 0.9)).toEqual([LESS, USUAL, LESS, USUAL]);
+});
