@@ -189,6 +189,17 @@ describe('the comparison', () => {
     expect(watched.findings()).toEqual([]);
   });
 
+  it('sends all periodic requests as background work, which a slow peer gets one at a time', async () => {
+    const { cluster, leader } = await openWatched(3);
+    const asked = vi.spyOn(cluster.network, 'answers');
+    await leader.call(kvService.put, put('k', 'v'));
+    await cluster.clock.advance(2 * ROUNDS_MS);
+    const requests = asked.mock.calls.map(([, request]) => request);
+    expect(requests).toContainEqual(expect.objectContaining({ path: INTEGRITY_PATH }));
+    expect(requests).toContainEqual(expect.objectContaining({ path: '/version' }));
+    for (const request of requests) expect(request).toMatchObject({ isBackground: true });
+  });
+
   it('refuses a report that is malformed or comes from a stranger, and forgets a finding that its subject does not confirm', async () => {
     const watched = await openWatched(3);
     const { cluster, leader, lines } = watched;

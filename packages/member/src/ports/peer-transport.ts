@@ -83,6 +83,11 @@ export interface PeerRequest {
   /** The token of the client on whose behalf the request is made. It is sent in the header `Authorization`. */
   readonly token?: string;
   readonly timeoutMs: number;
+  /**
+   * Set for a periodic check that the next round repeats. Such requests go to a peer one at a time, so that a slow peer gets fewer of
+   * them, and they never delay other requests.
+   */
+  readonly isBackground?: boolean;
 }
 
 export interface PeerAnswer {

@@ -29,11 +29,13 @@ export function explainRefusal(request: ClientRequest): (error: Error) => Error 
   let isNew = false;
   let hasResponse = false;
   request.once('socket', (socket) => {
-    if (socket instanceof TLSSocket && !request.reusedSocket) {
-      socket.once('secureConnect', () => {
-        isNew = true;
-      });
-    }
+    if (!(socket instanceof TLSSocket)) return;
+    const connected = (): void => {
+      isNew = true;
+    };
+    socket.once('secureConnect', connected);
+    // On a connection that is reused, the event never comes.
+    request.once('close', () => socket.off('secureConnect', connected));
   });
   request.once('response', () => {
     hasResponse = true;

@@ -23,6 +23,8 @@ const opened: (() => Promise<void> | void)[] = [];
 let directory = '';
 let refusals: unknown[] = [];
 let remote: unknown;
+/** The connections on which requests have arrived. */
+const sockets = new Set<unknown>();
 const logger: Logger = {
   enabled: () => true,
   log(_level, message, fields) {
@@ -33,6 +35,7 @@ const logger: Logger = {
 
 beforeEach(() => {
   refusals = [];
+  sockets.clear();
   directory = mkdtempSync(join(tmpdir(), 'kv-peer-tls-'));
   for (const [name, pair] of Object.entries({ member, stranger })) {
     writeFileSync(join(directory, `${name}.pem`), pair.cert);
@@ -72,7 +75,12 @@ async function serve(tls: TlsSettings): Promise<string> {
     tls,
   });
   opened.push(() => listener.close());
-  listener.serve({ http: (_request, response) => response.end('hello') });
+  listener.serve({
+    http: ({ socket }, response) => {
+      sockets.add(socket);
+      response.end('hello');
+    },
+  });
   return `https://${listener.address}/x`;
 }
 
@@ -91,6 +99,24 @@ async function ask(url: string, tls?: TlsSettings, verify = true): Promise<strin
 describe('members over TLS', () => {
   it('connect when both certificates are signed by a trusted CA', async () => {
     expect(await ask(await serve(settings('member')), settings('member'))).toBe('hello');
+  });
+
+  it('use one connection, and so one handshake, for requests that follow each other', async () => {
+    const url = await serve(settings('member'));
+    const tls = { settings: settings('member'), verify: true, logger: silentLogger };
+    const client = new HttpClient(new ConnectingTls(tls));
+    opened.push(() => {
+      client.close();
+    });
+    const body = new Uint8Array();
+    const request = { method: 'GET', url, headers: {}, body, timeoutMs: 60_000 } as const;
+    for (let n = 0; n < 3; n++) await client.send(request);
+    expect(sockets.size).toBe(1);
+
+    sockets.clear();
+    const background = { ...request, pool: 'background' } as const;
+    await Promise.all([client.send(background), client.send(background), client.send(background)]);
+    expect(sockets.size).toBe(1);
   });
 
   it('reject a peer with no certificate or an untrusted one', async () => {

@@ -5,22 +5,24 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { PeerError, errorOf } from '@kv/member';
+import { PeerError, errorOf, systemClock, type Clock } from '@kv/member';
 import { explainRefusal } from './certificate-refusal.js';
 import { collect } from './collect-body.js';
+import { ConnectionPools, type Pool } from './connection-pools.js';
+import { afterReading, watchSilence } from './timeouts.js';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
 import { lookUpPeer } from '../tls/host-lookups.js';
 import {
   BODY_BYTES_MAX,
-  PIPELINE_POSTS_MAX,
+  LATE_RESPONSE_MS_MAX,
   SNAPSHOT_IDLE_MS_MAX,
   STREAM_IDLE_MS_MAX,
 } from './limits.js';
 
 // An ES import of node:http would evaluate every export, and so load Node's WebSocket client and `fetch`, which cost 7
 // MiB.
-const { Agent, request } = process.getBuiltinModule('node:http');
-const { Agent: SecureAgent, request: secureRequest } = process.getBuiltinModule('node:https');
+const { request } = process.getBuiltinModule('node:http');
+const { request: secureRequest } = process.getBuiltinModule('node:https');
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -30,6 +32,8 @@ export interface HttpRequest {
   readonly headers: Headers;
   readonly body: Uint8Array;
   readonly timeoutMs: number;
+  /** The default is `calls`. */
+  readonly pool?: Pool;
 }
 
 export interface HttpResponse {
@@ -73,37 +77,56 @@ const isSecure = (url: string): boolean => /^(https|unixs):/i.test(url);
 const SOCKET_URL = /^unixs?:\/\/(?:[^/]*@)?(([^/:]+)(?::\d*)?)(\/.*)?$/i;
 
 export class HttpClient {
-  readonly #agent = new Agent({ keepAlive: true, maxSockets: PIPELINE_POSTS_MAX });
-  readonly #secureAgent = new SecureAgent({ keepAlive: true, maxSockets: PIPELINE_POSTS_MAX });
+  readonly #pools: ConnectionPools;
+  readonly #clock: Clock;
   readonly #tls: ConnectingTls | undefined;
 
   /**
    * Without `tls`, peers with https URLs are verified against Node's default CAs, and no client certificate is
    * presented to them.
    */
-  constructor(tls?: ConnectingTls) {
+  constructor(tls?: ConnectingTls, clock: Clock = systemClock) {
+    this.#pools = new ConnectionPools(tls);
+    this.#clock = clock;
     this.#tls = tls;
   }
 
   /**
    * Sends a request and reads the whole response. Every failure rejects with PeerError('unreachable'), including a
-   * timeout and an oversized response.
+   * timeout and an oversized response. The connection survives a timeout if the response arrives within
+   * {@link LATE_RESPONSE_MS_MAX}.
    */
-  send({ method, url, headers, body, timeoutMs }: HttpRequest): Promise<HttpResponse> {
+  send({
+    method,
+    url,
+    headers,
+    body,
+    timeoutMs,
+    pool = 'calls',
+  }: HttpRequest): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
+      const outgoing = this.#request(url, {
+        method,
+        agent: this.#pools.agentOf(pool, isSecure(url)),
+        headers: { ...headers, 'content-length': body.length.toString() },
+      });
       const failed = (cause: unknown): void => {
         reject(
           new PeerError('unreachable', `${method} ${url}: ${errorOf(cause).message}`, { cause }),
         );
       };
-      const outgoing = this.#request(url, {
-        method,
-        agent: isSecure(url) ? this.#secureAgent : this.#agent,
-        headers: { ...headers, 'content-length': body.length.toString() },
-        signal: AbortSignal.timeout(Math.ceil(timeoutMs)),
+      let timer = afterReading(this.#clock, timeoutMs, () => {
+        failed(new Error(`no response within ${Math.ceil(timeoutMs)} ms`));
+        // A request that still waits for a connection is never sent.
+        const lateMs = outgoing.socket === null ? 0 : LATE_RESPONSE_MS_MAX - timeoutMs;
+        if (lateMs <= 0) outgoing.destroy();
+        else timer = afterReading(this.#clock, lateMs, () => outgoing.destroy());
+      });
+      outgoing.once('close', () => {
+        timer.cancel();
       });
       const explained = explainRefusal(outgoing);
-      outgoing.once('error', (error) => {
+      outgoing.on('error', (error) => {
         failed(explained(error));
       });
       outgoing.once('response', (response) => {
@@ -162,20 +185,16 @@ export class HttpClient {
    * in either case.
    */
   open(url: string, headers: Headers, listener: HttpStreamListener): () => void {
-    const outgoing = this.#request(url, {
-      method: 'GET',
-      agent: false,
-      headers,
-      timeout: STREAM_IDLE_MS_MAX,
-    });
+    const outgoing = this.#request(url, { method: 'GET', agent: false, headers });
     // The idle timeout also applies while the socket is connecting.
-    outgoing.once('timeout', () => {
+    const silence = watchSilence(this.#clock, STREAM_IDLE_MS_MAX, () => {
       outgoing.destroy(new Error(`no data was received for ${STREAM_IDLE_MS_MAX} ms`));
     });
     let over = false;
     const ended = (error: Error | undefined): void => {
       if (over) return;
       over = true;
+      silence.cancel();
       listener.ended(error);
     };
     const explained = explainRefusal(outgoing);
@@ -186,8 +205,13 @@ export class HttpClient {
       ended(undefined);
     });
     outgoing.once('response', (response) => {
-      if (response.statusCode === 200) follow(outgoing, response, listener, ended);
-      else refuse(outgoing, response, listener);
+      silence.heard();
+      if (response.statusCode !== 200) {
+        refuse(outgoing, response, listener);
+        return;
+      }
+      follow(outgoing, response, listener, ended);
+      response.on('data', silence.heard);
     });
     outgoing.end();
     return () => {
@@ -197,8 +221,7 @@ export class HttpClient {
 
   /** Closes the pooled connections. Requests that are in flight on them fail. */
   close(): void {
-    this.#agent.destroy();
-    this.#secureAgent.destroy();
+    this.#pools.close();
   }
 
   #request(url: string, options: RequestOptions): ClientRequest {

@@ -66,7 +66,7 @@ export class HttpTransport implements PeerTransport, Pick<BootstrapNetwork, 'get
 
   constructor(ports: HttpTransportPorts) {
     this.#ports = ports;
-    this.#client = new HttpClient(ports.tls);
+    this.#client = new HttpClient(ports.tls, ports.clock);
     this.routes = raftRoutes({
       refusals: new LogThrottle(ports.clock),
       clock: ports.clock,

@@ -13,6 +13,12 @@ export const LINK_HEARTBEAT_MS: number = STREAM_IDLE_MS_MAX / 3;
 /** The timeout for a request to a peer that is not a stream, including the time to connect. */
 export const REQUEST_TIMEOUT_MS = 5000;
 
+/**
+ * A request keeps its connection for at least this long, even if its caller has stopped waiting. The peer may only be
+ * slow, and a new connection would cost both members a TLS handshake when they can least afford it.
+ */
+export const LATE_RESPONSE_MS_MAX = 10_000;
+
 /** The delay between attempts to open a stream. It starts at the minimum and doubles up to the maximum. */
 export const REDIAL_MS_MIN = 100;
 export const REDIAL_MS_MAX = 500;
@@ -34,6 +40,9 @@ export const STREAM_QUEUE_BYTES_MAX: number = 64 * 1024 * 1024;
  */
 export const PIPELINE_POSTS_MAX = 4;
 export const PIPELINE_QUEUE_MAX = 64;
+
+/** The most connections to one peer for requests that a client or an operator waits for, such as lease renewals. */
+export const CALL_CONNECTIONS_MAX = 4;
 
 /** The largest size that a peer may announce for one message or entry (etcd's readBytesLimit). */
 export const FRAME_BYTES_MAX: number = 512 * 1024 * 1024;

@@ -278,11 +278,12 @@ export class PeerLink {
       'content-type': 'application/protobuf',
       ...(request.token === undefined ? {} : { authorization: request.token }),
     };
+    const pool = request.isBackground === true ? 'background' : 'calls';
     let last: unknown;
     for (let n = 0; n < this.#urls.count; n++) {
       const url = this.#urls.current();
       try {
-        return await client.send({ ...request, url: url + request.path, headers });
+        return await client.send({ ...request, url: url + request.path, headers, pool });
       } catch (error) {
         last = error;
         this.#urls.failed(url);

@@ -67,6 +67,7 @@ export class Pipeline {
         },
         body,
         timeoutMs: REQUEST_TIMEOUT_MS,
+        pool: 'raft',
       })
       .then(({ status, headers, body: why }) => {
         if (status !== STATUS_ACCEPTED) throw this.#refusal(status, why);

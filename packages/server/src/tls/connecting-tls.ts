@@ -2,7 +2,7 @@
  * The TLS options for outgoing connections to peers: the client certificate that this member presents, and how the
  * peer's certificate is verified.
  */
-import { checkServerIdentity } from 'node:tls';
+import { checkServerIdentity, createSecureContext } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 import type { Logger } from '@kv/member';
 import { systemAuthorities } from '@kv/rpc';
@@ -55,9 +55,12 @@ export class ConnectingTls {
     const { settings, verify } = this.#options;
     const { allowedCommonNames } = settings;
     return {
-      ...(verify ? { ca: systemAuthorities() } : {}),
-      ...this.#material.loaded.context,
-      allowPartialTrustChain: true,
+      // Without a prepared context, Node would parse the key and all certificates again for each connection.
+      secureContext: createSecureContext({
+        ...(verify ? { ca: systemAuthorities() } : {}),
+        ...this.#material.loaded.context,
+        allowPartialTrustChain: true,
+      }),
       ...(this.#serverName === undefined ? {} : { servername: this.#serverName }),
       rejectUnauthorized: verify,
       checkServerIdentity: (host, certificate) => {

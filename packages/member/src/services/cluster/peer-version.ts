@@ -20,6 +20,7 @@ export async function askVersion(
       path: '/version',
       body: NO_BODY,
       timeoutMs: TIMEOUT_MS,
+      isBackground: true,
     } as const;
     const { status, body } = await peers.call(id, request);
     return status === 200 ? versionIn(body.toString('utf8')) : undefined;

@@ -37,6 +37,7 @@ export async function askPurgeReport(
       path: PURGE_PATH,
       body: NO_BODY,
       timeoutMs: TIMEOUT_MS,
+      isBackground: true,
     });
     return status === 200 ? reportIn(body.toString('utf8')) : undefined;
   } catch {

@@ -46,6 +46,7 @@ export async function exchangeIdentities(
       path: IDENTITY_PATH,
       body: encodeIdentityReport(own),
       timeoutMs: TIMEOUT_MS,
+      isBackground: true,
     });
     const report = status === 200 ? decodeIdentityReport(body) : undefined;
     // Another member may have taken over the peer's address.

@@ -95,7 +95,7 @@ export class Comparison {
   async #ask(id: MemberId, own: Report): Promise<Report | undefined> {
     const { findings, conflicts, peers } = this.#parts;
     const before = findings.of(id);
-    const report = await exchangeReports(peers, id, own);
+    const report = await exchangeReports(peers, id, own, { isBackground: true });
     const finding = report && findingOf(report);
     if (finding !== undefined) findings.add(id, finding);
     // A finding that arrived while this request was in flight may be newer than the response.

@@ -7,7 +7,7 @@ import { textOf, utf8 } from '../../ports/buffer.js';
 import type { MemberId } from '../../ports/ids.js';
 import { hexOf } from '../../ports/int64.js';
 import { fieldsOf, idIn, parseJson, textIn } from '../../ports/json.js';
-import type { PeerTransport } from '../../ports/peer-transport.js';
+import type { PeerRequest, PeerTransport } from '../../ports/peer-transport.js';
 import { findingIn, type Finding, type FindingKind } from './finding.js';
 
 export const INTEGRITY_PATH = '/kv/integrity';
@@ -74,6 +74,7 @@ export async function exchangeReports(
   peers: Pick<PeerTransport, 'call'>,
   id: MemberId,
   own: Report,
+  { isBackground = false }: Pick<PeerRequest, 'isBackground'> = {},
 ): Promise<Report | undefined> {
   try {
     const { status, body } = await peers.call(id, {
@@ -81,6 +82,7 @@ export async function exchangeReports(
       path: INTEGRITY_PATH,
       body: encodeReport(own),
       timeoutMs: TIMEOUT_MS,
+      isBackground,
     });
     const report = status === 200 ? decodeReport(body) : undefined;
     // Another member may have taken over the peer's address, and must not be counted twice.

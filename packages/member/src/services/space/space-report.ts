@@ -22,7 +22,7 @@ export async function askSpaceReport(
   try {
     const body = new Uint8Array(0);
     const request = { method: 'GET', path: SPACE_PATH, body, timeoutMs: TIMEOUT_MS } as const;
-    const response = await peers.call(id, request);
+    const response = await peers.call(id, { ...request, isBackground: true });
     if (response.status !== 200) return undefined;
     const parsed = JSON.parse(response.body.toString('utf8')) as Record<string, unknown>;
     const { diskPart, memoryPart } = parsed;

@@ -1,0 +1,62 @@
+/** The connections to peers that stay open between requests. Each kind of request has its own, so that none waits behind another kind. */
+import type { Agent } from 'node:http';
+import type { ConnectingTls } from '../tls/connecting-tls.js';
+import { CALL_CONNECTIONS_MAX, PIPELINE_POSTS_MAX } from './limits.js';
+
+// An ES import would load Node's WebSocket client and `fetch`, as http-client.ts explains.
+const { Agent: PlainAgent } = process.getBuiltinModule('node:http');
+const { Agent: SecureAgent } = process.getBuiltinModule('node:https');
+
+/**
+ * - `raft`: Raft messages, while the peer has no stream open.
+ * - `calls`: requests that a client or an operator waits for.
+ * - `background`: periodic checks. They share one connection, so a peer gets the next only when it has responded to the last.
+ */
+export type Pool = 'raft' | 'calls' | 'background';
+
+const CONNECTIONS_MAX: Readonly<Record<Pool, number>> = {
+  raft: PIPELINE_POSTS_MAX,
+  calls: CALL_CONNECTIONS_MAX,
+  background: 1,
+};
+
+export class ConnectionPools {
+  readonly #tls: ConnectingTls | undefined;
+  readonly #agents = new Map<string, Agent>();
+
+  constructor(tls: ConnectingTls | undefined) {
+    this.#tls = tls;
+  }
+
+  agentOf(pool: Pool, isSecure: boolean): Agent {
+    const name = `${pool} ${String(isSecure)}`;
+    const agent = this.#agents.get(name) ?? this.#makeAgent(pool, isSecure);
+    this.#agents.set(name, agent);
+    return agent;
+  }
+
+  close(): void {
+    for (const agent of this.#agents.values()) {
+      // Otherwise Node would open a new connection for each request that still waits for one.
+      agent.createConnection = (_options, failed) => {
+        (failed as (error: Error) => void)(new Error('the connections to peers were closed'));
+        return undefined;
+      };
+      agent.destroy();
+    }
+    this.#agents.clear();
+  }
+
+  #makeAgent(pool: Pool, isSecure: boolean): Agent {
+    const options = { keepAlive: true, maxSockets: CONNECTIONS_MAX[pool] };
+    if (!isSecure) return new PlainAgent(options);
+    const check = this.#tls?.current.checkServerIdentity;
+    return new SecureAgent({
+      ...options,
+      // If only the request has this option, Node neither reuses its connection nor counts it towards `maxSockets`.
+      ...(check !== undefined && { checkServerIdentity: check }),
+      // A resumed session would skip the verification of the peer's certificate.
+      maxCachedSessions: 0,
+    });
+  }
+}
