@@ -1,30 +1,41 @@
-/** Goal: a replacement is not reported as committed if its new name may be lost. Method: a disk on which syncing a directory fails. */
-import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import type * as fs from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { stageReplacement } from './sqlite-replacement.js';
+// The file of a replaced database is freed, but not by the main thread. The test reads this process's open files from
+// Linux's /proc.
+import { readdirSync, readlinkSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { scratch } from '../../../test/scratch.js';
+import { SqliteBackend } from './sqlite-backend.js';
 
-vi.mock('node:fs/promises', async (importOriginal) => {
-  const original = await importOriginal<typeof fs>();
-  const open = async (path: string, flags: string): Promise<fs.FileHandle> => {
-    const handle = await original.open(path, flags);
-    if (statSync(path).isDirectory()) {
-      handle.sync = () => Promise.reject(Object.assign(new Error('I/O error'), { code: 'EIO' }));
+const { path } = scratch();
+
+function descriptorsOf(file: string): number {
+  return readdirSync('/proc/self/fd').filter((descriptor) => {
+    try {
+      return [file, `${file} (deleted)`].includes(readlinkSync(`/proc/self/fd/${descriptor}`));
+    } catch {
+      // This was the descriptor of the directory listing itself, which is closed by now.
+      return false;
     }
-    return handle;
-  };
-  return { ...original, open };
+  }).length;
+}
+
+it.runIf(process.platform === 'linux')('a close in between leaves nothing open', async () => {
+  const [file, other] = [path(), path()];
+  await (await SqliteBackend.open(other)).close();
+  const backend = await SqliteBackend.open(file);
+  await Promise.allSettled([backend.prepareReplacement(other), backend.close()]);
+  expect(descriptorsOf(file)).toBe(0);
 });
 
-it('fails if the directory cannot be synced', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'kv-replacement-'));
-  onTestFinished(() => {
-    rmSync(folder, { recursive: true });
-  });
-  writeFileSync(join(folder, 'new'), '');
-  await expect(stageReplacement(join(folder, 'db'), join(folder, 'new'))).rejects.toMatchObject({
-    code: 'EIO',
-  });
-});
+it.runIf(process.platform === 'linux').each(['replaced', 'closed'])(
+  'a database that is about to be replaced is held beside SQLite, until it is %s',
+  async (end) => {
+    const [file, other] = [path(), path()];
+    await (await SqliteBackend.open(other)).close();
+    const backend = await SqliteBackend.open(file);
+    const before = descriptorsOf(file);
+    await backend.prepareReplacement(other);
+    expect(descriptorsOf(file)).toBe(before + 1);
+    await (end === 'replaced' ? backend.replace() : backend).close();
+    expect(descriptorsOf(file)).toBe(0);
+  },
+);
