@@ -52,6 +52,10 @@ const isTooLarge = (error: KvError): boolean =>
   error.code === 'requestTooLarge' ||
   error.message.includes('message larger than max');
 
+/** A gRPC proxy reports its own limit in this way. The client cannot tell that from a large response, but ours are small. */
+const isUnsent = (error: KvError): boolean =>
+  error.message.includes('trying to send message larger than max');
+
 export class RpcStore implements Store {
   readonly client: RawClient;
   readonly settings: CallSettings;
@@ -104,7 +108,7 @@ export class RpcStore implements Store {
     } catch (error) {
       if (!isKvError(error)) throw error;
       // This comes first: the refusal of a retry with an idempotency key says nothing about the attempts before it.
-      if (error.outcome === 'unknown') return { type: 'unknown', error };
+      if (error.outcome === 'unknown' && !isUnsent(error)) return { type: 'unknown', error };
       if (isTooLarge(error)) return { type: 'tooLarge', error };
       if (error.code === 'leaseNotFound') return { type: 'leaseGone', error };
       throw error;
