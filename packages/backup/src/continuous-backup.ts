@@ -15,6 +15,7 @@ import { errorOf } from '@kv/member';
 import { randomInt } from 'node:crypto';
 import { Ancestry } from './ancestry.js';
 import { AppliedMarks } from './applied-marks.js';
+import { FullBackupSchedule, type Due } from './full-backup-schedule.js';
 import type { BackupHistory } from './history.js';
 import { HistoryWriter, LOG_FILE_BYTES } from './history-writer.js';
 import { PeriodicTask } from './periodic-task.js';
@@ -94,6 +95,7 @@ export class ContinuousBackup {
   readonly #listing: Listing;
   readonly #writer: HistoryWriter;
   readonly #verifications: VerificationScheduler;
+  readonly #schedule: FullBackupSchedule;
   readonly #samples: PeriodicTask;
   readonly #rounds: PeriodicTask;
   readonly #fullBackups: PeriodicTask;
@@ -147,6 +149,7 @@ export class ContinuousBackup {
         else this.#needsFullBackup = true;
       },
     });
+    this.#schedule = new FullBackupSchedule(clock, settings.fullIntervalMs);
     this.#samples = new PeriodicTask(clock);
     this.#rounds = new PeriodicTask(clock);
     this.#fullBackups = new PeriodicTask(clock);
@@ -302,6 +305,7 @@ export class ContinuousBackup {
   #recognize(histories: readonly BackupHistory[]): void {
     const before = this.#history;
     this.#history = this.#ancestry.ownHistory(histories, this.#parts.source.isLeader());
+    this.#schedule.observe(this.#history);
     if (before?.isLegacy === false && !histories.some(({ id }) => id === before.id)) {
       this.#parts.logger.log('warn', "this cluster's history has disappeared from the backup", {
         target: this.#parts.target.address,
@@ -361,30 +365,34 @@ export class ContinuousBackup {
     }
     if (history.reachesEnd) this.#reports.succeeded('backup', clock.wallMs());
     if (wasUploading || this.#fullBackups.isBusy || this.#closing !== undefined) return;
-    if (this.#fullBackupIsDue(history)) this.#startFullBackup(history, false);
+    const due = this.#fullBackupIsDue(history);
+    if (due !== 'no') this.#startFullBackup(history, false, due === 'byDate');
     else if (!this.#isFinishing) this.#verifications.startIfDue(history);
   }
 
-  #fullBackupIsDue({ runs: [run], reachesEnd }: BackupHistory): boolean {
-    if (run === undefined || !reachesEnd || this.#needsFullBackup) return true;
-    if (run.logs.length === 0) return false;
-    const { clock, settings } = this.#parts;
+  #fullBackupIsDue(history: BackupHistory): Due {
+    const [run] = history.runs;
+    if (run === undefined || !history.reachesEnd || this.#needsFullBackup) return 'yes';
+    if (run.logs.length === 0) return 'no';
     const logBytes = run.logs.reduce((sum, { bytes }) => sum + bytes, 0);
-    // A full backup that is dated in the future was made with a wrong clock. The absolute value keeps it from
-    // postponing the next one.
-    const ageMs = Math.abs(clock.wallMs() - run.image.timeMs);
-    return (
-      ageMs >= settings.fullIntervalMs ||
-      logBytes > Math.max(run.image.bytes, FULL_BACKUP_LOG_BYTES_MIN)
-    );
+    if (logBytes > Math.max(run.image.bytes, FULL_BACKUP_LOG_BYTES_MIN)) return 'yes';
+    return this.#schedule.due(history);
   }
 
-  #startFullBackup(history: BackupHistory | undefined, isOpening: boolean): void {
+  #startFullBackup(
+    history: BackupHistory | undefined,
+    isOpening: boolean,
+    isDueByDate = false,
+  ): void {
     if (!this.#fullBackups.isDue || this.#closing !== undefined) return;
+    this.#schedule.begun();
     const { settings } = this.#parts;
     void this.#fullBackups.run(async () => {
       try {
-        await this.#writer.writeFullBackup(history, isOpening, settings.keep);
+        await this.#writer.writeFullBackup(history, isOpening, {
+          keep: settings.keep,
+          isDueByDate,
+        });
         this.#needsFullBackup = false;
       } catch (error) {
         this.#fullBackups.postponeBy(FULL_BACKUP_RETRY_INTERVALS * settings.intervalMs);

@@ -1,24 +1,59 @@
 /**
- * The retention policy: decides which files of a backup history (one sequence of Raft log entries) can be deleted. The
- * decision depends only on log indexes within that history, never on a clock.
+ * The retention policy: decides which files of a backup history (one sequence of Raft log entries) can be deleted. Files
+ * expire by their number and their log indexes. A date can only keep a file longer.
  */
+import type { BackupFile } from './file-name.js';
 import type { BackupHistory } from './history.js';
+
+/**
+ * Dates that are out of order by no more than this do not contradict each other. A full backup is dated when the copy
+ * of the store is complete, so the log files that were written during the copy have earlier dates.
+ */
+export const DATE_TOLERANCE_MS: number = 5 * 60_000;
+/** At most this many full backups are kept in addition because of wrong clocks, so that the target cannot fill up. */
+const UNCOUNTED_MAX = 8;
+
+export interface Retention {
+  /** How many full backups are kept. */
+  readonly keep: number;
+  /** Whether the full backup that was just written was due only according to the wall clock. */
+  readonly isDueByDate: boolean;
+}
+
+/** Returns the earliest date of the files that follow a full backup, or Infinity if there are none. */
+function earliestAfter(files: readonly BackupFile[], { index }: BackupFile): number {
+  return files.reduce(
+    (ms, file) => (file.index > index ? Math.min(ms, file.timeMs) : ms),
+    Infinity,
+  );
+}
 
 /**
  * Returns the names of the files that precede the newest `keep` full backups. `written` names the full backup that was
  * just written; if several end at the same entry, it counts as the newest. Full backups come first in the result, so an
  * interrupted removal leaves only log files without a full backup, which the next removal deletes.
+ *
+ * A full backup that a wrong clock may have caused does not count: the new one if only the wall clock made it due, and
+ * any whose date contradicts those of the other files.
  */
 export function expiredFiles(
   { files, notes }: BackupHistory,
-  keep: number,
+  { keep, isDueByDate }: Retention,
   written: string,
 ): readonly string[] {
   const fullBackups = files
     .filter(({ kind }) => kind === 'db')
     .reverse()
     .sort((a, b) => b.index - a.index || Number(b.name === written) - Number(a.name === written));
-  const kept = Math.max(1, keep);
+  let kept = Math.max(1, keep);
+  const keptMax = kept + UNCOUNTED_MAX;
+  for (const [n, file] of fullBackups.entries()) {
+    if (n >= kept || kept === keptMax) break;
+    const isMisdated =
+      file.timeMs > earliestAfter(files, file) + DATE_TOLERANCE_MS ||
+      file.timeMs < (fullBackups[n + 1]?.timeMs ?? 0) - DATE_TOLERANCE_MS;
+    if (isMisdated || (isDueByDate && file.name === written)) kept += 1;
+  }
   const oldest = fullBackups[kept - 1];
   if (oldest === undefined) return [];
   const others = [

@@ -8,7 +8,7 @@ import type { Ancestry } from './ancestry.js';
 import type { AppliedMarks } from './applied-marks.js';
 import { describeOrigin } from './describe.js';
 import { withDigest } from './digest.js';
-import { expiredFiles } from './expired-files.js';
+import { expiredFiles, type Retention } from './expired-files.js';
 import {
   historyFolder,
   historyIdOf,
@@ -150,7 +150,7 @@ export class HistoryWriter {
   async writeFullBackup(
     history: BackupHistory | undefined,
     isOpening: boolean,
-    keep: number,
+    retention: Retention,
   ): Promise<void> {
     const { source, target, clock, logger, log, signal } = this.#parts;
     const fullBackup = await source.exportImage(signal);
@@ -183,7 +183,7 @@ export class HistoryWriter {
       history: historyIdOf(folder),
       revision,
     });
-    await this.#removeExpired(folder, keep, fullBackupName(folder, state));
+    await this.#removeExpired(folder, retention, fullBackupName(folder, state));
   }
 
   /**
@@ -257,14 +257,17 @@ export class HistoryWriter {
     listing.added(name);
   }
 
-  async #removeExpired(folder: string, keep: number, written: string): Promise<void> {
+  async #removeExpired(folder: string, retention: Retention, written: string): Promise<void> {
     const { listing, ancestry, source, target, clock, signal } = this.#parts;
     const history = (await listing.refresh()).histories.find((each) => each.folder === folder);
     // Confirm again that this member leads and that the backup history is its own, because the upload took time. If
     // another cluster has written into the history meanwhile, this member must not expire its files.
     await source.confirmLeader(signal);
     if (history === undefined || !ancestry.descendsFrom(history)) return;
-    for (const name of expiredFiles(history, keep, written)) await listing.remove(name);
-    await target.sweep(clock.wallMs() - ABANDONED_AFTER_MS);
+    for (const name of expiredFiles(history, retention, written)) await listing.remove(name);
+    // A clock that is ahead would make the running uploads of other clusters look abandoned. The date of the previous
+    // full backup is a second opinion.
+    const previous = history.files.findLast(({ kind, name }) => kind === 'db' && name !== written);
+    await target.sweep(Math.min(clock.wallMs() - ABANDONED_AFTER_MS, previous?.timeMs ?? 0));
   }
 }

@@ -30,6 +30,7 @@ export type {
 export { bufferOver, textOf, utf8 } from './ports/buffer.js';
 export { systemClock } from './ports/clock.js';
 export type { Clock, Timer } from './ports/clock.js';
+export { SteadyClock } from './ports/steady-clock.js';
 export { MemberError, errorOf } from './ports/errors.js';
 export type { MemberErrorCode } from './ports/errors.js';
 export { formatDuration, parseDuration, toMs } from './ports/go-duration.js';

@@ -33,6 +33,7 @@ import type { BackupSource } from './ports/backup-source.js';
 import type { RevisionAnswer, RevisionSource } from './ports/revision-source.js';
 import { handOver } from './replication/leader-transfer.js';
 import { isDisabledIn, isReadyFor, revisionTimes } from './requests/features.js';
+import { lookUpRevision } from './services/history/revision-lookup.js';
 import { openStorage, type Beginning, type Storage } from './startup/storage.js';
 
 export type { MemberHandle, MemberView } from './member-handle.js';
@@ -183,11 +184,7 @@ export class Member implements MemberHandle, RevisionSource {
     await this.linearizableRead(signal);
     if (isDisabledIn(store, revisionTimes)) return { type: 'off' };
     if (!isReadyFor(store, revisionTimes)) return { type: 'waiting' };
-    // A time in the future has no answer yet: writes before that time would change it.
-    if (timeMs > this.#ports.clock.wallMs()) return { type: 'future' };
-    const revision = store.revisionTimes.revisionAt(timeMs);
-    if (revision === undefined) return { type: 'unknown' };
-    return revision < store.compactRevision ? { type: 'compacted' } : { type: 'known', revision };
+    return lookUpRevision(store, timeMs, this.#ports.clock.wallMs());
   }
 
   /**

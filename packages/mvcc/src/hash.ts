@@ -10,6 +10,7 @@ import type { BucketName } from './api.js';
 import { Bucket } from './bucket.js';
 import { crc32c } from '@kv/wire/crc32c';
 import { writeUint53 } from './codec/fixed-integers.js';
+import { doubtfulTimesKey } from './formats/doubtful-times.js';
 import { joinChecksums } from './join-checksums.js';
 import type { Key, Revision } from './model.js';
 import type { KeyValueHash, SlicedTask } from './options.js';
@@ -41,7 +42,12 @@ const BUCKETS_IN_ORDER: readonly (BucketName | 'key')[] = [
   'meta',
 ];
 /** The rows of the bucket `meta` that `Hash` skips, because they legitimately differ between members. */
-const IGNORED_META: ReadonlySet<string> = new Set(['consistent_index', 'term', 'storageVersion']);
+const IGNORED_META: ReadonlySet<string> = new Set([
+  'consistent_index',
+  'term',
+  'storageVersion',
+  Buffer.from(doubtfulTimesKey).toString('latin1'),
+]);
 
 /**
  * Wraps a generator that yields after each step as a `SlicedTask`. `release` is called when the task finishes, fails or

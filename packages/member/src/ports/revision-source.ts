@@ -8,8 +8,8 @@ export type RevisionAnswer =
    * between that record and the requested time are not included.
    */
   | { readonly type: 'known'; readonly revision: number }
-  /** The requested time is before the first recorded time. */
-  | { readonly type: 'unknown' }
+  /** The requested time is before the first recorded time or, with `isClockInDoubt`, in a period in which a clock was wrong. */
+  | { readonly type: 'unknown'; readonly isClockInDoubt?: true }
   | { readonly type: 'future' }
   /** The revision that was current at the requested time has been compacted. */
   | { readonly type: 'compacted' }

@@ -65,10 +65,10 @@ export function decodeFeaturesPurged(bytes: Buffer): FeaturesPurgedCommand | und
   return index === 0 ? undefined : { type: 'featuresPurged', index };
 }
 
-/** Encodes a request that has a single number, in field 1. `value` must be a non-negative safe integer. */
-export function encodeNumber(value: number): Uint8Array {
+/** Encodes a number, by default in field 1. `field` must be below 16, and `value` must be a non-negative safe integer. */
+export function encodeNumber(value: number, field: number = NUMBER_FIELD): Uint8Array {
   const bytes = allocate(1 + varintSize(value));
-  bytes[0] = NUMBER_TAG;
+  bytes[0] = field << 3;
   return finished(bytes, writeVarint(bytes, 1, value));
 }
 

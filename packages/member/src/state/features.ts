@@ -201,6 +201,7 @@ function contextOf({ store, txn, index }: FeatureScope, feature: SwitchableFeatu
     index,
     revision: txn.revision,
     store,
+    meta: () => txn.bucket('meta'),
     table(name) {
       // Allow only declared tables, because `feature disable` would not delete the rows of any other.
       invariant(feature.tables.includes(name), 'a feature declares the tables that it uses', {

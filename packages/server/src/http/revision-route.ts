@@ -7,6 +7,8 @@ import type { HttpHandler, HttpReply } from './exchange.js';
 
 const BAD_TIME =
   'time must be a date and time with a UTC offset (RFC 3339), such as /kv/revision?time=2030-01-31T12:00:00Z';
+const CLOCK_IN_DOUBT =
+  "the revision of that time is unknown, because a member's clock jumped or was wrong";
 
 /** The HTTP status and message for each reason why no revision can be returned. */
 const REFUSALS: Readonly<
@@ -40,6 +42,8 @@ export function revisionHandler(source: RevisionSource): HttpHandler {
       if (refusal instanceof RpcError) {
         replyText(reply, 401, `${refusal.message}\n`, { 'WWW-Authenticate': 'Bearer' });
       } else if (found.type === 'known') replyRevision(reply, found.revision, timeMs);
+      else if (found.type === 'unknown' && found.isClockInDoubt)
+        replyText(reply, 404, `${CLOCK_IN_DOUBT}\n`);
       else replyText(reply, REFUSALS[found.type][0], `${REFUSALS[found.type][1]}\n`);
     } catch (error) {
       replyText(reply, 503, `${errorOf(error).message}\n`);

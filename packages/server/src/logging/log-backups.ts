@@ -6,7 +6,7 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import type { Clock } from '@kv/member';
+import { SteadyClock, type Clock } from '@kv/member';
 import { goParts, timeOf } from './rotation.js';
 import type { LogRotation } from './rotation.js';
 
@@ -23,14 +23,14 @@ interface Backup {
 export class LogBackups {
   readonly #path: string;
   readonly #rotation: LogRotation;
-  readonly #clock: Pick<Clock, 'wallMs'>;
+  readonly #clock: SteadyClock;
   #pass: Promise<void> = Promise.resolve();
   #isDue = false;
 
-  constructor(path: string, rotation: LogRotation, clock: Pick<Clock, 'wallMs'>) {
+  constructor(path: string, rotation: LogRotation, clock: Pick<Clock, 'wallMs' | 'monotonicMs'>) {
     this.#path = path;
     this.#rotation = rotation;
-    this.#clock = clock;
+    this.#clock = new SteadyClock(clock);
   }
 
   /** Starts a cleanup pass. If one is already running, schedules another to follow it. */
@@ -52,7 +52,9 @@ export class LogBackups {
   async #tidy(): Promise<void> {
     const { ageDaysMax, backupsMax, compress, localTime } = this.#rotation;
     const all = (await this.#list()).toSorted((a, b) => b.timeMs - a.timeMs);
-    const nowMs = this.#clock.wallMs();
+    // A clock that has just jumped ahead must not make all files too old.
+    const { shownMs, steadyMs } = this.#clock.read();
+    const nowMs = Math.min(shownMs, steadyMs);
     const shiftMs = localTime ? new Date(nowMs).getTimezoneOffset() * 60_000 : 0;
     const oldestMs = ageDaysMax === 0 ? -Infinity : nowMs - shiftMs - ageDaysMax * DAY_MS;
     // Count a file and its compressed copy as one. Both exist if a process exited after compressing the file but before

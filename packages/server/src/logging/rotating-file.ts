@@ -26,7 +26,7 @@ export class RotatingFile {
   #bytes: number;
 
   /** Throws the operating system's error if the file cannot be opened. */
-  constructor(path: string, rotation: LogRotation, clock: Pick<Clock, 'wallMs'>) {
+  constructor(path: string, rotation: LogRotation, clock: Pick<Clock, 'wallMs' | 'monotonicMs'>) {
     this.#path = path;
     this.#rotation = rotation;
     this.#clock = clock;

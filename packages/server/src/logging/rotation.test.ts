@@ -36,9 +36,9 @@ afterEach(() => {
  */
 async function write(count: number, more: Partial<LogRotation> = {}): Promise<readonly string[]> {
   let nowMs = 10 * DAY_MS;
-  const clock = { wallMs: () => (nowMs += 1000) };
+  const clock = { wallMs: () => nowMs, monotonicMs: () => nowMs };
   const file = new RotatingFile(join(directory, 'logs/etcd.log'), { ...rotation, ...more }, clock);
-  for (let n = 0; n < count; n++) file.write(Buffer.from(`line${String(n)}\n`));
+  for (let n = 0; n < count; n++, nowMs += 1000) file.write(Buffer.from(`line${String(n)}\n`));
   await file.settled();
   file.close();
   return readdirSync(join(directory, 'logs')).toSorted();
@@ -77,6 +77,23 @@ describe('a log file', () => {
     const files = await write(2, { ageDaysMax: 7 });
     expect(files).toHaveLength(3);
     expect(files).not.toContain('etcd-1970-01-02T00-00-00.000.log');
+  });
+
+  it('does not become too old through a jump of the clock', async () => {
+    let wallMs = 10 * DAY_MS;
+    const clock = { wallMs: () => wallMs, monotonicMs: () => 0 };
+    const file = new RotatingFile(
+      join(directory, 'etcd.log'),
+      { ...rotation, ageDaysMax: 7 },
+      clock,
+    );
+    for (const jumpMs of [0, 0, 30 * DAY_MS]) {
+      wallMs += jumpMs;
+      file.write(Buffer.from('line0\n'));
+      await file.settled();
+    }
+    file.close();
+    expect(readdirSync(directory)).toHaveLength(3);
   });
 
   it('is compressed if that is configured', async () => {

@@ -1,7 +1,7 @@
 /** Converts to etcd's file format: writes the contents of a store as a database that etcd and its tools can read. */
 import { BoltError, type ByteSink } from '@kv/bolt';
 import { BoltWriter } from '@kv/bolt/writing';
-import type { StoreContents, StorePosition } from '@kv/mvcc';
+import { doubtfulTimesKey, type StoreContents, type StorePosition } from '@kv/mvcc';
 import {
   META_KEYS,
   nameOf,
@@ -79,7 +79,10 @@ function* writeRecords(contents: Contents, writer: BoltWriter): Generator<number
 
 function rowsOf(contents: Contents, name: (typeof ROW_BUCKETS)[number]): Iterable<Row> {
   if (name !== 'meta') return contents.rows(name);
-  const rows = [...contents.rows(name), ...positionRows(contents.position)];
+  const stored = [...contents.rows(name)].filter(
+    ([key]) => Buffer.compare(key, doubtfulTimesKey) !== 0,
+  );
+  const rows = [...stored, ...positionRows(contents.position)];
   return rows.sort(([a], [b]) => Buffer.compare(a, b));
 }
 

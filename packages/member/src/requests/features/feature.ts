@@ -2,7 +2,7 @@
  * The types that describe a feature which etcd or an older release lacks. A feature is declared in one module with `defineFeature`,
  * and added to `list.ts`. "Add a replicated table" in docs/architecture.md shows the steps.
  */
-import type { MvccStore, Revision, TableName, TableWriter } from '@kv/mvcc';
+import type { BucketWriter, MvccStore, Revision, TableName, TableWriter } from '@kv/mvcc';
 import type { LogIndex } from '@kv/raft';
 import type { MemberConfig } from '../../ports/member-config.js';
 import type { Command } from '../command.js';
@@ -86,4 +86,6 @@ export interface ApplyContext {
    * their own SQL table so that stores of data format 2 remain readable.
    */
   readonly store: Pick<MvccStore, 'revisionTimes' | 'clearRevisionTimes'>;
+  /** Opens the bucket `meta`, in which revision times keep one row. A table would need a newer data format than they have. */
+  readonly meta: () => BucketWriter;
 }

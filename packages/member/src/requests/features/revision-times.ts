@@ -2,21 +2,47 @@
  * The feature `revision-times`: the leader logs the time of its clock, and every member records the revision that it has reached at
  * that entry. The times are not in a replicated table, because release 0.2.0 stores them in an SQL table of data format 2.
  */
-import { releaseOf } from '@kv/mvcc';
+import { doubtfulTimesKey, releaseOf } from '@kv/mvcc';
 import { decodeNumber, encodeNumber } from '../feature-codec.js';
 import { defineEntry, defineFeature } from './define.js';
+import {
+  doubtsAfter,
+  readDoubtfulTimes,
+  writeDoubtfulTimes,
+  type RevisionMark,
+} from './doubtful-times.js';
 import type { FeatureEntry, SwitchableFeature } from './feature.js';
 
 const FORMAT = 2;
 
-/** The request is the leader's wall-clock time, in milliseconds since the Unix epoch. */
-export const REVISION_MARK: FeatureEntry<number> = defineEntry({
+/** The fields of a mark. Releases up to 0.3.0 know only the first, and skip the others. */
+const TIME_FIELD = 1;
+const SHOWN_FIELD = 2;
+const SINCE_FIELD = 3;
+const JUMPED_FIELD = 4;
+
+export const REVISION_MARK: FeatureEntry<RevisionMark> = defineEntry<RevisionMark>({
   field: 20_001,
   name: 'RevisionMark',
-  encode: encodeNumber,
-  decode: (bytes) => decodeNumber(bytes),
-  apply(timeMs, { store, revision }) {
-    store.revisionTimes.record(revision, timeMs);
+  encode({ timeMs, jump }) {
+    if (jump === undefined) return encodeNumber(timeMs);
+    return Buffer.concat([
+      encodeNumber(timeMs),
+      encodeNumber(jump.shownMs, SHOWN_FIELD),
+      encodeNumber(jump.sinceMs, SINCE_FIELD),
+      encodeNumber(1, JUMPED_FIELD),
+    ]);
+  },
+  decode(bytes) {
+    const timeMs = decodeNumber(bytes, TIME_FIELD);
+    if (decodeNumber(bytes, JUMPED_FIELD) === 0) return { timeMs };
+    const shownMs = decodeNumber(bytes, SHOWN_FIELD);
+    return { timeMs, jump: { shownMs, sinceMs: decodeNumber(bytes, SINCE_FIELD) } };
+  },
+  apply(mark, { store, revision, meta }) {
+    const doubts = doubtsAfter(readDoubtfulTimes(meta()), mark, revision, store.revisionTimes);
+    if (doubts !== undefined) writeDoubtfulTimes(meta(), doubts);
+    store.revisionTimes.record(revision, mark.timeMs);
     return undefined;
   },
 });
@@ -31,8 +57,9 @@ export const revisionTimes: SwitchableFeature = defineFeature({
   tables: [],
   // Disabling the feature deletes the recorded times. If they stayed, lookups would give wrong revisions for the period
   // in which the feature was off.
-  turnOff: ({ store }) => {
+  turnOff: ({ store, meta }) => {
     store.clearRevisionTimes();
+    meta().delete(doubtfulTimesKey);
   },
   legacy: {
     storeFormat: FORMAT,

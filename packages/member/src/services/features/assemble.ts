@@ -55,6 +55,7 @@ export function assembleFeatures(context: MemberContext): FeatureParts {
     store,
     proposer,
     clock,
+    logger,
     leaderTerm,
     areKnown: () => monitor.lacking(revisionTimes).length === 0,
     intervalMs,

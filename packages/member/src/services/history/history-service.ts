@@ -1,23 +1,30 @@
 /** `kv.admin.v1.History`: lists the changes of a key from the key index, and looks up the times of revisions. */
-import type { Key, MvccStore } from '@kv/mvcc';
+import type { Key } from '@kv/mvcc';
 import { historyService } from '@kv/proto/history';
 import { RpcCode, RpcError, type UnaryCall, type UnaryHandler } from '@kv/rpc';
 import { bufferOver } from '../../ports/buffer.js';
+import { timeOf } from '../../requests/features/doubtful-times.js';
 import type { AuthParts } from '../auth/assemble.js';
 import type { MemberContext } from '../context.js';
 import type { FairnessParts } from '../fairness/assemble.js';
 import { readRequest } from '../request-bytes.js';
 import { isReplaced, rpcErrorOf } from '../status.js';
+import { lookUpRevision, lookUpTime } from './revision-lookup.js';
 
 /** The time of each change takes up to 44 lookups, so a page is kept short. */
 const PAGE_CHANGES = 16;
-/** A time in the year 2527. */
-const TIME_MS_MAX = 2 ** 44;
 
 const NO_TIMES =
   'no times of revisions are recorded: start all members with --revision-times=10s, and see `kvctl feature list`';
 const NO_TIMES_YET =
   'no time has been recorded yet: the first record comes up to one interval of --revision-times after `kvctl feature list` shows that feature as enabled';
+const CLOCK_IN_DOUBT =
+  "the revision of that time is unknown, because a member's clock jumped or was wrong. Give a revision instead";
+const REFUSALS = {
+  future: 'that time is in the future',
+  unknown: 'that time is before the first one that --revision-times recorded',
+  compacted: 'the revision of that time was compacted',
+} as const;
 
 export interface HistoryServiceParts extends MemberContext {
   readonly auth: AuthParts;
@@ -47,7 +54,8 @@ export class HistoryService {
       const change = store.lastChange(key, at);
       if (change === undefined) break;
       // The times before a compaction are removed, and the first remaining one could be far too late.
-      const timeMs = change.revision < store.compactRevision ? 0 : timeOf(store, change.revision);
+      const timeMs =
+        change.revision < store.compactRevision ? 0 : lookUpTime(store, change.revision);
       const revision = BigInt(change.revision);
       changes.push({ revision, deleted: change.isDeletion, timeMs: BigInt(timeMs) });
       at = change.revision - 1;
@@ -70,19 +78,16 @@ export class HistoryService {
       if (times.revisionAt(Infinity) === undefined) {
         return refusal((config.revisionTimesIntervalMs ?? 0) > 0 ? NO_TIMES_YET : NO_TIMES);
       }
-      if (timeMs > ports.clock.wallMs()) return refusal('that time is in the future');
-      const revision = times.revisionAt(timeMs);
-      if (revision === undefined) {
-        return refusal('that time is before the first one that --revision-times recorded');
-      }
-      if (revision < store.compactRevision)
-        return refusal('the revision of that time was compacted');
-      const nextMs = timeOf(store, revision + 1);
+      const found = lookUpRevision(store, timeMs, ports.clock.wallMs());
+      if (found.type === 'unknown' && found.isClockInDoubt) return refusal(CLOCK_IN_DOUBT);
+      if (found.type !== 'known') return refusal(REFUSALS[found.type]);
+      const { revision } = found;
+      const nextMs = timeOf(times, revision + 1);
       const next = nextMs === 0 ? undefined : times.revisionAt(nextMs);
       return historyService.revisionAt.response.encode({
         header: headers.message(store.revision),
         revision: BigInt(revision),
-        timeMs: BigInt(timeOf(store, revision)),
+        timeMs: BigInt(lookUpTime(store, revision)),
         revisionMax: BigInt(next ?? store.revision),
       });
     },
@@ -123,22 +128,4 @@ export class HistoryService {
       if (!wasReplaced) this.#parts.fail(error);
     }
   }
-}
-
-/**
- * Returns the first recorded time at which the store had reached `revision`, or 0 if there is none yet. The table is ordered by time,
- * and revisions rise with time, so a binary search over times finds it.
- */
-function timeOf({ revisionTimes }: MvccStore, revision: number): number {
-  const isReached = (timeMs: number): boolean =>
-    (revisionTimes.revisionAt(timeMs) ?? 0) >= revision;
-  if (!isReached(TIME_MS_MAX)) return 0;
-  let low = 0;
-  let high = TIME_MS_MAX;
-  while (low < high) {
-    const middle = Math.floor((low + high) / 2);
-    if (isReached(middle)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
