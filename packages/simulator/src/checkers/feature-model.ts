@@ -114,7 +114,7 @@ export class FeatureModel {
       else if (stored.times === 'disabled') this.#needsPurge(index, stored.times);
       else this.#states.push({ ...stored, index, times: 'enabled', enabled: this.#with(NAME) });
     } else if (command.type === 'featureEntry' && command.feature.name === NAME) {
-      const timeMs = Number(command.request);
+      const { timeMs } = command.request as { readonly timeMs: number };
       if (stored === undefined || stored.times === 'enabled') this.#mark(timeMs, revision);
       else this.#needsPurge(index, stored.times);
     }
