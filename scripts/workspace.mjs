@@ -7,11 +7,19 @@
 //   npm run operator [-- ...]  lets a careless operator loose on real members
 //   npm run package            makes archives and images that run without Node
 //   npm run check:artifacts    packs, and uses every artifact as a user would
+//   npm run check:arm64        runs the archive for arm64 under emulation
+//   npm run check:systemd      runs the systemd unit in an emulated Debian
 //   npm run release            makes a new version, with checksums; --dry-run changes nothing
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { build as tryBuild } from './build.mjs';
-import { checkOptions, packageOptions, releaseOptions } from './package/options.mjs';
+import {
+  arm64Options,
+  checkOptions,
+  packageOptions,
+  releaseOptions,
+  systemdOptions,
+} from './package/options.mjs';
 import { ensureToolchain, nodeBin, root, toolchainEnv } from './toolchain.mjs';
 
 function build(isWhole = true) {
@@ -80,6 +88,16 @@ switch (command) {
     build();
     become(nodeBin, [join(root, 'scripts', 'package', 'artifacts.mjs'), ...args], toolchainEnv());
     break;
+  case 'check-arm64':
+    if (arm64Options(args).from === undefined) build();
+    else ensureToolchain();
+    become(nodeBin, [join(root, 'scripts', 'emulation', 'arm64.mjs'), ...args], toolchainEnv());
+    break;
+  case 'check-systemd':
+    if (systemdOptions(args).from === undefined) build();
+    else ensureToolchain();
+    become(nodeBin, [join(root, 'scripts', 'emulation', 'systemd.mjs'), ...args], toolchainEnv());
+    break;
   case 'release':
     releaseOptions(args);
     build();
@@ -87,7 +105,7 @@ switch (command) {
     break;
   default:
     process.stderr.write(
-      'usage: node scripts/workspace.mjs start|test|build|bench|sim|operator|package|check-artifacts|release [arguments]\n',
+      'usage: node scripts/workspace.mjs start|test|build|bench|sim|operator|package|check-artifacts|check-arm64|check-systemd|release [arguments]\n',
     );
     process.exit(2);
 }

@@ -18,6 +18,7 @@ import {
   openConsole,
   putAndGet,
   runIn,
+  step,
   until,
   withMember,
 } from './programs.mjs';
@@ -230,21 +231,6 @@ const checks = {
   tarball: (place) => checkNpm(join(place.from, `kv-${version}.tgz`), place, true),
   git: (place) => checkNpm(`git+${pathToFileURL(root).href}`, place, false),
 };
-
-/** Runs one step, reports it with its duration, and returns whether it succeeded. */
-async function step(title, action) {
-  const startMs = performance.now();
-  let problem = '';
-  try {
-    await action();
-  } catch (error) {
-    problem = `${error.message}\n`;
-    process.exitCode = 1;
-  }
-  const seconds = Math.round((performance.now() - startMs) / 1000);
-  process.stdout.write(`${problem === '' ? 'ok  ' : 'FAIL'} ${title} (${seconds} s)\n${problem}`);
-  return problem === '';
-}
 
 async function main() {
   await using stack = new AsyncDisposableStack();

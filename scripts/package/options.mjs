@@ -24,6 +24,24 @@ Installs each artifact for this processor in an empty folder, and uses it as a u
   -h, --help      Show this text.
 `;
 
+const ARM64_USAGE = `Usage: npm run check:arm64 [-- OPTION...]
+
+Runs the archive for arm64 under qemu-user, on each storage engine. Installs nothing, and names the packages that are missing.
+
+  --from=FOLDER   Take the archive from this folder instead of packing it.
+  -h, --help      Show this text.
+`;
+
+const SYSTEMD_USAGE = `Usage: npm run check:systemd [-- OPTION...]
+
+Boots Debian in qemu-system, and runs deploy/etcd.service from the x64 archive in it. Installs nothing, and names what is missing.
+
+  --debian=FOLDER The guest's files, as made by debootstrap. They are only read. Default: /var/cache/kv-debian.
+  --from=FOLDER   Take the archive from this folder instead of packing it.
+  --log=FILE      Write the guest's console to this file. It ends with the member's log.
+  -h, --help      Show this text.
+`;
+
 const RELEASE_USAGE = `Usage: npm run release [-- --dry-run]
 
 Raises the version, runs all tests, writes the artifacts to release/ and checks them, then commits and tags. Publishes nothing.
@@ -73,6 +91,18 @@ export function checkOptions(args) {
     only: anyOf('archive', 'image', 'tarball', 'git'),
     from: { type: 'string' },
     quick: { type: 'boolean' },
+  });
+}
+
+export function arm64Options(args) {
+  return parse(args, ARM64_USAGE, { from: { type: 'string' } });
+}
+
+export function systemdOptions(args) {
+  return parse(args, SYSTEMD_USAGE, {
+    debian: { type: 'string', default: '/var/cache/kv-debian' },
+    from: { type: 'string' },
+    log: { type: 'string' },
   });
 }
 

@@ -24,12 +24,27 @@ export function expect(actual, expected) {
 }
 
 /** Polls until `holds` returns true. */
-export async function until(what, holds) {
-  const deadlineMs = performance.now() + WAIT_MS_MAX;
+export async function until(what, holds, waitMsMax = WAIT_MS_MAX) {
+  const deadlineMs = performance.now() + waitMsMax;
   while (!(await holds())) {
     if (performance.now() > deadlineMs) throw new Error(`timed out waiting for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
+}
+
+/** Runs one step, reports it with its duration, and returns whether it succeeded. */
+export async function step(title, action) {
+  const startMs = performance.now();
+  let problem = '';
+  try {
+    await action();
+  } catch (error) {
+    problem = `${error.message}\n`;
+    process.exitCode = 1;
+  }
+  const seconds = Math.round((performance.now() - startMs) / 1000);
+  process.stdout.write(`${problem === '' ? 'ok  ' : 'FAIL'} ${title} (${seconds} s)\n${problem}`);
+  return problem === '';
 }
 
 /**
@@ -68,7 +83,8 @@ export async function withMember(installation, flags, use) {
   const kvctl = (...args) =>
     runIn(installation, 'kvctl', `--endpoints=${client}`, '--command-timeout=60s', ...args);
   try {
-    await until('the member', () => hasExited || log.includes('ready to serve client requests'));
+    const isOver = () => hasExited || log.includes('ready to serve client requests');
+    await until('the member', isOver, installation.waitMsMax);
     if (hasExited) throw new Error('the member exited');
     return await use({ kvctl, client, pid: daemon.pid });
   } catch (error) {
