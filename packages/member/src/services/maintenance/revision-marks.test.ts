@@ -7,6 +7,7 @@ import { toTerm } from '@kv/raft';
 import { expect, it } from 'vitest';
 import { bufferOver } from '../../ports/buffer.js';
 import type { RequestSequence } from '../../ports/ids.js';
+import { silentLogger } from '../../ports/logger.js';
 import { featuresUsedIn } from '../../requests/features.js';
 import { FakeClock } from '../../testing/time/fake-clock.js';
 import { RevisionMarks } from './revision-marks.js';
@@ -17,7 +18,7 @@ const INTERVAL_MS = 100;
 const storeOf = (format: number, marked?: number) => ({
   format,
   revision: 9 as Revision,
-  bucket: () => expect.unreachable('this format has no stored set of features'),
+  bucket: () => ({ get: () => undefined, entries: () => [].values() }),
   revisionTimes: { record: () => undefined, revisionAt: () => marked as Revision | undefined },
 });
 
@@ -28,6 +29,7 @@ it('are made once all members know them', async () => {
   const marks = new RevisionMarks({
     store: storeOf(3),
     clock,
+    logger: silentLogger,
     intervalMs: INTERVAL_MS,
     areKnown: () => areKnown,
     leaderTerm: () => toTerm(1),
