@@ -16,7 +16,7 @@ catalog:
   '@harperfast/rocksdb-js': 2.15.0
   '@node-rs/bcrypt': 2.0.0
   '@opentelemetry/api': 1.9.1
-  '@opentelemetry/exporter-trace-otlp-grpc': 0.223.3
+  '@opentelemetry/otlp-transformer': 0.223.3
   '@opentelemetry/resources': 2.12.2
   '@opentelemetry/sdk-trace-node': 2.12.2
   '@types/better-sqlite3': ^9.6.0

@@ -12,5 +12,13 @@ done
 lib=$(cd "${self%/*}/../lib" && pwd -P) || exit 1
 # Node needs a library that Debian does not always have.
 export LD_LIBRARY_PATH="${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$lib/system"
+if [ -r /proc/self/status ]; then
+  # Go ignores Linux's real-time signals. Node cannot handle them, but keeps them ignored.
+  trap '' 34 35 36 37 38 39 40 41 42 43 44 45 46 47 48 49 50 51 52 53 54 55 56 57 58 59 60 61 62 63 64 2>/dev/null
+  # Node would undo nohup, so the program is told of it. The lowest bit of the mask stands for SIGHUP.
+  while read -r line; do
+    case $line in SigIgn:*[13579bdf]) export KV_NOHUP=1 ;; esac
+  done </proc/self/status
+fi
 # Without the option, SIGUSR1 would open Node's debugger to every local user.
 exec "$lib/node" --disable-sigusr1 "$lib/PROGRAM/dist/main.js" "$@"

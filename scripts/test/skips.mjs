@@ -235,7 +235,7 @@ export const SKIP_REASONS = [
     holds: () =>
       ['/proc/locks', '/proc/net/tcp', '/proc/self/smaps_rollup'].some((path) => !existsSync(path)),
     tests: [
-      'apps/etcd/e2e/{ending,idle-memory,large-requests,launcher,misbehaving/misbehaving}.test.ts',
+      'apps/etcd/e2e/{ending,idle-memory,large-requests,launcher,misbehaving/misbehaving,outgoing,signals}.test.ts',
       'apps/etcd/src/notify.test.ts',
       'packages/server/src/daemon/data-dir.test.ts',
       'apps/etcdctl/e2e/process.test.ts',

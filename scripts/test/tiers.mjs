@@ -19,6 +19,7 @@ export const TIERS = [
   ['apps/etcd/e2e/leader-removal.test.ts', 'release', 50],
   ['apps/etcd/e2e/limits.test.ts', 'release', 100],
   ['apps/etcd/e2e/membership.test.ts', 'release', 90],
+  ['apps/etcd/e2e/outgoing.test.ts', 'release', 25],
   ['apps/etcd/e2e/migration/migration.test.ts', 'release', 145],
   ['apps/etcd/e2e/operator/defects.test.ts', 'release', 150],
   ['apps/etcd/e2e/repair/at-scale.test.ts', 'release', 300],

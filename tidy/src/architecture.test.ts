@@ -47,7 +47,15 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/rpc',
     '@kv/wal',
   ],
-  '@kv/backup': ['@kv/threads', '@kv/member', '@kv/snapshot', '@kv/bolt', '@kv/mvcc', '@kv/raft'],
+  '@kv/backup': [
+    '@kv/threads',
+    '@kv/member',
+    '@kv/snapshot',
+    '@kv/bolt',
+    '@kv/mvcc',
+    '@kv/raft',
+    '@kv/rpc/network',
+  ],
   '@kv/server': [
     '@kv/threads',
     '@kv/member',
@@ -60,7 +68,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/client': ['@kv/rpc/client', '@kv/rpc/port', '@kv/proto'],
   '@kv/cli': [],
-  '@kv/ctl': ['@kv/cli', '@kv/client', '@kv/proto', '@kv/auth'],
+  '@kv/ctl': ['@kv/cli', '@kv/client', '@kv/proto', '@kv/auth', '@kv/rpc/network'],
   '@kv/console': ['@kv/client/browser', '@kv/client/browser-admin', '@kv/ctl/browser', '@kv/proto'],
   '@kv/proxy': [
     '@kv/cli',
@@ -79,6 +87,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/member',
     '@kv/mvcc',
     '@kv/proto',
+    '@kv/rpc/network',
     '@kv/snapshot',
     '@kv/wal',
   ],
@@ -148,7 +157,17 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     ...['model.ts', 'errors.ts', 'formats', 'codec', 'backend', 'key-range.ts', 'index', '*'],
     ...['offline', 'testing', 'index.ts'],
   ],
-  '@kv/rpc': ['errors.ts', 'tls', 'http2', 'hpack', 'server', 'client', 'testing', 'index.ts'],
+  '@kv/rpc': [
+    'errors.ts',
+    'tls',
+    'network',
+    'http2',
+    'hpack',
+    'server',
+    'client',
+    'testing',
+    'index.ts',
+  ],
   '@kv/member': [
     'ports',
     'requests',
@@ -175,9 +194,9 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/server': [
     ...[
-      'tracing',
       'auth',
       'logging',
+      'tracing',
       'tls',
       'discovery',
       'join',

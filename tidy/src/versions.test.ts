@@ -40,7 +40,7 @@ it('has the version of the packages', () => {
 const LOADED_ON_DEMAND = [
   '@aws-sdk/client-s3',
   '@opentelemetry/api',
-  '@opentelemetry/exporter-trace-otlp-grpc',
+  '@opentelemetry/otlp-transformer',
   '@opentelemetry/resources',
   '@opentelemetry/sdk-trace-node',
 ];

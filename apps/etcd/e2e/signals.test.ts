@@ -1,15 +1,17 @@
 /**
  * Goal: the programs survive the signals that etcd survives, and SIGUSR1 opens no debugger. Method: send every such signal to a member, to
- * both proxies and to a running `kvctl watch`, started as npm's links start them, and then write a key through all of them.
+ * both proxies and to a running `kvctl watch`, started as npm's links start them, and then write a key through all of them. The other
+ * long-running commands start through the launchers, which `KV_RELEASE` can take from a release.
  */
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, readdirSync, readlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@kv/rpc/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.js';
 import type { DaemonOptions } from './daemon-process.js';
+import { daemonPath } from './fixed-faults/programs.js';
 
 const SURVIVED: readonly NodeJS.Signals[] = [
   'SIGUSR1',
@@ -79,6 +81,65 @@ it.runIf(process.platform === 'linux')(
     }
   },
   TIMEOUT_MS,
+);
+
+/** Counts the TCP sockets on which a process listens. */
+function listeningSockets(pid: number): number {
+  const links = readdirSync(`/proc/${pid}/fd`).flatMap((fd) => {
+    try {
+      return [readlinkSync(`/proc/${pid}/fd/${fd}`)];
+    } catch {
+      return []; // The descriptor was closed meanwhile.
+    }
+  });
+  return readFileSync(`/proc/${pid}/net/tcp`, 'utf8')
+    .split('\n')
+    .map((line) => line.trim().split(/\s+/))
+    .filter((fields) => fields[3] === '0A' && links.includes(`socket:[${fields[9] ?? ''}]`)).length;
+}
+
+it.runIf(process.platform === 'linux')(
+  'under nohup, a member and the long-running commands also survive SIGHUP and the real-time signals, and open no port',
+  async () => {
+    const underNohup = (name: string, ...args: readonly string[]): DaemonProcess =>
+      launch({ program: 'nohup', args: [join(dirname(daemonPath), name), ...args] });
+    const member = underNohup('etcd', ...memberArgs(folder()));
+    const address = await member.ready();
+    const command = (...args: readonly string[]): DaemonProcess =>
+      underNohup('kvctl', `--endpoints=${address}`, '--dial-timeout=60s', ...args);
+    const body = '{"ID":7,"TTL":600}';
+    await fetch(`http://${address}/v3/lease/grant`, { method: 'POST', body });
+    const isMirrored = async (key: string): Promise<void> => {
+      await fetch(`http://${address}/kv/from/${key}`, { method: 'PUT', body: key });
+      const exists = async (): Promise<boolean> =>
+        (await fetch(`http://${address}/kv/to/${key}`)).ok;
+      await vi.waitUntil(exists, TIMEOUT_MS / 2);
+    };
+    const mirror = command('make-mirror', '--prefix=from/', '--dest-prefix=to/', address);
+    const holders = [
+      command('lock', '--ttl=600', 'l'),
+      command('elect', 'e', 'me'),
+      command('lease', 'keep-alive', '7'),
+    ];
+    await vi.waitUntil(() => holders.every(({ stdout }) => stdout !== ''), TIMEOUT_MS / 2);
+    await isMirrored('before');
+    const programs = [member, mirror, ...holders];
+    const ports = programs.map(({ pid }) => listeningSockets(pid));
+    expect(ports).toEqual([2, 0, 0, 0, 0]);
+    for (const { pid } of programs) {
+      for (const signal of [...SURVIVED, 'SIGHUP', 34, 49, 64]) process.kill(pid, signal);
+    }
+    await isMirrored('after');
+    expect(programs.map(({ pid }) => listeningSockets(pid))).toEqual(ports);
+    // A command that is still alive gives its lock or its leadership up, and exits normally.
+    for (const holder of holders) holder.kill('SIGTERM');
+    expect(await Promise.all(holders.map(({ exit }) => exit))).toEqual([
+      { code: 0, signal: null },
+      { code: 0, signal: null },
+      { code: null, signal: 'SIGTERM' },
+    ]);
+  },
+  2 * TIMEOUT_MS,
 );
 
 it.each(['etcd', 'kvctl', 'kvutl'])(

@@ -95,7 +95,7 @@ async function run({
   const signals = new Signals(logger);
   const options: DaemonOptions = {
     member,
-    daemon: config,
+    daemon: { ...config, ...(config.backup && { backup: { ...config.backup, isIsolated: true } }) },
     logger,
     transport,
     warmsUp: env['KV_WARM_UP'] !== 'off',

@@ -7,7 +7,7 @@
 
 /**
  * The signals that Go's runtime discards, but that terminate Node or open its debugger. Node itself ignores SIGPIPE and SIGXFSZ. It has no
- * way to handle the real-time signals.
+ * way to handle the real-time signals, so our launchers ignore those.
  */
 const IGNORED: readonly NodeJS.Signals[] = [
   'SIGUSR1',
@@ -33,6 +33,8 @@ export function ignoreStraySignals(): void {
   const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
   const ignore = (): void => undefined;
   for (const signal of IGNORED) process.on(signal, ignore);
+  // Go keeps SIGHUP ignored under `nohup`, but Node resets it at its start. Our launchers set this variable instead.
+  if (process.env['KV_NOHUP'] === '1') process.on('SIGHUP', ignore);
   if (!PROFILER_OPTION.test(options)) process.on('SIGPROF', ignore);
   // Our launchers pass `--disable-sigusr1`, but npm's links cannot. There, a SIGUSR1 may have arrived while Node was starting.
   if (!options.includes('--disable-sigusr1') && !DEBUGGER_OPTION.test(options)) {

@@ -3,7 +3,7 @@ export { parseEndpoint } from './calls/endpoint.js';
 export { KvError } from './calls/errors.js';
 export { RawClient } from './calls/raw.js';
 export { StatusError } from '@kv/rpc/client';
-export { wireTransport } from '@kv/rpc/client';
+export { proxyAwareTransport, wireTransport } from '@kv/rpc/client';
 
 export type { Denied, KvErrorCode, NeededPermission, Outcome } from './calls/errors.js';
 export type { ClientOptions, FailedAttempt } from './calls/options.js';

@@ -1,6 +1,7 @@
 /** Endpoints of a cluster from DNS: SRV records of `_etcd-client-ssl._tcp` (https) and `_etcd-client._tcp` (http). */
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:tls';
+import { withLookup } from '@kv/rpc/network';
 import type { Logger } from '@kv/member/ports';
 import { systemAuthorities } from '@kv/rpc';
 import { joinHostPort, splitHostPort } from './addresses.js';
@@ -95,13 +96,17 @@ function problemOf(
   if (scheme !== 'https') return Promise.resolve(`"${endpoint}" is insecure`);
   const { host = '', port = '' } = splitHostPort(authority) ?? {};
   return new Promise((resolve) => {
-    const socket = connect({
-      host,
-      port: Number(port),
-      servername: domain,
-      ca,
-      allowPartialTrustChain: true,
-    });
+    const socket = withLookup((lookup) =>
+      connect({
+        ...lookup,
+        host,
+        port: Number(port),
+        servername: domain,
+        ca,
+        allowPartialTrustChain: true,
+        rejectUnauthorized: true,
+      }),
+    );
     socket.setTimeout(HANDSHAKE_MS_MAX, () => {
       socket.destroy(new Error('i/o timeout'));
     });

@@ -1,9 +1,9 @@
 /** A backup target in a folder, either on a local disk or on a volume that several machines mount. */
 import { randomUUID } from 'node:crypto';
-import { createReadStream } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { cannotSyncDirectories } from '@kv/wire/disk';
+import { inTurn, readInTurns } from './one-at-a-time.js';
 import type { BackupTarget, StoredFile } from './target.js';
 
 /** The suffix of a file that is still being written. The file gets its final name by a rename. */
@@ -29,7 +29,7 @@ export class FolderTarget implements BackupTarget {
       );
       const found: StoredFile[] = [];
       for (const name of names) {
-        const file = await stat(this.#pathOf(name)).catch(unlessMissing);
+        const file = await inTurn(() => stat(this.#pathOf(name))).catch(unlessMissing);
         if (file !== undefined) found.push({ name, bytes: file.size });
       }
       // If a listed file has disappeared, it may have been replaced by a file that this listing missed, so the folder
@@ -40,7 +40,7 @@ export class FolderTarget implements BackupTarget {
   }
 
   read(name: string): AsyncIterable<Uint8Array> {
-    return createReadStream(this.#pathOf(name), { highWaterMark: 1024 * 1024 });
+    return readInTurns(this.#pathOf(name));
   }
 
   async write(name: string, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void> {
@@ -48,25 +48,25 @@ export class FolderTarget implements BackupTarget {
     const unfinished = `${path}.${randomUUID()}${UNFINISHED}`;
     await makeFolder(dirname(path));
     try {
-      const file = await open(unfinished, 'wx');
+      const file = await inTurn(() => open(unfinished, 'wx'));
       try {
         let unsynced = 0;
         for await (const chunk of chunks) {
           signal.throwIfAborted();
-          await file.writeFile(chunk);
+          await inTurn(() => file.writeFile(chunk));
           unsynced += chunk.length;
           if (unsynced < UNSYNCED_BYTES_MAX) continue;
-          await file.sync();
+          await inTurn(() => file.sync());
           unsynced = 0;
         }
-        await file.sync();
+        await inTurn(() => file.sync());
       } finally {
-        await file.close();
+        await inTurn(() => file.close());
       }
       signal.throwIfAborted();
-      await rename(unfinished, path);
+      await inTurn(() => rename(unfinished, path));
     } catch (error) {
-      await rm(unfinished, { force: true }).catch(() => undefined);
+      await inTurn(() => rm(unfinished, { force: true })).catch(() => undefined);
       throw error;
     }
     await syncDirectory(dirname(path));
@@ -74,17 +74,17 @@ export class FolderTarget implements BackupTarget {
 
   async remove(name: string): Promise<void> {
     const path = this.#pathOf(name);
-    await rm(path, { force: true });
+    await inTurn(() => rm(path, { force: true }));
     // Also remove the parent folder if it is empty now. `rmdir` fails harmlessly if it still holds files.
-    await rmdir(dirname(path)).catch(() => undefined);
+    await inTurn(() => rmdir(dirname(path))).catch(() => undefined);
   }
 
   async sweep(beforeMs: number): Promise<void> {
     for (const name of await this.#names()) {
       if (!name.endsWith(UNFINISHED)) continue;
-      const file = await stat(this.#pathOf(name)).catch(unlessMissing);
+      const file = await inTurn(() => stat(this.#pathOf(name))).catch(unlessMissing);
       if (file !== undefined && file.mtimeMs < beforeMs) {
-        await rm(this.#pathOf(name), { force: true });
+        await inTurn(() => rm(this.#pathOf(name), { force: true }));
       }
     }
   }
@@ -97,12 +97,12 @@ export class FolderTarget implements BackupTarget {
     const options = { recursive: true, withFileTypes: true } as const;
     // Only a missing root folder counts as an empty target. If a subfolder disappears during `readdir`, the listing
     // fails instead of appearing empty.
-    if ((await stat(this.address).catch(unlessMissing)) === undefined) return [];
-    const top = await readdir(this.address, { withFileTypes: true });
+    if ((await inTurn(() => stat(this.address)).catch(unlessMissing)) === undefined) return [];
+    const top = await inTurn(() => readdir(this.address, { withFileTypes: true }));
     // The root of a file system has this folder, which only the superuser may read.
     const folders = top.filter((entry) => entry.isDirectory() && entry.name !== 'lost+found');
     const below = await Promise.all(
-      folders.map(({ name }) => readdir(join(this.address, name), options)),
+      folders.map(({ name }) => inTurn(() => readdir(join(this.address, name), options))),
     );
     return [...top, ...below.flat()]
       .filter((entry) => entry.isFile())
@@ -126,7 +126,7 @@ function unlessMissing(error: unknown): undefined {
  * was never synced.
  */
 async function makeFolder(path: string): Promise<void> {
-  const outermost = await mkdir(path, { recursive: true });
+  const outermost = await inTurn(() => mkdir(path, { recursive: true }));
   if (outermost === undefined) return;
   const existing = dirname(resolve(outermost));
   for (let made = resolve(path); made.length > existing.length; made = dirname(made)) {
@@ -138,11 +138,11 @@ async function makeFolder(path: string): Promise<void> {
 async function syncDirectory(path: string): Promise<void> {
   let directory;
   try {
-    directory = await open(path, 'r');
-    await directory.sync();
+    directory = await inTurn(() => open(path, 'r'));
+    await inTurn(directory.sync.bind(directory));
   } catch (error) {
     if (!cannotSyncDirectories(error)) throw error;
   } finally {
-    await directory?.close();
+    if (directory !== undefined) await inTurn(directory.close.bind(directory));
   }
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { redactUrls } from '@kv/wire';
 import { BackupError } from '../errors.js';
 import { FolderTarget } from './folder.js';
+import { IsolatedFolder } from './isolated-folder.js';
 import { loadS3, type LoadPackage } from './s3-client.js';
 import { parseBucket, S3Target } from './s3.js';
 import type { BackupTarget } from './target.js';
@@ -29,4 +30,25 @@ export async function openTarget(
     );
   }
   return new FolderTarget(join(address, below));
+}
+
+/** Where a member keeps its backup. */
+export interface TargetPlace {
+  /** The address of the backup target, as `openTarget` takes it. */
+  readonly address: string;
+  /** The subfolder of the target that holds this cluster's backup. */
+  readonly below: string;
+  /** Whether a helper process accesses a folder, so that a dead mount cannot block a thread of this process. The default is false. */
+  readonly isIsolated?: boolean | undefined;
+}
+
+/** Like `openTarget`. An isolated folder keeps the process alive until it is closed. */
+export async function openPlace({
+  address,
+  below,
+  isIsolated,
+}: TargetPlace): Promise<BackupTarget> {
+  const target = await openTarget(address, below);
+  const isolates = isIsolated === true && target instanceof FolderTarget;
+  return isolates ? new IsolatedFolder(target.address) : target;
 }

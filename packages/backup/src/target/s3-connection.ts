@@ -4,9 +4,12 @@
  */
 import type { AgentOptions } from 'node:https';
 import { createSecureContext } from 'node:tls';
+import { httpAgent } from '@kv/rpc/network';
 import type { S3Client, S3Package } from './s3-client.js';
 import { trustedAuthorities } from './s3-trust.js';
 
+/** The settings of the SDK's own agents. */
+const POOL: AgentOptions = { keepAlive: true, maxSockets: 50 };
 const CONNECT_MS = 10_000;
 /** How long a connection may stay silent before its request fails. */
 const IDLE_MS = 60_000;
@@ -87,8 +90,12 @@ export class S3Connection {
         requestHandler: {
           connectionTimeout: CONNECT_MS,
           socketTimeout: IDLE_MS,
-          httpsAgent: agentOptions(),
+          // The SDK would replace the options of an agent for large uploads, but it keeps an agent that it is given.
+          httpAgent: httpAgent(false, POOL),
+          httpsAgent: httpAgent(true, { ...POOL, ...agentOptions() }),
         },
+        // With `Expect`, Node writes the head of a request before the agent can address it to a proxy.
+        expectContinueHeader: false,
         // Not every server supports the SDK's newer checksums. Uploads carry Content-MD5 instead, and every backup file
         // ends with its own SHA-256.
         requestChecksumCalculation: 'WHEN_REQUIRED',

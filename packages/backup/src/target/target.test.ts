@@ -2,10 +2,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { MemoryTarget } from '../testing/memory-target.js';
 import { targetContract } from '../testing/target-contract.js';
 import { FolderTarget } from './folder.js';
+import { IsolatedFolder } from './isolated-folder.js';
 import { openTarget } from './open-target.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'kv-backup-target-'));
@@ -20,6 +21,17 @@ describe('a folder', () => {
     expect,
   });
 });
+
+describe('a folder behind a helper process', () => {
+  const open = (): Promise<IsolatedFolder> => {
+    const target = new IsolatedFolder(join(folder, `new/${++count}`));
+    onTestFinished(() => {
+      target.close();
+    });
+    return Promise.resolve(target);
+  };
+  targetContract(open, { it, expect });
+}, 60_000);
 
 describe('memory', () => {
   targetContract(() => Promise.resolve(new MemoryTarget()), { it, expect });

@@ -5,6 +5,7 @@ import type { BackupSource } from '@kv/member';
 import { runJob } from '@kv/threads';
 import type { BackupParts } from '../continuous-backup.js';
 import { BackupError } from '../errors.js';
+import type { TargetPlace } from '../target/open-target.js';
 import type { TrialResult } from './restore-and-hash.js';
 import type { ThreadTask } from './thread.js';
 
@@ -12,18 +13,14 @@ import type { ThreadTask } from './thread.js';
 const SCRATCH_PER_BACKUP_BYTE = 3;
 
 /** Where a restore verification reads the backup, and where it builds its scratch store. */
-export interface TrialPlace {
-  /** The address of the backup target, as `openTarget` takes it. */
-  readonly address: string;
-  /** The subfolder of the target that holds this cluster's backup. */
-  readonly below: string;
+export interface TrialPlace extends TargetPlace {
   /** A scratch folder that is used for nothing else. It is deleted before and after each verification. */
   readonly folder: string;
 }
 
 /** Returns the function for `BackupParts.tryOut`, which runs each verification in a new worker thread. */
 export function tryOutInThread(
-  { address, below, folder }: TrialPlace,
+  { address, below, isIsolated, folder }: TrialPlace,
   source: Pick<BackupSource, 'assertRoom'>,
 ): BackupParts['tryOut'] {
   return async (verification, fullBackupBytes, signal) => {
@@ -32,7 +29,7 @@ export function tryOutInThread(
     await source.assertRoom(SCRATCH_PER_BACKUP_BYTE * fullBackupBytes);
     await mkdir(folder, { recursive: true });
     try {
-      const task: ThreadTask = { ...verification, address, below, folder };
+      const task: ThreadTask = { ...verification, address, below, isIsolated, folder };
       // The module is resolved by its package name, because a worker thread runs compiled code only.
       const module = createRequire(import.meta.url).resolve('@kv/backup/trial-thread');
       const name = 'the verification thread';

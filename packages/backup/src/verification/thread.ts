@@ -1,17 +1,15 @@
 /** The worker thread that runs one restore verification. `tryOutInThread` starts it, through the entry point `@kv/backup/trial-thread`. */
 import { setPriority } from 'node:os';
 import { serveJob } from '@kv/threads/worker';
-import { openTarget } from '../target/open-target.js';
+import { IsolatedFolder } from '../target/isolated-folder.js';
+import { openPlace, type TargetPlace } from '../target/open-target.js';
 import { runTrial, type TrialResult, type TrialTask } from './restore-and-hash.js';
 
 /**
- * The parameters of a restore verification, and the arguments of `openTarget` with which the worker thread opens the
+ * The parameters of a restore verification, and the argument of `openPlace` with which the worker thread opens the
  * backup target for itself.
  */
-export interface ThreadTask extends TrialTask {
-  readonly address: string;
-  readonly below: string;
-}
+export interface ThreadTask extends TrialTask, TargetPlace {}
 
 /** @deprecated The thread reports its result and its errors through `@kv/threads`. */
 export type ThreadAnswer =
@@ -24,10 +22,11 @@ const NICENESS = 10;
 serveJob(async (task: ThreadTask): Promise<TrialResult> => {
   // Only Linux applies a priority to the calling thread alone. Elsewhere it would slow down the whole member.
   if (process.platform === 'linux') setPriority(NICENESS);
-  const target = await openTarget(task.address, task.below);
+  const target = await openPlace(task);
   try {
     return await runTrial(target, task);
   } finally {
     target.close();
+    if (target instanceof IsolatedFolder) await target.exited;
   }
 });

@@ -61,7 +61,7 @@ export interface ClientOptions {
   /** Largest request, default 2 MiB, and largest response, default 2 147 483 647; bytes. */
   readonly requestBytesMax?: number;
   readonly responseBytesMax?: number;
-  /** Default: `wireTransport`. `grpcJsTransport` of `@kv/client/grpc-js` goes through proxies. */
+  /** Default: `wireTransport`. `proxyAwareTransport` of `@kv/client/raw` follows `HTTPS_PROXY` and `NO_PROXY`. */
   readonly transport?: Transport;
   /**
    * What a call does where connecting fails for a reason that only a change of settings can mend (an untrusted certificate, TLS against

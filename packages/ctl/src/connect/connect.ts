@@ -15,7 +15,7 @@ import {
   RawClient,
   StatusError,
   parseEndpoint,
-  wireTransport,
+  proxyAwareTransport,
   type ClientOptions,
   type FailedAttempt,
   type TlsOptions,
@@ -153,7 +153,7 @@ export class Clients {
     const tls = secure ? material : undefined;
     return {
       endpoints: this.#usable(endpoints),
-      transport: wireTransport,
+      transport: proxyAwareTransport,
       waitForReady: true,
       ...(tls === undefined ? {} : { tls }),
       ...(config.auth === undefined

@@ -1,8 +1,6 @@
 /** Endpoints from DNS: SRV records of `_etcd-client-ssl._tcp` (https) and `_etcd-client._tcp` (http). */
-import { resolveSrv } from 'node:dns/promises';
-import { readFile } from 'node:fs/promises';
 import { fromText, quote, type ByteString } from '@kv/cli';
-import { searchDns } from '@kv/wire/dns-search';
+import { srvRecordsOf } from '@kv/rpc/network';
 import { ExitCode, ExitError } from '../exit.js';
 
 /** Both look-ups failing is an error; finding nothing is not. */
@@ -32,7 +30,6 @@ export async function discoverEndpoints(
 }
 
 async function endpoints(scheme: string, name: string): Promise<string[]> {
-  const resolvConf = await readFile('/etc/resolv.conf', 'utf8').catch(() => '');
-  const records = await searchDns(name, resolvConf, resolveSrv);
+  const records = await srvRecordsOf(name);
   return records.map(({ name: host, port }) => `${scheme}://${host.replace(/\.$/, '')}:${port}`);
 }

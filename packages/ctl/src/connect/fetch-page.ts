@@ -1,7 +1,8 @@
 /** A page that a member serves over HTTP beside gRPC, with the TLS files of the command line. */
-import { Agent, get, type RequestOptions } from 'node:https';
+import { get, type RequestOptions } from 'node:https';
 import { get as getPlain } from 'node:http';
 import { toText, type ByteString } from '@kv/cli';
+import { httpAgent } from '@kv/rpc/network';
 import { readFile, type ClientConfig } from './config.js';
 
 /** A page of metrics is some hundred kilobytes. */
@@ -23,14 +24,14 @@ export async function fetchPage(
   timeoutMs?: number,
 ): Promise<Page> {
   const isSecure = url.startsWith('https://');
-  const agent = new Agent({
+  const agent = httpAgent(isSecure, {
     ...(tls.cert === '' ? {} : { cert: Buffer.from(await readFile(tls.cert)) }),
     ...(tls.key === '' ? {} : { key: Buffer.from(await readFile(tls.key)) }),
     ...(tls.cacert === '' ? {} : { ca: Buffer.from(await readFile(tls.cacert)) }),
     rejectUnauthorized: !tls.insecureSkipVerify,
   });
   const options: RequestOptions = {
-    ...(isSecure ? { agent } : {}),
+    agent,
     ...(timeoutMs === undefined ? {} : { signal: AbortSignal.timeout(timeoutMs) }),
   };
   return new Promise((resolve, reject) => {

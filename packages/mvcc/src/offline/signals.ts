@@ -4,7 +4,9 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+/** Under `nohup`, which the programs' launchers report in this variable, SIGHUP must not interrupt anything. */
+const SIGNALS: readonly NodeJS.Signals[] =
+  process.env['KV_NOHUP'] === '1' ? ['SIGINT', 'SIGTERM'] : ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
 /**
  * Cleans up after a signal. A listener returns `later` if its work must not be interrupted, and must then raise the

@@ -6,6 +6,7 @@ import { KvError } from '@kv/client/raw';
 import type { RawClient, TlsOptions } from '@kv/client/raw';
 import type { Logger, Random } from '@kv/member/ports';
 import { kvService, watchService } from '@kv/proto';
+import { httpAgent } from '@kv/rpc/network';
 import type { HttpHandler, HttpReply, PrometheusMetrics } from '@kv/server/listening';
 
 export interface PageOptions {
@@ -95,6 +96,7 @@ async function memberMetrics(
   try {
     const body = await new Promise<string>((resolve, reject) => {
       const options = {
+        agent: httpAgent(url.startsWith('https:')),
         timeout: WATCH_MS_MAX,
         rejectUnauthorized: tls?.insecureSkipVerify !== true,
         ...(tls?.ca === undefined ? {} : { ca: Buffer.from(tls.ca) }),

@@ -1,6 +1,6 @@
 /** `etcd grpc-proxy start`: puts the parts together, from the listener to the members. */
 import { readFileSync } from 'node:fs';
-import { RawClient } from '@kv/client/raw';
+import { RawClient, proxyAwareTransport } from '@kv/client/raw';
 import type { FlagSet } from '@kv/cli';
 import { systemClock, systemRandom } from '@kv/member/ports';
 import type { Logger } from '@kv/member/ports';
@@ -84,6 +84,7 @@ async function serve(setup: Setup): Promise<RunningProxy> {
   const towards = upstreamTls(flags, logger);
   const clientOptions = {
     endpoints: await endpointsOf(flags, logger),
+    transport: proxyAwareTransport,
     timeoutMs: Infinity,
     requestBytesMax: options.sendBytesMax,
     responseBytesMax: options.receiveBytesMax,

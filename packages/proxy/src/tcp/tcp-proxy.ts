@@ -6,6 +6,7 @@ import { connect, createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import type { Logger, Random } from '@kv/member/ports';
 import { bindingsOf, listenOn } from '@kv/server/listening';
+import { withLookup } from '@kv/rpc/network';
 import { listenAddress } from '../addresses.js';
 import type { SrvRecord } from '../discovery.js';
 import { listenError } from '../errors.js';
@@ -123,7 +124,9 @@ export class TcpProxy {
 
   #dial({ record }: Remote): Promise<Socket> {
     return new Promise((resolve, reject) => {
-      const socket = connect({ ...SOCKET_OPTIONS, host: record.name, port: record.port });
+      const socket = withLookup((lookup) =>
+        connect({ ...SOCKET_OPTIONS, ...lookup, host: record.name, port: record.port }),
+      );
       this.#own(socket);
       socket.setTimeout(CONNECT_MS_MAX, () => {
         socket.destroy(new Error('i/o timeout'));

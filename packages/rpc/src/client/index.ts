@@ -20,4 +20,10 @@ export { PulledStream } from './pulled-stream.js';
 export type { StreamControl } from './pulled-stream.js';
 export { StatusError } from './status-error.js';
 export type { StatusErrorOptions } from './status-error.js';
-export { explainFailure, socketTransport, tlsProblem, wireTransport } from './transport.js';
+export {
+  explainFailure,
+  proxyAwareTransport,
+  socketTransport,
+  tlsProblem,
+  wireTransport,
+} from './transport.js';

@@ -4,6 +4,7 @@
  */
 import { connect, type Socket } from 'node:net';
 import { FrameType, CLIENT_PREFACE } from '../http2/frame.js';
+import { withLookup } from '../network/lookup.js';
 import { ConnectionError, connectionError } from './connection-error.js';
 import type { Endpoint, TlsOptions } from './port.js';
 import { connectTls } from './tls.js';
@@ -21,14 +22,15 @@ export async function probe(
   endpoint: Endpoint,
   tls: TlsOptions,
 ): Promise<ConnectionError | undefined> {
-  const where = addressOf(endpoint);
+  const plain = (): Socket =>
+    withLookup((lookup) => connect({ ...addressOf(endpoint), ...lookup }));
   const problem = endpoint.secure
-    ? await firstAnswer(connectTls(where, endpoint, tls), 'secureConnect')
-    : await firstAnswer(connect(where), 'connect');
+    ? await firstAnswer(secure(endpoint, tls), 'secureConnect')
+    : await firstAnswer(plain(), 'connect');
   if (problem === undefined || problem.code !== undefined) return problem;
   if (endpoint.secure) {
     // A server that does not know what a handshake is hangs up as well.
-    const speaksPlainly = (await firstAnswer(connect(where), 'connect')) === undefined;
+    const speaksPlainly = (await firstAnswer(plain(), 'connect')) === undefined;
     return speaksPlainly
       ? new ConnectionError('tlsNotSupported', 'the server does not speak TLS', { cause: problem })
       : problem;
@@ -48,9 +50,12 @@ export function addressOf({
     : { host: address.host, port: address.port };
 }
 
+const secure = (endpoint: Endpoint, tls: TlsOptions): Socket =>
+  withLookup((lookup) => connectTls({ ...addressOf(endpoint), ...lookup }, endpoint, tls));
+
 /** Whether a TLS handshake gets anywhere; whose certificate it is does not matter here. */
 export async function speaksTls(endpoint: Endpoint): Promise<boolean> {
-  const socket = connectTls(addressOf(endpoint), endpoint, { insecureSkipVerify: true });
+  const socket = secure(endpoint, { insecureSkipVerify: true });
   return new Promise((resolve) => {
     const finish = (answer: boolean): void => {
       socket.destroy();

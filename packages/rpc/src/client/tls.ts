@@ -1,11 +1,15 @@
 /** TLS sockets for the wire transport; a module of its own so that plaintext programs do not load `node:tls`. */
+import type { Socket } from 'node:net';
 import * as tls from 'node:tls'; // In a browser, import '@kv/client/browser'.
 import { systemAuthorities } from '../tls/system-authorities.js';
 import type { Endpoint, TlsOptions } from './port.js';
 
 /** An HTTP/2 connection by ALPN. Certificate and name are checked unless `insecureSkipVerify`. */
 export function connectTls(
-  where: { readonly path: string } | { readonly host: string; readonly port: number },
+  where:
+    | { readonly socket: Socket }
+    | { readonly path: string }
+    | { readonly host: string; readonly port: number },
   endpoint: Endpoint,
   options: TlsOptions,
 ): tls.TLSSocket {

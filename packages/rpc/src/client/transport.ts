@@ -2,10 +2,9 @@
  * gRPC over HTTP/2 written on plain sockets: the default transport, for programs that run for milliseconds or make many calls.
  *
  * Loading `node:http2` takes about 20 ms and grpc-js 40, longer than a whole put. This loads in two. It speaks plaintext over TCP and
- * Unix sockets, and TLS through `node:tls`, which it imports only then. What it leaves to grpc-js: proxies, compression,
+ * Unix sockets, and TLS through `node:tls`, which it imports only then. What it leaves to grpc-js: compression,
  * load balancing, channelz.
  */
-import type { Socket } from 'node:net';
 import type {
   CallOptions,
   Channel,
@@ -21,6 +20,7 @@ import { StatusError } from './status-error.js';
 import { Call, type RequestHead } from './call.js';
 import { GoneAway } from './gone-away.js';
 import { Link, type LinkSocket } from './link.js';
+import { openSocket, proxyOf } from './open-socket.js';
 import { PulledStream } from './pulled-stream.js';
 
 /** Pause before connecting again: doubles from the first to the last, give or take a fifth (gRPC's connection-backoff has 1 s to 120 s; a command has 5 s). */
@@ -30,8 +30,16 @@ const BACKOFF_LAST_MS = 5_000;
 const LINKS_MAX = 256;
 
 export const wireTransport: Transport = {
-  channel: (endpoint, options) => new WireChannel(endpoint, options),
+  channel: (endpoint, options) => new WireChannel(endpoint, options, 'direct'),
 };
+
+/** The same transport, but it connects through the proxy in `HTTPS_PROXY` unless `NO_PROXY` covers the endpoint, as etcd's client does. */
+export const proxyAwareTransport: Transport = {
+  channel: (endpoint, options) => new WireChannel(endpoint, options, 'proxyAware'),
+};
+
+/** How a channel gets its sockets. */
+type Route = 'direct' | 'proxyAware' | (() => LinkSocket);
 
 /** The same transport over sockets that the caller makes, such as a pipe to another thread. The endpoint only names the connection. */
 export function socketTransport(open: () => LinkSocket): Transport {
@@ -50,8 +58,11 @@ interface Waiter {
 class WireChannel implements Channel {
   readonly endpoint: Endpoint;
   readonly #options: ChannelOptions;
-  /** Undefined if the channel connects to the endpoint's address. */
-  readonly #openOwn: (() => LinkSocket) | undefined;
+  readonly #route: Route;
+  /** Ends the setup of a tunnel when the channel is closed. */
+  readonly #closing = new AbortController();
+  /** Whether the last attempt went to the endpoint's own address. Only then may a probe connect there too. */
+  #isDirect = false;
   readonly #waiters = new Set<Waiter>();
   /** All that have a socket. */
   readonly #links = new Set<Link>();
@@ -67,9 +78,9 @@ class WireChannel implements Channel {
   /** Grows when a server complains. */
   #keepAliveMs: number;
 
-  constructor(endpoint: Endpoint, options: ChannelOptions, open?: () => LinkSocket) {
+  constructor(endpoint: Endpoint, options: ChannelOptions, route: Route) {
     this.endpoint = endpoint;
-    this.#openOwn = open;
+    this.#route = route;
     this.#options = options;
     this.#keepAliveMs = options.keepAliveMs;
   }
@@ -137,11 +148,7 @@ class WireChannel implements Channel {
   #connect(): void {
     if (this.#isClosed || this.#isConnecting || this.#retry !== undefined) return;
     this.#isConnecting = true;
-    const opening: Promise<LinkSocket> =
-      this.#openOwn === undefined
-        ? openSocket(this.endpoint, this.#options)
-        : Promise.resolve().then(this.#openOwn);
-    opening.then(
+    this.#openSocket().then(
       (socket) => {
         if (this.#isClosed) socket.destroy();
         else this.#attach(socket);
@@ -150,6 +157,14 @@ class WireChannel implements Channel {
         this.#failed(asError(error));
       },
     );
+  }
+
+  async #openSocket(): Promise<LinkSocket> {
+    const route = this.#route;
+    const proxy = await (route === 'proxyAware' ? proxyOf(this.endpoint) : undefined);
+    if (typeof route === 'function') return route();
+    this.#isDirect = proxy === undefined;
+    return openSocket(this.endpoint, this.#options.tls, proxy, this.#closing.signal);
   }
 
   #attach(socket: LinkSocket): void {
@@ -245,7 +260,7 @@ class WireChannel implements Channel {
     const reason = connectionError(error);
     if (!this.isReady) {
       // The server accepts and hangs up before HTTP/2 begins: it wants TLS, or does not know it.
-      const isVague = reason.code === undefined && this.#openOwn === undefined;
+      const isVague = reason.code === undefined && this.#isDirect;
       const explained = this.#lastError === this.#explained ? this.#explained : undefined;
       this.#showFailure(isVague ? (explained ?? reason) : reason);
       if (isVague) this.#explain(reason);
@@ -365,6 +380,7 @@ class WireChannel implements Channel {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#closing.abort();
     this.#current = undefined;
     clearTimeout(this.#retry);
     for (const waiter of [...this.#waiters]) waiter.reject(closedError());
@@ -392,16 +408,6 @@ export async function explainFailure(
 ): Promise<ConnectionError | undefined> {
   const { probe } = await import('./probe.js');
   return probe(endpoint, tls);
-}
-
-async function openSocket(endpoint: Endpoint, options: ChannelOptions): Promise<Socket> {
-  const where =
-    endpoint.address.kind === 'unix'
-      ? { path: endpoint.address.path }
-      : { host: endpoint.address.host, port: endpoint.address.port };
-  if (!endpoint.secure) return process.getBuiltinModule('node:net').connect(where);
-  const { connectTls } = await import('./tls.js');
-  return connectTls(where, endpoint, options.tls);
 }
 
 function notReady(endpoint: Endpoint): StatusError {

@@ -3,7 +3,7 @@
  * afterwards.
  */
 import { join, resolve, sep } from 'node:path';
-import { ContinuousBackup, lineageFile, openTarget, tryOutInThread } from '@kv/backup';
+import { ContinuousBackup, lineageFile, openPlace, tryOutInThread } from '@kv/backup';
 import { hexOf } from '@kv/member';
 import type { Clock, Logger, Member, Metrics } from '@kv/member';
 import type { BackupConfig } from '../config/backup.js';
@@ -27,7 +27,7 @@ const SCRATCH = 'backup-trial';
 
 /** Starts the backup. Rejects with a BackupError if the address is invalid or the S3 client is not installed. */
 export async function openBackup(
-  { address, settings }: BackupConfig,
+  { address, settings, isIsolated }: BackupConfig,
   member: Member,
   { dataDir, isEmbedded, ...ports }: BackupPorts,
 ): Promise<ContinuousBackup> {
@@ -42,11 +42,11 @@ export async function openBackup(
   }
   // Each cluster writes into a subfolder named after its id, so that several clusters can share one `--backup-dir`.
   const below = hexOf(source.clusterId);
-  const place = { address, below, folder: join(dataDir, 'member', SCRATCH) };
+  const place = { address, below, isIsolated, folder: join(dataDir, 'member', SCRATCH) };
   const backup = new ContinuousBackup({
     ...ports,
     source,
-    target: await openTarget(address, below),
+    target: await openPlace(place),
     settings,
     lineage: lineageFile(dataDir, isEmbedded),
     tryOut: tryOutInThread(place, source),

@@ -5,4 +5,6 @@ export interface BackupConfig {
   /** A directory, or `s3://bucket/prefix`. */
   readonly address: string;
   readonly settings: BackupSettings;
+  /** Whether a helper process accesses the directory. The daemon sets this; an embedded store starts no process in its application. */
+  readonly isIsolated?: boolean;
 }

@@ -1,8 +1,9 @@
 /** Gives a member that repairs itself (`--autopilot`) what it needs of the daemon: the peer listeners, the disk, a login and the backup. */
 import { randomUUID } from 'node:crypto';
-import { openTarget } from '@kv/backup';
+import { openPlace } from '@kv/backup';
 import { errorOf, hexOf } from '@kv/member';
 import type { MemberConfig, RepairHost } from '@kv/member';
+import type { BackupConfig } from '../config/backup.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { withPublished } from '../join/addresses.js';
 import type { JoinSettings } from '../join/credentials.js';
@@ -26,8 +27,7 @@ export function repairHost(
     setAside: (lost) => setAside({ dataDir, walDir, lost, now: new Date() }),
     ...(repairLogin && { logIn: (urls) => logIn(repairLogin, config, urls) }),
     ...(backup && {
-      findBackup: (clusterId, isAny) =>
-        findBackup(backup.address, isAny === true ? '' : hexOf(clusterId)),
+      findBackup: (clusterId, isAny) => findBackup(backup, isAny === true ? '' : hexOf(clusterId)),
     }),
   };
 }
@@ -64,9 +64,9 @@ async function logIn(
 }
 
 /** `below` is the subfolder of one cluster, or empty for all. Files of other programs may lie beside those subfolders. */
-async function findBackup(address: string, below: string): Promise<string | undefined> {
+async function findBackup(backup: BackupConfig, below: string): Promise<string | undefined> {
   try {
-    const target = await openTarget(address, below);
+    const target = await openPlace({ ...backup, below });
     try {
       const isBackup = ({ name }: { readonly name: string }): boolean =>
         below !== '' || /^[\da-f]{8,16}\//.test(name);

@@ -1,6 +1,6 @@
 /**
  * Tests that the discovery client uses TLS exactly where etcd's client does (v3.7.1 client/v3/config.go, client.go),
- * and gives clear errors for unusable settings. The tests inspect the options that are passed to grpc-js. Calls to a
+ * and gives clear errors for unusable settings. The tests inspect the options that are passed to the transport. Calls to a
  * real service are in the daemon's e2e tests.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -55,9 +55,7 @@ describe('TLS', () => {
   const caFile = join(directory, 'ca.pem');
   writeFileSync(caFile, '');
   const isSecure = (endpoint: string, settings: Partial<TokenDiscovery>): boolean =>
-    discoveryAccess({ ...defaults, ...settings })(
-      discoveryEndpoint(endpoint),
-    ).credentials._isSecure();
+    discoveryAccess({ ...defaults, ...settings })(discoveryEndpoint(endpoint)).endpoint.secure;
 
   it.each<[Partial<TokenDiscovery>, boolean]>([
     [{}, false],
@@ -71,17 +69,14 @@ describe('TLS', () => {
     expect(isSecure('http://a:1', settings)).toBe(false);
   });
 
-  it('verifies the address, and sends no address as a name', () => {
+  it('verifies the address, or the name of the flag', () => {
     const access = discoveryAccess({ ...defaults, insecureTransport: false });
-    expect(access(discoveryEndpoint('127.0.0.1:1')).options).toEqual({
-      'grpc.ssl_target_name_override': 'address.invalid',
-      'grpc.default_authority': '127.0.0.1',
+    expect(access(discoveryEndpoint('[::1]:1'))).toMatchObject({
+      endpoint: { address: { host: '::1', port: 1 } },
+      tls: { serverName: '::1' },
     });
     const named = discoveryAccess({ ...defaults, serverName: 'x' });
-    expect(named(discoveryEndpoint('127.0.0.1:1')).options).toEqual({
-      'grpc.ssl_target_name_override': 'x',
-      'grpc.default_authority': 'x',
-    });
+    expect(named(discoveryEndpoint('127.0.0.1:1')).tls.serverName).toBe('x');
   });
 
   it.each<[Partial<TokenDiscovery>, string]>([

@@ -1,15 +1,7 @@
 /**
- * A minimal client for the etcd cluster that acts as the discovery service. It uses grpc-js, which the second transport
- * needs anyway, because the package order does not allow this package to import `@kv/client`.
+ * A minimal client for the etcd cluster that acts as the discovery service. The package order does not allow this package
+ * to import `@kv/client`.
  */
-import {
-  Client,
-  connectivityState,
-  Metadata,
-  status,
-  type ChannelOptions,
-  type ServiceError,
-} from '@grpc/grpc-js';
 import {
   authService,
   AuthenticateRequest,
@@ -19,9 +11,16 @@ import {
   type UnaryMethod,
 } from '@kv/proto';
 import { MemberError, errorOf, textOf, utf8 } from '@kv/member';
-import type { Clock, Timer } from '@kv/member';
-import { denied, discoveryAccess, type DiscoveryTls } from './discovery-credentials.js';
-import { discoveryEndpoint, type DiscoveryEndpoint } from './discovery-endpoint.js';
+import type { Clock } from '@kv/member';
+import { RpcCode, StatusError, proxyAwareTransport } from '@kv/rpc/client';
+import type { CallOptions, Channel } from '@kv/rpc/client';
+import {
+  denied,
+  discoveryAccess,
+  type DiscoveryAccess,
+  type DiscoveryTls,
+} from './discovery-credentials.js';
+import { discoveryEndpoint } from './discovery-endpoint.js';
 import type { DiscoveryService, FoundRecord } from './token-discovery.js';
 
 /** The values of the `--discovery-*` flags. */
@@ -46,19 +45,24 @@ export interface TokenDiscovery extends DiscoveryTls {
  * The gRPC status codes with which the service rejects a login (authentication disabled, wrong password) or an expired
  * token.
  */
-const NOT_ENABLED: number = status.FAILED_PRECONDITION;
-const LOGIN_REJECTED: number = status.INVALID_ARGUMENT;
-const TOKEN_UNKNOWN: number = status.UNAUTHENTICATED;
+const NOT_ENABLED: number = RpcCode.failedPrecondition;
+const LOGIN_REJECTED: number = RpcCode.invalidArgument;
+const TOKEN_UNKNOWN: number = RpcCode.unauthenticated;
+
+/** The longest delay of a timer, which stands for never. */
+const NEVER_MS: number = 2 ** 31 - 1;
+const RESPONSE_BYTES_MAX: number = 4 * 1024 * 1024;
 
 interface Connection {
-  readonly endpoint: DiscoveryEndpoint;
-  readonly client: Client;
+  readonly access: DiscoveryAccess;
+  /** The channel of the last call, if there was one. */
+  channel?: Channel;
 }
 
 /** Sends each request to the endpoints in order until one responds, starting with the endpoint that responded last. */
 export class DiscoveryClient implements DiscoveryService {
   readonly #settings: TokenDiscovery;
-  readonly #clock: Pick<Clock, 'wallMs' | 'after'>;
+  readonly #clock: Pick<Clock, 'after'>;
   #connections: readonly Connection[];
   /**
    * The token from the last login. It is empty if the service has authentication disabled, and undefined if a login is
@@ -67,22 +71,16 @@ export class DiscoveryClient implements DiscoveryService {
   #token: string | undefined;
 
   /** Throws `discovery_denied` if the settings contradict each other or the TLS files cannot be read. */
-  constructor(settings: TokenDiscovery, clock: Pick<Clock, 'wallMs' | 'after'>) {
+  constructor(settings: TokenDiscovery, clock: Pick<Clock, 'after'>) {
     if (settings.authToken !== '' && (settings.user !== '' || settings.password !== '')) {
       throw denied('Username/Password and Token configurations are mutually exclusive');
     }
     this.#settings = settings;
     this.#clock = clock;
     const accessTo = discoveryAccess(settings);
-    const pings = pingOptions(settings);
-    this.#connections = settings.endpoints.map((text) => {
-      const endpoint = discoveryEndpoint(text);
-      const { credentials, options } = accessTo(endpoint);
-      return {
-        endpoint,
-        client: new Client(endpoint.target, credentials, { ...pings, ...options }),
-      };
-    });
+    this.#connections = settings.endpoints.map((text) => ({
+      access: accessTo(discoveryEndpoint(text)),
+    }));
   }
 
   async get(key: string): Promise<string | undefined> {
@@ -107,7 +105,7 @@ export class DiscoveryClient implements DiscoveryService {
   }
 
   close(): void {
-    for (const { client } of this.#connections) client.close();
+    for (const { channel } of this.#connections) channel?.close();
   }
 
   async #range(request: RangeRequest): Promise<readonly FoundRecord[]> {
@@ -142,9 +140,8 @@ export class DiscoveryClient implements DiscoveryService {
     request: Q,
     isRepeated = false,
   ): Promise<R> {
-    const metadata = new Metadata();
     const token = await this.#tokenFor(connection);
-    if (token !== '') metadata.set('token', token);
+    const metadata = token === '' ? [] : [['token', token] as const];
     try {
       const { requestTimeoutMs } = this.#settings;
       return await this.#unary(connection, method, request, metadata, requestTimeoutMs);
@@ -170,7 +167,7 @@ export class DiscoveryClient implements DiscoveryService {
     const timeoutMs = dialTimeoutMs === 0 ? requestTimeoutMs : dialTimeoutMs;
     try {
       const method = authService.authenticate;
-      const { token } = await this.#unary(connection, method, login, new Metadata(), timeoutMs);
+      const { token } = await this.#unary(connection, method, login, [], timeoutMs);
       return token;
     } catch (error) {
       const code = codeOf(error);
@@ -181,51 +178,61 @@ export class DiscoveryClient implements DiscoveryService {
     }
   }
 
-  #unary<Q, R>(
-    { client, endpoint }: Connection,
+  async #unary<Q, R>(
+    connection: Connection,
     method: UnaryMethod<Q, R>,
     request: Q,
-    metadata: Metadata,
+    metadata: CallOptions['metadata'],
     timeoutMs: number,
   ): Promise<R> {
-    const { dialTimeoutMs } = this.#settings;
-    const deadline = this.#clock.wallMs() + timeoutMs;
-    return new Promise((resolve, reject) => {
-      let dialing: Timer | undefined;
-      const call = client.makeUnaryRequest<Q, R>(
-        `/${method.service}/${method.name}`,
-        (message) => Buffer.from(method.request.encode(message)),
-        (bytes) => method.response.decode(bytes),
-        request,
-        metadata,
-        { deadline },
-        (error: ServiceError | null, response?: R) => {
-          dialing?.cancel();
-          if (error === null && response !== undefined) resolve(response);
-          else reject(error ?? new Error('no response'));
-        },
-      );
-      const giveUp = (): void => {
-        const state = client.getChannel().getConnectivityState(false);
-        if (state === connectivityState.READY) return;
-        reject(new Error(`no connection to ${endpoint.text} within ${dialTimeoutMs} ms`));
-        call.cancel();
-      };
-      if (dialTimeoutMs > 0) dialing = this.#clock.after(dialTimeoutMs, giveUp);
+    const late = new AbortController();
+    const timer = this.#clock.after(timeoutMs, () => {
+      const { text } = connection.access.endpoint;
+      late.abort(new Error(`no response from ${text} within ${timeoutMs} ms`));
     });
+    try {
+      const { signal } = late;
+      const channel = await this.#connected(connection, signal);
+      const path = `/${method.service}/${method.name}`;
+      const bytes = method.request.encode(request);
+      return method.response.decode(
+        await channel.unary(path, bytes, { metadata, signal, timeoutMs }),
+      );
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  /** Makes one attempt to connect, so that the next endpoint is tried at once after a refusal. */
+  async #connected(connection: Connection, signal: AbortSignal): Promise<Channel> {
+    if (connection.channel?.isReady === true) return connection.channel;
+    connection.channel?.close();
+    const { endpoint, tls } = connection.access;
+    const { dialTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs } = this.#settings;
+    const failed = new AbortController();
+    const channel = proxyAwareTransport.channel(endpoint, {
+      tls,
+      keepAliveMs: keepaliveTimeMs || NEVER_MS,
+      keepAliveTimeoutMs: keepaliveTimeoutMs || NEVER_MS,
+      receiveBytesMax: RESPONSE_BYTES_MAX,
+      onState: (state) => {
+        if (state.kind === 'failed') failed.abort(state.error);
+      },
+    });
+    connection.channel = channel;
+    const giveUp = (): void => {
+      failed.abort(new Error(`no connection to ${endpoint.text} within ${dialTimeoutMs} ms`));
+    };
+    const dialing = dialTimeoutMs > 0 ? this.#clock.after(dialTimeoutMs, giveUp) : undefined;
+    try {
+      await channel.whenReady(AbortSignal.any([signal, failed.signal]));
+      return channel;
+    } finally {
+      dialing?.cancel();
+    }
   }
 }
 
-const pingOptions = ({ keepaliveTimeMs, keepaliveTimeoutMs }: TokenDiscovery): ChannelOptions =>
-  keepaliveTimeMs === 0
-    ? {}
-    : {
-        'grpc.keepalive_time_ms': keepaliveTimeMs,
-        'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
-      };
-
 /** Returns the gRPC status code of a failed call, or undefined if the error has none. */
 const codeOf = (error: unknown): number | undefined =>
-  error instanceof Error && 'code' in error && typeof error.code === 'number'
-    ? error.code
-    : undefined;
+  error instanceof StatusError ? error.grpcCode : undefined;

@@ -3,12 +3,9 @@
  * (etcd v3.7.1 client/v3/config.go).
  */
 import { readFileSync } from 'node:fs';
-import { isIP } from 'node:net';
-import { checkServerIdentity } from 'node:tls';
-import { credentials, type ChannelCredentials, type ChannelOptions } from '@grpc/grpc-js';
+import { createSecureContext } from 'node:tls';
 import { MemberError, errorOf } from '@kv/member';
-import { systemAuthorities } from '@kv/rpc';
-import { trustEach } from '../tls/certificate-blocks.js';
+import type { Endpoint, TlsOptions } from '@kv/rpc/client';
 import { systemText } from '../logging/sink.js';
 import type { DiscoveryEndpoint } from './discovery-endpoint.js';
 
@@ -24,17 +21,14 @@ export interface DiscoveryTls {
   readonly serverName: string;
 }
 
-/** The grpc-js credentials and channel options for one endpoint. */
+/** Where and how one endpoint is dialled. */
 export interface DiscoveryAccess {
-  readonly credentials: ChannelCredentials;
-  readonly options: ChannelOptions;
+  readonly endpoint: Endpoint;
+  readonly tls: TlsOptions;
 }
 
-/**
- * The placeholder that is sent as the TLS server name (SNI) when the endpoint is an IP address. grpc-js would send the
- * address, which RFC 6066 §3 forbids and Node 26 refuses. The certificate is still verified against the address.
- */
-const NAME_OF_ADDRESS = 'address.invalid';
+/** The port that gRPC assumes if an endpoint has none. */
+const PORT_DEFAULT = 443;
 
 /**
  * Returns a function that gives the credentials for each endpoint. Throws `discovery_denied` if the TLS files are
@@ -45,15 +39,16 @@ export function discoveryAccess(
 ): (endpoint: DiscoveryEndpoint) => DiscoveryAccess {
   const files = readFiles(settings);
   const otherwise = wantsTls(settings) ? 'tls' : 'plain';
-  return ({ security, serverName: endpointName }) => {
-    if ((security === 'either' ? otherwise : security) === 'plain') {
-      return { credentials: credentials.createInsecure(), options: {} };
-    }
+  return ({ text, target, security, serverName: endpointName }) => {
+    const secure = (security === 'either' ? otherwise : security) === 'tls';
     const serverName = settings.serverName === '' ? endpointName : settings.serverName;
-    const sent = isIP(serverName) === 0 ? serverName : NAME_OF_ADDRESS;
+    const port = Number(/:(\d+)$/.exec(target)?.[1] ?? PORT_DEFAULT);
+    const place: Pick<Endpoint, 'address' | 'authority'> = target.startsWith('unix:')
+      ? { address: { kind: 'unix', path: target.slice('unix:'.length) }, authority: 'localhost' }
+      : { address: { kind: 'tcp', host: endpointName, port }, authority: target };
     return {
-      credentials: tlsOf(files, settings, serverName),
-      options: { 'grpc.ssl_target_name_override': sent, 'grpc.default_authority': serverName },
+      endpoint: { text, secure, ...place },
+      tls: secure ? tlsOf(files, settings, serverName) : {},
     };
   };
 }
@@ -86,13 +81,13 @@ function tlsOf(
   { ca, key, cert }: TlsFiles,
   { certFile, keyFile, caFile, insecureSkipTlsVerify }: DiscoveryTls,
   serverName: string,
-): ChannelCredentials {
+): TlsOptions {
+  const material = { ...(ca && { ca }), ...(key && { key }), ...(cert && { cert }) };
   try {
-    const authorities = ca === undefined ? systemAuthorities().join('\n') : trustEach(ca);
-    return credentials.createSsl(Buffer.from(authorities), key ?? null, cert ?? null, {
-      rejectUnauthorized: !insecureSkipTlsVerify,
-      checkServerIdentity: (_, certificate) => checkServerIdentity(serverName, certificate),
-    });
+    if (key?.length === 0 || cert?.length === 0) throw new Error('the file is empty');
+    // Unusable files are reported now, and not as a failed connection that would be tried again.
+    createSecureContext(material);
+    return { ...material, serverName, insecureSkipVerify: insecureSkipTlsVerify };
   } catch (error) {
     const files = [caFile, keyFile, certFile].filter((path) => path !== '').join(', ');
     throw denied(`${files}: ${errorOf(error).message}`, error);

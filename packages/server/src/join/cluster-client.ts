@@ -12,7 +12,8 @@ import {
   clusterService,
   type UnaryMethod,
 } from '@kv/proto';
-import { ConnectionError, explainFailure, wireTransport } from '@kv/rpc/client';
+import { ConnectionError, explainFailure, proxyAwareTransport } from '@kv/rpc/client';
+import { proxyFor } from '@kv/rpc/network';
 import type { Channel, Endpoint } from '@kv/rpc/client';
 import { invariant } from '@kv/wire';
 import { urlOf } from './addresses.js';
@@ -162,7 +163,7 @@ export class ClusterClient implements ClusterApi {
     const { tls, login } = await readCredentials(this.#options.settings);
     const endpoint = endpointOf(url);
     const failed = new AbortController();
-    const channel = wireTransport.channel(endpoint, {
+    const channel = proxyAwareTransport.channel(endpoint, {
       tls,
       keepAliveMs: 30_000,
       keepAliveTimeoutMs: 10_000,
@@ -194,7 +195,10 @@ export class ClusterClient implements ClusterApi {
     if (code === 'connectionRefused' || code === 'hostNotFound') return connectError(url, error);
     const clientUrls = await this.#options.askAsPeer(url);
     if (clientUrls !== undefined) return peerUrlError(url, clientUrls);
-    const cause = code === undefined ? ((await explainFailure(endpoint, tls)) ?? error) : error;
+    // A probe connects directly, so it says nothing about a connection through a proxy.
+    const isDirect = endpoint.address.kind === 'unix' || !proxyFor('https', endpoint.address);
+    const cause =
+      code === undefined && isDirect ? ((await explainFailure(endpoint, tls)) ?? error) : error;
     // Our members cannot send the TLS alert for a refused certificate. They close the connection after the handshake.
     if (!endpoint.secure || cause.message !== 'connection closed by the server') {
       return connectError(url, cause);

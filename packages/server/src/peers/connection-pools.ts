@@ -1,11 +1,8 @@
 /** The connections to peers that stay open between requests. Each kind of request has its own, so that none waits behind another kind. */
 import type { Agent } from 'node:http';
+import { httpAgent } from '@kv/rpc/network';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
 import { CALL_CONNECTIONS_MAX, PIPELINE_POSTS_MAX } from './limits.js';
-
-// An ES import would load Node's WebSocket client and `fetch`, as http-client.ts explains.
-const { Agent: PlainAgent } = process.getBuiltinModule('node:http');
-const { Agent: SecureAgent } = process.getBuiltinModule('node:https');
 
 /**
  * - `raft`: Raft messages, while the peer has no stream open.
@@ -49,9 +46,9 @@ export class ConnectionPools {
 
   #makeAgent(pool: Pool, isSecure: boolean): Agent {
     const options = { keepAlive: true, maxSockets: CONNECTIONS_MAX[pool] };
-    if (!isSecure) return new PlainAgent(options);
+    if (!isSecure) return httpAgent(false, options);
     const check = this.#tls?.current.checkServerIdentity;
-    return new SecureAgent({
+    return httpAgent(true, {
       ...options,
       // If only the request has this option, Node neither reuses its connection nor counts it towards `maxSockets`.
       ...(check !== undefined && { checkServerIdentity: check }),

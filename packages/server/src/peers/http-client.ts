@@ -6,12 +6,12 @@ import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { PeerError, errorOf, systemClock, type Clock } from '@kv/member';
+import { httpAgent } from '@kv/rpc/network';
 import { explainRefusal } from './certificate-refusal.js';
 import { collect } from './collect-body.js';
 import { ConnectionPools, type Pool } from './connection-pools.js';
 import { afterReading, watchSilence } from './timeouts.js';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
-import { lookUpPeer } from '../tls/host-lookups.js';
 import {
   BODY_BYTES_MAX,
   LATE_RESPONSE_MS_MAX,
@@ -82,7 +82,7 @@ export class HttpClient {
   readonly #tls: ConnectingTls | undefined;
 
   /**
-   * Without `tls`, peers with https URLs are verified against Node's default CAs, and no client certificate is
+   * Without `tls`, peers with https URLs are verified against the machine's CAs, and no client certificate is
    * presented to them.
    */
   constructor(tls?: ConnectingTls, clock: Clock = systemClock) {
@@ -147,7 +147,7 @@ export class HttpClient {
   async upload({ url, headers, bytes, chunks, signal }: HttpUpload): Promise<HttpResponse> {
     const outgoing = this.#request(url, {
       method: 'POST',
-      agent: false,
+      agent: httpAgent(isSecure(url)),
       headers: { ...headers, 'content-length': bytes.toString() },
       timeout: SNAPSHOT_IDLE_MS_MAX,
       signal,
@@ -185,7 +185,11 @@ export class HttpClient {
    * in either case.
    */
   open(url: string, headers: Headers, listener: HttpStreamListener): () => void {
-    const outgoing = this.#request(url, { method: 'GET', agent: false, headers });
+    const outgoing = this.#request(url, {
+      method: 'GET',
+      agent: httpAgent(isSecure(url)),
+      headers,
+    });
     // The idle timeout also applies while the socket is connecting.
     const silence = watchSilence(this.#clock, STREAM_IDLE_MS_MAX, () => {
       outgoing.destroy(new Error(`no data was received for ${STREAM_IDLE_MS_MAX} ms`));
@@ -228,9 +232,7 @@ export class HttpClient {
     const send = isSecure(url) ? secureRequest : request;
     const all = isSecure(url) ? { ...this.#tls?.current, ...options } : options;
     const [, socketPath, host, path = '/'] = SOCKET_URL.exec(url) ?? [];
-    return socketPath === undefined
-      ? send(url, { ...all, lookup: lookUpPeer })
-      : send({ ...all, socketPath, host, path });
+    return socketPath === undefined ? send(url, all) : send({ ...all, socketPath, host, path });
   }
 }
 

@@ -21,6 +21,17 @@ function check(hosts: readonly string[], address: string): Promise<string | unde
 }
 
 describe('the address of a member', () => {
+  it('is accepted without waiting for the names that get no answer', async () => {
+    const hosts = ['dead.example', 'two.example'];
+    const { cert } = selfSignedCertificate({ hosts, alsoClient: true }, 0, 1e12);
+    const never = new Promise<never>(() => undefined);
+    const slow: Resolver = {
+      reverse: () => never,
+      forward: (name) => (name === 'dead.example' ? never : resolver.forward(name)),
+    };
+    expect(await addressProblem(new X509Certificate(cert), '10.0.0.2', slow)).toBeUndefined();
+  });
+
   it.each([
     [[], '10.0.0.9'],
     [['10.0.0.9'], '10.0.0.9'],

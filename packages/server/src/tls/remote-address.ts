@@ -4,7 +4,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { reverse } from 'node:dns/promises';
-import { hostLookups } from './host-lookups.js';
+import { addressesOf } from '@kv/rpc/network';
 
 /** A DNS resolver: the system's, or a fake in tests. Both methods reject if the lookup finds nothing. */
 export interface Resolver {
@@ -16,7 +16,7 @@ export interface Resolver {
 
 export const systemResolver: Resolver = {
   reverse,
-  forward: async (name) => (await hostLookups.addressesOf(name)).map(({ address }) => address),
+  forward: async (name) => (await addressesOf(name)).map(({ address }) => address),
 };
 
 const alternatives = (certificate: X509Certificate, kind: string): readonly string[] =>
@@ -57,13 +57,21 @@ async function isOneOf(
 ): Promise<boolean> {
   const wildcards = names.filter((name) => name.startsWith('*.')).map((name) => name.slice(1));
   const exact = names.filter((name) => !name.startsWith('*.'));
-  const reversed = await resolver.reverse(address).catch((): readonly string[] => []);
-  for (const name of reversed.map((each) => each.replace(/\.$/, ''))) {
-    if (exact.includes(name) || wildcards.some((end) => name.endsWith(end))) return true;
-  }
-  for (const name of exact) {
-    const addresses = await resolver.forward(name).catch((): readonly string[] => []);
-    if (addresses.includes(address)) return true;
-  }
-  return false;
+  const isListed = (name: string): boolean =>
+    exact.includes(name) || wildcards.some((end) => name.endsWith(end));
+  // The lookups run side by side, because a certificate that all members share also lists the names of dead ones.
+  const checks = [
+    resolver
+      .reverse(address)
+      .then((found) => found.some((name) => isListed(name.replace(/\.$/, '')))),
+    ...exact.map(async (name) => (await resolver.forward(name)).includes(address)),
+  ];
+  return new Promise((resolve) => {
+    const settled = checks.map(async (check) => {
+      if (await check) resolve(true);
+    });
+    void Promise.allSettled(settled).then(() => {
+      resolve(false);
+    });
+  });
 }

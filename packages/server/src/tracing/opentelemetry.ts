@@ -50,15 +50,19 @@ interface Resources {
   resourceFromAttributes(attributes: Readonly<Record<string, string>>): object;
 }
 
-interface Exporter {
-  readonly OTLPTraceExporter: Constructor<object>;
+export interface SpanSerializer {
+  serializeRequest(spans: readonly object[]): Uint8Array | undefined;
+}
+
+interface Transformer {
+  readonly ProtobufTraceSerializer: SpanSerializer;
 }
 
 export interface OpenTelemetry {
   readonly api: Api;
   readonly sdk: Sdk;
   readonly resources: Resources;
-  readonly exporter: Exporter;
+  readonly transformer: Transformer;
 }
 
 /** The OpenTelemetry packages, in versions that work together. The latest versions of all of them do not. */
@@ -66,7 +70,7 @@ const PACKAGES: Readonly<Record<keyof OpenTelemetry, readonly [name: string, ver
   api: ['@opentelemetry/api', '1.9'],
   sdk: ['@opentelemetry/sdk-trace-node', '2.12'],
   resources: ['@opentelemetry/resources', '2.12'],
-  exporter: ['@opentelemetry/exporter-trace-otlp-grpc', '0.223'],
+  transformer: ['@opentelemetry/otlp-transformer', '0.223'],
 };
 
 export type LoadPackage = (name: string) => Promise<unknown>;
@@ -75,8 +79,10 @@ export type LoadPackage = (name: string) => Promise<unknown>;
  * Loads the OpenTelemetry packages. If they are missing, rejects with an error that gives the command to install them.
  */
 export async function loadOpenTelemetry(load: LoadPackage): Promise<OpenTelemetry> {
-  const [api, sdk, resources, exporter] = await Promise.all(
-    [PACKAGES.api, PACKAGES.sdk, PACKAGES.resources, PACKAGES.exporter].map(([name]) => load(name)),
+  const [api, sdk, resources, transformer] = await Promise.all(
+    [PACKAGES.api, PACKAGES.sdk, PACKAGES.resources, PACKAGES.transformer].map(([name]) =>
+      load(name),
+    ),
   ).catch((error: unknown) => {
     const command = Object.values(PACKAGES).map(([name, version]) => `${name}@${version}`);
     throw new Error(
@@ -84,5 +90,5 @@ export async function loadOpenTelemetry(load: LoadPackage): Promise<OpenTelemetr
       { cause: error },
     );
   });
-  return { api, sdk, resources, exporter } as OpenTelemetry;
+  return { api, sdk, resources, transformer } as OpenTelemetry;
 }

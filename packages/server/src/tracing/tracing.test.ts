@@ -43,7 +43,6 @@ function telemetry() {
   const all = {
     ...Object.fromEntries([...parts, 'AlwaysOffSampler'].map((name) => [name, part(name)])),
     NodeTracerProvider,
-    OTLPTraceExporter: part('exporter'),
     resourceFromAttributes: (attributes: object) => attributes,
     ROOT_CONTEXT: 'root',
     trace: { setSpanContext: (_: unknown, span: unknown) => span },
@@ -117,7 +116,6 @@ it('each call has a span with its name, its parent and how it ended', async () =
       attributes: rpc('Watch', 'OK'),
     },
   ]);
-  expect(made).toContainEqual(['exporter', { url: 'http://c:4317' }]);
   expect(made).toContainEqual(['TraceIdRatioBasedSampler', 0.000005]);
   const resource = { 'service.name': 'etcd', 'service.instance.id': 'i' };
   expect(made).toContainEqual(['provider', expect.objectContaining({ resource })]);

@@ -4,12 +4,14 @@
  */
 import { setTimeout } from 'node:timers/promises';
 import type { Service } from '@kv/rpc';
+import { CollectorExporter } from './collector-exporter.js';
+import { collectorSettings } from './collector-settings.js';
 import { loadOpenTelemetry } from './opentelemetry.js';
 import type { LoadPackage, OpenTelemetry, Span, TraceContext } from './opentelemetry.js';
 import { tracedService } from './traced-service.js';
 
 export interface TracingSettings {
-  /** The `host:port` of a collector that accepts OTLP over gRPC without TLS. */
+  /** The `host:port` of a collector that accepts OTLP over gRPC. */
   readonly address: string;
   readonly serviceName: string;
   /** The value of the resource attribute `service.instance.id`. If empty, the attribute is omitted. */
@@ -33,13 +35,17 @@ export type StartSpan = (service: string, method: string, parent: string | undef
 
 const SPAN_KIND_SERVER = 1;
 
-/** Starts tracing. Rejects if the OpenTelemetry packages are not installed. */
+/** Starts tracing. Rejects if the OpenTelemetry packages are not installed, or if a TLS file cannot be read. */
 export async function openTracing(
   settings: TracingSettings,
   load: LoadPackage = (name) => import(name),
 ): Promise<Tracing> {
   const telemetry = await loadOpenTelemetry(load);
-  const provider = makeProvider(telemetry, settings);
+  const exporter = new CollectorExporter(
+    collectorSettings(settings.address, process.env),
+    telemetry.transformer.ProtobufTraceSerializer,
+  );
+  const provider = makeProvider(telemetry, settings, exporter);
   const tracer = provider.getTracer('etcd');
   const start: StartSpan = (service, method, parent) =>
     tracer.startSpan(
@@ -56,13 +62,15 @@ export async function openTracing(
     async close(graceMs) {
       const late = setTimeout(graceMs, undefined, { ref: false });
       await Promise.race([provider.shutdown().catch(() => undefined), late]);
+      await exporter.shutdown();
     },
   };
 }
 
 function makeProvider(
-  { sdk, resources, exporter }: OpenTelemetry,
-  { address, serviceName, instanceId, samplesPerMillion }: TracingSettings,
+  { sdk, resources }: OpenTelemetry,
+  { serviceName, instanceId, samplesPerMillion }: TracingSettings,
+  exporter: CollectorExporter,
 ): InstanceType<OpenTelemetry['sdk']['NodeTracerProvider']> {
   const root =
     samplesPerMillion === 0
@@ -74,9 +82,7 @@ function makeProvider(
       ...(instanceId === '' ? {} : { 'service.instance.id': instanceId }),
     }),
     sampler: new sdk.ParentBasedSampler({ root }),
-    spanProcessors: [
-      new sdk.BatchSpanProcessor(new exporter.OTLPTraceExporter({ url: `http://${address}` })),
-    ],
+    spanProcessors: [new sdk.BatchSpanProcessor(exporter)],
   });
 }
 

@@ -2,8 +2,8 @@
  * Chooses the addresses to bind for the host of a listen URL. They are the ones that Go's `net.Listen("tcp", ...)`
  * binds.
  */
-import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { addressOf } from '@kv/rpc/network';
 import type { ListenOptions } from 'node:net';
 
 /** The options with which `node:net` binds one address. */
@@ -21,8 +21,7 @@ export async function bindingsOf(host: string, ownFamilyOnly = false): Promise<r
   const only = { host, ipv6Only: ownFamilyOnly };
   if (host === '0.0.0.0' && !ownFamilyOnly) return [{ host: '::', ipv6Only: false }, only];
   if (isIP(host) !== 0) return [only];
-  const { address } = await lookup(host, { order: 'ipv4first' });
-  return [{ host: address, ipv6Only: false }];
+  return [{ host: await addressOf(host), ipv6Only: false }];
 }
 
 /** Listens on the first binding that the system supports. Rejects with the error of the last binding that was tried. */

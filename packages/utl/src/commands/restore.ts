@@ -1,5 +1,4 @@
 /** `snapshot restore`: a new member out of a backup. This file reads the arguments and reports; `restore-operation.ts` does the work. */
-import { lookup } from 'node:dns/promises';
 import { join } from 'node:path';
 import { ExitCode, ExitError } from '@kv/ctl';
 import { Progress, toText } from '@kv/ctl/grammar';
@@ -15,6 +14,7 @@ import {
   type Parsed,
 } from '@kv/member';
 import { runOperation } from '@kv/mvcc/offline';
+import { addressOf } from '@kv/rpc/network';
 import { assertContinuous, historyOf, parseRestoreQuery } from '../continuous-backup.js';
 import { restoreOperation } from '../restore-operation.js';
 import { engineOf } from '../storage-engine.js';
@@ -99,7 +99,7 @@ async function configOf({ flags }: Utility): Promise<MemberConfig> {
   };
   const own = config.initialCluster.find((member) => member.name === name)?.peerUrls ?? [];
   const difference = await findDifference(config.initialAdvertisePeerUrls, own, {
-    network: { resolve: async (host) => (await lookup(host)).address },
+    network: { resolve: addressOf },
     clock: systemClock,
     logger: silentLogger,
   });

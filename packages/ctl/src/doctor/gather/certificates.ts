@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import * as tls from 'node:tls';
 import type { TlsOptions } from '@kv/client/raw';
+import { openTunnel, proxyFor, withLookup } from '@kv/rpc/network';
 import type { Certificate, LocalCertificate, Observed } from '../judge/facts.js';
 import { failed } from './responses.js';
 import { socketFailure, tlsOptionsOf, type Target } from './target.js';
@@ -20,12 +21,18 @@ export async function shakeHands(
 ): Promise<Observed<Handshake>> {
   let socket: tls.TLSSocket | undefined;
   try {
-    socket = tls.connect({
-      ...target.where,
-      ...tlsOptionsOf(target),
-      rejectUnauthorized: false,
-      checkServerIdentity: () => undefined,
-    });
+    const { where } = target;
+    const proxy = 'host' in where && proxyFor('https', where);
+    const place = proxy ? { socket: await openTunnel(proxy, where, signal) } : where;
+    socket = withLookup((lookup) =>
+      tls.connect({
+        ...place,
+        ...lookup,
+        ...tlsOptionsOf(target),
+        rejectUnauthorized: false,
+        checkServerIdentity: () => undefined,
+      }),
+    );
     // A server that wants a client certificate can refuse after the handshake has completed on this side.
     socket.on('error', () => undefined);
     await once(socket, 'secureConnect', { signal });

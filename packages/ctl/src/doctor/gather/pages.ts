@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
+import { httpAgent } from '@kv/rpc/network';
 import type { Backup, Observed } from '../judge/facts.js';
 import { backupOf, failed, fieldOf, offsetOf, type Page } from './responses.js';
 import { NO_RESPONSE, socketFailure, tlsOptionsOf, type Target } from './target.js';
@@ -19,7 +20,7 @@ export async function getPage(
     ...('path' in where ? { socketPath: where.path } : where),
     path,
     signal,
-    agent: false,
+    agent: httpAgent(isTls),
   };
   try {
     const sentMs = Date.now();

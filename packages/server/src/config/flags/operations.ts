@@ -90,7 +90,7 @@ export const TRACING_FLAGS = [
     name: 'distributed-tracing-address',
     type: 'string',
     default: 'localhost:4317',
-    text: 'Host and port of the collector. The member sends OTLP over gRPC, without TLS.',
+    text: 'Host and port of the collector. The member sends OTLP over gRPC, with TLS if OTEL_EXPORTER_OTLP_CERTIFICATE names a CA.',
     fields: { tracing: 'address' },
   },
   {

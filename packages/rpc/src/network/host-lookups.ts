@@ -1,29 +1,28 @@
 /**
- * Looks up the host names of peers, so that a name that gets no answer does not delay the others.
+ * Rations the lookups of the C library, which are needed on other systems than Linux, and for sources such as mDNS.
  *
- * Node runs only two lookups at a time, and cannot cancel one. A member dials an unreachable peer several times a second, so with a name server
+ * Node runs only two of them at a time, and cannot cancel one. A member dials an unreachable peer several times a second, so with a name server
  * that does not answer for that peer, the lookups of all other peers would wait behind an ever longer queue. Therefore all callers share the
  * lookup of a name that is in progress, and the names whose last lookup was slow take turns, which leaves one of Node's two slots free.
  */
-import { ADDRCONFIG, type LookupAddress } from 'node:dns';
-import { lookup } from 'node:dns/promises';
-import type { LookupFunction } from 'node:net';
-import { systemClock, type Clock } from '@kv/member/ports';
+import type { Addresses } from './name-resolver.js';
+
+interface Clock {
+  monotonicMs(): number;
+}
 
 /** The system's resolver gives up on a name server after a second at the earliest. */
 const SLOW_MS = 900;
 
-type Addresses = readonly LookupAddress[];
-
 export class HostLookups {
   readonly #lookUp: (host: string) => Promise<Addresses>;
-  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #clock: Clock;
   readonly #running = new Map<string, Promise<Addresses>>();
   readonly #slowHosts = new Set<string>();
   /** Settles when the last lookup of a slow name has ended. */
   #slowTurn: Promise<unknown> = Promise.resolve();
 
-  constructor(lookUp: (host: string) => Promise<Addresses>, clock: Pick<Clock, 'monotonicMs'>) {
+  constructor(lookUp: (host: string) => Promise<Addresses>, clock: Clock) {
     this.#lookUp = lookUp;
     this.#clock = clock;
   }
@@ -54,23 +53,3 @@ export class HostLookups {
     }
   }
 }
-
-/** The process has one instance, because it has one thread pool. The hint is the one with which Node's sockets look names up. */
-export const hostLookups: HostLookups = new HostLookups(
-  (host) => lookup(host, { all: true, hints: process.platform === 'win32' ? 0 : ADDRCONFIG }),
-  systemClock,
-);
-
-/** The option `lookup` for a socket that connects to a peer. */
-export const lookUpPeer: LookupFunction = (host, options, callback) => {
-  hostLookups.addressesOf(host).then(
-    (addresses) => {
-      const [first] = addresses;
-      if (options.all === true || first === undefined) callback(null, [...addresses]);
-      else callback(null, first.address, first.family);
-    },
-    (error: unknown) => {
-      callback(error as NodeJS.ErrnoException, []);
-    },
-  );
-};

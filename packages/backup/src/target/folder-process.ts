@@ -1,0 +1,102 @@
+/** The helper process of `IsolatedFolder`, which starts it through the entry point `@kv/backup/folder-process`. Its argument is the folder. */
+import { encodeError } from '@kv/threads/worker';
+import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
+import { FolderTarget } from './folder.js';
+
+const target = new FolderTarget(process.argv[2] ?? '');
+const readers = new Map<number, AsyncIterator<Uint8Array, undefined>>();
+const uploads = new Map<number, Upload>();
+
+/** One file that is being written, from chunks that arrive in separate requests. */
+class Upload {
+  readonly #released = new AbortController();
+  readonly #written: Promise<void>;
+  #give: ((chunk: Uint8Array | undefined) => void) | undefined;
+  #onWanted: (() => void) | undefined;
+
+  constructor(name: string) {
+    this.#written = target.write(name, this.#chunks(), this.#released.signal);
+  }
+
+  /** Passes a chunk on, or the end of the file. Settles when the next chunk is wanted, or when the write is over. */
+  step(chunk: Uint8Array | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#onWanted = resolve;
+      this.#written.then(resolve, reject);
+      this.#give?.(chunk);
+    });
+  }
+
+  async release(): Promise<void> {
+    this.#released.abort();
+    this.#give?.(undefined);
+    await this.#written.catch(() => undefined);
+  }
+
+  async *#chunks(): AsyncGenerator<Uint8Array> {
+    while (!this.#released.signal.aborted) {
+      const chunk = await new Promise<Uint8Array | undefined>((resolve) => {
+        this.#give = resolve;
+        this.#onWanted?.();
+      });
+      if (chunk === undefined) return;
+      yield chunk;
+    }
+  }
+}
+
+/** A transfer is unknown if it began in an earlier helper process. Going on without it would lose a part of the file. */
+function known<T>(transfer: T | undefined): T {
+  if (transfer === undefined) throw new Error('the transfer of the backup file was interrupted');
+  return transfer;
+}
+
+async function handle(request: FolderRequest): Promise<unknown> {
+  switch (request.type) {
+    case 'list':
+      return target.list(request.after);
+    case 'remove':
+      return target.remove(request.name);
+    case 'sweep':
+      return target.sweep(request.beforeMs);
+    case 'read': {
+      const reader = target.read(request.name)[Symbol.asyncIterator]();
+      readers.set(request.transfer, reader);
+      return (await reader.next()).value;
+    }
+    case 'next':
+      return (await known(readers.get(request.transfer)).next()).value;
+    case 'write': {
+      const upload = new Upload(request.name);
+      uploads.set(request.transfer, upload);
+      return upload.step(undefined);
+    }
+    case 'chunk':
+      return known(uploads.get(request.transfer)).step(request.bytes);
+    case 'commit':
+      return known(uploads.get(request.transfer)).step(undefined);
+    case 'release':
+      await readers.get(request.transfer)?.return?.();
+      await uploads.get(request.transfer)?.release();
+      readers.delete(request.transfer);
+      uploads.delete(request.transfer);
+      return undefined;
+  }
+}
+
+// The callback drops the error of a member that has exited meanwhile.
+const reply = (message: FromHelper): unknown => process.send?.(message, () => undefined);
+
+// systemd and a terminal signal all processes of a service. The member still needs this one then, to write the end of its backup.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'])
+  process.on(signal, () => undefined);
+// `process.exit` would wait for a call that hangs.
+const terminate = (): unknown => process.kill(process.pid, 'SIGKILL');
+process.on('disconnect', terminate);
+if (!process.connected) terminate();
+process.on('message', ({ id, request }: ToHelper) => {
+  handle(request).then(
+    (value) => reply({ id, value }),
+    (error: unknown) => reply({ id, error: encodeError(error) }),
+  );
+});

@@ -1,0 +1,132 @@
+/**
+ * A backup folder that only a helper process touches. A call into a dead mount cannot be cancelled, and Node does not exit before the calls of
+ * all its threads have returned. In a process of its own, such a call delays neither the member's syncs nor its exit.
+ */
+import { fork, type ChildProcess } from 'node:child_process';
+import { createRequire } from 'node:module';
+import { decodeError } from '@kv/threads';
+import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
+import type { BackupTarget, StoredFile } from './target.js';
+
+/** The helper only passes bytes on, so it needs neither a large young generation nor compiler threads. */
+const NODE_FLAGS = ['--disable-sigusr1', '--max-semi-space-size=1', '--v8-pool-size=1'];
+
+export class IsolatedFolder implements BackupTarget {
+  readonly address: string;
+  readonly #pending = new Map<number, (reply: FromHelper | Error) => void>();
+  /** The first request starts it, and so does the first request after it has died. */
+  #helper: ChildProcess | undefined;
+  #exited: Promise<void> = Promise.resolve();
+  #nextId = 0;
+  #isClosed = false;
+
+  constructor(path: string) {
+    this.address = path;
+  }
+
+  /** Resolves when the helper has exited. A worker thread must wait for that, or the helper remains as a zombie. */
+  get exited(): Promise<void> {
+    return this.#exited;
+  }
+
+  list(after: string = ''): Promise<readonly StoredFile[]> {
+    return this.#request({ type: 'list', after });
+  }
+
+  async *read(name: string): AsyncGenerator<Uint8Array> {
+    const transfer = this.#nextId++;
+    try {
+      let chunk = await this.#request<Uint8Array | undefined>({ type: 'read', transfer, name });
+      while (chunk !== undefined) {
+        yield chunk;
+        chunk = await this.#request({ type: 'next', transfer });
+      }
+    } finally {
+      await this.#release(transfer);
+    }
+  }
+
+  async write(name: string, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    const transfer = this.#nextId++;
+    const abort = (): void => void this.#release(transfer);
+    signal.addEventListener('abort', abort);
+    try {
+      await this.#request({ type: 'write', transfer, name });
+      for await (const bytes of chunks) await this.#request({ type: 'chunk', transfer, bytes });
+      await this.#request({ type: 'commit', transfer });
+    } catch (error) {
+      signal.throwIfAborted();
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', abort);
+      await this.#release(transfer);
+    }
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#request({ type: 'remove', name });
+  }
+
+  sweep(beforeMs: number): Promise<void> {
+    return this.#request({ type: 'sweep', beforeMs });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#helper?.kill('SIGKILL');
+    this.#rejectPending(new Error('the backup folder was closed'));
+  }
+
+  async #release(transfer: number): Promise<void> {
+    if (this.#helper === undefined) return;
+    await this.#request({ type: 'release', transfer }).catch(() => undefined);
+  }
+
+  async #request<T = undefined>(request: FolderRequest): Promise<T> {
+    if (this.#isClosed) throw new Error('the backup folder was closed');
+    const helper = (this.#helper ??= this.#start());
+    const message: ToHelper = { id: this.#nextId++, request };
+    const reply = await new Promise<FromHelper | Error>((resolve) => {
+      this.#pending.set(message.id, resolve);
+      // If the helper could not be started or has died, one of its events settles the request.
+      if (helper.connected) helper.send(message, () => undefined);
+    });
+    this.#pending.delete(message.id);
+    if (reply instanceof Error) throw reply;
+    if (reply.error !== undefined) throw decodeError(reply.error);
+    return reply.value as T;
+  }
+
+  #start(): ChildProcess {
+    // The module is resolved by its package name, because the helper runs compiled code only.
+    const module = createRequire(import.meta.url).resolve('@kv/backup/folder-process');
+    const helper = fork(module, [this.address], {
+      execArgv: NODE_FLAGS,
+      env: { ...process.env, NODE_OPTIONS: '' },
+      serialization: 'advanced',
+      // A helper that hangs must not keep the pipes of the member's output open.
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+    });
+    helper.on('message', (reply: FromHelper) => this.#pending.get(reply.id)?.(reply));
+    this.#exited = new Promise((resolve) => {
+      const ended = (how: string): void => {
+        resolve();
+        if (this.#helper !== helper) return;
+        this.#helper = undefined;
+        this.#rejectPending(new Error(`the helper process for the backup folder ${how}`));
+      };
+      helper.on('error', (error) => {
+        ended(`failed: ${error.message}`);
+      });
+      helper.once('exit', (code, signal) => {
+        ended(`exited with ${signal ?? `code ${String(code)}`}`);
+      });
+    });
+    return helper;
+  }
+
+  #rejectPending(error: Error): void {
+    for (const settle of this.#pending.values()) settle(error);
+  }
+}

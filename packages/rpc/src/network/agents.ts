@@ -1,0 +1,84 @@
+/**
+ * Agents for `node:http` and `node:https` that connect as Go's HTTP client does. They follow the proxy variables, trust the machine's
+ * certificate authorities unless the request names its own, and look names up without occupying a thread.
+ */
+import type { Agent, ClientRequest } from 'node:http';
+import type { AgentOptions, RequestOptions } from 'node:https';
+import type { Duplex } from 'node:stream';
+import { systemAuthorities } from '../tls/system-authorities.js';
+import { lookupOptions } from './lookup.js';
+import { authorityOf, proxyFor, type HostAndPort, type HttpProxy } from './proxy-variables.js';
+import { openTunnel, reachProxy } from './tunnel.js';
+
+// An ES import of node:http would evaluate every export, and so load Node's WebSocket client and `fetch`, which cost 7 MiB.
+const http = process.getBuiltinModule('node:http');
+const https = process.getBuiltinModule('node:https');
+
+type Connected = (error: Error | null, socket: Duplex) => void;
+
+/** Node calls this method of an agent for each request, before the request's head is written. Its types leave the method out. */
+interface AddsRequests {
+  addRequest: (request: ClientRequest, options: RequestOptions) => void;
+}
+
+const targetOf = ({ host, port }: RequestOptions): HostAndPort => ({
+  host: host ?? 'localhost',
+  port: Number(port),
+});
+
+const proxyOf = (scheme: 'http' | 'https', options: RequestOptions): HttpProxy | undefined =>
+  options.socketPath === undefined ? proxyFor(scheme, targetOf(options)) : undefined;
+
+function deliver(socket: Promise<Duplex>, connected: Connected | undefined): void {
+  socket.then(
+    (ready) => connected?.(null, ready),
+    (error: unknown) => connected?.(error as Error, undefined as never),
+  );
+}
+
+class PlainAgent extends http.Agent {
+  /** Without TLS, the proxy gets the whole URL instead of a CONNECT, which most proxies allow only for port 443. */
+  addRequest(request: ClientRequest, options: RequestOptions): void {
+    const proxy = proxyOf('http', options);
+    if (proxy !== undefined) {
+      const host = request.getHeader('host') ?? authorityOf(targetOf(options));
+      request.path = `http://${String(host)}${request.path}`;
+      if (proxy.authorization !== undefined) {
+        request.setHeader('proxy-authorization', proxy.authorization);
+      }
+    }
+    (http.Agent.prototype as unknown as AddsRequests).addRequest.call(this, request, options);
+  }
+
+  override createConnection(
+    options: RequestOptions,
+    connected?: Connected,
+  ): Duplex | null | undefined {
+    const proxy = proxyOf('http', options);
+    if (proxy === undefined) return super.createConnection({ ...options, ...lookupOptions() });
+    deliver(reachProxy(proxy, targetOf(options)), connected);
+    return undefined;
+  }
+}
+
+class SecureAgent extends https.Agent {
+  override createConnection(
+    given: RequestOptions,
+    connected?: Connected,
+  ): Duplex | null | undefined {
+    // Without an explicit value, the variable NODE_TLS_REJECT_UNAUTHORIZED could turn the verification off.
+    const rejectUnauthorized = given.rejectUnauthorized !== false;
+    const hasTrust = !rejectUnauthorized || given.ca !== undefined || 'secureContext' in given;
+    const options = { ...given, rejectUnauthorized, ...(!hasTrust && { ca: systemAuthorities() }) };
+    const proxy = proxyOf('https', options);
+    if (proxy === undefined) return super.createConnection({ ...options, ...lookupOptions() });
+    const secure = (socket: Duplex): Duplex =>
+      super.createConnection({ ...options, socket } as RequestOptions) as Duplex;
+    deliver(openTunnel(proxy, targetOf(options)).then(secure), connected);
+    return undefined;
+  }
+}
+
+/** Without `keepAlive`, the agent opens a connection for each request, and need not be destroyed. */
+export const httpAgent = (isSecure: boolean, options: AgentOptions = {}): Agent =>
+  isSecure ? new SecureAgent(options) : new PlainAgent(options);

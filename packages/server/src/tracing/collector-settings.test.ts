@@ -1,0 +1,33 @@
+/** Tests how the variables of OpenTelemetry are read. A real collector is in the daemon's e2e tests. */
+import { expect, it } from 'vitest';
+import { collectorSettings } from './collector-settings.js';
+
+const file = import.meta.filename;
+
+it('takes the address from the flag alone, and uses no TLS without a file', () => {
+  const env = { OTEL_EXPORTER_OTLP_ENDPOINT: 'https://other:1' };
+  expect(collectorSettings('[::1]:80', env)).toMatchObject({
+    endpoint: { secure: false, address: { host: '::1', port: 80 } },
+    metadata: [],
+    timeoutMs: 10_000,
+  });
+});
+
+it('prefers the variables for traces', () => {
+  const settings = collectorSettings('c:4317', {
+    OTEL_EXPORTER_OTLP_CERTIFICATE: '/nowhere',
+    OTEL_EXPORTER_OTLP_TRACES_CERTIFICATE: file,
+    OTEL_EXPORTER_OTLP_HEADERS: 'Authorization=Basic%20YQ==, nonsense, b = 2',
+    OTEL_EXPORTER_OTLP_TRACES_TIMEOUT: '500',
+  });
+  expect(settings).toMatchObject({ endpoint: { secure: true }, timeoutMs: 500 });
+  expect(settings.metadata).toEqual([
+    ['authorization', 'Basic YQ=='],
+    ['b', '2'],
+  ]);
+});
+
+it('refuses TLS settings that it cannot use, instead of sending traces unencrypted', () => {
+  const settings = (env: NodeJS.ProcessEnv) => () => collectorSettings('c:4317', env);
+  expect(settings({ OTEL_EXPORTER_OTLP_CERTIFICATE: '/nowhere' })).toThrow('open /nowhere');
+});
