@@ -21,7 +21,7 @@ export interface Admin {
 }
 
 /** The parts use the client's endpoints and login, and need no closing: `await adminOf(client).cluster.members()`. */
-export function adminOf(client: Client): Admin {
+export function adminOf(client: Pick<Client, 'raw'>): Admin {
   const raw: unknown = (client as Client | undefined)?.raw;
   if (!(raw instanceof RawClient)) throw wrongArgument('client', 'an open client', client);
   return {
