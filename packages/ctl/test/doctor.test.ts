@@ -146,7 +146,10 @@ describe('two clusters with one ID', () => {
   });
 
   it('save the open store of a withdrawn member before anything is stopped or removed', () => {
-    const waiting = { phase: 'withdrawn', name: 'c', reason: '', peerUrls: [], awaitsRepair: true };
+    const waiting = {
+      ...{ phase: 'withdrawn', name: 'c', reason: '', peerUrls: [], awaitsRepair: true },
+      ...{ hint: undefined, doneBytes: undefined, totalBytes: undefined },
+    };
     const leftOver: Change = { ...identity('2'), endpoint: { waiting, read: failed } };
     const { findings } = judge(identity('1'), identity('1'), leftOver);
     expect(findings.flatMap(({ steps }) => steps)).toEqual([
