@@ -63,7 +63,10 @@ async function call(name, path, body, timeoutMs = 5000) {
   const request = { method: 'POST', body: JSON.stringify(body) };
   const url = `http://127.0.0.1:${portOf(name)}/v3/${path}`;
   try {
-    const response = await fetch(url, { ...request, signal: AbortSignal.timeout(timeoutMs) });
+    const response = await fetch(url, {
+      ...request,
+      signal: globalThis.AbortSignal.timeout(timeoutMs),
+    });
     const result = await response.json();
     return response.ok ? result : undefined;
   } catch {

@@ -60,7 +60,8 @@ async function handle(request: FolderRequest): Promise<unknown> {
     case 'sweep':
       return target.sweep(request.beforeMs);
     case 'read': {
-      const reader = target.read(request.name)[Symbol.asyncIterator]();
+      const file: AsyncIterable<Uint8Array, undefined> = target.read(request.name);
+      const reader = file[Symbol.asyncIterator]();
       readers.set(request.transfer, reader);
       return (await reader.next()).value;
     }

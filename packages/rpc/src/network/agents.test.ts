@@ -73,3 +73,13 @@ it('keeps the bytes of the target that arrive with the response of the proxy', a
   const proxy = proxyFor('https', target, { HTTPS_PROXY: `127.0.0.1:${await portOf(eager)}` });
   expect(proxy && (await text(await openTunnel(proxy, target)))).toBe('first');
 });
+
+it('stops waiting for a silent proxy when the agent is destroyed', async () => {
+  const silent = createServer((socket) => socket.resume());
+  vi.stubEnv('HTTPS_PROXY', `127.0.0.1:${await portOf(silent)}`).stubEnv('NO_PROXY', 'other.test');
+  const agent = httpAgent(true);
+  const failure = once(https.get('https://member.test:1/', { agent }), 'error');
+  await once(silent, 'connection');
+  agent.destroy();
+  expect(String(await failure)).toContain('the attempt was cancelled');
+});

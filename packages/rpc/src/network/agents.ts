@@ -36,7 +36,24 @@ function deliver(socket: Promise<Duplex>, connected: Connected | undefined): voi
   );
 }
 
+/**
+ * Ends the lookups and tunnel setups of an agent that is destroyed, so that they do not keep the process alive. They do outlast a request:
+ * if the first name server is dead, requests with a short timeout succeed only by joining an earlier lookup.
+ */
+function newLifetime(): AbortController {
+  const lifetime = new AbortController();
+  process.getBuiltinModule('node:events').setMaxListeners(0, lifetime.signal);
+  return lifetime;
+}
+
 class PlainAgent extends http.Agent {
+  readonly #lifetime = newLifetime();
+
+  override destroy(): void {
+    this.#lifetime.abort();
+    super.destroy();
+  }
+
   /** Without TLS, the proxy gets the whole URL instead of a CONNECT, which most proxies allow only for port 443. */
   addRequest(request: ClientRequest, options: RequestOptions): void {
     const proxy = proxyOf('http', options);
@@ -55,13 +72,21 @@ class PlainAgent extends http.Agent {
     connected?: Connected,
   ): Duplex | null | undefined {
     const proxy = proxyOf('http', options);
-    if (proxy === undefined) return super.createConnection({ ...options, ...lookupOptions() });
-    deliver(reachProxy(proxy, targetOf(options)), connected);
+    if (proxy === undefined)
+      return super.createConnection({ ...options, ...lookupOptions(this.#lifetime.signal) });
+    deliver(reachProxy(proxy, targetOf(options), this.#lifetime.signal), connected);
     return undefined;
   }
 }
 
 class SecureAgent extends https.Agent {
+  readonly #lifetime = newLifetime();
+
+  override destroy(): void {
+    this.#lifetime.abort();
+    super.destroy();
+  }
+
   override createConnection(
     given: RequestOptions,
     connected?: Connected,
@@ -71,14 +96,15 @@ class SecureAgent extends https.Agent {
     const hasTrust = !rejectUnauthorized || given.ca !== undefined || 'secureContext' in given;
     const options = { ...given, rejectUnauthorized, ...(!hasTrust && { ca: systemAuthorities() }) };
     const proxy = proxyOf('https', options);
-    if (proxy === undefined) return super.createConnection({ ...options, ...lookupOptions() });
+    if (proxy === undefined)
+      return super.createConnection({ ...options, ...lookupOptions(this.#lifetime.signal) });
     const secure = (socket: Duplex): Duplex =>
       super.createConnection({ ...options, socket } as RequestOptions) as Duplex;
-    deliver(openTunnel(proxy, targetOf(options)).then(secure), connected);
+    deliver(openTunnel(proxy, targetOf(options), this.#lifetime.signal).then(secure), connected);
     return undefined;
   }
 }
 
-/** Without `keepAlive`, the agent opens a connection for each request, and need not be destroyed. */
+/** Without `keepAlive`, the agent opens a connection for each request, and need not be destroyed. A destroyed agent cannot be used again. */
 export const httpAgent = (isSecure: boolean, options: AgentOptions = {}): Agent =>
   isSecure ? new SecureAgent(options) : new PlainAgent(options);

@@ -11,8 +11,12 @@ const SETUP_MS_MAX = 10_000;
 const HEAD_BYTES_MAX = 16 * 1024;
 
 /** Resolves with a socket that is connected to the proxy itself, for requests without TLS. */
-export const reachProxy = (proxy: HttpProxy, target: HostAndPort): Promise<Socket> =>
-  setUp(proxy, target, undefined, (socket, done) => {
+export const reachProxy = (
+  proxy: HttpProxy,
+  target: HostAndPort,
+  signal: AbortSignal,
+): Promise<Socket> =>
+  setUp(proxy, target, signal, (socket, done) => {
     socket.once(proxy.scheme === 'https' ? 'secureConnect' : 'connect', done);
   });
 
@@ -58,8 +62,11 @@ async function setUp(
     const giveUp = (): void => {
       socket.destroy(new Error('it did not respond in time'));
     };
+    const cancel = (): void => {
+      socket.destroy(new Error('the attempt was cancelled'));
+    };
     const timer = setTimeout(giveUp, SETUP_MS_MAX).unref();
-    signal?.addEventListener('abort', giveUp);
+    signal?.addEventListener('abort', cancel);
     await new Promise<void>((resolve, reject) => {
       socket.on('error', reject).once('close', () => {
         reject(new Error('it closed the connection'));
@@ -67,7 +74,7 @@ async function setUp(
       begin(socket, resolve);
     }).finally(() => {
       clearTimeout(timer);
-      signal?.removeEventListener('abort', giveUp);
+      signal?.removeEventListener('abort', cancel);
     });
     return socket;
   } catch (cause) {
