@@ -19,6 +19,8 @@ export interface MemberOptions {
   /** Further flags; they win over the others. */
   readonly flags?: readonly string[] | undefined;
   readonly env?: Readonly<Record<string, string>> | undefined;
+  /** See `SideOptions`. */
+  readonly hasOwnSession?: boolean | undefined;
 }
 
 const READY_LINE = 'ready to serve client requests';
@@ -82,6 +84,7 @@ export class MemberProcess {
     const { executable } = this.#options;
     const child = spawn(executable, flagsOf(this.#options), {
       stdio: ['ignore', 'ignore', 'pipe'],
+      detached: this.#options.hasOwnSession === true,
       env: { ...process.env, ...this.#options.env },
     });
     this.#process = child;

@@ -30,6 +30,11 @@ export interface SideOptions {
   readonly flags?: readonly string[];
   /** Variables of each member, besides those of this process. */
   readonly env?: Readonly<Record<string, string>>;
+  /**
+   * Starts each member in a session of its own, which Linux schedules as a group, like a container. On a busy machine, the members and the
+   * benchmark would otherwise divide a single share of the CPU. Ctrl+C does not reach such a member, so the caller must stop it.
+   */
+  readonly hasOwnSession?: boolean;
 }
 
 export type Access = 'plain' | 'tls' | 'users';
@@ -64,6 +69,7 @@ export class Side {
           initialCluster,
           flags,
           env,
+          hasOwnSession: options.hasOwnSession,
         }),
     );
   }

@@ -80,6 +80,13 @@ function rowOf(name: string, round: number, run: StarvedRun): string[] {
   ];
 }
 
+const interrupt = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  process.once(signal, () => {
+    interrupt.abort(new Error('the benchmark was interrupted'));
+  });
+}
+
 const runs: { readonly name: string; readonly round: number; readonly run: StarvedRun }[] = [];
 const dir = mkdtempSync(join(tmpdir(), 'kv-bench-'));
 process.stdout.write(`${describeMachine().join('\n')}\n\n`);
@@ -93,7 +100,7 @@ try {
       const flags = [...each.flags, ...tls];
       if (logs !== undefined)
         flags.push(`--log-outputs=stderr,${resolve(logs, `${name}-${round}.log`)}`);
-      const run = await measureStarved({ ...each, flags }, starvation);
+      const run = await measureStarved({ ...each, flags }, starvation, interrupt.signal);
       runs.push({ name, round, run });
       say(rowOf(name, round, run).join(' '));
       for (const [why, count] of run.failures) say(`  ${count} x ${why}`);

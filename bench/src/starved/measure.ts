@@ -38,12 +38,19 @@ const RECOVERY_MS_MAX = 30_000;
 export async function measureStarved(
   contestant: Contestant,
   { quotaMs, periodMs, durationMs, perSecond, firstPort }: Starvation,
+  signal: AbortSignal,
 ): Promise<StarvedRun> {
-  await using side = new Side({ ...contestant, members: 3, firstPort, access: 'tls' });
+  await using side = new Side({
+    ...contestant,
+    members: 3,
+    firstPort,
+    access: 'tls',
+    hasOwnSession: true,
+  });
   await side.start();
   using traffic = new Traffic(side.urls);
   await traffic.start();
-  await traffic.run(perSecond, WARM_UP_MS);
+  await traffic.run(perSecond, WARM_UP_MS, signal);
 
   const termBefore = await termOf(side);
   const changesBefore = await leaderChangesOf(side);
@@ -55,13 +62,19 @@ export async function measureStarved(
     durationMs,
   };
   const module = new URL('./limiter-thread.js', import.meta.url);
-  const limiting = runJob<LimiterResult>({ module, name: 'the CPU limiter' }, task).then(
+  const limiting = runJob<LimiterResult>({ module, name: 'the CPU limiter', signal }, task).then(
     (result) => {
       const millicores = (side.processorMicros() - microsBefore) / durationMs / task.pids.length;
       return { ...result, millicores };
     },
   );
-  const [limited, sent] = await Promise.all([limiting, traffic.run(perSecond, durationMs)]);
+  const sending = traffic.run(perSecond, durationMs, signal);
+  // An interrupted limiter may leave members stopped, and a stopped process would not exit.
+  const limited = await limiting.catch(async (error: unknown) => {
+    await Promise.all(side.members.map((member) => member.stop('SIGKILL')));
+    throw error;
+  });
+  const sent = await sending;
   await traffic.verify(RECOVERY_MS_MAX);
   const elections = (await termOf(side)) - termBefore;
   const leadersLost = (await leaderChangesOf(side)) - changesBefore;

@@ -70,13 +70,13 @@ export class Traffic {
   }
 
   /** Sends `perSecond` requests a second, and resolves when the last has ended. */
-  async run(perSecond: number, durationMs: number): Promise<TrafficResult> {
+  async run(perSecond: number, durationMs: number, signal: AbortSignal): Promise<TrafficResult> {
     const requests = Math.round((perSecond * durationMs) / 1000);
     const latenciesMs = new Float64Array(requests).fill(DEADLINE_MS);
     const failures = new Map<string, number>();
     const startMs = performance.now();
     const sent: Promise<void>[] = [];
-    for (let n = 0; n < requests; n++) {
+    for (let n = 0; n < requests && !signal.aborted; n++) {
       await delay(Math.max(0, startMs + (1000 * n) / perSecond - performance.now()));
       const sentMs = performance.now();
       const succeeded = (): void => {
