@@ -32,6 +32,7 @@ export interface LoopParts {
   readonly fastFailover: Pick<FastFailover, 'isDue' | 'run' | 'peerCampaigns'>;
   readonly snapshots: Pick<SnapshotExchange, 'install' | 'inbox'>;
   readonly clock: Clock;
+  readonly heartbeatIntervalMs: number;
   readonly logger: Logger;
   readonly metrics: ReplicaMetrics;
   readonly requests: RequestMetrics;

@@ -60,6 +60,9 @@ const NO_WORK: StorageAppend = {
 /** A leader repeats a refused heartbeat many times a second, so each kind of refusal is logged at most this often. */
 const REFUSAL_LOG_INTERVAL_MS = 60_000;
 
+/** A leader counts as stalled if it has had no tick for more than this many heartbeat intervals. */
+const OVERDUE_INTERVALS = 3;
+
 interface ProposedConfChange {
   readonly change: ConfChange;
   readonly dropped: () => void;
@@ -79,6 +82,8 @@ export class ReplicaLoop {
   #tickDue = false;
   /** Whether Raft has been ticked since the current WAL sync began. */
   #tickedInSync = false;
+  /** The monotonic time at which the last tick became due. */
+  #tickedMs = Infinity;
   /** The WAL sync in progress, including the work that runs when it finishes. The promise never rejects. */
   #syncing: Promise<void> | undefined;
   /** Whether a MsgSnap was passed to Raft in the current iteration. */
@@ -153,8 +158,29 @@ export class ReplicaLoop {
    * follower that was stalled itself would run through its election timeout and campaign against a healthy leader.
    */
   tick(): void {
-    this.#tickDue = true;
+    if (this.#tickIfOverdue()) this.#iterate();
+    else this.#markTick();
     this.wake();
+  }
+
+  #markTick(): void {
+    this.#tickDue = true;
+    this.#tickedMs = this.#parts.clock.monotonicMs();
+  }
+
+  /**
+   * Makes a tick due on a leader that was stalled, and returns whether it did. The caller then runs an iteration at once. The timer would
+   * get the heartbeats out only after the event loop has handled everything that arrived during the stall, and a starved leader may be
+   * stalled again before that. A follower must not do the same, because it has to read the waiting heartbeats before it counts a tick.
+   */
+  #tickIfOverdue(): boolean {
+    const { node, clock, heartbeatIntervalMs } = this.#parts;
+    // On a clock without idle time, work takes no time, so nothing can get ahead of the timer.
+    if (node.role !== 'leader' || clock.idleMs === undefined) return false;
+    if (clock.monotonicMs() - this.#tickedMs <= OVERDUE_INTERVALS * heartbeatIntervalMs)
+      return false;
+    this.#markTick();
+    return true;
   }
 
   receive(message: Message): void {
@@ -162,6 +188,7 @@ export class ReplicaLoop {
       this.#parts.metrics.messageDropped();
       if (message.type === 'MsgSnap') this.#parts.snapshots.inbox.settle();
     }
+    if (message.type !== 'MsgSnap' && this.#tickIfOverdue()) this.#iterate();
   }
 
   /**
@@ -201,6 +228,7 @@ export class ReplicaLoop {
 
   #iterate(): void {
     if (this.#state !== 'running') return;
+    this.#tickIfOverdue();
     this.#guarded(() => {
       const gate = this.#applying.isBusy ? undefined : this.#parts.store.gate();
       if (gate !== undefined) {

@@ -222,6 +222,7 @@ export class Replica {
         fastFailover: this.#fastFailover,
         snapshots: this.#snapshots,
         clock,
+        heartbeatIntervalMs: config.heartbeatIntervalMs,
         logger,
         metrics,
         requests,
