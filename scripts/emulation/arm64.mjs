@@ -17,7 +17,6 @@ import { archiveFor, requirePackages, runCheck, version } from './common.mjs';
 
 /** Where Debian's cross packages put the C and C++ libraries for arm64. */
 const LIBRARIES = '/usr/aarch64-linux-gnu';
-const ENGINES = ['sqlite', 'rocksdb', 'leveldb'];
 
 const options = arm64Options(process.argv.slice(2));
 
@@ -36,7 +35,10 @@ function install(archive, work) {
   writeFileSync(node, script, { mode: 0o755 });
   return {
     command: (program) => [join(folder, 'bin', program)],
-    options: { cwd: work, env: { PATH: process.env.PATH, ETCDCTL_DIAL_TIMEOUT: '60s' } },
+    options: {
+      cwd: work,
+      env: { PATH: process.env.PATH, ETCDCTL_DIAL_TIMEOUT: '5m', KV_WARM_UP: 'off' },
+    },
     waitMsMax: 15 * 60_000,
   };
 }
@@ -65,5 +67,5 @@ await runCheck(async (work) => {
   });
   const installation = install(archiveFor('arm64', options.from, work), work);
   await step('version', () => expect(runIn(installation, 'etcd', '--version'), version));
-  for (const engine of ENGINES) await step(engine, () => checkEngine(installation, engine));
+  for (const engine of options.only) await step(engine, () => checkEngine(installation, engine));
 });

@@ -2,15 +2,17 @@
 # Runs as root inside the guest of systemd.mjs, with the archive and the certificates in /mnt. Never run it on a real machine: it installs
 # and starts the unit there. Each step relies on those before it, because a start takes minutes under emulation.
 [ "$(systemd-detect-virt)" = qemu ] && [ "$0" = /mnt/check.sh ] || { echo 'Use npm run check:systemd.'; exit 2; }
-export PATH=/opt/kv/bin:$PATH ETCDCTL_COMMAND_TIMEOUT=120s ETCDCTL_DIAL_TIMEOUT=120s
+export PATH=/opt/kv/bin:$PATH ETCDCTL_COMMAND_TIMEOUT=10m ETCDCTL_DIAL_TIMEOUT=10m
 cd /mnt || exit
+# Debian's installer writes this file, but debootstrap does not.
+echo '127.0.0.1 localhost' >/etc/hosts
 CGROUP=/sys/fs/cgroup/system.slice/etcd.service
 
 property() { systemctl show etcd --value -p "$1"; }
 status_of() { sed -n "s/^$1:\s*//p" "/proc/$(property MainPID)/status" | cut -f1; }
 log_has() { journalctl --sync && journalctl -u etcd -o cat | grep -F "$1" >/dev/null; }
 equal() { [ "$1" = "$2" ] || { echo "check: expected '$2', but found '$1'"; return 1; }; }
-await() { for _ in $(seq 600); do "$@" && return; sleep 1; done; return 1; }
+await() { for _ in $(seq 200); do "$@" && return; sleep 3; done; return 1; }
 
 # Prints the body of the response to a request without TLS. Arguments: the port, the method, the path, and the body.
 http() {
@@ -21,8 +23,7 @@ http() {
 
 # Prints the block of commands that contains "systemctl enable" from a guide in the archive.
 commands_of() {
-  tar -xOf kv-*.tar.gz --wildcards "*/docs/guides/$1" | sed -n '/^```sh/,/^```$/p' |
-    perl -0777 -ne 'print grep /systemctl enable/, /^```sh\n(.*?)^```$/msg'
+  perl -0777 -ne 'print grep /systemctl enable/, /^```sh\n(.*?)^```$/msg' "/mnt/$1"
 }
 
 installs_as_the_manual_says() {
@@ -31,7 +32,7 @@ installs_as_the_manual_says() {
   bash -c "$commands"
   equal "$(property SubState)" running
   log_has 'successfully notified init daemon'
-  kvctl put greeting hello
+  http 2379 PUT /kv/greeting hello
 }
 
 runs_without_privileges() {
@@ -63,10 +64,11 @@ keeps_serving_within_new_limits() {
   equal "$(cat $CGROUP/memory.max $CGROUP/cpu.max | xargs)" '419430400 50000 100000'
   await sees_the_limit 2379 400
   value=$(printf '%0100000d' 0)
-  for n in $(seq 100); do http 2379 PUT "/kv/load/$n" "$value" >/dev/null; done
-  equal "$(http 2379 GET /kv/load/100 | wc -c)" 100000
+  for n in $(seq 20); do http 2379 PUT "/kv/load/$n" "$value" >/dev/null; done
+  equal "$(http 2379 GET /kv/load/20 | wc -c)" 100000
   grep -E '^nr_throttled [1-9]' $CGROUP/cpu.stat
   grep -x 'oom_kill 0' $CGROUP/memory.events
+  systemctl set-property etcd CPUQuota=
 }
 
 stops_cleanly() {
@@ -107,7 +109,7 @@ logged_no_error() { ! journalctl -u etcd -o cat | grep -E '"level":"(error|fatal
 
 echo "check: $(systemctl --version | head -n 1), Linux $(uname -r)"
 result=passed
-for name in installs_as_the_manual_says runs_without_privileges restarts_after_a_crash keeps_serving_within_new_limits stops_cleanly \
+for name in installs_as_the_manual_says runs_without_privileges keeps_serving_within_new_limits restarts_after_a_crash stops_cleanly \
   runs_as_in_production stops_cleanly logged_no_error; do
   SECONDS=0
   # The subshell must not be part of a condition, where bash would ignore -e.

@@ -2,7 +2,7 @@
 // network device. It runs systemd-guest.sh, which follows the manual and reports on the serial console.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { systemdOptions } from '../package/options.mjs';
@@ -11,13 +11,19 @@ import { run } from '../package/run.mjs';
 import { archiveFor, requirePackages, runCheck, version } from './common.mjs';
 
 const PACKAGES = 'systemd,systemd-sysv,udev,dbus,linux-image-cloud-amd64';
-/** These would only cost time. */
-const UNUSED_UNITS = [
-  'getty.target',
-  'timers.target',
-  'systemd-logind.service',
-  'e2scrub_reap.service',
-];
+/** The guest needs none of these, and under emulation they take most of the time of a boot. */
+const UNUSED_UNITS =
+  `getty.target timers.target systemd-logind.service e2scrub_reap.service ldconfig.service modprobe@.service
+  systemd-udevd-control.socket systemd-udevd-kernel.socket
+  systemd-udevd.service systemd-udev-trigger.service systemd-hwdb-update.service systemd-journal-catalog-update.service`.split(
+    /\s+/,
+  );
+const CHECK_UNIT = `[Unit]
+After=dbus.socket
+[Service]
+ExecStart=/bin/sh -c 'mount -r /dev/vdb /mnt && bash /mnt/check.sh; poweroff -ff'
+StandardOutput=file:/dev/ttyS0
+`;
 const RUN_MS_MAX = 45 * 60_000;
 /** The guest puts this before each line of its report. */
 const PREFIX = 'check: ';
@@ -44,12 +50,37 @@ function diskOf(folder, image, size) {
   return ['-drive', `file=${image},format=raw,if=virtio,cache=unsafe`];
 }
 
+/**
+ * Adds the unit that runs the check to the root image. Options on the kernel's command line would depend on systemd's generators, which
+ * have a time limit that a slow guest can miss.
+ */
+function addUnits(image, work) {
+  writeFileSync(join(work, 'check.service'), CHECK_UNIT);
+  const commands = [
+    'cd /etc/systemd/system',
+    'write check.service check.service',
+    ...UNUSED_UNITS.map((unit) => `symlink ${unit} /dev/null`),
+    'cd multi-user.target.wants',
+    'symlink check.service ../check.service',
+  ];
+  run('debugfs', ['-w', '-f', '-', image], {
+    cwd: work,
+    input: commands.join('\n'),
+    stdio: 'pipe',
+  });
+}
+
 /** Collects what the guest needs: the archive, the script, and the files that the production guide copies to a machine. */
 function gatherFiles(work) {
   const folder = join(work, 'files');
   mkdirSync(folder);
   // The manual names a compressed archive. tar recognizes an uncompressed one under that name.
-  cpSync(archiveFor('x64', options.from, work), join(folder, `kv-${version}-linux-x64.tar.gz`));
+  const archive = join(folder, `kv-${version}-linux-x64.tar.gz`);
+  cpSync(archiveFor('x64', options.from, work), archive);
+  const guides = ['install', 'production'].map(
+    (name) => `kv-${version}-linux-x64/docs/guides/${name}.md`,
+  );
+  run('tar', ['-xf', archive, '-C', folder, '--strip-components=3', ...guides]);
   cpSync(join(import.meta.dirname, 'systemd-guest.sh'), join(folder, 'check.sh'));
   const request =
     'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=etcd-member';
@@ -61,20 +92,11 @@ function gatherFiles(work) {
 
 /** Boots the guest, prints its report as it arrives, and returns whether the check has passed. */
 async function boot([kernel, initrd], disks, consoleLines) {
-  // The initial RAM disk ignores quotes, so a word "ro" in here would make the root file system read-only.
-  const start = 'mount -r /dev/vdb /mnt && bash /mnt/check.sh >/dev/ttyS0 2>&1; poweroff -ff';
-  const parameters = [
-    'root=/dev/vda rw console=ttyS0 quiet panic=-1',
-    // The guest runs the command as a service, beside the usual start.
-    `systemd.run="/bin/sh -c '${start}'"`,
-    'systemd.unit=multi-user.target systemd.wants=kernel-command-line.service',
-    'systemd.default_timeout_start_sec=infinity',
-    ...UNUSED_UNITS.map((unit) => `systemd.mask=${unit}`),
-  ];
+  const parameters = 'root=/dev/vda rw console=ttyS0 quiet panic=-1 fsck.mode=skip mitigations=off';
   const machine =
     '-accel tcg -cpu Westmere -smp 1 -m 1536 -nodefaults -nic none -display none -serial stdio -no-reboot';
   const args = [...machine.split(' '), ...disks, '-kernel', kernel, '-initrd', initrd];
-  const qemu = spawn('qemu-system-x86_64', [...args, '-append', parameters.join(' ')], {
+  const qemu = spawn('qemu-system-x86_64', [...args, '-append', parameters], {
     stdio: ['ignore', 'pipe', 'inherit'],
     timeout: RUN_MS_MAX,
   });
@@ -82,6 +104,7 @@ async function boot([kernel, initrd], disks, consoleLines) {
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => qemu.kill());
   for await (const line of createInterface({ input: qemu.stdout })) {
     consoleLines.push(line);
+    if (options.log !== undefined) appendFileSync(options.log, `${line}\n`);
     const at = line.indexOf(PREFIX);
     if (at >= 0) process.stdout.write(`${line.slice(at + PREFIX.length)}\n`);
   }
@@ -103,9 +126,10 @@ await runCheck(async (work) => {
     ...diskOf(debian, join(work, 'root.img'), '3G'),
     ...diskOf(gatherFiles(work), join(work, 'files.img'), '1G'),
   ];
+  addUnits(join(work, 'root.img'), work);
+  if (options.log !== undefined) writeFileSync(options.log, '');
   const lines = [];
   const hasPassed = await boot(files, disks, lines);
-  if (options.log !== undefined) writeFileSync(options.log, lines.join('\n'));
   if (!hasPassed)
     throw new Error(
       `The check failed. The guest's console ends with:\n${lines.slice(-60).join('\n')}`,

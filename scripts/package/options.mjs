@@ -28,6 +28,7 @@ const ARM64_USAGE = `Usage: npm run check:arm64 [-- OPTION...]
 
 Runs the archive for arm64 under qemu-user, on each storage engine. Installs nothing, and names the packages that are missing.
 
+  --only=ENGINE   Check only sqlite, rocksdb or leveldb. Repeatable.
   --from=FOLDER   Take the archive from this folder instead of packing it.
   -h, --help      Show this text.
 `;
@@ -95,7 +96,10 @@ export function checkOptions(args) {
 }
 
 export function arm64Options(args) {
-  return parse(args, ARM64_USAGE, { from: { type: 'string' } });
+  return parse(args, ARM64_USAGE, {
+    only: anyOf('sqlite', 'rocksdb', 'leveldb'),
+    from: { type: 'string' },
+  });
 }
 
 export function systemdOptions(args) {

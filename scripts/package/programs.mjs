@@ -80,8 +80,9 @@ export async function withMember(installation, flags, use) {
   let hasExited = false;
   daemon.stderr.setEncoding('utf8').on('data', (text) => (log += text));
   daemon.once('close', () => (hasExited = true));
+  const timeout = `--command-timeout=${installation.waitMsMax ?? 60_000}ms`;
   const kvctl = (...args) =>
-    runIn(installation, 'kvctl', `--endpoints=${client}`, '--command-timeout=60s', ...args);
+    runIn(installation, 'kvctl', `--endpoints=${client}`, timeout, ...args);
   try {
     const isOver = () => hasExited || log.includes('ready to serve client requests');
     await until('the member', isOver, installation.waitMsMax);
