@@ -9,15 +9,13 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import Database from 'better-sqlite3';
+import type * as FsExtensions from 'fs-native-extensions';
 import { resultCode } from './sqlite-errors.js';
 
 export type Unlock = () => void;
 
-/** The part of `fs-native-extensions` that is used. On Linux it takes an open file description lock (`F_OFD_SETLK`), on macOS `flock`. */
-interface LockAddon {
-  tryLock(descriptor: number): boolean;
-  unlock(descriptor: number): void;
-}
+/** On Linux the addon takes an open file description lock (`F_OFD_SETLK`), and on macOS it calls `flock`. */
+type LockAddon = typeof FsExtensions;
 
 /** The exit code of `flock -n` when another process has the lock. */
 const CONFLICT = 1;
