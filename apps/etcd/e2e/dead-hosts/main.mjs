@@ -2,7 +2,15 @@
 // Usage: node apps/etcd/e2e/dead-hosts/main.mjs [FOLDER_WITH_ETCD_AND_KVCTL]. It exits with 1 if a limit is missed.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, openSync, readdirSync, rmSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+} from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -161,10 +169,16 @@ try {
   const restart = async (name) => {
     members.get(name).kill('SIGKILL');
     await members.get(name).exited;
+    const beganAt = Date.now();
     members.set(name, startMember(name));
-    return timeUntil(() => put(name, 500));
+    const ms = await timeUntil(() => put(name, 500));
+    // On a busy machine, most of the time goes into loading the program, before any name or folder is touched.
+    const log = readFileSync(join(folder, `${name}.log`), 'utf8');
+    const [, loadedAt] = [...log.matchAll(/"ts":"([^"]+)".*"msg":"Running: "/g)].at(-1);
+    return { ms, loading: `${Date.parse(loadedAt) - beganAt} ms until its first log line` };
   };
-  console.log(`     a restart without faults: ${(await restart('b')).toFixed(0)} ms`);
+  const plain = await restart('b');
+  console.log(`     a restart without faults (${plain.loading}): ${plain.ms.toFixed(0)} ms`);
   // The rounds alternate, so that other load on the machine affects both series alike.
   const [usual, faulty] = [[], []];
   for (let round = 0; round < 2 * ROUNDS; round++) {
@@ -175,7 +189,10 @@ try {
   const counts = `${faulty.length} writes; usually ${usualMs.toFixed(1)} ms of ${usual.length}`;
   report(`p99 of writes (${counts})`, faultyMs, 2 * usualMs);
   await compareCommands();
-  for (const name of LIVE) report(`${name} restarts and takes a write`, await restart(name), 5000);
+  for (const name of LIVE) {
+    const { ms, loading } = await restart(name);
+    report(`${name} restarts and takes a write (${loading})`, ms, 5000);
+  }
   const { header } = (await call('c', 'maintenance/status', {})) ?? {};
   await call('a', 'cluster/member/remove', { ID: header?.member_id });
   report('a removed member exits', await timeToExit(members.get('c')), 5000);

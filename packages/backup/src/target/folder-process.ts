@@ -51,6 +51,19 @@ function known<T>(transfer: T | undefined): T {
   return transfer;
 }
 
+/** V8 would let some 70 MiB of dead chunks pile up, which count towards the memory limit of the member's cgroup. */
+const COLLECT_EVERY_BYTES: number = 8 * 1024 * 1024;
+let uncollectedBytes = 0;
+
+function counted<T extends Uint8Array | undefined>(chunk: T): T {
+  uncollectedBytes += chunk?.length ?? 0;
+  if (uncollectedBytes >= COLLECT_EVERY_BYTES) {
+    uncollectedBytes = 0;
+    globalThis.gc?.();
+  }
+  return chunk;
+}
+
 async function handle(request: FolderRequest): Promise<unknown> {
   switch (request.type) {
     case 'list':
@@ -66,14 +79,14 @@ async function handle(request: FolderRequest): Promise<unknown> {
       return (await reader.next()).value;
     }
     case 'next':
-      return (await known(readers.get(request.transfer)).next()).value;
+      return counted((await known(readers.get(request.transfer)).next()).value);
     case 'write': {
       const upload = new Upload(request.name);
       uploads.set(request.transfer, upload);
       return upload.step(undefined);
     }
     case 'chunk':
-      return known(uploads.get(request.transfer)).step(request.bytes);
+      return known(uploads.get(request.transfer)).step(counted(request.bytes));
     case 'commit':
       return known(uploads.get(request.transfer)).step(undefined);
     case 'release':

@@ -9,7 +9,12 @@ import type { FolderRequest, FromHelper, ToHelper } from './folder-protocol.js';
 import type { BackupTarget, StoredFile } from './target.js';
 
 /** The helper only passes bytes on, so it needs neither a large young generation nor compiler threads. */
-const NODE_FLAGS = ['--disable-sigusr1', '--max-semi-space-size=1', '--v8-pool-size=1'];
+const NODE_FLAGS = [
+  '--disable-sigusr1',
+  '--expose-gc',
+  '--max-semi-space-size=1',
+  '--v8-pool-size=1',
+];
 
 export class IsolatedFolder implements BackupTarget {
   readonly address: string;
