@@ -138,7 +138,8 @@ async function compareCommands() {
   ];
   const proxy = launch(join(bin, 'etcd'), proxyFlags, 'proxy');
   const isHealthy = async () => (await fetch('http://127.0.0.1:2500/health').catch(() => {}))?.ok;
-  report('grpc-proxy with two dead names is healthy', await timeUntil(isHealthy), 5000);
+  await timeUntil(() => readFileSync(join(folder, 'proxy.log'), 'utf8') !== '');
+  report('grpc-proxy is healthy after its first log line', await timeUntil(isHealthy), 2000);
   proxy.kill('SIGTERM');
   report('grpc-proxy exits on SIGTERM', await timeToExit(proxy), 1000);
   for (const [what, args, isSuccess] of [
