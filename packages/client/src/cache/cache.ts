@@ -10,6 +10,7 @@ import { checked } from '../calls/call-options.js';
 import type { Timer } from '../calls/clock.js';
 import { bytesOf, revisionToWire, type Bytes } from '../data/data.js';
 import { KvError } from '../calls/errors.js';
+import { RawClient } from '../calls/raw.js';
 import type { KeyValue } from '../data/key-value.js';
 import { backoff, unlessAborted, WaitScope, type WaitLimits } from '../calls/wait.js';
 import { isMistakenSetting, isPassing } from '../calls/troubles.js';
@@ -101,7 +102,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
    */
   get ready(): Promise<void> {
     if (this.#ready === undefined) {
-      this.#ready = this.#source.ambient.unlessUnreachable?.(this.#listed) ?? this.#listed;
+      this.#ready = RawClient.unlessUnreachable(this.#source.ambient, this.#listed);
       this.#ready.catch(() => {
         this.#ready = undefined;
       });

@@ -434,23 +434,25 @@ export class RawClient implements AsyncDisposable {
   }
 
   /**
-   * Settles as `waiting` does, but rejects if the client has still never been connected after `firstConnectionTimeoutMs`.
+   * Settles as `waiting` does, but rejects if the client has still never been connected after `firstConnectionTimeoutMs`. Static, so that
+   * what stands in for a client need not have it.
    *
    * @internal
    */
-  unlessUnreachable<T>(waiting: Promise<T>): Promise<T> {
-    const limitMs = this.#options.firstConnectionTimeoutMs;
-    if (this.wasConnected || limitMs === Infinity) return waiting;
+  static unlessUnreachable<T>(client: object, waiting: Promise<T>): Promise<T> {
+    if (!(#options in client)) return waiting;
+    const limitMs = client.#options.firstConnectionTimeoutMs;
+    if (client.wasConnected || limitMs === Infinity) return waiting;
     const what = (): Unfulfilled => ({
-      what: `no connection to ${this.endpoints.join(', ')}`,
-      ...this.problem,
+      what: `no connection to ${client.endpoints.join(', ')}`,
+      ...client.problem,
     });
-    const scope = new WaitScope(this.clock, limitMs, what);
+    const scope = new WaitScope(client.clock, limitMs, what);
     return unlessAborted(waiting, scope.signal)
       .catch((error: unknown) => {
         if (!scope.signal.aborted) throw error;
-        if (this.wasConnected) return waiting;
-        throw this.#pool.connectionProblem() ?? error;
+        if (client.wasConnected) return waiting;
+        throw client.#pool.connectionProblem() ?? error;
       })
       .finally(() => {
         scope[Symbol.dispose]();

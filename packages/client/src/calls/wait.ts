@@ -15,8 +15,6 @@ export interface Ambient {
   readonly wasConnected?: boolean;
   /** See `RawClient.beginning`. */
   beginning?(begun: Promise<unknown>): void;
-  /** See `RawClient.unlessUnreachable`. */
-  unlessUnreachable?<T>(waiting: Promise<T>): Promise<T>;
   /** Told why an attempt failed that is made again, and (undefined) when one has succeeded. */
   onTrouble?(trouble: KvError | undefined): void;
 }

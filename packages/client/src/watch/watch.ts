@@ -3,7 +3,7 @@ import { kvService, RangeRequest, type RangeResponse } from '@kv/proto/kv';
 import { Event_EventType, type WatchResponse } from '@kv/proto/watch';
 import { checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
-import type { RawClient } from '../calls/raw.js';
+import { RawClient } from '../calls/raw.js';
 import { isEndOf } from '../calls/until-closed.js';
 import {
   patiently,
@@ -208,7 +208,7 @@ export class Watch<Batch>
     try {
       const created = unlessAborted(this.#source.created, scope.signal);
       return await (limits.timeoutMs === undefined
-        ? this.#raw.unlessUnreachable(created)
+        ? RawClient.unlessUnreachable(this.#raw, created)
         : created);
     } finally {
       scope[Symbol.dispose]();
