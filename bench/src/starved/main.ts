@@ -20,7 +20,7 @@ type Options = Record<'limit' | 'period' | 'rate' | 'seconds' | 'rounds' | 'port
 
 const options = new Command('pnpm --filter @kv/bench starved')
   .description('Counts elections and failed requests of three members under a CPU limit.')
-  .option('--limit <millicores>', 'the CPU limit of each member', positive, 30)
+  .option('--limit <millicores>', 'the CPU limit of each member', positive, 40)
   .option('--period <ms>', 'the period for which the limit is enforced', positive, 100)
   .option('--rate <number>', 'requests a second', positive, 20)
   .option('--seconds <number>', 'the length of a run', positive, 120)
