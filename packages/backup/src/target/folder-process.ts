@@ -73,7 +73,7 @@ async function handle(request: FolderRequest): Promise<unknown> {
     case 'sweep':
       return target.sweep(request.beforeMs);
     case 'read': {
-      const file: AsyncIterable<Uint8Array, undefined> = target.read(request.name);
+      const file = target.read(request.name) as AsyncIterable<Uint8Array, undefined>;
       const reader = file[Symbol.asyncIterator]();
       readers.set(request.transfer, reader);
       return (await reader.next()).value;
