@@ -66,8 +66,11 @@ function dialable(addresses: Addresses): Addresses {
   if (addresses.every(({ family }) => family === addresses[0]?.family)) return addresses;
   try {
     const own = Object.values(process.getBuiltinModule('node:os').networkInterfaces()).flat();
-    const usable = addresses.filter(({ family }) =>
-      own.some((each) => each?.internal === false && each.family === `IPv${family}`),
+    // A loopback address needs no other interface, and a server may listen on only one of the two.
+    const usable = addresses.filter(
+      ({ address, family }) =>
+        /^(127\.|::1$)/.test(address) ||
+        own.some((each) => each?.internal === false && each.family === `IPv${family}`),
     );
     return usable.length > 0 ? usable : addresses;
   } catch {
