@@ -95,7 +95,8 @@ export default tseslint.config(
   { files: ['**/*.test.ts'], rules: { 'no-restricted-syntax': ['error', BARE_REGEXP] } },
   {
     files: PURE_CORES,
-    ignores: ['**/*.test.ts', '**/testing/**'],
+    // disk.ts is no core. It lies in the lowest package so that every package which writes files can use it.
+    ignores: ['**/*.test.ts', '**/testing/**', 'packages/wire/src/disk.ts'],
     rules: {
       'no-restricted-properties': [
         'error',

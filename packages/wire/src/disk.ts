@@ -49,3 +49,22 @@ export function syncDirectoryNow(fs: BlockingFiles, path: string): void {
     if (descriptor !== undefined) fs.closeSync(descriptor);
   }
 }
+
+/** The function `open` of `node:fs/promises`. */
+export type OpenFile = (
+  path: string,
+  flags: 'r',
+) => Promise<{ sync(): Promise<void>; close(): Promise<void> }>;
+
+/** Like {@link syncDirectoryNow}, without blocking the calling thread. */
+export async function syncDirectoryWith(open: OpenFile, path: string): Promise<void> {
+  let directory;
+  try {
+    directory = await open(path, 'r');
+    await directory.sync();
+  } catch (error) {
+    if (!cannotSyncDirectories(error)) throw error;
+  } finally {
+    await directory?.close();
+  }
+}

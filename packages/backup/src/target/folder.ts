@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { cannotSyncDirectories } from '@kv/wire/disk';
+import { syncDirectoryWith } from '@kv/wire/disk';
 import { inTurn, readInTurns } from './one-at-a-time.js';
 import type { BackupTarget, StoredFile } from './target.js';
 
@@ -69,7 +69,7 @@ export class FolderTarget implements BackupTarget {
       await inTurn(() => rm(unfinished, { force: true })).catch(() => undefined);
       throw error;
     }
-    await syncDirectory(dirname(path));
+    await syncDirectoryWith(open, dirname(path));
   }
 
   async remove(name: string): Promise<void> {
@@ -130,19 +130,6 @@ async function makeFolder(path: string): Promise<void> {
   if (outermost === undefined) return;
   const existing = dirname(resolve(outermost));
   for (let made = resolve(path); made.length > existing.length; made = dirname(made)) {
-    await syncDirectory(dirname(made));
-  }
-}
-
-/** Syncs a directory, so that changes of the names in it survive a power loss. */
-async function syncDirectory(path: string): Promise<void> {
-  let directory;
-  try {
-    directory = await inTurn(() => open(path, 'r'));
-    await inTurn(directory.sync.bind(directory));
-  } catch (error) {
-    if (!cannotSyncDirectories(error)) throw error;
-  } finally {
-    if (directory !== undefined) await inTurn(directory.close.bind(directory));
+    await syncDirectoryWith(open, dirname(made));
   }
 }

@@ -3,7 +3,7 @@ import { createHash, type Hash } from 'node:crypto';
 import { open, rename, unlink, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { maintenanceService, type SnapshotResponse } from '@kv/proto/maintenance';
-import { cannotSyncDirectories } from '@kv/wire/disk';
+import { syncDirectoryWith } from '@kv/wire/disk';
 import { KvError } from '../calls/errors.js';
 import type { RawClient } from '../calls/raw.js';
 
@@ -129,7 +129,7 @@ export async function saveSnapshot(
     await unlink(partial).catch(() => undefined); // The first failure is the one to tell.
     throw withPath(error, partial);
   }
-  await syncDirectory(dirname(path));
+  await syncDirectoryWith(open, dirname(path));
   return { bytes, version, sha256: Buffer.from(last).toString('hex') };
 }
 
@@ -144,18 +144,5 @@ async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
   for (let at = 0; at < bytes.length;) {
     const { bytesWritten } = await file.write(bytes, at, bytes.length - at);
     at += bytesWritten;
-  }
-}
-
-/** Syncs a directory, so that changes of the names in it survive a power loss. */
-async function syncDirectory(path: string): Promise<void> {
-  let directory;
-  try {
-    directory = await open(path, 'r');
-    await directory.sync();
-  } catch (error) {
-    if (!cannotSyncDirectories(error)) throw error;
-  } finally {
-    await directory?.close();
   }
 }

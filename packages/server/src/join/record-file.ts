@@ -3,7 +3,7 @@ import { open, readFile, rename, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { hexOf } from '@kv/member';
 import type { ClusterId, MemberId } from '@kv/member';
-import { cannotSyncDirectories } from '@kv/wire/disk';
+import { syncDirectoryWith } from '@kv/wire/disk';
 import { JoinError, type JoinRecord, type RecordStore } from './ports.js';
 
 const isMissing = (error: unknown): boolean =>
@@ -38,7 +38,7 @@ export function recordFile(dataDir: string): RecordStore {
         await file.close();
       }
       await rename(`${path}.tmp`, path);
-      await syncDirectory(dirname(path));
+      await syncDirectoryWith(open, dirname(path));
     },
     async remove() {
       try {
@@ -47,7 +47,7 @@ export function recordFile(dataDir: string): RecordStore {
         if (isMissing(error)) return;
         throw error;
       }
-      await syncDirectory(dirname(path));
+      await syncDirectoryWith(open, dirname(path));
     },
   };
 }
@@ -84,17 +84,4 @@ function decode(text: string): JoinRecord | undefined {
     peerUrls,
     clientUrls,
   };
-}
-
-/** Syncs a directory, so that changes of the names in it survive a power loss. */
-async function syncDirectory(path: string): Promise<void> {
-  let directory;
-  try {
-    directory = await open(path, 'r');
-    await directory.sync();
-  } catch (error) {
-    if (!cannotSyncDirectories(error)) throw error;
-  } finally {
-    await directory?.close();
-  }
 }

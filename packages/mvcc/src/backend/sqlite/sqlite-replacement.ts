@@ -12,7 +12,7 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { open as openFile, rename } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { cannotSyncDirectories } from '@kv/wire/disk';
+import { syncDirectoryWith } from '@kv/wire/disk';
 
 const stagedName = (path: string): string => `${path}.next`;
 
@@ -60,14 +60,6 @@ export function completeReplacement(path: string): void {
 }
 
 /** Syncs the directory `path`, so that the names of new files in it are durable. */
-export async function syncDirectory(path: string): Promise<void> {
-  let directory;
-  try {
-    directory = await openFile(path, 'r');
-    await directory.sync();
-  } catch (error) {
-    if (!cannotSyncDirectories(error)) throw error;
-  } finally {
-    await directory?.close();
-  }
+export function syncDirectory(path: string): Promise<void> {
+  return syncDirectoryWith(openFile, path);
 }
