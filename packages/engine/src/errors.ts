@@ -7,6 +7,9 @@ import { corruptError, isDiskFull } from '@kv/mvcc/backend';
 const FULL_TEXT = /no space left|quota exceeded/i;
 const FAILED_WRITE = /IO error|IOError/i;
 const DAMAGED = /corrupt/i;
+/** Two files have no checksum. Damage to RocksDB's options shows as an invalid option, and damage to `CURRENT` as a missing manifest. */
+const DAMAGED_AT_OPENING =
+  /column family options.*Invalid argument|Database failed to open.*No such file/s;
 
 /** `doing` says what failed; `path` is where the files are. Errors of ours pass unchanged. */
 export function storeError(error: unknown, path: string, doing: string): MvccError {
@@ -28,6 +31,8 @@ export function storeError(error: unknown, path: string, doing: string): MvccErr
       { cause: error },
     );
   }
-  if (DAMAGED.test(text)) return corruptError(path, `${doing}: ${text}`, error);
+  if (DAMAGED.test(text) || DAMAGED_AT_OPENING.test(text)) {
+    return corruptError(path, `${doing}: ${text}`, error);
+  }
   return new MvccError('io', message, { cause: error });
 }

@@ -20,8 +20,8 @@ export function withdrawnProgress(loss: Error): StartProgress {
 export function progressOf(parts: MemberParts): StartProgress | undefined {
   const { replica } = parts;
   if (parts.integrity.findings.own?.kind === 'conflict') {
-    const hint = 'stop this member, and copy its data directory to a safe place';
-    return { phase: 'starting', reason: `it ${FINDING_TEXTS.conflict.problem}`, hint };
+    const { problem, remedy } = FINDING_TEXTS.conflict;
+    return { phase: 'starting', reason: `it ${problem}`, hint: remedy };
   }
   const { commitIndex, appliedIndex, snapshotProgress } = replica;
   if (snapshotProgress !== undefined) return snapshotProgress;

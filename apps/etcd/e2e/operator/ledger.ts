@@ -107,6 +107,12 @@ export class Ledger {
     this.#excuses.push({ origin: this.production ?? '', aboveRevision, begunBy: this.#keys });
   }
 
+  /** Extends the last excuse to the writes since. An operator who keeps one of two histories gives up the other from where they parted. */
+  renewExcuse(): void {
+    const last = this.#excuses.at(-1);
+    if (last !== undefined) this.excuse(last.aboveRevision);
+  }
+
   /** Allows a second founding until the cluster is healthy again. */
   allowFounding(): void {
     this.#mayFoundAgain = true;

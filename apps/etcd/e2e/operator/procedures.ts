@@ -164,6 +164,17 @@ async function forceNewCluster(site: Site, survivor: Machine): Promise<void> {
   }
 }
 
+/** "Save writes that the cluster has lost", if no majority is left: all members are restored from a copy of this one's store. */
+export async function keepHistoryOf(site: Site, machine: Machine): Promise<void> {
+  site.count('event: one of two histories is kept');
+  await Promise.all(site.fleet.map((each) => each.stop()));
+  const { path } = await machine.copyData(site.newPath('saved'));
+  const source = `${path}/member/snap/db --skip-hash-check`;
+  site.snapshot = { path: source, revision: machine.heldRevision, isRescue: true };
+  site.ledger.renewExcuse();
+  await restore(site, site.fleet);
+}
+
 /** The backups so far belong to a history that production has left. */
 export function forgetBackups(site: Site): void {
   site.snapshot = undefined;

@@ -8,6 +8,7 @@ import {
   addByHand,
   addMember,
   freeSpace,
+  keepHistoryOf,
   listMembersInFlags,
   mountVolume,
   recoverFromLoss,
@@ -35,6 +36,11 @@ export interface Situation {
 type About = Situation & { readonly machine: Machine };
 
 const isLost = ({ data }: Machine): boolean => data !== 'intact' && data !== 'unmounted';
+/** Whether the member's last process has reported that it holds lost writes, or that it was rolled back. */
+const isReported = ({ process }: Machine): boolean =>
+  /this member (?:holds committed writes|has a data directory that was rolled back)/.test(
+    process?.stderr ?? '',
+  );
 const about =
   <T>(read: (situation: About, match: RegExpExecArray) => T) =>
   (situation: Situation, match: RegExpExecArray): T | undefined => {
@@ -66,6 +72,12 @@ const CONDITIONS: readonly Row<boolean>[] = [
   [
     /^that member has founded a cluster of its own, or is left over from before a restore, |^the member that differs has no data of this cluster, /,
     () => true,
+  ],
+  [/^that list lacks this member, /, about(({ site, machine }) => !site.memberOf(machine))],
+  [
+    /^so many voters are reported that the rest are no majority, /,
+    ({ site, serving }) =>
+      serving.length === 0 && 2 * site.voters.filter(isReported).length >= site.voters.length,
   ],
   [/^the cluster needs it for a quorum, /, ({ serving }) => serving.length === 0],
   [/^(?:it is right|it replaces that member), /, () => true],
@@ -235,6 +247,20 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
     }),
   ],
   [
+    /^run "kvctl member add" for it first/,
+    about((situation) => {
+      const { site, machine } = situation;
+      return withQuorum(situation, `add ${machine.label}`, () => addByHand(site, machine, false));
+    }),
+  ],
+  [
+    /^choose one of the copies, and restore all members from it/,
+    about(({ site, machine }) => ({
+      name: `keep the history of ${machine.label}`,
+      run: () => keepHistoryOf(site, machine),
+    })),
+  ],
+  [
     /^Once you have a copy of its data directory, remove it/,
     about((situation) => {
       const { site, machine } = situation;
@@ -271,6 +297,7 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
     /^With --initial-cluster-state=existing, it must name exactly the members/,
     about((situation) => {
       const { site, machine } = situation;
+      if (site.memberOf(machine) === undefined) return undefined;
       return withQuorum(situation, `correct the list of ${machine.label}`, () => {
         listMembersInFlags(site, machine);
         return restart(site, machine);
@@ -383,7 +410,7 @@ const REMARKS: readonly RegExp[] = [
   /^Move the leadership to|^Writes pause briefly|^Check that the leader can write to the target|^Until that is fixed, take backups/,
   /^compare the flags with|^Too many stores are damaged|^Remove no member|^The cluster is repairing|^It holds the damaged data/,
   /^the two members were bootstrapped with different|^look for "rejected connection/,
-  /^there is no leader: more than half|^members need release|^start them with release|^only the leader writes it/,
+  /^there is no leader: more than half|^members need release|^start them with release|^only the leader writes it|^the target is slow/,
   /^this member (?:was restored|began with an empty store|started)/,
 ];
 

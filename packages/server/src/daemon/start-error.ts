@@ -77,7 +77,7 @@ const HINTS: Readonly<Record<string, string>> = {
     'to let it return, move its data directory away, and follow "Add a member" in the manual',
   'MemberError.bootstrap_failed':
     '--initial-cluster must name this member with its peer URLs, and all other members. With --initial-cluster-state=existing, ' +
-    'it must name exactly the members that "kvctl member list" shows, including this one',
+    'it must name exactly the members that "kvctl member list" shows. If that list lacks this member, run "kvctl member add" for it first',
   'MemberError.discovery_failed':
     'a discovery token works for one cluster only: write the size of the new cluster under /_etcd/registry/<token>/_config/size of a new token',
   'MemberError.discovery_denied':
