@@ -145,17 +145,30 @@ describe('two clusters with one ID', () => {
     expect(fork(changes)?.evidence).toContain(evidence);
   });
 
-  it('save the open store of a withdrawn member before anything is stopped or removed', () => {
-    const waiting = {
-      ...{ phase: 'withdrawn', name: 'c', reason: '', peerUrls: [], awaitsRepair: true },
-      ...{ hint: undefined, doneBytes: undefined, totalBytes: undefined },
-    };
-    const leftOver: Change = { ...identity('2'), endpoint: { waiting, read: failed } };
+  const waiting = {
+    ...{ phase: 'withdrawn', name: 'c', reason: '', peerUrls: [], awaitsRepair: true },
+    ...{ hint: undefined, doneBytes: undefined, totalBytes: undefined },
+  };
+
+  it('do not remove a withdrawn member twice', () => {
+    const endpoint = listing('a', 'b');
+    const { findings } = judge({ endpoint }, { endpoint }, { endpoint: { waiting, read: failed } });
+    const { advice, steps } = findings.find(({ id }) => id === 'wal-deleted') ?? {};
+    expect(advice).toMatch(/^It has been removed/);
+    expect(steps).toEqual([]);
+  });
+
+  it.each([
+    ['cluster-forked', '1'],
+    ['different-clusters', '2'],
+  ])('save the open store of a withdrawn member before %s is resolved', (finding, clusterId) => {
+    const state = { identity: '2', clusterId };
+    const leftOver: Change = { state, endpoint: { waiting, read: failed } };
     const { findings } = judge(identity('1'), identity('1'), leftOver);
     expect(findings.flatMap(({ steps }) => steps)).toEqual([
-      { endpoints: ['https://c:2379'], args: ['snapshot', 'save', 'rescued.db'] },
+      { endpoints: ['https://c:2379'], args: ['snapshot', 'save', 'rescued-c-2379-at-5000.db'] },
     ]);
-    expect(findings.find(({ id }) => id === 'cluster-forked')?.advice).toMatch(/^First save/);
+    expect(findings.find(({ id }) => id === finding)?.advice).toMatch(/^First save/);
     expect(findings.find(({ id }) => id === 'wal-deleted')?.advice).toMatch(/^Do not stop it yet/);
   });
 

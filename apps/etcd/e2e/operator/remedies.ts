@@ -275,7 +275,7 @@ const INSTRUCTIONS: readonly Row<Remedy>[] = [
     }),
   ],
   [
-    /remove (?:it|this member, stop it),? and add a new (?:member|one)|rebuild this member from the others|replace the member/i,
+    /(?:remove (?:it|this member, stop it)|^Stop it),? and add a new (?:member|one)|rebuild this member from the others|replace the member/i,
     about(replace),
   ],
   [
@@ -402,7 +402,7 @@ const REMARKS: readonly RegExp[] = [
   /^Bring the failed voters back|[gG]row (?:the cluster|it) to three voters|^For each, add a learner|^first start or add other voters/,
   /^this member has no data|^a repair needs a quorum|^To found a new cluster instead|^The cause may also be/,
   /^Clients that use these endpoints|^Correct --endpoints, or the --data-dir|^--initial-cluster must name this member/,
-  /^a learner that is joining frees its place|^--join adds the member itself/,
+  /^a learner that is joining frees its place|^--join adds the member itself|^A member with --join needs only|^A member that cannot be repaired exits|^It has been removed/,
   /^Nothing repairs it|^Then run kvctl doctor again|^"Save writes that the cluster has lost" in the manual|^To found a new, empty cluster instead/,
   /^Wait, and leave|^It continues by itself|^Leave the member running|^Its own report|^The findings about|^First save the data|^Wait for autopilot/,
   /^"kvctl doctor" shows what|^To see what it waits for|^One that runs says|^It runs, and the leader|^The other members have a quorum/,

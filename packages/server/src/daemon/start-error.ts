@@ -98,9 +98,13 @@ export function codesOf(error: unknown): readonly string[] {
 /** Hints for errors whose code is not specific enough. They are selected by matching the error message. */
 const HINTS_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
   [
+    /^autopilot cannot repair this member: authentication is on.*$/s,
+    'start this member again with --join-user and --join-password-file of a user that has the role root',
+  ],
+  [
     /^autopilot cannot repair this member: .*$/s,
     'keep a copy of the data directory, then replace the member: run "kvctl member remove" and "kvctl member add" for it, and start it ' +
-      'with an empty data directory and --initial-cluster-state=existing. That needs a quorum of the other members; without one, see ' +
+      'with an empty data directory and --initial-cluster-state=existing. A member with --join needs only the removal and the empty directory. That needs a quorum of the other members; without one, see ' +
       '"Recover from a lost quorum" in the manual',
   ],
   [

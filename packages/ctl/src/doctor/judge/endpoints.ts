@@ -2,7 +2,7 @@
 import { clusterIdOf, endpointsOf, stateOf, type Cluster } from './cluster.js';
 import type { EndpointFacts, Failure } from './facts.js';
 import type { Notes } from './finding.js';
-import { checkForks } from './forks.js';
+import { afterSaving, checkForks } from './forks.js';
 import { withTls } from './urls.js';
 
 export function checkEndpoints(cluster: Cluster, notes: Notes): void {
@@ -85,7 +85,9 @@ function findOtherClusters(endpoints: readonly EndpointFacts[], notes: Notes): v
     id: 'different-clusters',
     summary: 'The endpoints belong to different clusters. Only one of them was examined.',
     evidence: known.map((each) => `${each.url} is in cluster ${clusterIdOf(each) ?? ''}`),
-    advice:
+    advice: afterSaving(
+      known,
       'Clients that use these endpoints write to different stores. Correct --endpoints, or the --data-dir of the odd member. If that member has founded a cluster of its own, or is left over from before a restore, replace it.',
+    ),
   });
 }

@@ -11,13 +11,15 @@ const ADVICE =
   'Two clusters were founded or restored with the same flags, and each has its own data. Find out which one holds the data that you need, for example with "kvctl get --consistency=s" at a member of each. Then stop the members of the other one, and keep their data directories, because those may hold the only copy of acknowledged writes. "Resolve a fork" in the manual has the further steps.';
 
 /** Stopping a member whose WAL was deleted can destroy its data, so that comes before the advice to stop members. */
-const SAVE_FIRST = 'First save the data, as the finding wal-deleted says.';
+export function afterSaving(endpoints: readonly EndpointFacts[], advice: string): string {
+  const hasWithdrawn = endpoints.some(({ waiting }) => waiting?.phase === 'withdrawn');
+  return hasWithdrawn ? `First save the data, as the finding wal-deleted says. ${advice}` : advice;
+}
 
 export function checkForks(cluster: Cluster, notes: Notes): void {
   const fork = forkIn(cluster);
   if (fork === undefined) return;
-  const hasWithdrawn = cluster.waiters.some(({ waiting }) => waiting.phase === 'withdrawn');
-  const advice = hasWithdrawn ? `${SAVE_FIRST} ${ADVICE}` : ADVICE;
+  const advice = afterSaving(cluster.facts.endpoints, ADVICE);
   notes.find({ id: 'cluster-forked', ...fork, advice });
 }
 

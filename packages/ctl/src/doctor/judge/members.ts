@@ -71,7 +71,7 @@ function checkAbsent(cluster: Cluster, member: Member, notes: Notes): void {
       summary: `${capitalized(label)} is down.`,
       evidence: [...evidence, 'the leader has no connection to it'],
       advice: isRepaired
-        ? 'Start it with its usual command line if its process has exited, even if its data are lost: autopilot then repairs it. If its machine is lost, start it on a new one with the same name and URLs.'
+        ? 'Start it with its usual command line if its process has exited, even if its data are lost: autopilot then repairs it. A member that cannot be repaired exits again, and its log says what to do instead. If its machine is lost, start it on a new one with the same name and URLs.'
         : 'Start it on its own data directory. Only if its data are lost, remove it and add a new member. A removed member cannot rejoin.',
       // The member may be waiting for its repair where this machine cannot reach it, and a removal would end that.
       ...(isRepaired ? {} : removal),

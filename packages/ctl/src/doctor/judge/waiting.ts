@@ -3,10 +3,12 @@ import {
   clusterStep,
   conflictReporters,
   memberStep,
+  ownEndpoints,
+  stateOf,
   type Cluster,
   type Waiter,
 } from './cluster.js';
-import type { Waiting } from './facts.js';
+import type { EndpointFacts, Waiting } from './facts.js';
 import type { Finding, Notes } from './finding.js';
 import { forkIn } from './forks.js';
 import { bytesText, capitalized, usageText } from './text.js';
@@ -24,6 +26,18 @@ const PHASES: ReadonlyMap<string, string> = new Map([
 const NO_ACTION = 'Wait, and leave the member running. It continues by itself.';
 
 export function findWaiting(cluster: Cluster, notes: Notes): void {
+  const { endpoints } = cluster.facts;
+  const own = ownEndpoints(endpoints);
+  // The other checks leave out a member of another cluster, but its data must be saved before anybody replaces it.
+  for (const endpoint of endpoints.filter((each) => !own.includes(each))) {
+    if (endpoint.waiting?.phase !== 'withdrawn') continue;
+    notes.find({
+      id: 'wal-deleted',
+      summary: `The member at ${endpoint.url} has lost its WAL while it ran, and has withdrawn from its cluster.`,
+      evidence: [endpoint.waiting.reason],
+      ...remedyOfOutsider(endpoint, 'different-clusters'),
+    });
+  }
   for (const waiter of cluster.waiters) {
     const { label, waiting, id } = waiter;
     // The finding about its lost writes has the only safe advice.
@@ -52,16 +66,28 @@ function progressOf({ doneBytes, totalBytes = 0 }: Waiting): readonly string[] {
   return [`it has completed ${done}`];
 }
 
+/** A quorum may be that of the other cluster, which lacks this member's writes and would never repair it. */
+function remedyOfOutsider(
+  { url, address, now }: EndpointFacts,
+  next: 'cluster-forked' | 'different-clusters',
+): Pick<Finding, 'advice' | 'steps'> {
+  // `snapshot save` overwrites its file, so two members, or two histories of one, must not get the same name.
+  const file = `rescued-${address.replace(/\W+/g, '-')}-at-${stateOf(now)?.appliedIndex ?? 0}.db`;
+  return {
+    advice: `Do not stop it yet: its open store may be the only copy of its writes. Save a snapshot from it. Once you have that, follow the finding ${next}.`,
+    steps: [{ endpoints: [url], args: ['snapshot', 'save', file] }],
+  };
+}
+
 function remedyOfWithdrawn(
   cluster: Cluster,
   { id, waiting, endpoint }: Waiter,
 ): Pick<Finding, 'advice' | 'steps'> {
-  // The quorum may be that of the other cluster, which lacks this member's writes and would never repair it.
-  if (forkIn(cluster) !== undefined) {
+  if (forkIn(cluster) !== undefined) return remedyOfOutsider(endpoint, 'cluster-forked');
+  if (cluster.hasQuorum && cluster.members?.some((member) => member.id === id) === false) {
     return {
       advice:
-        'Do not stop it yet: its open store may be the only copy of its writes. Save a snapshot from it. Once you have that, follow the finding cluster-forked.',
-      steps: [{ endpoints: [endpoint.url], args: ['snapshot', 'save', 'rescued.db'] }],
+        'It has been removed, and the other members have every acknowledged write. Stop it, and add a new member with an empty data directory.',
     };
   }
   if (cluster.hasQuorum && waiting.awaitsRepair) return { advice: NO_ACTION };
