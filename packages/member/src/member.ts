@@ -242,6 +242,11 @@ export class Member implements MemberHandle, RevisionSource {
     });
   }
 
+  /** Returns why the member has withdrawn, from the moment that it refuses requests. `withdrawn` resolves a little later. */
+  static lossOf(member: Member): Error | undefined {
+    return member.#withdrawal?.loss;
+  }
+
   linearizableRead(signal: AbortSignal): Promise<void> {
     return linearizableRead(this.#parts.replica.readIndex, signal);
   }

@@ -10,7 +10,8 @@ import { ENDPOINT, storeTransport } from './transport.js';
 export interface EmbeddedClient extends Client {
   /**
    * Resolves with the reason if the store cannot continue, for example after a failed sync. The data directory has been released by then,
-   * and can be opened again. It never rejects, and stays pending after a successful `close`.
+   * and can be opened again. It never rejects, and stays pending after a successful `close`. If the directory was deleted or moved,
+   * `maintenance.saveSnapshot` still works until `close`.
    */
   readonly failed: Promise<EmbeddedError>;
   /** The URLs on which the store listens, with the assigned port in place of port 0. Empty without the option `listen`. */

@@ -12,12 +12,14 @@ const MIB = 1024 * 1024;
 const YOUNG_MIB = 24;
 
 export class StoreThread {
-  /** Resolves when the store has failed and its thread has ended, so that the data directory can be opened again. */
+  /** Resolves when the store has failed and has released the path of its data directory, which can then be opened again. */
   readonly failed: Promise<EmbeddedError>;
   readonly #settings: StoreSettings;
   readonly #failure = new AbortController();
   #reportFailure: (error: EmbeddedError) => void = () => undefined;
   #release: () => void = () => undefined;
+  #unhold: (() => void) | undefined;
+  #loss: EmbeddedError | undefined;
   #thread: RequestThread<StoreRequest, StoreReply, Failure> | undefined;
   #closed: Promise<void> | undefined;
 
@@ -28,9 +30,23 @@ export class StoreThread {
     });
   }
 
-  /** Aborts as soon as the store is known to have failed. Its reason is the `EmbeddedError`. */
+  /** Aborts as soon as the store is known to have failed, unless it stays readable (see `loss`). Its reason is the `EmbeddedError`. */
   get failure(): AbortSignal {
     return this.#failure.signal;
+  }
+
+  /** Set if the store's files were deleted or moved. The thread then runs until `close`, but serves only snapshots. */
+  get loss(): EmbeddedError | undefined {
+    return this.#loss;
+  }
+
+  /** Resolves to `loss` after asking the thread. A response to a call can overtake the notice, because it arrives on another port. */
+  async checkLoss(): Promise<EmbeddedError | undefined> {
+    if (this.#closed === undefined) {
+      // A thread that cannot reply reports its failure by itself.
+      await this.#thread?.request({ type: 'check' }).catch(() => undefined);
+    }
+    return this.#loss;
   }
 
   /** Resolves to the URLs on which the store listens. If it rejects, the thread has ended. */
@@ -43,7 +59,7 @@ export class StoreThread {
       const reply = await thread.request({ type: 'open', settings });
       if (reply?.type !== 'opened') throw errorOf(reply);
       // Like any server, a store that listens keeps the process alive until it is closed.
-      if (reply.urls.length > 0) thread.hold();
+      if (reply.urls.length > 0 && this.#loss === undefined) this.#unhold = thread.hold();
       return reply.urls;
     } catch (error) {
       await this.close().catch(() => undefined);
@@ -76,12 +92,23 @@ export class StoreThread {
         maxYoungGenerationSizeMb: YOUNG_MIB,
       },
       onNotice: (failure) => {
-        this.#fail(errorOf(failure));
+        if (failure.isReadable === true) this.#lose(errorOf(failure));
+        else this.#fail(errorOf(failure));
       },
       onFailure: (error) => {
         this.#fail(this.#explain(error));
       },
     });
+  }
+
+  #lose(error: EmbeddedError): void {
+    if (this.failure.aborted) return;
+    this.#loss = error;
+    this.#unhold?.();
+    this.#release();
+    // A later `close` must not give up the claim of a store that has opened the same path since.
+    this.#release = () => undefined;
+    this.#reportFailure(error);
   }
 
   #fail(error: EmbeddedError): void {
@@ -95,7 +122,7 @@ export class StoreThread {
 
   async #close(): Promise<void> {
     const thread = this.#thread;
-    const hadFailed = this.failure.aborted;
+    const hadFailed = this.failure.aborted || this.#loss !== undefined;
     try {
       const reply = thread?.isOpen === true ? await thread.request({ type: 'close' }) : undefined;
       if (reply?.type === 'failure') throw errorOf(reply);

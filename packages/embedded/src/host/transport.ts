@@ -2,6 +2,7 @@
 import { KvError } from '@kv/client';
 import { socketTransport, wireTransport } from '@kv/rpc/client';
 import type { CallOptions, Channel, Endpoint, StreamCall, Transport } from '@kv/rpc/client';
+import { RpcCode, StatusError } from '@kv/rpc/port';
 import type { StoreThread } from './store-thread.js';
 
 /** The client's name for the embedded store. No socket of that name exists. */
@@ -11,13 +12,23 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 /** A connection between threads cannot break silently. An unanswered ping would only mean that one of them is busy, and would fail its calls. */
 const NO_PINGS = { keepAliveMs: DAY_MS, keepAliveTimeoutMs: DAY_MS };
 
+/** What an application needs in order to save a store that has lost its files. */
+const RESCUE_METHODS: ReadonlySet<string> = new Set([
+  '/etcdserverpb.Maintenance/Snapshot',
+  '/etcdserverpb.Auth/Authenticate',
+]);
+/** The member refuses a call with this text before it has done anything. */
+const NO_LEADER = 'etcdserver: no leader';
+const SAVE_REMEDY =
+  'Save the data with client.maintenance.saveSnapshot before you close the client.';
+
 export function storeTransport(store: StoreThread): Transport {
   const inProcess = socketTransport(() => store.connect());
   return {
     // A call may name another endpoint, and must then not reach this store.
     channel: (endpoint, options) =>
       endpoint.text === ENDPOINT
-        ? new StoreChannel(inProcess.channel(endpoint, { ...options, ...NO_PINGS }), store.failure)
+        ? new StoreChannel(inProcess.channel(endpoint, { ...options, ...NO_PINGS }), store)
         : wireTransport.channel(endpoint, options),
   };
 }
@@ -30,11 +41,13 @@ class StoreChannel implements Channel {
   readonly endpoint: Endpoint;
   readonly #inner: Channel;
   readonly #failure: AbortSignal;
+  readonly #store: StoreThread;
 
-  constructor(inner: Channel, failure: AbortSignal) {
+  constructor(inner: Channel, store: StoreThread) {
     this.endpoint = inner.endpoint;
     this.#inner = inner;
-    this.#failure = failure;
+    this.#failure = store.failure;
+    this.#store = store;
   }
 
   get isReady(): boolean {
@@ -54,12 +67,16 @@ class StoreChannel implements Channel {
   }
 
   unary(method: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array> {
-    if (this.#failure.aborted) return Promise.reject(this.#refusal(method));
-    return this.#inner.unary(method, request, options);
+    const refusal = this.#refusal(method);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    return this.#inner.unary(method, request, options).catch(async (error: unknown) => {
+      throw await this.#explain(method, error);
+    });
   }
 
   stream(method: string, options: CallOptions): StreamCall {
-    if (this.#failure.aborted) throw this.#refusal(method);
+    const refusal = this.#refusal(method);
+    if (refusal !== undefined) throw refusal;
     return this.#inner.stream(method, options);
   }
 
@@ -67,13 +84,31 @@ class StoreChannel implements Channel {
     this.#inner.close();
   }
 
-  #refusal(methodPath: string): KvError {
-    const cause = this.#failure.reason as Error;
-    return new KvError('closed', `the embedded store has failed: ${cause.message}`, {
-      outcome: 'definite',
-      methodPath,
-      cause,
-      remedy: 'Remove the cause, and open the store again.',
-    });
+  #refusal(method: string): KvError | undefined {
+    const { loss } = this.#store;
+    if (this.#failure.aborted) {
+      const remedy = 'Remove the cause, and open the store again.';
+      return failedCall(method, this.#failure.reason as Error, { outcome: 'definite', remedy });
+    }
+    if (loss === undefined || RESCUE_METHODS.has(method)) return undefined;
+    return failedCall(method, loss, { outcome: 'definite', remedy: SAVE_REMEDY });
   }
+
+  /** A member that has just lost its files responds as if its cluster had no leader, which would mislead the application. */
+  async #explain(method: string, error: unknown): Promise<unknown> {
+    if (!(error instanceof StatusError) || error.grpcCode !== RpcCode.unavailable) return error;
+    const loss = await this.#store.checkLoss();
+    if (loss === undefined || RESCUE_METHODS.has(method)) return error;
+    const outcome = error.message === NO_LEADER ? 'definite' : 'unknown';
+    return failedCall(method, loss, { outcome, remedy: SAVE_REMEDY });
+  }
+}
+
+function failedCall(
+  methodPath: string,
+  cause: Error,
+  details: { readonly outcome: KvError['outcome']; readonly remedy: string },
+): KvError {
+  const message = `the embedded store has failed: ${cause.message}`;
+  return new KvError('closed', message, { ...details, methodPath, cause });
 }

@@ -17,6 +17,8 @@ export type StoreRequest =
   /** The reply is `Opened`. The other requests reply with nothing. */
   | { readonly type: 'open'; readonly settings: StoreSettings }
   | { readonly type: 'connect'; readonly port: MessagePort }
+  /** If the store has lost its files, the reply follows the notice of that. */
+  | { readonly type: 'check' }
   | { readonly type: 'close' };
 
 /** An `EmbeddedError` on its way between the threads. The store's thread also sends one as a notice if the running member fails. */
@@ -25,6 +27,8 @@ export interface Failure {
   readonly code: EmbeddedErrorCode;
   readonly message: string;
   readonly cause: EncodedError | undefined;
+  /** Set if the store has lost its files, and stays open so that the application can save a snapshot. */
+  readonly isReadable?: boolean;
 }
 
 export interface Opened {

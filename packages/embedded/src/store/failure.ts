@@ -52,3 +52,12 @@ export function failureOf(thrown: unknown): Failure {
   const message = hint === undefined ? cause.message : `${cause.message}; ${hint}`;
   return { type: 'failure', code, message: forApplication(message), cause };
 }
+
+/** Describes a store whose files were deleted or moved. Its open files may be the last copy of the data. */
+export function lossOf(error: Error, hasBackup: boolean): Failure {
+  const backup = hasBackup ? ' The backup has stopped, and may lack the last writes.' : '';
+  const message =
+    `${error.message}.${backup} The open store may be the last copy of the data: ` +
+    'to keep it, call client.maintenance.saveSnapshot(path) before client.close()';
+  return { type: 'failure', code: 'io', message, cause: encodeError(error), isReadable: true };
+}

@@ -6,11 +6,13 @@ import { EmbeddedError } from '../shared/embedded-error.js';
 import { PortSocket } from '../shared/port-socket.js';
 import type { Opened, StoreReply, StoreRequest, StoreSettings } from '../shared/protocol.js';
 import { storeConfig, type StoreConfig } from './config.js';
-import { failureOf } from './failure.js';
+import { failureOf, lossOf } from './failure.js';
 import { threadGauge, threadHeapBytes } from './memory.js';
 
 /** Undefined until the store has opened. */
 let daemon: Daemon | undefined;
+/** Resolves once the application has been notified that the store's files were deleted or moved. */
+let lossReported: Promise<void> | undefined;
 
 function openLog({ daemon: { logging }, notes }: StoreConfig): Logger {
   try {
@@ -36,6 +38,9 @@ async function open(settings: StoreSettings): Promise<Opened> {
     isStandalone: true,
   });
   daemon = started;
+  lossReported = started.releaseOnWithdrawal().then((loss) => {
+    notifyOwner(lossOf(loss, config.daemon.backup !== undefined));
+  });
   void started.failed.then(async (error) => {
     notifyOwner(failureOf(error));
     // The application needs to see the original failure, so an error from closing is dropped.
@@ -51,7 +56,15 @@ async function handle(request: StoreRequest): Promise<StoreReply> {
     case 'connect':
       daemon?.accept(new PortSocket(request.port));
       return undefined;
+    case 'check':
+      if (daemon?.isWithdrawn === true) await lossReported;
+      return undefined;
     case 'close':
+      // Another store may be using the path by now, so a store that has lost its files must not save or remove anything there.
+      if (daemon?.isWithdrawn === true) {
+        await lossReported;
+        return daemon.abort().then(() => undefined, failureOf);
+      }
       return daemon?.stop().then(() => undefined, failureOf);
   }
 }

@@ -1,8 +1,8 @@
 /** Starts the continuous backup if `--backup-dir` is set, and completes it when a standalone member stops. */
 import { BackupError } from '@kv/backup';
 import type { ContinuousBackup } from '@kv/backup';
-import { systemClock } from '@kv/member';
-import type { Logger, Member, MemberConfig, Metrics } from '@kv/member';
+import { Member, systemClock } from '@kv/member';
+import type { Logger, MemberConfig, Metrics } from '@kv/member';
 import { CodedError } from '@kv/wire';
 import { openBackup } from '../backup/open-backup.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
@@ -53,10 +53,18 @@ export async function backupPort(
  */
 export async function finishBackup(
   backup: ContinuousBackup | undefined,
+  member: Member,
 ): Promise<Error | undefined> {
+  const startedMs = systemClock.monotonicMs();
   if (backup === undefined || (await backup.finish(FINISH_MS))) return undefined;
   const { target, error } = backup.status();
-  const reason = error || `it was not written within ${FINISH_MS / 1000} s`;
+  const loss = Member.lossOf(member);
+  if (loss !== undefined) {
+    const message = `the store is closed, and the backup in ${target} may lack its last writes: ${loss.message}`;
+    return new IncompleteBackupError('io', message, { cause: loss });
+  }
+  const seconds = Math.ceil((systemClock.monotonicMs() - startedMs) / 1000);
+  const reason = error || `it still lacked writes after ${seconds} s`;
   const message = `the store is closed and has all its writes, but the backup in ${target} is incomplete: ${reason}`;
   return new IncompleteBackupError('io', message);
 }

@@ -115,6 +115,7 @@ interface Running {
   readonly closing: AbortController;
   /** See `Daemon.failed`. */
   readonly failed: Promise<Error>;
+  readonly withdrawn: Promise<Withdrawal>;
 }
 
 type Report = Probes['waiting']['report'];
@@ -135,6 +136,7 @@ export class Daemon {
   readonly #clients: ClientBudget;
   readonly #probes: Probes;
   readonly #closing: AbortController;
+  readonly #withdrawn: Promise<Withdrawal>;
   readonly #transports: ClientTransport[] = [];
   #stopped: Promise<void> | undefined;
 
@@ -149,6 +151,7 @@ export class Daemon {
     this.#clients = running.clients;
     this.#probes = running.probes;
     this.#closing = running.closing;
+    this.#withdrawn = running.withdrawn;
     this.failed = running.failed;
   }
 
@@ -236,7 +239,7 @@ export class Daemon {
       );
       const failed = Promise.race([member.failed, granted, ...(guard ? [guard.failed] : [])]);
       const running = { member, metrics, tracing, backup, clients, probes, closing, failed };
-      const started = new Daemon(options, listeners, running);
+      const started = new Daemon(options, listeners, { ...running, withdrawn });
       try {
         writeHolder(config.dataDir, config.advertiseClientUrls, isStandalone);
         // The WAL now holds the member's identity. If the record of a join outlived the first acknowledgement, a member that lost its WAL
@@ -264,6 +267,22 @@ export class Daemon {
       const scheme = port === 0 ? 'unix' : 'http';
       return `${scheme}${secure ? 's' : ''}://${address}`;
     });
+  }
+
+  /** Whether the member has withdrawn because its files were deleted or moved. */
+  get isWithdrawn(): boolean {
+    return Member.lossOf(this.#member) !== undefined;
+  }
+
+  /**
+   * Waits until the member has withdrawn, closes the listeners and the backup so that a successor can use their addresses, and resolves with
+   * the loss. The store stays readable through `accept`. End it with `abort`, because `stop` writes to the path of the data directory.
+   */
+  async releaseOnWithdrawal(): Promise<Error> {
+    const { loss } = await this.#withdrawn;
+    const listeners = allOf(this.#listeners).map((listener) => listener.close(0));
+    await Promise.allSettled([...listeners, this.#backup?.close()]);
+    return loss;
   }
 
   /** Serves a client connection that did not come from a listener. The client must speak HTTP/2 without TLS. */
@@ -402,7 +421,7 @@ export class Daemon {
       ...this.#transports.map((transport) => transport.stop(STOP_GRACE_MS)),
     ]);
     const backupError = isStandalone
-      ? await drained.then(() => finishBackup(this.#backup))
+      ? await drained.then(() => finishBackup(this.#backup, member))
       : undefined;
     await Promise.all([
       drained,
