@@ -131,12 +131,17 @@ describe('a target', () => {
     const backup = start(memory, target, {}, logger);
     await put(memory, 'a');
     await reaches(memory, backup, 2);
-    target.obstacle = () => Promise.reject(new Error('no space left on device'));
+    let attempts = 0;
+    const message = (): string => `no space left on device, open '/backups/${attempts}.tmp'`;
+    target.obstacle = () => {
+      attempts += 1;
+      return Promise.reject(new Error(message()));
+    };
     for (let n = 0; n < 100; n++) {
       await put(memory, 'b');
       await memory.clock.advance(500);
     }
-    expect(backup.status()).toMatchObject({ error: 'no space left on device' });
+    expect(backup.status()).toMatchObject({ error: message() });
     target.obstacle = () => Promise.resolve();
     await reaches(memory, backup, 102);
     expect(backup.status()).toMatchObject({ error: '' });

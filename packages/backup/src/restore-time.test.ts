@@ -83,6 +83,29 @@ it('one start with a clock that is far ahead costs only the times of that start'
   expect(await stateAt(site, laterMs)).toBe('k0=later');
 });
 
+it.each(['covered by a mark', 'lost in a crash'])(
+  'offers no revision for a time that is %s if the clock was set back later',
+  async (kind) => {
+    const site = await open();
+    await site.wait(INTERVAL_MS);
+    if (kind === 'lost in a crash') await site.stopBackup();
+    await site.wait(3000);
+    const timeMs = site.nowMs;
+    await site.wait(3000);
+    site.skewMs = -3_600_000;
+    if (kind === 'lost in a crash') site.startBackup();
+    await site.put('mistake');
+    await site.wait(2000);
+    await site.put('after the mistake');
+    await site.wait(2000);
+    site.skewMs = 0;
+    await site.save('last');
+    const refusal = stateAt(site, timeMs);
+    await expect(refusal).rejects.toThrow('a clock was set back');
+    await expect(refusal).rejects.not.toThrow(/revision \d/);
+  },
+);
+
 it.each([0, 1, 2, 3].map((n) => firstSeed + n))('seed %i: exact or refused', async (seed) => {
   const random = seededRandom(seed);
   const site = await open();

@@ -42,23 +42,24 @@ export async function entryAtTime(
 
   const chosen = await newestMarkBy(target, marked, timeMs);
   if (chosen === undefined) return undefined;
+  // Look for a contradiction first, because the refusal below offers the chosen revision. A mark that was made while the
+  // clock was set back has an early date, although its revision may have been written after the requested time.
+  const coveredMs = Math.min(timeMs, Math.max(chosen.timeMs, chosen.untilMs) + PRECISION_MS);
+  for (const file of marked) {
+    const mayContradict =
+      file.first - 1 < chosen.index && file.timeMs > coveredMs && (file.sinceMs ?? 0) <= futureMs;
+    if (!mayContradict) continue;
+    const isContradicted = (await marksOf(target, file)).some(
+      ({ index, untilMs }) => index < chosen.index && coveredMs < untilMs && untilMs <= futureMs,
+    );
+    if (isContradicted) throw contradicted(timeMs);
+  }
   if (timeMs > chosen.untilMs + PRECISION_MS) {
     throw imprecise(
       timeMs,
       chosen,
       'the cluster was down, crashed before it had backed up that time, or had a wrong clock, or files are missing',
     );
-  }
-  for (const file of marked) {
-    const mayContradict =
-      file.first - 1 < chosen.index && file.timeMs > timeMs && (file.sinceMs ?? 0) <= futureMs;
-    if (!mayContradict) continue;
-    const isContradicted = (await marksOf(target, file)).some(
-      ({ index, untilMs }) => index < chosen.index && timeMs < untilMs && untilMs <= futureMs,
-    );
-    if (isContradicted) {
-      throw imprecise(timeMs, chosen, 'a clock was set back, so this time occurs more than once');
-    }
   }
   return chosen.index;
 }
@@ -139,5 +140,14 @@ function imprecise(
     'missing',
     `the backup cannot tell to a second what the store held at ${isoTime(timeMs)}: ${reason}. ` +
       `It has revision ${near.revision} as of ${isoTime(knownMs)}. Give --at a revision, or another time`,
+  );
+}
+
+/** Names no revision, because it is unknown which of the contradicting marks has the wrong date. */
+function contradicted(timeMs: number): BackupError {
+  return new BackupError(
+    'missing',
+    `the backup cannot tell to a second what the store held at ${isoTime(timeMs)}: a clock was set back, ` +
+      'so the recorded times contradict each other. Give --at a revision whose keys you have checked with `kvutl snapshot dump`',
   );
 }

@@ -38,6 +38,9 @@ export const restorePointStatus = (state: Moment | undefined): MomentStatus | nu
     ? null
     : { revision: String(state.revision), time: new Date(state.timeMs).toISOString() };
 
+/** Each attempt writes a file with a new name, which the error of a file system quotes. */
+const withoutPaths = (message: string): string => message.replace(/\S*[/\\]\S*/g, '');
+
 export class BackupReports {
   readonly #logger: Logger;
   readonly #errors = new Map<Work, string>();
@@ -118,11 +121,12 @@ export class BackupReports {
     if (this.#errors.delete(work)) this.#logger.log('info', `the ${work} works again`);
   }
 
-  /** Counts a failure and logs it. A failure with the same message as the previous one is not logged again. */
+  /** Counts a failure and logs it. A failure that differs from the previous one only in its paths is not logged again. */
   failed(work: Work, error: Error): void {
     this.#failures.inc(1, work);
-    if (this.#errors.get(work) === error.message) return;
+    const previous = this.#errors.get(work);
     this.#errors.set(work, error.message);
+    if (previous !== undefined && withoutPaths(previous) === withoutPaths(error.message)) return;
     this.#logger.log(work === 'trial' ? 'error' : 'warn', `the ${work} failed`, { error });
   }
 }
