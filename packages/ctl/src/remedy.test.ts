@@ -43,3 +43,14 @@ it("blames the member's certificate, not the endpoints, if that has the wrong pu
   const error = new KvError('deadline', message, { outcome: 'definite', reason: 'noConnection' });
   expect(remedyOf(error)).toContain('serverAuth');
 });
+
+it.each([
+  'db:2379: cannot reach db:2379 through the proxy p:3128 that HTTPS_PROXY names: connect ECONNREFUSED',
+  'db:2379: no response to the name lookup within 5000 ms',
+])('names the cause instead of --endpoints: %s', (problem) => {
+  const message = `no answer to /etcdserverpb.KV/Put within 5000 ms (${problem})`;
+  const options = { outcome: 'definite', reason: 'noConnection' } as const;
+  const hint = remedyOf(new KvError('deadline', message, options));
+  expect(hint).toContain(problem);
+  expect(hint).not.toContain('--endpoints');
+});

@@ -61,11 +61,21 @@ const WRONG_PURPOSE =
   "The member's certificate may not be used by a server: give it a --cert-file with the extended key usage serverAuth.";
 const ROOT_NEEDED = 'This needs a user with the role root.';
 
+/** The client's message ends with the last error of each endpoint, in parentheses. */
+function noConnectionSentence(message: string): string {
+  const problems = / ms \((.+)\)$/.exec(message)?.[1] ?? '';
+  // The error of a proxy names its variable, and has a remedy of its own.
+  if (problems.includes(' through the proxy ')) return `${problems}.`;
+  if (problems.includes('no response to the name lookup'))
+    return `${problems}. Check the name servers of this machine.`;
+  return NO_CONNECTION;
+}
+
 /** Where one code has several causes. */
 function sentenceFor({ code, message, methodPath, reason }: KvError): string | undefined {
   // OpenSSL says `unsuitable certificate purpose`, or `unsupported` in older versions.
   if (reason === 'noConnection' && message.includes('certificate purpose')) return WRONG_PURPOSE;
-  if (code === 'deadline' && reason === 'noConnection') return NO_CONNECTION;
+  if (code === 'deadline' && reason === 'noConnection') return noConnectionSentence(message);
   if (code === 'deadline' && MEMBER_CHANGE_PATH.test(methodPath ?? ''))
     return MEMBER_CHANGE_UNKNOWN;
   if (code === 'requestTooLarge' && message.startsWith('trying to send')) return OWN_LIMIT;

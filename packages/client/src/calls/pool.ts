@@ -133,9 +133,10 @@ export class Pool {
 
   /** Why there is no connection, endpoint by endpoint; for the text of a timeout. */
   get problems(): readonly string[] {
-    return this.#slots.flatMap(({ channel: { endpoint, lastError } }) =>
-      lastError === undefined ? [] : [`${endpoint.text}: ${lastError.message}`],
-    );
+    return this.#slots.flatMap(({ channel }) => {
+      const problem = channel.lastError?.message ?? channel.delay;
+      return problem === undefined ? [] : [`${channel.endpoint.text}: ${problem}`];
+    });
   }
 
   /** The error that says why there is no connection, where every endpoint has a reason and the first one's has a name. */

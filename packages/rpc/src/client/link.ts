@@ -14,6 +14,8 @@ const LINGER_MS = 100;
 
 /** The part of `net.Socket` that a connection uses. */
 export interface LinkSocket extends Duplex {
+  /** Whether the host's name is still being looked up. */
+  readonly isResolving?: boolean;
   ref(): unknown;
   unref(): unknown;
   setNoDelay(isOn: boolean): unknown;
@@ -155,7 +157,8 @@ export class Link {
 function limit(socket: LinkSocket, limitMs: number, what: string): void {
   socket.removeAllListeners('timeout');
   socket.setTimeout(limitMs, () => {
-    socket.destroy(new Error(`${what} within ${limitMs} ms`));
+    const missing = socket.isResolving === true ? 'no response to the name lookup' : what;
+    socket.destroy(new Error(`${missing} within ${limitMs} ms`));
   });
 }
 

@@ -32,7 +32,12 @@ export async function openSocket(
   }
   if (net.isIP(host) !== 0) return open({ host, port });
   const { withLookup } = await import('../network/lookup.js');
-  return withLookup((lookup) => open({ host, port, ...lookup }));
+  const opened = withLookup((lookup) => open({ host, port, ...lookup }));
+  // A timeout must say whether it was the name server or the host that did not respond.
+  const socket = Object.assign(opened, { isResolving: true });
+  return socket.once('lookup', () => {
+    socket.isResolving = false;
+  });
 }
 
 type Place = { readonly path: string } | { readonly host: string; readonly port: number };

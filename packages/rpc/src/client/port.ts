@@ -97,6 +97,8 @@ export interface Channel {
    * Why the last attempt to connect failed, as a `ConnectionError` where that can be said; undefined while ready or before the first attempt.
    */
   readonly lastError: Error | undefined;
+  /** What an attempt to connect is still waiting for, if that explains a timeout better than the endpoint does. */
+  readonly delay?: string | undefined;
   whenReady(signal: AbortSignal): Promise<void>;
   /** If `whenReady` is pausing between two attempts, makes the next one now. An attempt that is under way is left alone. */
   skipBackoff?(): void;

@@ -69,6 +69,7 @@ class WireChannel implements Channel {
   readonly #heads = new Map<string, RequestHead>();
   #current: Link | undefined;
   #isConnecting = false;
+  #newestSocket: LinkSocket | undefined;
   #retry: NodeJS.Timeout | undefined;
   #isClosed = false;
   #lastError: Error | undefined;
@@ -91,6 +92,10 @@ class WireChannel implements Channel {
 
   get lastError(): Error | undefined {
     return this.#lastError;
+  }
+
+  get delay(): string | undefined {
+    return this.#newestSocket?.isResolving === true ? 'no response to the name lookup' : undefined;
   }
 
   whenReady(signal: AbortSignal): Promise<void> {
@@ -168,6 +173,7 @@ class WireChannel implements Channel {
   }
 
   #attach(socket: LinkSocket): void {
+    this.#newestSocket = socket;
     const { keepAliveTimeoutMs, isBackground } = this.#options;
     const options = {
       keepAliveMs: this.#keepAliveMs,

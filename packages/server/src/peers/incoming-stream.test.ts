@@ -1,5 +1,5 @@
 /** Tests when a stream that has ended is reopened, with a fake HTTP client that records the dials and a fake clock. */
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '@kv/member';
 import type { ClusterId, MemberId } from '@kv/member';
 import { FakeClock } from '@kv/member/testing';
@@ -25,12 +25,14 @@ interface Dial {
 let clock: FakeClock;
 let dials: Dial[];
 let told: string[];
+let hints: unknown[];
 let stream: IncomingStream;
 
 beforeEach(() => {
   clock = new FakeClock();
   dials = [];
   told = [];
+  hints = [];
 });
 
 function start(...urls: readonly string[]): void {
@@ -47,7 +49,7 @@ function start(...urls: readonly string[]): void {
     urls: new UrlRotation(urls),
     client: client as HttpClient,
     clock,
-    logger: silentLogger,
+    logger: { ...silentLogger, log: (_level, _message, fields) => hints.push(fields?.['hint']) },
     status: new LinkStatus(PEER, clock, silentLogger),
     loss: {
       opened: () => told.push('opened'),
@@ -137,4 +139,17 @@ describe('the link is notified', () => {
     await clock.advance(5000);
     expect([told, dials.length]).toEqual([['opened'], 1]);
   });
+});
+
+it('names the proxy and its variable when a request through it is refused', () => {
+  vi.stubEnv('HTTP_PROXY', 'http://user:secret@proxy.test:3128');
+  vi.stubEnv('NO_PROXY', 'other.test');
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+  });
+  start('http://a:1');
+  last().listener.refused(502, '', {});
+  const logged = JSON.stringify(hints);
+  expect(logged).toContain('proxy.test:3128 that HTTP_PROXY names. To connect directly, add a to');
+  expect(logged).not.toContain('secret');
 });

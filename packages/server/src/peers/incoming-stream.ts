@@ -6,6 +6,7 @@
 import type { Message } from '@kv/raft';
 import { errorOf, hexOf } from '@kv/member';
 import type { Clock, LocalMember, LogFields, Logger, MemberId, Timer } from '@kv/member';
+import { plainProxyOf } from './plain-proxy.js';
 import { AppendDecoder } from './append-codec.js';
 import { CLUSTER_ID_HINT, headersOf, mismatchIn, type ReceivedHeaders } from './headers.js';
 import type { HttpClient } from './http-client.js';
@@ -112,7 +113,7 @@ export class IncomingStream {
         refused: (code, body, headers) => {
           urls.failed(url);
           // A peer with another fingerprint or identity is not logged here, because the member logs it with both values.
-          if (admits(headers)) this.#refused(code, body);
+          if (admits(headers)) this.#refused(url, code, body);
           else status.lost(mismatchIn(local, headers), true);
         },
         chunk: (bytes) => {
@@ -186,18 +187,23 @@ export class IncomingStream {
     this.#immediateDials = urls.count;
   }
 
-  #refused(code: number, body: string): void {
+  #refused(url: string, code: number, body: string): void {
     const { local, peer, logger, removed, status, refusals } = this.#parts;
     if (code === STATUS_GONE) {
       removed();
       return;
     }
-    status.lost(`refused with ${code}: ${body}`, true);
+    const proxy = plainProxyOf(url);
+    const route = proxy === undefined ? '' : ` through ${proxy}`;
+    status.lost(`refused with ${code}${route}: ${body}`, true);
     // The stream is retried twice a second, so the log message is throttled.
     if (!refusals.isDue(body)) return;
     const fields = { 'remote-peer-id': peer, status: code, error: body };
     const line = REFUSAL_LINES[body];
-    if (line === undefined) logger.log('warn', 'a peer refused a stream', fields);
+    if (line === undefined && proxy !== undefined) {
+      const hint = `the request went through ${proxy}. To connect directly, add ${new URL(url).hostname} to NO_PROXY`;
+      logger.log('warn', 'a proxy or the peer behind it refused a stream', { ...fields, hint });
+    } else if (line === undefined) logger.log('warn', 'a peer refused a stream', fields);
     else {
       const ids = { 'local-member-id': local.memberId, 'local-member-cluster-id': local.clusterId };
       logger.log('warn', line.message, { ...fields, ...ids, hint: line.hint });
