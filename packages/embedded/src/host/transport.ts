@@ -1,8 +1,7 @@
 /** The client's transport to the store's thread. Once the store has failed, it rejects every call at once, with the reason. */
 import { KvError } from '@kv/client';
-import { socketTransport, wireTransport } from '@kv/rpc/client';
+import { RpcCode, socketTransport, StatusError, wireTransport } from '@kv/rpc/client';
 import type { CallOptions, Channel, Endpoint, StreamCall, Transport } from '@kv/rpc/client';
-import { RpcCode, StatusError } from '@kv/rpc/port';
 import type { StoreThread } from './store-thread.js';
 
 /** The client's name for the embedded store. No socket of that name exists. */
