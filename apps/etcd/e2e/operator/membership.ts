@@ -92,10 +92,10 @@ export async function reuseAddress(site: Site, victim: Machine, variant: number)
     victim.index,
     victim.addresses,
   );
-  stranger.name =
-    variant === 1 && site.fleet.every(({ program }) => program === 'current')
-      ? victim.name
-      : 'staging';
+  // Only the token tells a stranger with the victim's name apart, and only a leader of this release that has it in its flags records it.
+  const knowsToken =
+    !site.hasOutdatedToken && site.fleet.every(({ program }) => program === 'current');
+  stranger.name = variant === 1 && knowsToken ? victim.name : 'staging';
   stranger.clusterFlags = [site.listFlag([stranger]), '--initial-cluster-token=staging'];
   site.start(stranger);
   await awaitStarts(site, [stranger]);

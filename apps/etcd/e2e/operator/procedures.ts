@@ -231,6 +231,7 @@ export async function restore(
   );
   if (options.isOutvoted !== true) {
     ledger.excuse(Math.max(revision, rescuable));
+    site.hasOutdatedToken = options.keepsToken !== true;
     forgetBackups(site);
     for (const machine of site.fleet) if (!machines.includes(machine)) machine.changed('lost');
   }

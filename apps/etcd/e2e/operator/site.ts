@@ -63,6 +63,8 @@ export class Site implements AsyncDisposable {
   snapshot: { readonly path: string; readonly revision: number; isRescue: boolean } | undefined;
   /** The history in the continuous backup that production wrote when it was last healthy. */
   history: string | undefined;
+  /** Whether production has another token than the flags, which the careless operator never updates after a restore. */
+  hasOutdatedToken = false;
   readonly #options: SiteOptions;
   readonly #temporary = temporaryDirectory();
   readonly #resources = new AsyncDisposableStack();
