@@ -14,6 +14,7 @@ import {
   HAS_RUN,
   lacksRoom,
   LOGIN_HINT,
+  EMPTY_NO_LEADER_HINT,
   NO_LEADER_HINT,
   NO_RESPONSE,
   OLDER_PEER,
@@ -219,7 +220,8 @@ function waitingFor(move: Move, reason: string, neededBytes: number | undefined)
 
 /** Recovering a quorum begins with stopping the members, which would destroy a store that only this process still has open. */
 function quorumHint({ memory }: Move): string {
-  return memory.damage?.kind === 'stillOpen' ? WITHDRAWN_HINT : NO_LEADER_HINT;
+  if (memory.damage === undefined) return EMPTY_NO_LEADER_HINT;
+  return memory.damage.kind === 'stillOpen' ? WITHDRAWN_HINT : NO_LEADER_HINT;
 }
 
 /** The cluster sees nothing to repair: this member's place has never been used, or it has none. It never founds a cluster because of that. */

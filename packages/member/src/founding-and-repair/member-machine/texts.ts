@@ -17,6 +17,10 @@ export const NO_DATA_HINT: string =
   'their data, see "Restore a cluster" in the manual';
 export const NO_LEADER_HINT =
   'a repair needs a quorum of healthy members. Start those that are down. If a majority has lost its data, see "Recover from a lost quorum" in the manual';
+/** The data of this member may be what the quorum lacks, on a volume that is only not mounted. */
+export const EMPTY_NO_LEADER_HINT: string =
+  `this member has no data. If it should have, ${CHECK_MOUNT}. A repair needs a quorum of healthy members. Start those that are down. ` +
+  'If a majority has lost its data, see "Recover from a lost quorum" in the manual';
 export const WITHDRAWN_HINT =
   'do not stop this member before you have saved its data with "kvctl snapshot save": its open store may be the last copy';
 export const STRICT_HINT =
