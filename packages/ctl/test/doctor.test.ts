@@ -166,7 +166,10 @@ describe('two clusters with one ID', () => {
     const leftOver: Change = { state, endpoint: { waiting, read: failed } };
     const { findings } = judge(identity('1'), identity('1'), leftOver);
     expect(findings.flatMap(({ steps }) => steps)).toEqual([
-      { endpoints: ['https://c:2379'], args: ['snapshot', 'save', 'rescued-c-2379-at-5000.db'] },
+      {
+        endpoints: ['https://c:2379'],
+        args: ['snapshot', 'save', 'rescued-c-2379-20270115T080000Z.db'],
+      },
     ]);
     expect(findings.find(({ id }) => id === finding)?.advice).toMatch(/^First save/);
     expect(findings.find(({ id }) => id === 'wal-deleted')?.advice).toMatch(/^Do not stop it yet/);

@@ -4,7 +4,6 @@ import {
   conflictReporters,
   memberStep,
   ownEndpoints,
-  stateOf,
   type Cluster,
   type Waiter,
 } from './cluster.js';
@@ -35,7 +34,7 @@ export function findWaiting(cluster: Cluster, notes: Notes): void {
       id: 'wal-deleted',
       summary: `The member at ${endpoint.url} has lost its WAL while it ran, and has withdrawn from its cluster.`,
       evidence: [endpoint.waiting.reason],
-      ...remedyOfOutsider(endpoint, 'different-clusters'),
+      ...remedyOfOutsider(cluster, endpoint, 'different-clusters'),
     });
   }
   for (const waiter of cluster.waiters) {
@@ -68,11 +67,13 @@ function progressOf({ doneBytes, totalBytes = 0 }: Waiting): readonly string[] {
 
 /** A quorum may be that of the other cluster, which lacks this member's writes and would never repair it. */
 function remedyOfOutsider(
-  { url, address, now }: EndpointFacts,
+  { facts }: Cluster,
+  { url, address }: EndpointFacts,
   next: 'cluster-forked' | 'different-clusters',
 ): Pick<Finding, 'advice' | 'steps'> {
-  // `snapshot save` overwrites its file, so two members, or two histories of one, must not get the same name.
-  const file = `rescued-${address.replace(/\W+/g, '-')}-at-${stateOf(now)?.appliedIndex ?? 0}.db`;
+  // `snapshot save` overwrites its file, so the name differs for each member and each run.
+  const time = new Date(facts.nowMs).toISOString().replace(/\.\d+|[-:]/g, '');
+  const file = `rescued-${address.replace(/\W+/g, '-')}-${time}.db`;
   return {
     advice: `Do not stop it yet: its open store may be the only copy of its writes. Save a snapshot from it. Once you have that, follow the finding ${next}.`,
     steps: [{ endpoints: [url], args: ['snapshot', 'save', file] }],
@@ -83,7 +84,7 @@ function remedyOfWithdrawn(
   cluster: Cluster,
   { id, waiting, endpoint }: Waiter,
 ): Pick<Finding, 'advice' | 'steps'> {
-  if (forkIn(cluster) !== undefined) return remedyOfOutsider(endpoint, 'cluster-forked');
+  if (forkIn(cluster) !== undefined) return remedyOfOutsider(cluster, endpoint, 'cluster-forked');
   if (cluster.hasQuorum && cluster.members?.some((member) => member.id === id) === false) {
     return {
       advice:
