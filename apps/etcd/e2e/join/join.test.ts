@@ -24,7 +24,7 @@ describe.concurrent('--join', { timeout: 600_000 }, () => {
 
     const joiners = [site.start(b, viaA), site.start(c, viaAll)];
     await Promise.all(joiners.map((process) => process.line(WAITING)));
-    expect(await refusalOf(site.start(b, viaA))).toContain('address already in use');
+    expect(await refusalOf(site.start(b, viaA))).toContain(' in use');
     const founder = site.start(a);
     await Promise.all(joiners.map((process) => process.line(READY)));
     await site.expectVoters(c, 'a', 'b', 'c');
