@@ -26,7 +26,8 @@ it('a member whose heap is nearly full refuses data and says why; what makes roo
   const daemon = new DaemonProcess({
     warmsUp: true,
     args: memberArgs(directory.path, '--unsafe-no-fsync'),
-    env: { NODE_OPTIONS: '--max-old-space-size=32' },
+    // An idle member uses about 26 MiB, and must be well below the 80 % at which it refuses data.
+    env: { NODE_OPTIONS: '--max-old-space-size=40' },
   });
   const client = await Client.open({ endpoints: [await daemon.ready()], timeoutMs: 60_000 });
   try {
@@ -44,7 +45,7 @@ it('a member whose heap is nearly full refuses data and says why; what makes roo
     });
     expect(refusal?.code).toBe('noSpace');
     const line = await daemon.line('memory is nearly full; raising alarm');
-    expect(line).toMatchObject({ memory: 'heap', 'limit-bytes': 32 * 1024 * 1024 });
+    expect(line).toMatchObject({ memory: 'heap', 'limit-bytes': 40 * 1024 * 1024 });
     await expect(client.kv.put('k', 'w')).rejects.toMatchObject({ code: 'noSpace' });
 
     const { revision } = await client.kv.delete('k');
