@@ -134,7 +134,7 @@ const cores: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * The order of the folders in `src`: each file imports files of its own folder and of earlier ones. A name ending in `.ts` stands for a
+ * The order of the folders in a package's `src`, or in a folder below it: each file imports files of its own folder and of earlier ones. A name ending in `.ts` stands for a
  * file beside the folders, and `*` for all of them that have no name here.
  */
 const folderOrders: Readonly<Record<string, readonly string[]>> = {
@@ -176,8 +176,12 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'startup',
     'replication',
     'member-ports.ts',
+    'context',
+    'pipeline',
+    'tasks',
     'services',
-    'founding-and-repair',
+    'autopilot',
+    'backup-source.ts',
     'peer-api',
     'member-handle.ts',
     'member-metrics.ts',
@@ -191,6 +195,28 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'take-over.ts',
     'testing',
     'index.ts',
+  ],
+  '@kv/member/pipeline': [
+    ...[
+      'membership-failures.ts',
+      'status.ts',
+      'caller.ts',
+      'request-bytes.ts',
+      'guarded-stream.ts',
+    ],
+    ...['audit', 'access', 'fairness', 'traffic', '*'],
+  ],
+  '@kv/member/tasks': [
+    ...['compaction', 'index-keeper.ts', 'integrity', 'features', 'idempotency', 'identity'],
+    ...['membership', 'leases', 'watches'],
+  ],
+  '@kv/member/services': [
+    ...['kv', 'watch', 'lease', 'cluster', 'maintenance', 'auth', 'features', 'history'],
+    ...['idempotency', 'identity', 'top', 'health-service.ts', 'lock', 'election'],
+  ],
+  '@kv/member/autopilot': ['space', 'founding-and-repair'],
+  '@kv/member/autopilot/founding-and-repair': [
+    ...['*', 'member-machine', 'cluster-machine', 'member-io', 'cluster-io'],
   ],
   '@kv/server': [
     ...[
@@ -329,9 +355,9 @@ const placeIn = (order: readonly string[], name: string): number =>
 
 describe.each(Object.entries(folderOrders))('the folders of %s', (name, order) => {
   it('import only earlier ones', () => {
-    const found = readPackages().find(({ manifest }) => manifest.name === name);
+    const found = readPackages().find(({ manifest }) => manifest.name === packageName(name));
     expect(found, name).toBeDefined();
-    const src = `${found?.dir ?? ''}/src/`;
+    const src = `${found?.dir ?? ''}/src${name.slice(packageName(name).length)}/`;
     const folderOf = (path: string): string =>
       path
         .slice(src.length)
@@ -343,6 +369,8 @@ describe.each(Object.entries(folderOrders))('the folders of %s', (name, order) =
         importsOf(file)
           .filter((specifier) => specifier.startsWith('.'))
           .map((specifier) => join(dirname(file.path), specifier).replace(/\.js$/, '.ts'))
+          // The order of the enclosing folder decides about imports that leave this one.
+          .filter((target) => name === packageName(name) || target.startsWith(src))
           .filter((target) => {
             const [from, to] = [folderOf(file.path), folderOf(target)];
             const meets = apart[name]?.some((pair) => pair[0] === from && pair[1] === to) ?? false;

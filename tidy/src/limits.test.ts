@@ -51,11 +51,11 @@ it.each([
   ['a read that holds back', minutes(constant(REQUESTS, 'COMPACTION_HOLD_MS_MAX'))],
   [
     'writes of a member',
-    count(constant('member/services/fairness/window-size', 'WINDOW_PROPOSALS_MAX')),
+    count(constant('member/pipeline/fairness/window-size', 'WINDOW_PROPOSALS_MAX')),
   ],
   [
     'writes of a member',
-    mib(constant('member/services/fairness/proposal-window', 'WINDOW_BYTES_MAX')),
+    mib(constant('member/pipeline/fairness/proposal-window', 'WINDOW_BYTES_MAX')),
   ],
   ['streams of all clients', kib(constant('rpc/server/budget/costs', 'STREAM_BYTES'))],
   ['watchers on one stream', count(constant('watch/limits', 'watchersPerStreamMax'))],
@@ -77,7 +77,7 @@ it.each([
   ['WAL segments', count(defaultOf('max-wals'))],
   ['audit logs', count(defaultOf('audit-log-keep'))],
   ['audit logs', mib(constant('server/logging/audit-file', 'FILE_BYTES_MAX'))],
-  ['keys in an audit line', kib(constant('member/services/audit/bounded-record', 'keysBytesMax'))],
+  ['keys in an audit line', kib(constant('member/pipeline/audit/bounded-record', 'keysBytesMax'))],
 ])('the row "%s" has the limit %s', (row, value) => {
   expect(rowOf('limits', row)[2]?.replace(/[;,] /g, ' ')).toContain(` ${value} `);
 });

@@ -17,8 +17,8 @@ import {
   logMembershipChange,
   logDataFormat,
   logClusterVersion,
-} from './services/cluster/change-log.js';
-import { logFeatureChange } from './services/features/feature-log.js';
+} from './tasks/membership/change-log.js';
+import { logFeatureChange } from './tasks/features/feature-log.js';
 import type { AppliedBatch, Effect } from './state/applier.js';
 
 type MembershipChanged = Extract<Effect, { readonly type: 'membershipChanged' }>;
@@ -59,7 +59,7 @@ export class AfterApply {
    * in-memory state has been reloaded.
    */
   restored(): void {
-    const { replica, quota, watch, leases, maintenance, auth, integrity } = this.#parts;
+    const { replica, quota, watch, leases, compaction, auth, integrity } = this.#parts;
     const { store } = this.#parts.storage;
     this.#parts.ports.logger.log('info', 'applied snapshot', {
       'applied-index': store.consistentIndex.index,
@@ -78,7 +78,7 @@ export class AfterApply {
     auth.access.changed();
     this.#updateMetrics();
     // The snapshot may have been taken while a compaction was still deleting records, so resume that work here.
-    maintenance.compaction.start();
+    compaction.driver.start();
   }
 
   /**
@@ -100,8 +100,7 @@ export class AfterApply {
   }
 
   #follow(effect: Effect): void {
-    const { replica, leases, cluster, features, maintenance, auth, state, spaceAlarm } =
-      this.#parts;
+    const { replica, leases, cluster, features, compaction, auth, state, spaceAlarm } = this.#parts;
     switch (effect.type) {
       case 'termBegan':
         replica.termBegan();
@@ -116,7 +115,7 @@ export class AfterApply {
         leases.engine.settle();
         return;
       case 'compacted':
-        maintenance.compaction.start();
+        compaction.driver.start();
         return;
       case 'clusterVersionSet':
         this.#updateMetrics();

@@ -2,9 +2,9 @@
 import { randomInt } from 'node:crypto';
 import { Replica } from './replication/replica.js';
 import { RequestMetrics } from './replication/request-metrics.js';
-import type { MemberContext, MemberEnvironment } from './services/context.js';
-import { ResponseHeaders } from './services/header.js';
-import { SpaceAlarm } from './services/space-alarm.js';
+import type { MemberContext, MemberEnvironment } from './context/context.js';
+import { ResponseHeaders } from './context/header.js';
+import { SpaceAlarm } from './context/space-alarm.js';
 import { Snapshotter } from './snapshots/snapshotter.js';
 import { ApplyMetrics } from './state/apply-observer.js';
 import { Quota } from './state/quota.js';

@@ -1,33 +1,40 @@
 /**
- * The order in which the parts of a member are built, started and closed. Each folder of `services/` builds its own parts in its own
- * `assemble.ts`. Building a part does not start it; `member.ts` does that.
+ * The order in which the parts of a member are built, started and closed. The folders of `pipeline/`, `tasks/` and `autopilot/`
+ * build their own parts, each in its `assemble.ts`. Building a part does not start it; `member.ts` does that.
  */
 import { assembleCore } from './assemble-core.js';
 import { assembleMetrics, type MemberMetrics } from './member-metrics.js';
 import type { StateFollower } from './replication/state-follower.js';
-import { assembleAdmission, type Admission } from './services/admission.js';
-import { assembleAuth, type AuthParts } from './services/auth/assemble.js';
-import { assembleCluster, type ClusterParts } from './services/cluster/assemble.js';
-import type { MemberContext, MemberEnvironment } from './services/context.js';
-import { assembleFairness, type FairnessParts } from './services/fairness/assemble.js';
-import { assembleFeatures, type FeatureParts } from './services/features/assemble.js';
-import { assembleIdempotency, type IdempotencyParts } from './services/idempotency/assemble.js';
-import { IdentityMonitor } from './services/identity/identity-monitor.js';
-import { assembleIntegrity, type IntegrityParts } from './services/integrity/assemble.js';
-import { assembleLeases, type LeaseParts } from './services/lease/assemble.js';
-import { assembleMaintenance, type MaintenanceTasks } from './services/maintenance/assemble.js';
-import { assembleRepair, type RepairParts } from './founding-and-repair/cluster-io/assemble.js';
-import { assembleSpace, type SpaceTasks } from './services/space/assemble.js';
-import { Traffic } from './services/top/traffic.js';
-import { assembleWatch } from './services/watch/assemble.js';
-import { WatchAccess } from './services/watch/watch-access.js';
-import type { WatchEngine } from './services/watch/watch-engine.js';
+import { assembleAdmission, type Admission } from './pipeline/admission.js';
+import { assembleAuth, type AuthParts } from './pipeline/access/assemble.js';
+import { assembleCluster, type ClusterParts } from './tasks/membership/assemble.js';
+import type { MemberContext, MemberEnvironment } from './context/context.js';
+import { assembleFairness, type FairnessParts } from './pipeline/fairness/assemble.js';
+import { assembleFeatures, type FeatureParts } from './tasks/features/assemble.js';
+import { assembleIdempotency, type IdempotencyParts } from './tasks/idempotency/assemble.js';
+import { IdentityMonitor } from './tasks/identity/identity-monitor.js';
+import { assembleIntegrity, type IntegrityParts } from './tasks/integrity/assemble.js';
+import { assembleLeases, type LeaseParts } from './tasks/leases/assemble.js';
+import { assembleCompaction, type CompactionTasks } from './tasks/compaction/assemble.js';
+import { IndexKeeper } from './tasks/index-keeper.js';
+import { assembleHashChecks, type HashChecks } from './tasks/integrity/hashes/assemble.js';
+import {
+  assembleRepair,
+  type RepairParts,
+} from './autopilot/founding-and-repair/cluster-io/assemble.js';
+import { assembleSpace, type SpaceTasks } from './autopilot/space/assemble.js';
+import { Traffic } from './pipeline/traffic/traffic.js';
+import { assembleWatch } from './tasks/watches/assemble.js';
+import { WatchAccess } from './pipeline/access/watch-access.js';
+import type { WatchEngine } from './tasks/watches/watch-engine.js';
 
 /** All parts of a member, grouped by the folder that builds them. */
 export interface MemberParts extends MemberContext {
   readonly leases: LeaseParts;
   readonly watch: WatchEngine;
-  readonly maintenance: MaintenanceTasks;
+  readonly compaction: CompactionTasks;
+  readonly indexKeeper: IndexKeeper;
+  readonly hashes: HashChecks;
   readonly integrity: IntegrityParts;
   readonly features: FeatureParts;
   readonly idempotency: IdempotencyParts;
@@ -50,7 +57,10 @@ export function assemble(environment: MemberEnvironment, published: () => void):
   });
   const leases: LeaseParts = assembleLeases(context);
   const watch = assembleWatch(context);
-  const maintenance = assembleMaintenance(context);
+  const compaction = assembleCompaction(context);
+  const { clock, logger } = context.ports;
+  const indexKeeper = new IndexKeeper({ store: context.storage.store, clock, logger });
+  const hashes = assembleHashChecks(context);
   const integrity = assembleIntegrity(context);
   const features = assembleFeatures(context);
   const idempotency = assembleIdempotency(context);
@@ -68,7 +78,7 @@ export function assemble(environment: MemberEnvironment, published: () => void):
     auth.access,
   );
   const watchAccess = new WatchAccess(context.state, auth.access);
-  const traffic = new Traffic(context.ports.clock, context.ports.random);
+  const traffic = new Traffic(clock, context.ports.random);
   const fairness = assembleFairness(context, auth.access);
   const space = assembleSpace(context, fairness.scheduler);
   const admission = assembleAdmission(context, auth.access, fairness.scheduler);
@@ -77,7 +87,9 @@ export function assemble(environment: MemberEnvironment, published: () => void):
     ...context,
     leases,
     watch,
-    maintenance,
+    compaction,
+    indexKeeper,
+    hashes,
     integrity,
     features,
     idempotency,
@@ -102,11 +114,11 @@ export interface Lifecycle {
 
 /** Lists the parts in the order in which they start. They are closed in reverse order. */
 export function lifecyclesOf(parts: MemberParts, follower: StateFollower): readonly Lifecycle[] {
-  const { storage, replica, maintenance, features, cluster } = parts;
+  const { storage, replica, compaction, features, cluster } = parts;
   return [
     storage.store,
     // It closes last before the store, so that it saves the index of the store's final state.
-    maintenance.indexKeeper,
+    parts.indexKeeper,
     {
       close: () => {
         storage.logLock.release();
@@ -129,15 +141,15 @@ export function lifecyclesOf(parts: MemberParts, follower: StateFollower): reado
     parts.watch,
     parts.admission,
     // Starting the compaction driver resumes a compaction that was in progress when the member last stopped.
-    maintenance.compaction,
+    compaction.driver,
     parts.leases.engine,
-    maintenance.autoCompactor,
+    compaction.autoCompactor,
     cluster.versions,
     parts.identityMonitor,
     features.monitor,
     features.revisionMarks,
     parts.idempotency.ticks,
-    maintenance.corruption,
+    parts.hashes.checker,
     parts.integrity.scrubber,
     cluster.publisher,
     cluster.reconfiguration,

@@ -8,9 +8,9 @@ export type { MemberHandle, MemberView, Withdrawal } from './member-handle.js';
 export type { MemberPorts, Witness } from './member-ports.js';
 export { GATEWAY_METHODS, WAITING_METHODS } from './member-services.js';
 export { Member } from './member.js';
-export { isRepairable } from './founding-and-repair/member-io/damage.js';
-export { SelfRepair } from './founding-and-repair/member-io/self-repair.js';
-export type { RepairHost } from './founding-and-repair/member-io/ports.js';
+export { isRepairable } from './autopilot/founding-and-repair/member-io/damage.js';
+export { SelfRepair } from './autopilot/founding-and-repair/member-io/self-repair.js';
+export type { RepairHost } from './autopilot/founding-and-repair/member-io/ports.js';
 export { takeOver, tryOpening } from './take-over.js';
 export type { TakeOverOptions } from './take-over.js';
 export { hideV2Entries } from './startup/v2-leftovers.js';
@@ -78,16 +78,17 @@ export {
   snapshotFormOf,
   snapshotFormsOf,
 } from './requests/features.js';
-export type { Promotion, PromotionFailure } from './services/cluster/promotion.js';
-export { LeaseQuestions } from './services/lease/lease-questions.js';
+export type { PromotionFailure } from './pipeline/membership-failures.js';
+export type { Promotion } from './tasks/membership/promotion.js';
+export { LeaseQuestions } from './tasks/leases/lease-questions.js';
 export type {
   Cancel,
   LeaseAnswer,
   LeaseProblem,
   RemainingTime,
   Renewal,
-} from './services/lease/primary-answers.js';
-export type { StoreHasher } from './services/maintenance/store-hash.js';
+} from './tasks/leases/primary-answers.js';
+export type { StoreHasher } from './tasks/integrity/hashes/store-hash.js';
 export { decodeSnapshotBody, encodeSnapshotBody } from './snapshots/snapshot-body.js';
 export { findExportObstacle } from './startup/export-obstacle.js';
 export { foundingMemberId } from './startup/identity.js';

@@ -3,7 +3,7 @@ import type { Service } from '@kv/rpc';
 import type { PeerApi } from './peer-api/peer-api.js';
 import type { DamageError } from './ports/errors.js';
 import type { Alarm } from './requests/command.js';
-import type { KnownCluster } from './founding-and-repair/cluster-file.js';
+import type { KnownCluster } from './autopilot/founding-and-repair/cluster-file.js';
 
 /** Why a member has withdrawn, and what it needs in order to ask its cluster for a repair. */
 export interface Withdrawal {

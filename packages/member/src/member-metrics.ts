@@ -11,8 +11,8 @@ import type { Gauge, Histogram, Metrics } from './ports/metrics.js';
 import type { Pending } from './requests/pending.js';
 import { SERVER_VERSION } from './ports/version.js';
 import type { WatchStats } from '@kv/watch';
-import type { MemberContext } from './services/context.js';
-import type { WatchEngine } from './services/watch/watch-engine.js';
+import type { MemberContext } from './context/context.js';
+import type { WatchEngine } from './tasks/watches/watch-engine.js';
 
 export interface MeasuredParts {
   readonly memberId: MemberId;

@@ -1,11 +1,11 @@
-/** Lists the gRPC services of a member. Each service declares its methods in its own folder; see `services/declare-service.ts`. */
+/** Lists the gRPC services of a member. Each service declares its methods in its own folder; see `pipeline/declare-service.ts`. */
 import type { MethodDescriptor, services as etcdServices } from '@kv/proto';
 import type { adminServices } from '@kv/proto/admin';
 import type { Service } from '@kv/rpc';
 import type { MemberParts } from './assemble.js';
 import { AUTH_SERVICE } from './services/auth/rpcs.js';
 import { CLUSTER_SERVICE } from './services/cluster/rpcs.js';
-import type { DeclaredRpc, DeclaredService } from './services/declare-service.js';
+import type { DeclaredRpc, DeclaredService } from './pipeline/declare-service.js';
 import { ELECTION_SERVICE } from './services/election/rpcs.js';
 import { FEATURES_SERVICE } from './services/features/rpcs.js';
 import { HEALTH_SERVICE } from './services/health-service.js';
@@ -18,7 +18,7 @@ import { assembleLockParts } from './services/lock/assemble.js';
 import type { LockServiceParts } from './services/lock/lock-service.js';
 import { LOCK_SERVICE } from './services/lock/rpcs.js';
 import { MAINTENANCE_SERVICE } from './services/maintenance/rpcs.js';
-import { MEMBERS_SERVICE } from './services/members/rpcs.js';
+import { MEMBERS_SERVICE } from './services/cluster/members-rpcs.js';
 import { TOP_SERVICE } from './services/top/rpcs.js';
 import { WATCH_SERVICE } from './services/watch/rpcs.js';
 

@@ -6,7 +6,7 @@
 import { kvService } from '@kv/proto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { at, copyOf, openWatched, type WatchedCluster } from '../test/watched-cluster.js';
-import { SelfRepair } from './founding-and-repair/member-io/self-repair.js';
+import { SelfRepair } from './autopilot/founding-and-repair/member-io/self-repair.js';
 import { DamageError, removedError } from './ports/errors.js';
 import { Member } from './member.js';
 import type { MemberConfig } from './ports/member-config.js';

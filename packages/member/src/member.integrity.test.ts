@@ -19,7 +19,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { at, openWatched, type WatchedCluster } from '../test/watched-cluster.js';
 import { utf8 } from './ports/buffer.js';
 import { hexOf } from './ports/int64.js';
-import { INTEGRITY_PATH } from './services/integrity/report.js';
+import { INTEGRITY_PATH } from './tasks/integrity/report.js';
 import { askMember } from './testing/ask-member.js';
 import { MemoryCluster, put, seededRandom, type MemoryMember } from './testing/index.js';
 

@@ -5,27 +5,27 @@ import { invariant } from '@kv/wire';
 import type { Timer } from './ports/clock.js';
 import { describeIdentity } from './startup/founding.js';
 import { findStorageVersion } from './state/storage-version.js';
-import { isRepairable } from './founding-and-repair/member-io/damage.js';
-import { sealFounding } from './founding-and-repair/founding-file.js';
-import { bootstrap } from './founding-and-repair/member-io/bootstrap.js';
-import { REMOVED_LINGER_MS } from './services/cluster/limits.js';
-import { backupSource } from './services/maintenance/backup-source.js';
-import { initialCheck } from './services/maintenance/initial-check.js';
+import { isRepairable } from './autopilot/founding-and-repair/member-io/damage.js';
+import { sealFounding } from './autopilot/founding-and-repair/founding-file.js';
+import { bootstrap } from './autopilot/founding-and-repair/member-io/bootstrap.js';
+import { REMOVED_LINGER_MS } from './tasks/membership/limits.js';
+import { backupSource } from './backup-source.js';
+import { initialCheck } from './tasks/integrity/hashes/initial-check.js';
 import { errorOf, MemberError, removedError, type DamageError } from './ports/errors.js';
 import type { MemberConfig } from './ports/member-config.js';
 import type { StartProgress } from './ports/start-progress.js';
 import type { MemberHandle, MemberView, Withdrawal } from './member-handle.js';
-import { WITHDRAWN_HINT } from './founding-and-repair/member-machine/texts.js';
+import { WITHDRAWN_HINT } from './autopilot/founding-and-repair/member-machine/texts.js';
 import { progressOf, withdrawnProgress } from './member-progress.js';
-import { LogPresence } from './services/integrity/log-presence.js';
+import { LogPresence } from './tasks/integrity/log-presence.js';
 import { withDefaults, type MemberPorts, type ResolvedPorts } from './member-ports.js';
 import { AfterApply } from './after-apply.js';
 import { assemble, lifecyclesOf, type Lifecycle, type MemberParts } from './assemble.js';
-import type { LeaseTimes } from './services/lease/lease-engine.js';
-import { statusReport } from './services/members/status-report.js';
-import { spaceReport } from './services/space/space-report.js';
-import { rpcErrorOf } from './services/status.js';
-import { linearizableRead } from './services/linearizable-read.js';
+import type { LeaseTimes } from './tasks/leases/lease-engine.js';
+import { statusReport } from './services/cluster/status-report.js';
+import { spaceReport } from './autopilot/space/space-report.js';
+import { rpcErrorOf } from './pipeline/status.js';
+import { linearizableRead } from './pipeline/linearizable-read.js';
 import { memberServices } from './member-services.js';
 import { promotionAccess } from './peer-api/promotion-access.js';
 import type { PeerApi } from './peer-api/peer-api.js';
@@ -135,7 +135,7 @@ export class Member implements MemberHandle, RevisionSource {
       leases: this.#parts.leases.primary,
       promotion: this.#parts.cluster.promotion,
       promotionAccess: promotionAccess(this.#parts.auth.access, membership, ports),
-      hasher: this.#parts.maintenance.hasher,
+      hasher: this.#parts.hashes.hasher,
       members: () => membership.members(),
       isRemoved: (id) => membership.isRemoved(id),
       purgeReport: () => this.#parts.features.logPurge.report(),
@@ -205,7 +205,7 @@ export class Member implements MemberHandle, RevisionSource {
    * until the backup asks for it.
    */
   backupSource(): BackupSource {
-    return backupSource(this.#storage, this.#parts.replica, this.#parts.maintenance.hasher);
+    return backupSource(this.#storage, this.#parts.replica, this.#parts.hashes.hasher);
   }
 
   /**
@@ -287,7 +287,7 @@ export class Member implements MemberHandle, RevisionSource {
    */
   async #check(): Promise<void> {
     const { identity, store } = this.#storage;
-    const { state, maintenance, integrity } = this.#parts;
+    const { state, hashes, integrity } = this.#parts;
     if (this.#config.forceNewCluster) await integrity.file.overrule(this.#ports.logger);
     else integrity.file.refuseStart();
     if (!this.#config.initialCorruptCheck || store.consistentIndex.index === 0) return;
@@ -296,7 +296,7 @@ export class Member implements MemberHandle, RevisionSource {
       clusterId: identity.clusterId,
       clusterIdentity: state.identity.current,
       others: state.membership.others(identity.memberId),
-      hasher: maintenance.hasher,
+      hasher: hashes.hasher,
       network: this.#ports.bootstrap,
       logger: this.#ports.logger,
       timeoutMs: this.#config.requestTimeoutMs,

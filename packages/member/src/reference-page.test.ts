@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { checkPart, code, table } from '../../../scripts/test/reference-page.mjs';
 import { DECLARED_RPCS } from './member-services.js';
 import { switchableFeatures } from './requests/features.js';
-import type { Requirement } from './services/auth/access-rules.js';
+import type { Requirement } from './pipeline/access/access-rules.js';
 
 const CALLERS: Readonly<Record<Requirement, string>> = {
   nothing: 'anyone',

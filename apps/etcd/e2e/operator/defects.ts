@@ -20,7 +20,7 @@ export interface Defect {
 const TABLE = {
   /** A founder that is removed while it waits for its repair founds the cluster again. */
   'founds-after-removal': {
-    file: 'member/dist/founding-and-repair/member-machine/entering.js',
+    file: 'member/dist/autopilot/founding-and-repair/member-machine/entering.js',
     code: 'return move.refuse(wasRemoved(flags, clusterId));',
     replacement:
       "return entry.type === 'found' && memory.hasAsked ? move.end({ type: 'found' }) : move.refuse(wasRemoved(flags, clusterId));",
@@ -37,7 +37,7 @@ const TABLE = {
   },
   /** A repair sets the damaged data aside although the disk has no room for the new ones. */
   'no-room-check': {
-    file: 'member/dist/founding-and-repair/rules.js',
+    file: 'member/dist/autopilot/founding-and-repair/rules.js',
     code: 'return 2 * storeBytes + SPARE_BYTES;',
     replacement: 'return 0;',
     action: 'damage-on-full-disk',

@@ -5,34 +5,34 @@
  * The routes are `GET /members`, `/members/hashkv` and `/downgrade/enabled`, and `POST /members/promote/<decimal id>`,
  * `/leases` and `/leases/internal`. The routes below `/kv/` are our own additions.
  */
-import { encodeRepairMessage, STANDING_PATH } from '../founding-and-repair/protocol.js';
+import { encodeRepairMessage, STANDING_PATH } from '../autopilot/founding-and-repair/protocol.js';
 import { bufferOver, utf8 } from '../ports/buffer.js';
 import { identitiesDiffer, IDENTITY_HEADER, IDENTITY_MISMATCH } from '../ports/cluster-identity.js';
 import { errorOf } from '../ports/errors.js';
 import type { MemberId } from '../ports/ids.js';
 import { hexOf } from '../ports/int64.js';
 import { memberToJson, type MemberRecord } from '../ports/member-record.js';
-import type { AccessProblem } from '../services/auth/access.js';
+import type { AccessProblem } from '../pipeline/access/access.js';
 import {
   OFFER_TO_PROPOSE,
   PROMOTE_PATH,
   PROMOTION_DENIALS,
   PROMOTION_REFUSALS,
   STATUS_READY,
-  type PromotionFailure,
   type PromotionListener,
-} from '../services/cluster/promotion.js';
-import { PURGE_PATH } from '../services/features/purge-report.js';
+} from '../tasks/membership/promotion.js';
+import type { PromotionFailure } from '../pipeline/membership-failures.js';
+import { PURGE_PATH } from '../tasks/features/purge-report.js';
 import {
   decodeIdentityReport,
   encodeIdentityReport,
   IDENTITY_PATH,
-} from '../services/identity/identity-report.js';
-import { decodeReport, encodeReport, INTEGRITY_PATH } from '../services/integrity/report.js';
-import { HASH_PATH, HASH_REFUSALS, hashToJson } from '../services/maintenance/peer-hash.js';
-import { STATUS_PATH } from '../services/members/status-report.js';
-import { SPACE_PATH } from '../services/space/space-report.js';
-import { rpcErrorOf } from '../services/status.js';
+} from '../tasks/identity/identity-report.js';
+import { decodeReport, encodeReport, INTEGRITY_PATH } from '../tasks/integrity/report.js';
+import { HASH_PATH, HASH_REFUSALS, hashToJson } from '../tasks/integrity/hashes/peer-hash.js';
+import { STATUS_PATH } from '../services/cluster/status-report.js';
+import { SPACE_PATH } from '../autopilot/space/space-report.js';
+import { rpcErrorOf } from '../pipeline/status.js';
 import { answerLeaseQuestion, isLeasePath } from './lease-answers.js';
 import type { PeerApi } from './peer-api.js';
 import { reply, refusal, type PeerQuestion, type PeerReply } from './peer-reply.js';

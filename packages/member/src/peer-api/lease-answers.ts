@@ -10,8 +10,8 @@ import {
   RENEW_PATH,
   TIME_TO_LIVE_PATH,
   writeRemainingTime,
-} from '../services/lease/lease-questions.js';
-import type { Cancel, LeaseAnswer, LeaseProblem } from '../services/lease/primary-answers.js';
+} from '../tasks/leases/lease-questions.js';
+import type { Cancel, LeaseAnswer, LeaseProblem } from '../tasks/leases/primary-answers.js';
 import type { LeaseAuthority } from './peer-api.js';
 import { refusal, reply, type PeerQuestion, type PeerReply } from './peer-reply.js';
 

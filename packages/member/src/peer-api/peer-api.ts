@@ -3,16 +3,16 @@
  * and hashing the store.
  */
 import type { MemberRecord } from '../ports/member-record.js';
-import type { Promotion } from '../services/cluster/promotion.js';
-import type { PurgeReport } from '../services/features/purge-report.js';
-import type { IdentityReport } from '../services/identity/identity-report.js';
-import type { Report } from '../services/integrity/report.js';
-import type { RepairApi } from '../founding-and-repair/cluster-io/assemble.js';
-import type { StoreHasher } from '../services/maintenance/store-hash.js';
-import type { StatusReport } from '../services/members/status-report.js';
+import type { Promotion } from '../tasks/membership/promotion.js';
+import type { PurgeReport } from '../tasks/features/purge-report.js';
+import type { IdentityReport } from '../tasks/identity/identity-report.js';
+import type { Report } from '../tasks/integrity/report.js';
+import type { RepairApi } from '../autopilot/founding-and-repair/cluster-io/assemble.js';
+import type { StoreHasher } from '../tasks/integrity/hashes/store-hash.js';
+import type { StatusReport } from '../services/cluster/status-report.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
-import type { SpaceReport } from '../services/space/space-report.js';
-import type { PrimaryAnswers } from '../services/lease/primary-answers.js';
+import type { SpaceReport } from '../autopilot/space/space-report.js';
+import type { PrimaryAnswers } from '../tasks/leases/primary-answers.js';
 import type { PromotionAccess } from './promotion-access.js';
 
 export type LeaseAuthority = Pick<PrimaryAnswers, 'renew' | 'timeToLive'>;

@@ -11,7 +11,7 @@ import { hexOf } from '../ports/int64.js';
 import type { Logger } from '../ports/logger.js';
 import type { PeerTransport } from '../ports/peer-transport.js';
 import { featureSet, usersAndRoles } from '../requests/features.js';
-import type { Access, AccessProblem } from '../services/auth/access.js';
+import type { Access, AccessProblem } from '../pipeline/access/access.js';
 import type { Membership } from '../state/membership.js';
 
 /**

@@ -1,13 +1,13 @@
 /** Handles the requests of a member that asks for a repair. */
 import { errorOf } from '../ports/errors.js';
-import type { RepairApi } from '../founding-and-repair/cluster-io/assemble.js';
+import type { RepairApi } from '../autopilot/founding-and-repair/cluster-io/assemble.js';
 import {
   decodePartRequest,
   decodeRepairRequest,
   encodeRepairMessage,
   REPAIR_PATH,
   REPAIR_STORE_PATH,
-} from '../founding-and-repair/protocol.js';
+} from '../autopilot/founding-and-repair/protocol.js';
 import { refusal, reply, type PeerQuestion, type PeerReply } from './peer-reply.js';
 
 const MALFORMED: PeerReply = refusal(400, 'error unmarshalling request');

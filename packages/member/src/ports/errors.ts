@@ -1,4 +1,4 @@
-/** The errors that affect a member as a whole. The errors for a single request are in `services/status.ts`. */
+/** The errors that affect a member as a whole. The errors for a single request are in `pipeline/status.ts`. */
 import { brandError, CodedError } from '@kv/wire';
 
 export type MemberErrorCode =

@@ -11,9 +11,9 @@ import {
   healthService,
 } from '@kv/proto';
 import type { StreamCall, UnaryCall } from '@kv/rpc';
-import { declareService, type DeclaredService } from './declare-service.js';
-import { readRequest } from './request-bytes.js';
-import { rpcErrorOf } from './status.js';
+import { declareService, type DeclaredService } from '../pipeline/declare-service.js';
+import { readRequest } from '../pipeline/request-bytes.js';
+import { rpcErrorOf } from '../pipeline/status.js';
 
 const SERVING = { status: ServingStatus.SERVING } as const;
 const WHOLE_SERVER = '';

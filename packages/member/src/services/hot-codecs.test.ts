@@ -23,7 +23,7 @@ import { decodeDeleteRange, decodePut, decodeRange, keyRangeOf } from '../reques
 import type { RangeOutcome, TxnOpOutcome, TxnOutcome } from '../requests/outcome.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
 import { bufferOver } from '../ports/buffer.js';
-import { ResponseHeaders } from './header.js';
+import { ResponseHeaders } from '../context/header.js';
 import { counterFromInt64 } from '../ports/int64.js';
 import {
   encodePutResponse,
@@ -31,7 +31,7 @@ import {
   encodeResponse,
   responseSize,
 } from './kv/kv-encode.js';
-import { encodeWatchResponse } from './watch/watch-codec.js';
+import { encodeWatchResponse } from '../tasks/watches/watch-codec.js';
 
 const seed = Number(process.env['SEED'] ?? process.env['KV_RUN_SEED']);
 console.log(`hot codecs: SEED=${seed}`);

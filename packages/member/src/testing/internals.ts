@@ -2,10 +2,10 @@
  * `@kv/member/internals`: the parts of a member that `@kv/simulator` inspects, or modifies to plant a defect. This entry point is not a
  * public API and may change in any release, which is why the simulator depends on exactly one version of this package.
  */
-export { Repairer } from '../founding-and-repair/cluster-io/repairer.js';
-export { repairConditions } from '../founding-and-repair/cluster-machine/conditions.js';
-export { MemberMachine } from '../founding-and-repair/member-machine/machine.js';
-export { placeRules } from '../founding-and-repair/rules.js';
+export { Repairer } from '../autopilot/founding-and-repair/cluster-io/repairer.js';
+export { repairConditions } from '../autopilot/founding-and-repair/cluster-machine/conditions.js';
+export { MemberMachine } from '../autopilot/founding-and-repair/member-machine/machine.js';
+export { placeRules } from '../autopilot/founding-and-repair/rules.js';
 export { LOST_LEADER } from '../replication/fast-failover.js';
 export { Proposer } from '../replication/proposer.js';
 export { ReadIndexRounds } from '../replication/read-index-rounds.js';
@@ -16,13 +16,13 @@ export { decodeCommand, RequestField } from '../requests/entry-codec.js';
 export { revisionTimes, usersAndRoles } from '../requests/features.js';
 export { idempotencyKeys } from '../requests/features/idempotency-keys.js';
 export { repair, type RepairState } from '../requests/features/repair.js';
-export { KeyAccess } from '../services/auth/key-access.js';
-export { FeatureMonitor } from '../services/cluster/feature-monitor.js';
-export { Comparison } from '../services/integrity/comparison.js';
-export { FindingFile } from '../services/integrity/finding-file.js';
-export { IntegrityMonitor } from '../services/integrity/integrity-monitor.js';
-export { Scrubber } from '../services/integrity/scrubber.js';
-export { LeaseEngine } from '../services/lease/lease-engine.js';
+export { KeyAccess } from '../pipeline/access/key-access.js';
+export { FeatureMonitor } from '../tasks/features/feature-monitor.js';
+export { Comparison } from '../tasks/integrity/comparison.js';
+export { FindingFile } from '../tasks/integrity/finding-file.js';
+export { IntegrityMonitor } from '../tasks/integrity/integrity-monitor.js';
+export { Scrubber } from '../tasks/integrity/scrubber.js';
+export { LeaseEngine } from '../tasks/leases/lease-engine.js';
 export { CallerClient } from '../services/lock/caller-client.js';
 export { dataDirOf } from '../startup/data-dir.js';
 export { restoreOn } from '../startup/restore.js';

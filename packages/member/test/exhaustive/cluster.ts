@@ -1,12 +1,12 @@
 /** The running members: an abstract Raft, and on top of it the real state machine of the cluster's side. */
-import { stepCluster } from '../../dist/founding-and-repair/cluster-machine/machine.js';
+import { stepCluster } from '../../dist/autopilot/founding-and-repair/cluster-machine/machine.js';
 import type {
   ClusterStep,
   ClusterView,
-} from '../../dist/founding-and-repair/cluster-machine/types.js';
-import type { Response } from '../../dist/founding-and-repair/member-machine/types.js';
-import { ticketOf } from '../../dist/founding-and-repair/protocol.js';
-import type { Decision, RepairRequest } from '../../dist/founding-and-repair/protocol.js';
+} from '../../dist/autopilot/founding-and-repair/cluster-machine/types.js';
+import type { Response } from '../../dist/autopilot/founding-and-repair/member-machine/types.js';
+import { ticketOf } from '../../dist/autopilot/founding-and-repair/protocol.js';
+import type { Decision, RepairRequest } from '../../dist/autopilot/founding-and-repair/protocol.js';
 import type { MemberId } from '../../dist/ports/ids.js';
 import type { MemberRecord } from '../../dist/ports/member-record.js';
 import type { Term } from '@kv/raft';

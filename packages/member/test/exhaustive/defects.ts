@@ -1,7 +1,7 @@
 /** Defects that are planted in the real state machines from outside, to show that the check finds them. Each returns its undoing. */
-import { MemberMachine } from '../../dist/founding-and-repair/member-machine/machine.js';
-import type { MemberStep } from '../../dist/founding-and-repair/member-machine/types.js';
-import { placeRules } from '../../dist/founding-and-repair/rules.js';
+import { MemberMachine } from '../../dist/autopilot/founding-and-repair/member-machine/machine.js';
+import type { MemberStep } from '../../dist/autopilot/founding-and-repair/member-machine/types.js';
+import { placeRules } from '../../dist/autopilot/founding-and-repair/rules.js';
 
 function replaced<T extends object, K extends keyof T>(
   owner: T,

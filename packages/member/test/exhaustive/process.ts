@@ -1,6 +1,6 @@
 /** A process that cannot simply start: the real state machine of the member's side, with a model of its runner. */
-import { INITIAL_CLUSTER_STATE } from '../../dist/founding-and-repair/cluster-machine/machine.js';
-import { MemberMachine } from '../../dist/founding-and-repair/member-machine/machine.js';
+import { INITIAL_CLUSTER_STATE } from '../../dist/autopilot/founding-and-repair/cluster-machine/machine.js';
+import { MemberMachine } from '../../dist/autopilot/founding-and-repair/member-machine/machine.js';
 import type {
   Action,
   Damage,
@@ -9,7 +9,7 @@ import type {
   MemberStep,
   Response,
   Sighting,
-} from '../../dist/founding-and-repair/member-machine/types.js';
+} from '../../dist/autopilot/founding-and-repair/member-machine/types.js';
 import type { MemberId } from '../../dist/ports/ids.js';
 import { addedMemberId } from '../../dist/startup/identity.js';
 import {

@@ -1,8 +1,8 @@
 /** The clusters that the exhaustive check starts from, and the flags of their processes. */
-import { entryOf, flagsOf } from '../../dist/founding-and-repair/member-io/flags.js';
-import type { Flags } from '../../dist/founding-and-repair/member-machine/types.js';
-import { INITIAL_CLUSTER_STATE } from '../../dist/founding-and-repair/cluster-machine/machine.js';
-import { digestOfToken } from '../../dist/founding-and-repair/protocol.js';
+import { entryOf, flagsOf } from '../../dist/autopilot/founding-and-repair/member-io/flags.js';
+import type { Flags } from '../../dist/autopilot/founding-and-repair/member-machine/types.js';
+import { INITIAL_CLUSTER_STATE } from '../../dist/autopilot/founding-and-repair/cluster-machine/machine.js';
+import { digestOfToken } from '../../dist/autopilot/founding-and-repair/protocol.js';
 import { defaultMemberConfig, type MemberConfig } from '../../dist/ports/member-config.js';
 import { NO_REPAIRS } from '../../dist/requests/features/repair.js';
 import { foundingOf } from '../../dist/startup/founding.js';

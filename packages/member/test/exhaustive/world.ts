@@ -2,18 +2,18 @@
  * The world of the exhaustive check: three addresses with a disk and a process each, and Raft as one committed value. Everything is
  * immutable, so that states share their unchanged parts.
  */
-import type { KnownCluster } from '../../dist/founding-and-repair/cluster-file.js';
+import type { KnownCluster } from '../../dist/autopilot/founding-and-repair/cluster-file.js';
 import type {
   ClusterEffect,
   ClusterState,
-} from '../../dist/founding-and-repair/cluster-machine/types.js';
-import type { FoundingRecord } from '../../dist/founding-and-repair/founding-file.js';
+} from '../../dist/autopilot/founding-and-repair/cluster-machine/types.js';
+import type { FoundingRecord } from '../../dist/autopilot/founding-and-repair/founding-file.js';
 import type {
   MemberStep,
   Response,
   Sighting,
-} from '../../dist/founding-and-repair/member-machine/types.js';
-import type { Standing } from '../../dist/founding-and-repair/protocol.js';
+} from '../../dist/autopilot/founding-and-repair/member-machine/types.js';
+import type { Standing } from '../../dist/autopilot/founding-and-repair/protocol.js';
 import type { Lost } from '../../dist/ports/errors.js';
 import type { ClusterId, MemberId } from '../../dist/ports/ids.js';
 import type { MemberRecord } from '../../dist/ports/member-record.js';

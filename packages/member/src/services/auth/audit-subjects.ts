@@ -1,7 +1,7 @@
 /** Decodes Auth requests for the audit log: which users, roles and key ranges a request refers to. */
 import type { Key, KeyRange } from '@kv/mvcc';
 import { decodeAuthRequest, type AuthField } from '../../requests/auth-codec.js';
-import { NO_SUBJECTS, type SubjectsReader } from '../audit/audit-rule.js';
+import { NO_SUBJECTS, type SubjectsReader } from '../../pipeline/audit/audit-rule.js';
 
 /**
  * Returns a function that extracts the users, roles and key ranges from one type of Auth request. `field` is that

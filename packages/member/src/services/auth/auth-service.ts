@@ -25,11 +25,17 @@ import type { Command } from '../../requests/command.js';
 import { usersAndRoles } from '../../requests/features.js';
 import type { Draft } from '../../replication/proposer.js';
 import { adminProblem } from '../../state/permissions.js';
-import { CallWaiter, type AnswerOutcome } from '../call-waiter.js';
-import { readRequest } from '../request-bytes.js';
-import { failedWith, membersLack, nameTooLong, rpcErrorOf, type CallProblem } from '../status.js';
-import type { Identifiable } from './caller.js';
-import { Credentials } from './credentials.js';
+import { CallWaiter, type AnswerOutcome } from '../../pipeline/call-waiter.js';
+import { readRequest } from '../../pipeline/request-bytes.js';
+import {
+  failedWith,
+  membersLack,
+  nameTooLong,
+  rpcErrorOf,
+  type CallProblem,
+} from '../../pipeline/status.js';
+import type { Identifiable } from '../../pipeline/caller.js';
+import { Credentials } from '../../pipeline/access/credentials.js';
 import { logIn, PASSWORD_BYTES_MAX, type LoginParts } from './login.js';
 import type { PasswordRequest } from './password-requests.js';
 

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import type { MemoryBudget } from '@kv/rpc';
 import type { Clock } from '../../ports/clock.js';
-import { Allowance } from './allowance.js';
+import { Allowance } from '../../pipeline/access/allowance.js';
 
 const FAILURES_MAX = 10;
 const WINDOW_MS = 60_000;

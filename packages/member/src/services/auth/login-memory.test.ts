@@ -8,9 +8,9 @@ import { afterEach, expect, it } from 'vitest';
 import { openWithUsers, type MemberWithUsers } from '../../../test/members-with-users.js';
 import { metadataOf } from '../../testing/fake-calls.js';
 import { put, range } from '../../testing/requests.js';
-import { Identities } from './identities.js';
+import { Identities } from '../../pipeline/access/identities.js';
 import { LoginAttempts } from './login-attempts.js';
-import { NOTHING_TO_CANCEL, type Tokens } from './tokens.js';
+import { NOTHING_TO_CANCEL, type Tokens } from '../../pipeline/access/tokens.js';
 
 const MIB = 1024 * 1024;
 const TOO_MANY = { type: 'failed', error: { message: 'etcdserver: too many requests' } };

@@ -18,10 +18,10 @@ import { AuthField, encodeAuthenticate } from '../../requests/auth-codec.js';
 import type { Login, Outcome } from '../../requests/outcome.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
-import type { ResponseHeaders } from '../header.js';
-import { readRequest } from '../request-bytes.js';
+import type { ResponseHeaders } from '../../context/header.js';
+import { readRequest } from '../../pipeline/request-bytes.js';
 import type { LoginAttempts } from './login-attempts.js';
-import { failedWith, rpcErrorOf } from '../status.js';
+import { failedWith, rpcErrorOf } from '../../pipeline/status.js';
 
 /**
  * The longest password in bytes, because bcrypt reads no more. As in etcd, a longer password cannot be set, but a login

@@ -14,10 +14,10 @@ import {
 } from '@kv/proto';
 import { AuthField } from '../../requests/auth-codec.js';
 import { usersAndRoles } from '../../requests/features.js';
-import type { MemberContext } from '../context.js';
-import { declareService, type DeclaredService, type Rpcs } from '../declare-service.js';
-import type { FeatureParts } from '../features/assemble.js';
-import type { AuthParts } from './assemble.js';
+import type { MemberContext } from '../../context/context.js';
+import { declareService, type DeclaredService, type Rpcs } from '../../pipeline/declare-service.js';
+import type { FeatureParts } from '../../tasks/features/assemble.js';
+import type { AuthParts } from '../../pipeline/access/assemble.js';
 import { authSubjects } from './audit-subjects.js';
 import { AuthService } from './auth-service.js';
 import { LoginAttempts } from './login-attempts.js';

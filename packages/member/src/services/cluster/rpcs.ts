@@ -3,10 +3,10 @@
  * an operator needs them most when writes are stuck.
  */
 import { clusterService } from '@kv/proto';
-import type { MemberContext } from '../context.js';
-import { declareService, type DeclaredService } from '../declare-service.js';
-import type { FairnessParts } from '../fairness/assemble.js';
-import type { ClusterParts } from './assemble.js';
+import type { MemberContext } from '../../context/context.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
+import type { FairnessParts } from '../../pipeline/fairness/assemble.js';
+import type { ClusterParts } from '../../tasks/membership/assemble.js';
 import { ClusterService } from './cluster-service.js';
 
 interface Dependencies extends MemberContext {

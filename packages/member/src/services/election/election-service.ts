@@ -36,7 +36,7 @@ import {
   type Position,
 } from '../lock/wait-queue.js';
 import { leaseOf, reachHead } from '../lock/queueing.js';
-import { readRequest } from '../request-bytes.js';
+import { readRequest } from '../../pipeline/request-bytes.js';
 import { observe } from './observe.js';
 
 export interface ElectionServiceParts {

@@ -3,7 +3,7 @@
  * are checked and audited with their keys, so these methods need no access check and no audit record of their own.
  */
 import { electionService } from '@kv/proto';
-import { declareService, type DeclaredService } from '../declare-service.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
 import { electionHandlers, type ElectionServiceParts } from './election-service.js';
 
 export const ELECTION_SERVICE: DeclaredService<ElectionServiceParts> = declareService({

@@ -26,11 +26,11 @@ import {
   type Feature,
 } from '../../requests/features.js';
 import { FEATURE_SWITCH_FIELD } from '../../requests/features/feature-switches.js';
-import { CallWaiter } from '../call-waiter.js';
-import type { ResponseHeaders } from '../header.js';
-import { readRequest } from '../request-bytes.js';
-import { rpcErrorOf } from '../status.js';
-import type { LogPurge } from './log-purge.js';
+import { CallWaiter } from '../../pipeline/call-waiter.js';
+import type { ResponseHeaders } from '../../context/header.js';
+import { readRequest } from '../../pipeline/request-bytes.js';
+import { rpcErrorOf } from '../../pipeline/status.js';
+import type { LogPurge } from '../../tasks/features/log-purge.js';
 
 /** The auth revision of a cluster in which no user or role has ever been changed. */
 const FIRST_AUTH_REVISION = 1;

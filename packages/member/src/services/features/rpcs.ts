@@ -1,9 +1,9 @@
 /** Declares the methods of `kv.admin.v1.Features`, a service that etcd does not have. */
 import { FeatureSwitchRequest, featuresService } from '@kv/proto/features';
-import type { AuditSubjects } from '../audit/audit-rule.js';
-import type { MemberContext } from '../context.js';
-import { declareService, type DeclaredService } from '../declare-service.js';
-import type { FeatureParts } from './assemble.js';
+import type { AuditSubjects } from '../../pipeline/audit/audit-rule.js';
+import type { MemberContext } from '../../context/context.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
+import type { FeatureParts } from '../../tasks/features/assemble.js';
 import { FeaturesService } from './features-service.js';
 
 interface Dependencies extends MemberContext {

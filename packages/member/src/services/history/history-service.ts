@@ -4,11 +4,11 @@ import { historyService } from '@kv/proto/history';
 import { RpcCode, RpcError, type UnaryCall, type UnaryHandler } from '@kv/rpc';
 import { bufferOver } from '../../ports/buffer.js';
 import { timeOf } from '../../requests/features/doubtful-times.js';
-import type { AuthParts } from '../auth/assemble.js';
-import type { MemberContext } from '../context.js';
-import type { FairnessParts } from '../fairness/assemble.js';
-import { readRequest } from '../request-bytes.js';
-import { isReplaced, rpcErrorOf } from '../status.js';
+import type { AuthParts } from '../../pipeline/access/assemble.js';
+import type { MemberContext } from '../../context/context.js';
+import type { FairnessParts } from '../../pipeline/fairness/assemble.js';
+import { readRequest } from '../../pipeline/request-bytes.js';
+import { isReplaced, rpcErrorOf } from '../../pipeline/status.js';
 import { lookUpRevision, lookUpTime } from './revision-lookup.js';
 
 /** The time of each change takes up to 44 lookups, so a page is kept short. */

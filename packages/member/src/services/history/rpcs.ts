@@ -1,6 +1,6 @@
 /** Declares the methods of `kv.admin.v1.History`, a service that etcd does not have. */
 import { historyService } from '@kv/proto/history';
-import { declareService, type DeclaredService } from '../declare-service.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
 import { HistoryService, keyOf, type HistoryServiceParts } from './history-service.js';
 
 export const HISTORY_SERVICE: DeclaredService<HistoryServiceParts> = declareService({

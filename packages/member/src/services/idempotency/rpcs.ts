@@ -1,8 +1,8 @@
 /** Declares and implements `kv.admin.v1.Idempotency`, a service that etcd does not have. */
 import { IDEMPOTENCY_KEY, idempotencyService } from '@kv/proto/idempotency';
-import type { MemberContext } from '../context.js';
-import { declareService, type DeclaredService } from '../declare-service.js';
-import { formatSince } from './keyed-writes.js';
+import type { MemberContext } from '../../context/context.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
+import { formatSince } from '../../pipeline/keyed-writes.js';
 
 export const IDEMPOTENCY_SERVICE: DeclaredService<MemberContext> = declareService({
   methods: idempotencyService,

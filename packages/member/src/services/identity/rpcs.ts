@@ -1,7 +1,7 @@
 /** Declares and implements `kv.admin.v1.Identity`, a service that etcd does not have. */
 import { identityService } from '@kv/proto/identity';
-import type { MemberContext } from '../context.js';
-import { declareService, type DeclaredService } from '../declare-service.js';
+import type { MemberContext } from '../../context/context.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
 
 export const IDENTITY_SERVICE: DeclaredService<MemberContext> = declareService({
   methods: identityService,

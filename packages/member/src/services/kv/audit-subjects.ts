@@ -4,7 +4,7 @@ import { bufferOver } from '../../ports/buffer.js';
 import type { TxnCommand } from '../../requests/command.js';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn } from '../../requests/kv-codec.js';
 import { isReadOnly } from '../../state/txn.js';
-import type { AuditSubjects } from '../audit/audit-rule.js';
+import type { AuditSubjects } from '../../pipeline/audit/audit-rule.js';
 
 export function keysOfRange(request: Uint8Array): AuditSubjects {
   return { ranges: [decodeRange(bufferOver(request), 0, request.length).query.range], names: [] };

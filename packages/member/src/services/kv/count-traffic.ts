@@ -1,9 +1,9 @@
 /** Reports the operations that a request of the KV service has executed to `kvctl top`, each under its own keys. */
 import type { TxnOp } from '../../requests/command.js';
 import type { DeferredRead, TxnOpOutcome } from '../../requests/outcome.js';
-import type { Identifiable } from '../auth/caller.js';
-import { startOf } from '../top/grouping.js';
-import type { Traffic } from '../top/traffic.js';
+import type { Identifiable } from '../../pipeline/caller.js';
+import { startOf } from '../../pipeline/traffic/grouping.js';
+import type { Traffic } from '../../pipeline/traffic/traffic.js';
 
 /** Knows the size of the pairs that a response reads from the store. */
 export interface MeasuredResponse {

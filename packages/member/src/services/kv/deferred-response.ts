@@ -9,7 +9,7 @@ import type { PartialReply, UnaryCall } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import { MESSAGE_BYTES_MAX } from '../../ports/request-limits.js';
 import type { DeferredRead, TxnOpOutcome } from '../../requests/outcome.js';
-import type { ResponseHeaders } from '../header.js';
+import type { ResponseHeaders } from '../../context/header.js';
 import { encodePieces, encodeResponse, pieceSize, responseSize } from './kv-encode.js';
 import type { FullOpOutcome, Piece } from './kv-encode.js';
 import type { LongRead } from './long-read.js';

@@ -21,7 +21,7 @@ import type {
   TxnOutcome,
 } from '../../requests/outcome.js';
 import { allocate, finished } from '../../ports/buffer.js';
-import { bareHeaderSize, writeBareHeader, type ResponseHeaders } from '../header.js';
+import { bareHeaderSize, writeBareHeader, type ResponseHeaders } from '../../context/header.js';
 
 /**
  * Selects the header to write: the full header of a top-level response, or the `bare` one, with only a revision, of a

@@ -29,7 +29,7 @@ import {
   text,
   txnOp,
 } from '../../testing/requests.js';
-import { Scheduler } from '../fairness/scheduler.js';
+import { Scheduler } from '../../pipeline/fairness/scheduler.js';
 
 const IA = 3;
 const NF = 5;

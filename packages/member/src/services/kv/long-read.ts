@@ -14,7 +14,7 @@ import {
   READER_STALL_MS_MAX,
   STEP_US,
 } from '../../ports/request-limits.js';
-import { isReplaced, rpcErrorOf } from '../status.js';
+import { isReplaced, rpcErrorOf } from '../../pipeline/status.js';
 import type { LongReads } from './long-reads.js';
 
 type Call = Pick<UnaryCall, 'metadata' | 'peer' | 'cancelled' | 'onCancel' | 'fail'>;

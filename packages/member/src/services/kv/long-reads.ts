@@ -4,7 +4,7 @@ import type { MemoryBudget } from '@kv/rpc';
 import type { Clock } from '../../ports/clock.js';
 import type { Logger } from '../../ports/logger.js';
 import { COMPACTION_HOLD_MS_MAX, KEPT_BYTES_TOTAL_MAX } from '../../ports/request-limits.js';
-import type { Scheduler } from '../fairness/scheduler.js';
+import type { Scheduler } from '../../pipeline/fairness/scheduler.js';
 
 export interface LongReadPorts {
   readonly store: MvccStore;

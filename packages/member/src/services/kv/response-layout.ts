@@ -6,7 +6,7 @@
 import type { RangeReader } from '@kv/mvcc';
 import { assertNever, invariant } from '@kv/wire';
 import type { DeferredRead, TxnOpOutcome } from '../../requests/outcome.js';
-import type { ResponseHeaders } from '../header.js';
+import type { ResponseHeaders } from '../../context/header.js';
 import { counterBytes, headerBytes, opField, prefixBytes } from './kv-encode.js';
 import type { FullOpOutcome, Header } from './kv-encode.js';
 

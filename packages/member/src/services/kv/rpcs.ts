@@ -1,13 +1,13 @@
 /** Declares the methods of `etcdserverpb.KV`. */
 import { kvService } from '@kv/proto';
-import type { AuthParts } from '../auth/assemble.js';
-import type { MemberContext } from '../context.js';
-import { declareService, type DeclaredService } from '../declare-service.js';
-import type { IdempotencyParts } from '../idempotency/assemble.js';
-import type { FairnessParts } from '../fairness/assemble.js';
-import { CostlyWrites } from '../fairness/costly-writes.js';
-import type { MaintenanceTasks } from '../maintenance/assemble.js';
-import type { Traffic } from '../top/traffic.js';
+import type { AuthParts } from '../../pipeline/access/assemble.js';
+import type { MemberContext } from '../../context/context.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
+import type { IdempotencyParts } from '../../tasks/idempotency/assemble.js';
+import type { FairnessParts } from '../../pipeline/fairness/assemble.js';
+import { CostlyWrites } from '../../pipeline/fairness/costly-writes.js';
+import type { CompactionTasks } from '../../tasks/compaction/assemble.js';
+import type { Traffic } from '../../pipeline/traffic/traffic.js';
 import {
   keysOfDeleteRange,
   keysOfPut,
@@ -21,7 +21,7 @@ interface Dependencies extends MemberContext {
   readonly auth: AuthParts;
   readonly idempotency: IdempotencyParts;
   readonly fairness: FairnessParts;
-  readonly maintenance: MaintenanceTasks;
+  readonly compaction: CompactionTasks;
   readonly traffic: Traffic;
 }
 
@@ -47,7 +47,7 @@ function create(parts: Dependencies): KvService {
     quota: parts.quota,
     traffic: parts.traffic,
     metrics: parts.requestMetrics,
-    compaction: parts.maintenance.compaction,
+    compaction: parts.compaction.driver,
     maxTxnOps: config.maxTxnOps,
     maxRequestBytes: config.maxRequestBytes,
     isLearner: () => state.membership.hasLearners && state.membership.isLearner(headers.memberId),

@@ -6,12 +6,12 @@
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '@kv/proto';
 import type { LeaseId } from '@kv/lease';
 import type { StreamCall } from '@kv/rpc';
-import type { KeyAccess } from '../auth/key-access.js';
-import type { ResponseHeaders } from '../header.js';
+import type { KeyAccess } from '../../pipeline/access/key-access.js';
+import type { ResponseHeaders } from '../../context/header.js';
 import { int64FromCounter } from '../../ports/int64.js';
-import { readRequest } from '../request-bytes.js';
-import { rpcErrorOf, type CallProblem } from '../status.js';
-import type { LeaseQuestions } from './lease-questions.js';
+import { readRequest } from '../../pipeline/request-bytes.js';
+import { rpcErrorOf, type CallProblem } from '../../pipeline/status.js';
+import type { LeaseQuestions } from '../../tasks/leases/lease-questions.js';
 
 /**
  * The number of queued renewals at which the stream is paused. It is small because this queue is not counted in the

@@ -19,19 +19,19 @@ import { unreachable } from '@kv/wire';
 import { RequestField } from '../../requests/entry-codec.js';
 import type { Quota } from '../../state/quota.js';
 import { encodeLeaseGrant } from '../../requests/state-codec.js';
-import type { ProposalRenewal } from '../auth/renewed-proposal.js';
-import type { LeaseEngine } from './lease-engine.js';
-import type { RemainingTime } from './primary-answers.js';
+import type { ProposalRenewal } from '../../pipeline/access/renewed-proposal.js';
+import type { LeaseEngine } from '../../tasks/leases/lease-engine.js';
+import type { RemainingTime } from '../../tasks/leases/primary-answers.js';
 import { KeepAliveCall, type KeepAliveParts } from './keep-alive.js';
 import { RESPONSE_BYTES_MAX } from '../../ports/request-limits.js';
 import type { Draft, Proposer } from '../../replication/proposer.js';
 import type { RequestIds } from '../../requests/request-id.js';
-import { CallWaiter, type AnswerOutcome } from '../call-waiter.js';
-import type { ResponseHeaders } from '../header.js';
-import type { KeyedWrites } from '../idempotency/keyed-writes.js';
+import { CallWaiter, type AnswerOutcome } from '../../pipeline/call-waiter.js';
+import type { ResponseHeaders } from '../../context/header.js';
+import type { KeyedWrites } from '../../pipeline/keyed-writes.js';
 import { counterFromInt64, int64FromCounter } from '../../ports/int64.js';
-import { readRequest } from '../request-bytes.js';
-import { responseTooLarge, quotaError, rpcErrorOf } from '../status.js';
+import { readRequest } from '../../pipeline/request-bytes.js';
+import { responseTooLarge, quotaError, rpcErrorOf } from '../../pipeline/status.js';
 
 export interface LeaseServiceParts extends KeepAliveParts {
   readonly store: MvccStore;

@@ -1,10 +1,10 @@
 /** Declares the methods of `etcdserverpb.Lease`. */
 import { leaseService } from '@kv/proto';
-import type { AuthParts } from '../auth/assemble.js';
-import type { MemberContext } from '../context.js';
-import { declareService, type DeclaredService } from '../declare-service.js';
-import type { IdempotencyParts } from '../idempotency/assemble.js';
-import type { LeaseParts } from './assemble.js';
+import type { AuthParts } from '../../pipeline/access/assemble.js';
+import type { MemberContext } from '../../context/context.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
+import type { IdempotencyParts } from '../../tasks/idempotency/assemble.js';
+import type { LeaseParts } from '../../tasks/leases/assemble.js';
 import { LeaseService } from './lease-service.js';
 
 interface Dependencies extends MemberContext {

@@ -19,7 +19,7 @@ import { TxnRequest } from '@kv/proto';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Proposer } from '../../replication/proposer.js';
 import { RequestField } from '../../requests/entry-codec.js';
-import { memberItself } from '../auth/caller.js';
+import { memberItself } from '../../pipeline/caller.js';
 import { leaveUnlessWritten } from './wait-queue.js';
 
 export interface AbandonedPositionsParts {

@@ -15,7 +15,7 @@ import {
 import { RpcCode, RpcError, consume, openStreamAccount } from '@kv/rpc';
 import type { InProcessCalls, MemoryBudget, StreamCall, UnaryCall } from '@kv/rpc';
 import { errorOf } from '../../ports/errors.js';
-import { failedWith, rpcErrorOf } from '../status.js';
+import { failedWith, rpcErrorOf } from '../../pipeline/status.js';
 
 /**
  * The estimated memory of a waiting lock or election request: a fixed part for its promises and suspended functions,

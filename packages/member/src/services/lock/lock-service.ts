@@ -17,7 +17,7 @@ import {
   type MemoryBudget,
   type UnaryHandler,
 } from '@kv/rpc';
-import { readRequest } from '../request-bytes.js';
+import { readRequest } from '../../pipeline/request-bytes.js';
 import type { AbandonedPositions } from './abandoned-positions.js';
 import { respondWith, CallerClient } from './caller-client.js';
 import { waitQueueOf } from './wait-queue.js';

@@ -3,7 +3,7 @@
  * checked and audited with their keys, so these methods need no access check and no audit record of their own.
  */
 import { lockService } from '@kv/proto';
-import { declareService, type DeclaredService } from '../declare-service.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
 import { lockHandlers, type LockServiceParts } from './lock-service.js';
 
 export const LOCK_SERVICE: DeclaredService<LockServiceParts> = declareService({

@@ -17,8 +17,8 @@ import {
 } from '../../startup/version-text.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Proposer } from '../../replication/proposer.js';
-import type { ResponseHeaders } from '../header.js';
-import { rpcErrorOf, type CallProblem } from '../status.js';
+import type { ResponseHeaders } from '../../context/header.js';
+import { rpcErrorOf, type CallProblem } from '../../pipeline/status.js';
 
 export interface DowngradeParts {
   readonly membership: Membership;

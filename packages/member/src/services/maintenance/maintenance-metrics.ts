@@ -3,8 +3,8 @@ import type { Clock } from '../../ports/clock.js';
 import { formatDuration } from '../../ports/go-duration.js';
 import { silentLogger } from '../../ports/logger.js';
 import type { Logger } from '../../ports/logger.js';
-import { sizeFields } from './size-fields.js';
-import type { BackendSize } from './size-fields.js';
+import { sizeFields } from '../../tasks/compaction/size-fields.js';
+import type { BackendSize } from '../../tasks/compaction/size-fields.js';
 import { doublingBuckets } from '../../ports/metric-buckets.js';
 import type { Gauge, Histogram, Metrics } from '../../ports/metrics.js';
 

@@ -35,18 +35,18 @@ import type { MemberId } from '../../ports/ids.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Proposer } from '../../replication/proposer.js';
 import { SERVER_VERSION } from '../../ports/version.js';
-import { CallWaiter, type AnswerOutcome } from '../call-waiter.js';
+import { CallWaiter, type AnswerOutcome } from '../../pipeline/call-waiter.js';
 import { downgrade } from './downgrade.js';
-import type { ResponseHeaders } from '../header.js';
+import type { ResponseHeaders } from '../../context/header.js';
 import { counterFromInt64, int64FromCounter } from '../../ports/int64.js';
 import type { Logger } from '../../ports/logger.js';
-import type { CompactionDriver } from './driver.js';
+import type { CompactionDriver } from '../../tasks/compaction/driver.js';
 import type { MaintenanceMetrics } from './maintenance-metrics.js';
-import { draftRequest, readRequest } from '../request-bytes.js';
-import type { Scheduler } from '../fairness/scheduler.js';
+import { draftRequest, readRequest } from '../../pipeline/request-bytes.js';
+import type { Scheduler } from '../../pipeline/fairness/scheduler.js';
 import { CallLimit } from './call-limit.js';
 import { streamSnapshot, type SnapshotSource } from './snapshot-stream.js';
-import { isReplaced, rpcErrorOf } from '../status.js';
+import { isReplaced, rpcErrorOf } from '../../pipeline/status.js';
 
 /** The part of the Raft state that the `Status` response reports. */
 export interface RaftView {

@@ -2,17 +2,17 @@
 import { AlarmRequest, AlarmRequest_AlarmAction, maintenanceService } from '@kv/proto';
 import { transferLeadership } from '../../replication/leader-transfer.js';
 import { findStorageVersion } from '../../state/storage-version.js';
-import type { MemberContext } from '../context.js';
-import { declareService, type DeclaredService } from '../declare-service.js';
-import type { FairnessParts } from '../fairness/assemble.js';
-import type { MaintenanceTasks } from './assemble.js';
+import type { MemberContext } from '../../context/context.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
+import type { FairnessParts } from '../../pipeline/fairness/assemble.js';
+import type { CompactionTasks } from '../../tasks/compaction/assemble.js';
 import { MaintenanceMetrics } from './maintenance-metrics.js';
 import { MaintenanceService } from './maintenance-service.js';
 import { openStoreImages } from './open-store-image.js';
 
 interface Dependencies extends MemberContext {
   readonly fairness: FairnessParts;
-  readonly maintenance: MaintenanceTasks;
+  readonly compaction: CompactionTasks;
 }
 
 function create(parts: Dependencies): MaintenanceService {
@@ -21,7 +21,7 @@ function create(parts: Dependencies): MaintenanceService {
   const { leadership, appliedIndex } = replica;
   return new MaintenanceService({
     scheduler: parts.fairness.scheduler,
-    compaction: parts.maintenance.compaction,
+    compaction: parts.compaction.driver,
     store,
     alarms: state.alarms,
     membership: state.membership,

@@ -1,6 +1,6 @@
 /** Declares the methods of `kv.admin.v1.Top`, a service that etcd does not have. */
 import { topService } from '@kv/proto/top';
-import { declareService, type DeclaredService } from '../declare-service.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
 import { TopService, type TopServiceParts } from './top-service.js';
 
 export const TOP_SERVICE: DeclaredService<TopServiceParts> = declareService({

@@ -1,9 +1,9 @@
 /** Adds up the stored versions of keys by prefix. */
 import type { Key, MvccStore, Steps } from '@kv/mvcc';
 import type { SpaceCounts } from '@kv/proto/top';
-import { rowLength, type Grouping } from './grouping.js';
-import { TopTable } from './top-table.js';
-import type { Viewer } from './viewer.js';
+import { rowLength, type Grouping } from '../../pipeline/traffic/grouping.js';
+import { TopTable } from '../../pipeline/traffic/top-table.js';
+import type { Viewer } from '../../pipeline/traffic/viewer.js';
 
 export type Sizes = Record<keyof SpaceCounts, number>;
 

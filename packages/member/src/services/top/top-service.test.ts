@@ -20,7 +20,7 @@ import { MemoryMember } from '../../testing/index.js';
 import { bytes, compare, deletion, put, putOp, range, rangeOp } from '../../testing/requests.js';
 import { text } from '../../testing/requests.js';
 import { CALLS_MAX } from './top-service.js';
-import { ROWS_MAX } from './top-table.js';
+import { ROWS_MAX } from '../../pipeline/traffic/top-table.js';
 
 type Metadata = Readonly<Record<string, string>>;
 

@@ -1,11 +1,11 @@
 /** Declares the only method of `etcdserverpb.Watch`. */
 import { watchService } from '@kv/proto';
 import type { StreamHandler } from '@kv/rpc';
-import type { MemberContext } from '../context.js';
-import { declareService, type DeclaredService } from '../declare-service.js';
-import type { Traffic } from '../top/traffic.js';
-import type { WatchAccess } from './watch-access.js';
-import type { WatchEngine } from './watch-engine.js';
+import type { MemberContext } from '../../context/context.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
+import type { Traffic } from '../../pipeline/traffic/traffic.js';
+import type { WatchAccess } from '../../pipeline/access/watch-access.js';
+import type { WatchEngine } from '../../tasks/watches/watch-engine.js';
 import { watchHandler } from './watch-service.js';
 
 interface Dependencies extends MemberContext {

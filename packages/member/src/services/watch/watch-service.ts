@@ -12,16 +12,20 @@ import { watchId, type WatchCreateRequest, type WatchResponse, type WatchStream 
 import { keyRangeOf } from '../../requests/kv-codec.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
-import type { AccessedWatch, WatchAccess, WatchingCall } from './watch-access.js';
-import type { WatchEngine } from './watch-engine.js';
+import type {
+  AccessedWatch,
+  WatchAccess,
+  WatchingCall,
+} from '../../pipeline/access/watch-access.js';
+import type { WatchEngine } from '../../tasks/watches/watch-engine.js';
 import type { Metrics } from '../../ports/metrics.js';
-import type { ResponseHeaders } from '../header.js';
+import type { ResponseHeaders } from '../../context/header.js';
 import { counterFromInt64 } from '../../ports/int64.js';
-import { readRequest } from '../request-bytes.js';
-import type { Traffic } from '../top/traffic.js';
-import { WatchAccount, WatchBudget, type BudgetedWatch } from './watch-budget.js';
-import { encodeWatchResponse } from './watch-codec.js';
-import { WatchMetrics, type Written } from './watch-metrics.js';
+import { readRequest } from '../../pipeline/request-bytes.js';
+import type { Traffic } from '../../pipeline/traffic/traffic.js';
+import { WatchAccount, WatchBudget, type BudgetedWatch } from '../../tasks/watches/watch-budget.js';
+import { encodeWatchResponse } from '../../tasks/watches/watch-codec.js';
+import { WatchMetrics, type Written } from '../../tasks/watches/watch-metrics.js';
 
 export interface WatchServiceParts {
   readonly engine: WatchEngine;

@@ -1,0 +1,51 @@
+/** Keeps `member/cluster.json` up to date while a member with `--autopilot` runs. */
+import { errorOf } from '../../../ports/errors.js';
+import { jsonWithIds } from '../../../ports/json.js';
+import type { MemberContext } from '../../../context/context.js';
+import { clusterFilePath, writeClusterFile } from '../cluster-file.js';
+
+const RETRY_MS = 5000;
+
+export class ClusterFileKeeper {
+  readonly #context: MemberContext;
+  #written: string | undefined;
+  #writing: Promise<void> | undefined;
+  #retryFromMs = -Infinity;
+
+  constructor(context: MemberContext) {
+    this.#context = context;
+  }
+
+  tick(nowMs: number): void {
+    const { state, storage, replica, ports } = this.#context;
+    const { clusterId, memberId } = storage.identity;
+    // A member that was just added has not learned the membership yet.
+    if (state.membership.find(memberId) === undefined) return;
+    if (this.#writing !== undefined || nowMs < this.#retryFromMs) return;
+    const peerUrls = state.membership.others(memberId).flatMap((member) => member.peerUrls);
+    const { fingerprint } = replica.startingState;
+    const clusterIdentity = state.identity.current;
+    const known = { clusterId, memberId, fingerprint, clusterIdentity, peerUrls };
+    const text = jsonWithIds(known);
+    if (text === this.#written) return;
+    const { memberDir } = storage.dirs;
+    this.#writing = writeClusterFile(ports.fileSystem, memberDir, known)
+      .then(
+        () => {
+          this.#written = text;
+        },
+        (error: unknown) => {
+          this.#retryFromMs = nowMs + RETRY_MS;
+          const fields = { path: clusterFilePath(memberDir), error: errorOf(error).message };
+          ports.logger.log('warn', 'failed to save the addresses of the peers', fields);
+        },
+      )
+      .finally(() => {
+        this.#writing = undefined;
+      });
+  }
+
+  close(): Promise<void> | undefined {
+    return this.#writing;
+  }
+}

@@ -1,0 +1,46 @@
+/** The file `member/founding.json`, with which a strict founding survives a crash of any founder at any point. */
+import { join } from 'node:path';
+import type { FileSystem } from '@kv/wal';
+import { fieldsOf, parseJson, textIn, textsIn } from '../../ports/json.js';
+import { readSmallFile, replaceSmallFile } from '../../ports/small-file.js';
+
+export interface FoundingRecord {
+  /** A random text that identifies this data directory. It is removed before a member first runs on the directory. */
+  readonly nonce?: string | undefined;
+  /** The nonces of all founders, once they have been seen empty at the same time. */
+  readonly nonces: readonly string[];
+}
+
+const pathIn = (memberDir: string): string => join(memberDir, 'founding.json');
+
+/** A damaged file has no nonce, so it counts as that of a member that has run. */
+export function readFoundingFile(
+  fileSystem: FileSystem,
+  memberDir: string,
+): FoundingRecord | undefined {
+  const text = readSmallFile(fileSystem, pathIn(memberDir));
+  if (text === undefined) return undefined;
+  const fields = fieldsOf(parseJson(text));
+  return { nonce: textIn(fields['nonce']), nonces: textsIn(fields['nonces']) };
+}
+
+export function writeFoundingFile(
+  fileSystem: FileSystem,
+  memberDir: string,
+  record: FoundingRecord,
+): Promise<void> {
+  return replaceSmallFile(fileSystem, pathIn(memberDir), `${JSON.stringify(record)}\n`);
+}
+
+/**
+ * Removes the nonce, and returns those of the founders. Call it once the WAL exists, and before the member sends its first message.
+ * Otherwise a member that loses only its WAL and its store would take its place in the founding a second time.
+ */
+export async function sealFounding(
+  fileSystem: FileSystem,
+  memberDir: string,
+): Promise<readonly string[]> {
+  const { nonce, nonces = [] } = readFoundingFile(fileSystem, memberDir) ?? {};
+  if (nonce !== undefined) await writeFoundingFile(fileSystem, memberDir, { nonces });
+  return nonces;
+}

@@ -1,0 +1,27 @@
+/** Builds the tasks that look after the store's space. They have no timers, and run on the member's tick. */
+import type { MemberContext } from '../../context/context.js';
+import type { Scheduler } from '../../pipeline/fairness/scheduler.js';
+import { AlarmClearer } from './alarm-clearer.js';
+import { SpaceKeeper } from './space-keeper.js';
+import { SpaceWarning } from './space-warning.js';
+
+export interface SpaceTasks {
+  /** Call it after the quota has measured the store. */
+  tick(nowMs: number): void;
+}
+
+export function assembleSpace(context: MemberContext, scheduler: Scheduler): SpaceTasks {
+  const warning = new SpaceWarning(context, scheduler);
+  const keeper = new SpaceKeeper(context);
+  const clearer = new AlarmClearer(context);
+  const isAutopilot = context.config.autopilot === true;
+  context.ports.metrics
+    .gauge('kv_autopilot_enabled', 'Whether this member runs with --autopilot (1) or not (0).')
+    .set(Number(isAutopilot));
+  const tasks = isAutopilot ? [warning, keeper, clearer] : [warning];
+  return {
+    tick: (nowMs) => {
+      for (const task of tasks) task.tick(nowMs);
+    },
+  };
+}

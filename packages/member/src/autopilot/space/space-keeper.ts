@@ -1,0 +1,118 @@
+/**
+ * Keeps this member's store below its quota with `--autopilot`: proposes the compactions that the policy asks for, and returns free
+ * pages to the file system. Every member does so for its own store, because sizes and quotas can differ between members.
+ */
+import { errorOf } from '../../ports/errors.js';
+import { formatDuration } from '../../ports/go-duration.js';
+import type { Counter } from '../../ports/metrics.js';
+import { RequestField } from '../../requests/entry-codec.js';
+import { encodeCompact } from '../../requests/state-codec.js';
+import type { MemberContext } from '../../context/context.js';
+import { sizeFields } from '../../tasks/compaction/size-fields.js';
+import { CompactionPolicy, LOWER_MARK } from './compaction-policy.js';
+
+/** Kubernetes expects to find five minutes of history. */
+const DEFAULT_PROTECTED_MS = 300_000;
+/** The file is defragmented once it has this part of the quota, if that frees at least `FREE_PART` of the quota. */
+const LARGE_FILE_PART = 0.8;
+const FREE_PART = 0.2;
+/** After a defragmentation, the next one waits this many times as long as it took. After a failed one, it waits a minute. */
+const DEFRAGMENT_PAUSE_FACTOR = 5;
+const DEFRAGMENT_RETRY_MS = 60_000;
+const RETRY_MS = 1000;
+
+export class SpaceKeeper {
+  readonly #context: MemberContext;
+  readonly #protectedMs: number;
+  readonly #policy: CompactionPolicy;
+  readonly #compactions: Counter;
+  /** The earliest time for the next attempt. It is Infinity while one is in progress. */
+  #compactFromMs = -Infinity;
+  #defragmentFromMs = -Infinity;
+
+  constructor(context: MemberContext) {
+    this.#context = context;
+    this.#protectedMs = context.config.autopilotProtectedHistoryMs ?? DEFAULT_PROTECTED_MS;
+    this.#policy = new CompactionPolicy(context.quota.limitBytes, this.#protectedMs);
+    this.#compactions = context.ports.metrics.counter(
+      'kv_autopilot_compactions_total',
+      'Compactions that this member has started because it was near its quota or its memory limit.',
+    );
+  }
+
+  tick(nowMs: number): void {
+    const { quota, storage, state } = this.#context;
+    const { store } = storage;
+    const isCompacting = store.finishedCompactRevision < store.compactRevision;
+    const { compactAt, allowanceBytes } = this.#policy.observe({
+      nowMs,
+      revision: store.revision,
+      compactRevision: store.compactRevision,
+      isCompacting,
+      putBytes: store.work.putBytes,
+      usedBytes: quota.sizeBytes,
+      memoryPart: quota.memoryPart,
+    });
+    // During CORRUPT, compactions are refused, and the store is evidence.
+    const isCorrupt = state.alarms.inForce('corrupt');
+    quota.allowanceBytes = allowanceBytes;
+    quota.needsCompaction = quota.diskPart >= (1 + LOWER_MARK) / 2;
+    if (isCorrupt) return;
+    if (compactAt !== undefined && nowMs >= this.#compactFromMs) this.#compact(compactAt);
+    else if (!isCompacting && nowMs >= this.#defragmentFromMs) this.#defragmentIfDue();
+  }
+
+  #compact(revision: number): void {
+    const { ports, quota, replica } = this.#context;
+    const { clock, logger } = ports;
+    const fields = {
+      revision,
+      'used-bytes': quota.sizeBytes,
+      'quota-bytes': quota.configuredBytes,
+      'memory-percent': Math.round(100 * quota.memoryPart),
+      'protected-history': formatDuration(BigInt(Math.round(this.#protectedMs)) * 1_000_000n),
+    };
+    this.#compactFromMs = Infinity;
+    const { proposer } = replica;
+    proposer.propose(proposer.draft(RequestField.compact, encodeCompact(revision)), {
+      applied: (outcome) => {
+        this.#compactFromMs = -Infinity;
+        // Another member may have been first, in which case this entry is rejected.
+        if (outcome.type !== 'compact') return;
+        this.#compactions.inc();
+        logger.log('info', 'autopilot compacted old history because space is short', fields);
+      },
+      failed: (failure) => {
+        this.#compactFromMs = clock.monotonicMs() + RETRY_MS;
+        logger.log('warn', 'autopilot could not compact', { ...fields, error: failure });
+      },
+    });
+  }
+
+  /** Writes reuse free pages, so this only gives back disk space, and quiets the alerts that compare the file with the quota. */
+  #defragmentIfDue(): void {
+    const { ports, quota, storage, signal, fail } = this.#context;
+    const { store } = storage;
+    if (quota.limitBytes === Infinity) return;
+    const { bytes, inUseBytes } = store.size();
+    const isLarge = bytes >= LARGE_FILE_PART * quota.limitBytes;
+    if (!isLarge || bytes - inUseBytes < FREE_PART * quota.limitBytes) return;
+    this.#defragmentFromMs = Infinity;
+    const run = async (): Promise<void> => {
+      const startedMs = ports.clock.monotonicMs();
+      let pauseMs = DEFRAGMENT_RETRY_MS;
+      try {
+        await store.defragment(signal);
+        pauseMs = RETRY_MS + DEFRAGMENT_PAUSE_FACTOR * (ports.clock.monotonicMs() - startedMs);
+        ports.logger.log('info', 'autopilot defragmented the store', sizeFields(store.size()));
+      } catch (error) {
+        if (signal.aborted) return;
+        // A defragmentation that only ran out of disk space leaves the store usable.
+        if (store.failure !== undefined) fail(error);
+        else ports.logger.log('warn', 'autopilot could not defragment', { error: errorOf(error) });
+      }
+      this.#defragmentFromMs = ports.clock.monotonicMs() + pauseMs;
+    };
+    void run();
+  }
+}

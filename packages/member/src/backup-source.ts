@@ -1,0 +1,43 @@
+/** Adapts this member's store, log and Raft state to the interface from which a continuous backup reads. */
+import { toIndex } from '@kv/raft';
+import { databaseImage } from '@kv/snapshot';
+import type { BackupSource } from './ports/backup-source.js';
+import type { Replica } from './replication/replica.js';
+import type { Storage } from './startup/storage.js';
+import { linearizableRead } from './pipeline/linearizable-read.js';
+import type { StoreHasher } from './tasks/integrity/hashes/store-hash.js';
+
+export function backupSource(
+  { store, log, wal, identity }: Storage,
+  replica: Replica,
+  hasher: StoreHasher,
+): BackupSource {
+  const { appliedIndex, leadership, readIndex, retention } = replica;
+  return {
+    ...identity,
+    position: () => ({
+      index: appliedIndex.index,
+      term: appliedIndex.term,
+      revision: store.revision,
+      logBytes: wal.bytesWritten,
+    }),
+    isLeader: () => leadership.isLeader,
+    confirmLeader: (signal) => linearizableRead(readIndex, signal),
+    entries: (from, to, bytesMax) => {
+      const isThere = from >= log.firstIndex() && from <= to && to <= appliedIndex.index;
+      return isThere ? log.entries(toIndex(from), toIndex(to + 1), bytesMax) : undefined;
+    },
+    termOf: (index) => log.term(toIndex(index)),
+    keepFrom: (index) => {
+      retention.keepForBackup(index === undefined ? undefined : toIndex(index));
+    },
+    exportImage: (signal) => store.exportImage(signal, databaseImage),
+    hashAt: async (revision) => {
+      // Ask for the newest revision as 0. If it is given by number and a compaction was made at that revision, the
+      // store may return that compaction's KV hash, which describes the data before the compaction.
+      const found = await hasher.hashAt(revision === store.revision ? 0 : revision);
+      return typeof found === 'string' ? undefined : found;
+    },
+    assertRoom: (bytes) => store.assertRoom(bytes),
+  };
+}

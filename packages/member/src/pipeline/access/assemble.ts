@@ -1,0 +1,44 @@
+/** Builds the parts that identify callers and check their permissions. */
+import type { MemberContext } from '../../context/context.js';
+import { Access } from './access.js';
+import { Identities } from './identities.js';
+import { KeyAccess } from './key-access.js';
+import { ProposalRenewal } from './renewed-proposal.js';
+import { SimpleTokens } from './simple-tokens.js';
+import { signedTokens, type Tokens } from './tokens.js';
+
+export interface AuthParts {
+  readonly access: Access;
+  readonly keyAccess: KeyAccess;
+  readonly renewal: ProposalRenewal;
+  /** The token provider in use: signed tokens (JWT) if the member has a signer, otherwise `simpleTokens`. */
+  readonly tokens: Tokens;
+  readonly simpleTokens: SimpleTokens;
+}
+
+/** The default lifetime of a simple token, which is the same as in etcd. */
+const TOKEN_TTL_MS = 300_000;
+
+export function assembleAuth({ config, ports, state, replica }: MemberContext): AuthParts {
+  const { clock, random, budget, signedTokens: signer } = ports;
+  const { auth } = state;
+  const simpleTokens = new SimpleTokens({
+    clock,
+    random,
+    budget,
+    appliedIndex: replica.appliedIndex,
+    auth,
+    ttlMs: config.authTokenTtlMs ?? TOKEN_TTL_MS,
+    waitMs: config.requestTimeoutMs,
+  });
+  const tokens = signer === undefined ? simpleTokens : signedTokens(signer, clock);
+  const clientCertAuth = config.clientCertAuth ?? false;
+  const identities = new Identities({ auth, tokens, clientCertAuth, budget });
+  return {
+    access: new Access(state, identities, budget),
+    keyAccess: new KeyAccess(state, identities),
+    renewal: new ProposalRenewal(identities, replica.proposer),
+    tokens,
+    simpleTokens,
+  };
+}

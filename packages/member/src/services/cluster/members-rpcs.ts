@@ -1,0 +1,20 @@
+/** Declares the methods of `kv.admin.v1.Members`, a service that etcd does not have. */
+import { membersService } from '@kv/proto/members';
+import type { MemberContext } from '../../context/context.js';
+import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
+import { MembersService } from './members-service.js';
+
+export const MEMBERS_SERVICE: DeclaredService<MemberContext> = declareService({
+  methods: membersService,
+  create: (context: MemberContext) => new MembersService(context),
+  rpcs: {
+    membersStatus: {
+      handler: (members) => members.status,
+      access: 'user',
+      admission: 'votersAndLearners',
+      work: 'short',
+      audit: { record: 'refusals', subjects: 'none' },
+      routes: ['/v3/_kv/members/status'],
+    },
+  },
+});

@@ -1,0 +1,96 @@
+/** The request by which a member asks another how far it has got: `GET /kv/status` on the peer port. etcd and release 0.2.0 lack it. */
+import { MemberStatus_Kind as Kind } from '@kv/proto/members';
+import type { MemberId } from '../../ports/ids.js';
+import { hexOf } from '../../ports/int64.js';
+import { fieldsOf } from '../../ports/json.js';
+import type { PeerTransport } from '../../ports/peer-transport.js';
+import { SERVER_VERSION } from '../../ports/version.js';
+import type { MemberContext } from '../../context/context.js';
+
+export const STATUS_PATH = '/kv/status';
+
+const TIMEOUT_MS = 1000;
+const VERSION = /^[\w.+-]{1,64}$/;
+
+export interface StatusReport {
+  /** The member's ID in hexadecimal. */
+  readonly id: string;
+  readonly version: string;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  /** The last entry that each member is known to have stored, by its ID in hexadecimal. Empty except on the leader. */
+  readonly matchIndexes: Readonly<Record<string, unknown>>;
+}
+
+/** What was learned from one member. */
+export interface PeerStatus {
+  readonly kind: Kind;
+  readonly version: string;
+  readonly report?: StatusReport;
+}
+
+export const NO_STATUS: PeerStatus = { kind: Kind.UNKNOWN, version: '' };
+
+export function statusReport({ replica, headers }: MemberContext): StatusReport {
+  const matches = [...replica.status().progress].map(
+    ([id, { match }]) => [hexOf(id), match] as const,
+  );
+  return {
+    id: hexOf(headers.memberId),
+    version: SERVER_VERSION,
+    commitIndex: replica.commitIndex,
+    appliedIndex: replica.appliedIndex.index,
+    matchIndexes: Object.fromEntries(matches),
+  };
+}
+
+export const isIndex = (value: unknown): value is number =>
+  Number.isSafeInteger(value) && Number(value) >= 0;
+
+const isVersion = (value: unknown): value is string =>
+  typeof value === 'string' && VERSION.test(value);
+
+/** Never rejects. A member that lacks our route is asked for `/version`, which every etcd and every release of ours has. */
+export async function askStatus(
+  peers: Pick<PeerTransport, 'call' | 'takesSnapshots'>,
+  id: MemberId,
+): Promise<PeerStatus> {
+  const get = async (path: string): Promise<Readonly<Record<string, unknown>> | 'absent'> => {
+    const request = {
+      method: 'GET',
+      path,
+      body: new Uint8Array(0),
+      timeoutMs: TIMEOUT_MS,
+    } as const;
+    const { status, body } = await peers.call(id, request);
+    if (status === 404) return 'absent';
+    return status === 200 ? fieldsOf(JSON.parse(body.toString('utf8'))) : {};
+  };
+  try {
+    const fields = await get(STATUS_PATH);
+    if (fields !== 'absent') return statusIn(fields, id);
+    const version = fieldsOf(await get('/version'))['etcdserver'];
+    if (!isVersion(version)) return NO_STATUS;
+    const isOurs = peers.takesSnapshots(id);
+    return {
+      kind: isOurs === undefined ? Kind.OTHER : isOurs ? Kind.OLDER_KV : Kind.ETCD,
+      version,
+    };
+  } catch {
+    // The response to the client says that this member's state is unknown.
+    return NO_STATUS;
+  }
+}
+
+function statusIn(fields: Readonly<Record<string, unknown>>, asked: MemberId): PeerStatus {
+  const { id, version, commitIndex, appliedIndex } = fields;
+  // Another member may have taken over the address of one that is gone.
+  if (id !== hexOf(asked)) return NO_STATUS;
+  if (!isVersion(version) || !isIndex(commitIndex) || !isIndex(appliedIndex)) return NO_STATUS;
+  const matchIndexes = fieldsOf(fields['matchIndexes']);
+  return {
+    kind: Kind.KV,
+    version,
+    report: { id, version, commitIndex, appliedIndex, matchIndexes },
+  };
+}

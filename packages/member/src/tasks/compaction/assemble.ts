@@ -1,0 +1,32 @@
+/** Builds the tasks that decide when to compact the store's history, and that remove what a compaction has made obsolete. */
+import type { MemberContext } from '../../context/context.js';
+import { compactionPace } from '../../startup/compaction-pace.js';
+import { autoCompactor, type AutoCompactor } from './auto-compactor.js';
+import { CompactionDriver } from './driver.js';
+
+export interface CompactionTasks {
+  readonly driver: CompactionDriver;
+  readonly autoCompactor: AutoCompactor;
+}
+
+export function assembleCompaction(context: MemberContext): CompactionTasks {
+  const { config, ports, replica } = context;
+  const { clock, logger } = ports;
+  const { store } = context.storage;
+  return {
+    driver: new CompactionDriver(store, clock, {
+      pauseMs: compactionPace(config).pauseMs,
+      metrics: ports.metrics,
+      logger,
+      onError: context.fail,
+    }),
+    autoCompactor: autoCompactor(config.autoCompaction, {
+      clock,
+      logger,
+      proposer: replica.proposer,
+      currentRevision: () => store.revision,
+      compactRevision: () => store.compactRevision,
+      isLeader: () => replica.leadership.isLeader,
+    }),
+  };
+}

@@ -1,0 +1,92 @@
+/** Builds the parts that detect damage: the comparison with the other members, the scrub, and the monitor that acts on their findings. */
+import type { MemberId } from '../../ports/ids.js';
+import { handOver } from '../../replication/leader-transfer.js';
+import type { MemberContext } from '../../context/context.js';
+import { Comparison } from './comparison.js';
+import { ConflictFile } from './conflict-file.js';
+import { DigestMarks } from './digest-marks.js';
+import { FindingFile } from './finding-file.js';
+import { Findings } from './findings.js';
+import { IntegrityMonitor } from './integrity-monitor.js';
+import { SCRUB_INTERVAL_MS, Scrubber } from './scrubber.js';
+
+export interface IntegrityParts {
+  readonly marks: DigestMarks;
+  readonly findings: Findings;
+  readonly file: FindingFile;
+  readonly comparison: Comparison;
+  readonly monitor: IntegrityMonitor;
+  readonly scrubber: Scrubber;
+}
+
+export function assembleIntegrity(context: MemberContext): IntegrityParts {
+  const { config, ports, storage, state, replica } = context;
+  const { clock, logger, metrics, peers } = ports;
+  const { store } = storage;
+  const { membership } = state;
+  const self = storage.identity.memberId;
+  const voters = (): readonly MemberId[] =>
+    membership.members().flatMap(({ id, isLearner }) => (isLearner ? [] : [id]));
+  const isMember = (id: MemberId): boolean => membership.find(id) !== undefined;
+  const detecting = replica.rollback.detectingPeers;
+  const partners = (): readonly MemberId[] =>
+    membership
+      .others(self)
+      .map(({ id }) => id)
+      .filter((id) => detecting.has(id) && replica.startingState.isSharedWith(id));
+  const marks = new DigestMarks(store);
+  const findings = new Findings(self, logger, metrics, config.autopilot);
+  const file = new FindingFile(ports.fileSystem, storage.dirs.memberDir, self, config.autopilot);
+  const comparison = new Comparison({
+    self,
+    store,
+    marks,
+    findings,
+    conflicts: replica.conflicts,
+    peers,
+    voters,
+    partners,
+    detecting,
+    isMember,
+  });
+  const monitor = new IntegrityMonitor({
+    self,
+    clock,
+    logger,
+    metrics,
+    findings,
+    file,
+    conflicts: replica.conflicts,
+    conflictFile: new ConflictFile(ports.fileSystem, storage.dirs.memberDir),
+    comparison,
+    voters,
+    isMember,
+    isConnected: (id) => peers.connectedSinceMs(id) !== undefined,
+    hasCorruptAlarm: () => state.alarms.hasManual('corrupt'),
+    handOver: (successors) => {
+      const members = membership.members().filter(({ id }) => successors.includes(id));
+      return handOver(self, replica, members, ports, config.electionTimeoutMs);
+    },
+    fail: context.fail,
+  });
+  replica.rollback.onRollback((evidence) => {
+    monitor.rolledBack(evidence);
+  });
+  replica.conflicts.onChange((evidence) => {
+    monitor.conflictChanged(evidence);
+  });
+  const scrubber = new Scrubber({
+    store,
+    clock,
+    logger,
+    metrics,
+    intervalMs: config.scrubIntervalMs ?? SCRUB_INTERVAL_MS,
+    damaged: (evidence) => {
+      monitor.damaged(evidence);
+    },
+    intact: () => {
+      monitor.intact();
+    },
+  });
+  return { marks, findings, file, comparison, monitor, scrubber };
+}

@@ -1,0 +1,274 @@
+/**
+ * Runs the lease timers on the leader: finds expired leases, proposes their revocation, and renews leases. Expiry times
+ * exist only in the leader's memory. A lease really ends only when the proposed revocation is applied.
+ */
+import type { AuthState } from '@kv/auth';
+import { Primary } from '@kv/lease';
+import type { LeaseCheckpoint, LeaseId, Lessor, RenewOutcome } from '@kv/lease';
+import type { Term } from '@kv/raft';
+import { RequestField } from '../../requests/entry-codec.js';
+import { encodeLeaseCheckpoint, encodeLeaseRevoke } from '../../requests/state-codec.js';
+import { memberItself } from '../../pipeline/caller.js';
+import type { Clock, Timer } from '../../ports/clock.js';
+import type { Counter, Metrics } from '../../ports/metrics.js';
+import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
+import type { Proposer } from '../../replication/proposer.js';
+import type { Waiter } from '../../requests/proposal.js';
+
+/**
+ * The interval between scans for expired leases. A scan returns at most 500 leases, so at most 1000 expire per second.
+ */
+const SCAN_INTERVAL_MS = 500;
+/** The most revocations of expired leases that may be in flight at a time (etcd's maxPendingRevokes). */
+const PENDING_REVOKES_MAX = 16;
+/**
+ * If Raft has not ticked for this many heartbeat intervals, the process was paused and may have lost leadership. It
+ * then confirms its leadership with a quorum before it revokes expired leases.
+ */
+const CONFIRM_AFTER_HEARTBEATS = 3;
+
+export interface LeaseEngineParts {
+  readonly lessor: Lessor;
+  readonly proposer: Proposer;
+  readonly auth: Pick<AuthState, 'isEnabled' | 'revision'>;
+  readonly readIndex: ReadIndexRounds;
+  readonly clock: Clock;
+  readonly metrics: Metrics;
+  readonly heartbeatIntervalMs: number;
+  readonly electionTimeoutMs: number;
+  readonly checkpoint: boolean;
+  readonly checkpointIntervalMs: number;
+  /** Returns the monotonic time of Raft's last tick. */
+  readonly lastTickMs: () => number;
+}
+
+/** The time that each lease had left, as measured by the leader of `term`. */
+export interface LeaseTimes {
+  readonly term: number;
+  readonly remainingMs: ReadonlyMap<bigint, number>;
+}
+
+export class LeaseEngine {
+  readonly #parts: LeaseEngineParts;
+  readonly #primary: Primary;
+  readonly #expired: Counter;
+  readonly #renewed: Counter;
+  #timer: Timer | undefined;
+  /** The expired leases whose revocation has not been proposed yet. */
+  #due: LeaseId[] = [];
+  #pendingRevokes = 0;
+  #checkpointPending = false;
+  /** Called once no revocation is queued or in flight. */
+  #onRevoked: (() => void) | undefined;
+  /**
+   * The term in which this member is the primary lessor. Revocations and checkpoints are proposed in this term or not
+   * at all, because a later leader may have renewed the lease in the meantime.
+   */
+  #term: Term | undefined;
+  /** Called before a lease is renewed or granted, so that a saved result of `times` can be corrected in time. */
+  beforeExtension: ((id: LeaseId) => void) | undefined;
+
+  constructor(parts: LeaseEngineParts) {
+    this.#parts = parts;
+    this.#primary = new Primary(parts.lessor, {
+      checkpoints: parts.checkpoint,
+      checkpointIntervalMs: parts.checkpointIntervalMs,
+      beforeExtension: (id) => this.beforeExtension?.(id),
+    });
+    this.#expired = parts.metrics.counter(
+      'etcd_debugging_server_lease_expired_total',
+      'Leases that expired and were revoked by this member as leader.',
+    );
+    this.#renewed = parts.metrics.counter(
+      'etcd_debugging_lease_renewed_total',
+      'Renewals of leases handled by this member as leader.',
+    );
+  }
+
+  get isPrimary(): boolean {
+    return this.#primary.isPrimary;
+  }
+
+  start(): void {
+    this.#timer = this.#parts.clock.every(SCAN_INTERVAL_MS, () => {
+      this.#scan();
+    });
+  }
+
+  /** Makes this member the primary lessor. Called when it has applied the first entry of its term as leader. */
+  promote(term: Term): void {
+    this.#term = term;
+    this.#primary.promote(this.#now(), this.#parts.electionTimeoutMs);
+  }
+
+  /**
+   * Called when this member loses leadership. Leases no longer expire here, and renewals that wait for an expired
+   * lease's revocation are woken.
+   */
+  demote(): void {
+    this.#due = [];
+    this.#term = undefined;
+    this.#primary.demote();
+  }
+
+  /** Called after a batch of entries was applied. Starts the countdown of the leases that the batch granted. */
+  settle(): void {
+    if (this.#primary.isPrimary) this.#primary.settle(this.#now());
+  }
+
+  renew(id: LeaseId): RenewOutcome {
+    const outcome = this.#primary.renew(id, this.#now());
+    if (outcome.type === 'renewed') this.#renewed.inc();
+    return outcome;
+  }
+
+  /**
+   * Clears a lease's checkpointed remaining TTL through the Raft log, then calls back. Otherwise the next leader would
+   * resume from that checkpoint, and expire the lease early although it was renewed.
+   */
+  clearCheckpoint(checkpoint: LeaseCheckpoint, done: (applied: boolean) => void): void {
+    this.#propose([checkpoint], done);
+  }
+
+  onceGone(id: LeaseId, gone: () => void): () => void {
+    return this.#primary.onceGone(id, gone);
+  }
+
+  timeToLive(id: LeaseId): ReturnType<Primary['timeToLive']> {
+    return this.#primary.timeToLive(id, this.#now());
+  }
+
+  /** Returns undefined unless this member is the primary lessor. */
+  times(): LeaseTimes | undefined {
+    if (this.#term === undefined || !this.isPrimary) return undefined;
+    return { term: this.#term, remainingMs: this.#primary.remainingMs(this.#now()) };
+  }
+
+  /**
+   * Continues the countdowns of the previous term, and resolves when it has tried to revoke the leases that have expired.
+   * Renewals are not logged, so the times must leave out every lease that was extended after they were taken, and no client
+   * may have been served in this term. Times of any other term are ignored, because a leader in between may have renewed the leases.
+   */
+  resume({ term, remainingMs }: LeaseTimes): Promise<void> {
+    if (this.#term !== term + 1) return Promise.resolve();
+    this.#primary.shorten(remainingMs as ReadonlyMap<LeaseId, number>, this.#now());
+    this.#due = this.#due.concat(this.#primary.due(this.#now(), Infinity));
+    return new Promise((resolve) => {
+      this.#onRevoked = resolve;
+      this.#revokeNext();
+    });
+  }
+
+  list(): readonly LeaseId[] {
+    return this.#primary.list();
+  }
+
+  /**
+   * Calls back with true once a quorum has confirmed, after this call, that this member is the leader, and with false
+   * if that fails.
+   *
+   * Regular Raft ticks are not proof enough. A leader that is partitioned keeps ticking until CheckQuorum deposes it.
+   * In that time it could acknowledge the renewal of a lease that its successor then expires. All concurrent callers
+   * share one read-index round.
+   */
+  confirmLeadership(then: (leads: boolean) => void): void {
+    this.#parts.readIndex.join({
+      ready: () => {
+        then(this.isPrimary);
+      },
+      failed: () => {
+        then(false);
+      },
+    });
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#due = [];
+  }
+
+  #scan(): void {
+    if (!this.#primary.isPrimary) return;
+    const due = this.#primary.due(this.#now());
+    if (due.length > 0) {
+      this.#confirmAfterPause((leads) => {
+        if (!leads) return;
+        this.#due.push(...due);
+        this.#revokeNext();
+      });
+    }
+    this.#checkpointDue();
+  }
+
+  /**
+   * Checks leadership before expired leases are revoked. While Raft ticks regularly, the local state is enough, because
+   * a revocation is proposed only in the current term. After a pause of the process, a quorum must confirm the
+   * leadership.
+   */
+  #confirmAfterPause(then: (leads: boolean) => void): void {
+    const { lastTickMs, heartbeatIntervalMs } = this.#parts;
+    const ticks = this.#now() - lastTickMs() <= CONFIRM_AFTER_HEARTBEATS * heartbeatIntervalMs;
+    if (ticks) then(this.isPrimary);
+    else this.confirmLeadership(then);
+  }
+
+  #revokeNext(): void {
+    const { proposer, auth } = this.#parts;
+    while (this.#pendingRevokes < PENDING_REVOKES_MAX) {
+      const id = this.#due.shift();
+      if (id === undefined) {
+        if (this.#pendingRevokes > 0) return;
+        this.#onRevoked?.();
+        this.#onRevoked = undefined;
+        return;
+      }
+      this.#pendingRevokes += 1;
+      const ended = (): void => {
+        this.#pendingRevokes -= 1;
+        this.#revokeNext();
+      };
+      const draft = proposer.draft(
+        RequestField.leaseRevoke,
+        encodeLeaseRevoke(id),
+        memberItself(auth),
+      );
+      const waiter: Waiter = {
+        applied: (outcome) => {
+          if (outcome.type === 'leaseRevoke') this.#expired.inc();
+          ended();
+        },
+        // No retry is needed here: a later scan reports the lease as expired again.
+        failed: ended,
+      };
+      proposer.propose(draft, waiter, this.#term);
+    }
+  }
+
+  #checkpointDue(): void {
+    if (!this.#parts.checkpoint || this.#checkpointPending) return;
+    const checkpoints = this.#primary.dueCheckpoints(this.#now());
+    if (checkpoints.length === 0) return;
+    this.#checkpointPending = true;
+    this.#propose(checkpoints, () => {
+      this.#checkpointPending = false;
+    });
+  }
+
+  #propose(checkpoints: readonly LeaseCheckpoint[], done: (applied: boolean) => void): void {
+    const { proposer } = this.#parts;
+    const request = encodeLeaseCheckpoint(checkpoints);
+    const waiter: Waiter = {
+      applied: () => {
+        done(true);
+      },
+      failed: () => {
+        done(false);
+      },
+    };
+    proposer.propose(proposer.draft(RequestField.leaseCheckpoint, request), waiter, this.#term);
+  }
+
+  #now(): number {
+    return this.#parts.clock.monotonicMs();
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Serves the lease requests that only the leader can decide: renewals and remaining TTLs. The leader serves them
+ * locally. Any other member forwards them to the leader's peer port, and retries until the leader responds or the
+ * request times out (etcd v3.7.1 server/etcdserver/v3_server.go).
+ */
+import type { LeaseId } from '@kv/lease';
+import { keyFromBytes, keyToBytes } from '@kv/mvcc';
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '@kv/proto';
+import { LeaseInternalRequest, LeaseInternalResponse } from '@kv/proto/internal';
+import { counterFromInt64, int64FromCounter } from '../../ports/int64.js';
+import type { PeerAnswer } from '../../ports/peer-transport.js';
+import { askLeader, type AskLeaderParts } from '../../context/ask-leader.js';
+import type {
+  Cancel,
+  LeaseListener,
+  PrimaryAnswers,
+  RemainingTime,
+  Renewal,
+} from './primary-answers.js';
+
+/** The paths on the peer port to which members forward renewals and TTL requests. */
+export const RENEW_PATH = '/leases';
+export const TIME_TO_LIVE_PATH = '/leases/internal';
+
+const STATUS_OK = 200;
+const STATUS_NOT_FOUND = 404;
+/** The body of the 404 response for an unknown lease, which distinguishes it from the 404 for an unknown path. */
+const LEASE_NOT_FOUND = 'lease not found';
+
+export interface LeaseQuestionsParts extends AskLeaderParts {
+  readonly primary: Pick<PrimaryAnswers, 'isPrimary' | 'renew' | 'timeToLive'>;
+}
+
+/** One lease request: how to serve it locally on the leader, and how to forward it and decode the leader's response. */
+interface LeaderRequest<T> {
+  readonly here: () => Cancel;
+  readonly path: string;
+  readonly body: Uint8Array;
+  readonly read: (body: Uint8Array) => T;
+}
+
+export class LeaseQuestions {
+  readonly #parts: LeaseQuestionsParts;
+
+  constructor(parts: LeaseQuestionsParts) {
+    this.#parts = parts;
+  }
+
+  renew(id: LeaseId, listener: LeaseListener<Renewal>): Cancel {
+    const request: LeaderRequest<Renewal> = {
+      here: () => this.#parts.primary.renew(id, listener),
+      path: RENEW_PATH,
+      body: LeaseKeepAliveRequest.encode({ ID: id }).finish(),
+      read: (body) => {
+        const { TTL } = LeaseKeepAliveResponse.decode(body);
+        return { ttlSeconds: counterFromInt64(TTL) };
+      },
+    };
+    return this.#ask(request, listener);
+  }
+
+  timeToLive(id: LeaseId, withKeys: boolean, listener: LeaseListener<RemainingTime>): Cancel {
+    const request: LeaderRequest<RemainingTime> = {
+      here: () => this.#parts.primary.timeToLive(id, withKeys, listener),
+      path: TIME_TO_LIVE_PATH,
+      body: LeaseInternalRequest.encode({
+        LeaseTimeToLiveRequest: { ID: id, keys: withKeys },
+      }).finish(),
+      read: readRemainingTime,
+    };
+    return this.#ask(request, listener);
+  }
+
+  #ask<T>({ here, path, body, read }: LeaderRequest<T>, listener: LeaseListener<T>): Cancel {
+    const { primary } = this.#parts;
+    return askLeader(this.#parts, {
+      path,
+      body,
+      here: () => (primary.isPrimary ? here() : undefined),
+      heard: (response) => {
+        if (response.status === STATUS_OK) listener({ type: 'known', value: read(response.body) });
+        else if (isNotFound(response)) listener({ type: 'notFound' });
+        else return false;
+        return true;
+      },
+      failed: (problem) => {
+        listener({ type: 'failed', problem });
+      },
+    });
+  }
+}
+
+/** Encodes the leader's response to a forwarded TTL request. {@link readRemainingTime} decodes it. */
+export function writeRemainingTime(id: LeaseId, time: RemainingTime): Uint8Array {
+  return LeaseInternalResponse.encode({
+    LeaseTimeToLiveResponse: {
+      header: undefined,
+      ID: id,
+      TTL: int64FromCounter(time.ttlSeconds),
+      grantedTTL: int64FromCounter(time.grantedTtlSeconds),
+      keys: time.keys.map(keyToBytes),
+    },
+  }).finish();
+}
+
+/** Decodes the leader's response to a forwarded TTL request. Throws if the bytes are malformed. */
+function readRemainingTime(body: Uint8Array): RemainingTime {
+  const { LeaseTimeToLiveResponse: response } = LeaseInternalResponse.decode(body);
+  return {
+    ttlSeconds: counterFromInt64(response?.TTL ?? 0n),
+    grantedTtlSeconds: counterFromInt64(response?.grantedTTL ?? 0n),
+    keys: (response?.keys ?? []).map(keyFromBytes),
+  };
+}
+
+function isNotFound({ status, body }: PeerAnswer): boolean {
+  return status === STATUS_NOT_FOUND && body.toString('utf8').trim() === LEASE_NOT_FOUND;
+}
