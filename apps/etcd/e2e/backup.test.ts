@@ -14,6 +14,7 @@ import { temporaryDirectory } from './daemon-process.js';
 const TEST_MS = 300_000;
 const WRITERS = 50;
 const PUTS = 1000;
+const POLLING = { timeout: 60_000, interval: 200 };
 
 const kvutl = fileURLToPath(new URL('../../etcdutl/dist/main.js', import.meta.url));
 const run = async (...args: readonly string[]): Promise<string> =>
@@ -59,6 +60,9 @@ interface BackupStatus {
   readonly error: string;
 }
 
+const statusOf = async (member: ClusterMember): Promise<BackupStatus> =>
+  (await (await fetch(`${member.clientUrl}/backup`)).json()) as BackupStatus;
+
 /**
  * Restores the backup to the restore point that the flags in `at` select, and returns the hash of the restored store.
  */
@@ -76,24 +80,25 @@ it(
     const flags = [`--backup-dir=${folder}`, '--backup-interval=2s'];
     cluster = await Cluster.open([], flags);
     const { members } = cluster;
+    const first = await cluster.leader();
+    // A backup reaches back only to its first full backup, and a fast machine finishes all writes before the first round.
+    await vi.waitFor(async () => {
+      expect((await statusOf(first)).backup).not.toBe(null);
+    }, POLLING);
     await putMany(members, 'before');
     const leader = await cluster.leader();
     const before = await leader.client.hash();
     await putMany(members, 'after', leader);
     const successor = await cluster.leader();
     const after = await successor.client.hash();
-    await vi.waitFor(
-      async () => {
-        const answer = await fetch(`${successor.clientUrl}/backup`);
-        const { backup, trial, error } = (await answer.json()) as BackupStatus;
-        expect(error).toBe('');
-        expect(backup?.revision).toBe(String(after.revision));
-        // Expect only that a restore verification (a test restore of the backup) has happened. Either the killed member
-        // or this one may have run it.
-        expect(trial).not.toBe(null);
-      },
-      { timeout: 60_000, interval: 200 },
-    );
+    await vi.waitFor(async () => {
+      const { backup, trial, error } = await statusOf(successor);
+      expect(error).toBe('');
+      expect(backup?.revision).toBe(String(after.revision));
+      // Expect only that a restore verification (a test restore of the backup) has happened. Either the killed member
+      // or this one may have run it.
+      expect(trial).not.toBe(null);
+    }, POLLING);
     await Promise.all(members.filter((member) => member !== leader).map((member) => member.kill()));
     expect(await run('snapshot', 'verify', folder)).toContain(' is intact: ');
     expect(await hashRestored(folder)).toMatchObject({ hash: after.hash });
