@@ -125,7 +125,6 @@ for (const name of homes.keys())
 
 const manifest = readJson(join(client, 'package.json'));
 for (const name of ['scripts', 'dependencies', 'devDependencies']) delete manifest[name];
-const { access, provenance } = manifest.publishConfig;
-manifest.publishConfig = { access, provenance };
+manifest.publishConfig = { access: manifest.publishConfig.access };
 manifest.files = ['dist', 'src', 'vendor', 'docs', 'examples', 'DESIGN.md'];
 writeFileSync(join(target, 'package.json'), json(manifest));
