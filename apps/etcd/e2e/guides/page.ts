@@ -1,4 +1,4 @@
-/** Reads the shell blocks and the markers of a guide. docs/testing.md describes the markers. */
+/** Reads the shell blocks and the markers of a guide. README.md describes the markers. */
 
 export const NEEDS = [
   'archive',
