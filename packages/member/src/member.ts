@@ -380,7 +380,7 @@ export class Member implements MemberHandle, RevisionSource {
     this.close().catch(() => undefined);
   }
 
-  /** Leaves Raft, and closes every part except those that snapshots and serializable reads need. DESIGN.md ("A deleted WAL") says why. */
+  /** Leaves Raft, and closes every part except those that snapshots and serializable reads need. `tasks/integrity/DESIGN.md` says why. */
   #withdraw(loss: DamageError): void {
     const { replica, admission, watch, state } = this.#parts;
     const { identity, store } = this.#storage;

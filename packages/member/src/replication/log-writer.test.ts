@@ -1,6 +1,6 @@
 /**
  * Checks the order in which WAL writes complete, and that nothing is acknowledged before it is durable (invariant I1 in
- * DESIGN.md). The test's disk finishes a sync only when the test says so.
+ * the package's DESIGN.md). The test's disk finishes a sync only when the test says so.
  */
 import type { Entry, HardState, StorageAppend } from '@kv/raft';
 import { toIndex, toTerm } from '@kv/raft';

@@ -490,7 +490,7 @@ export class ReplicaLoop {
   /**
    * Passes an applied batch to the rest of the member, which then responds to the waiting clients. The entries are
    * committed and the store transaction has ended, so no crash or rollback can undo what a client sees (invariant I1 in
-   * DESIGN.md).
+   * the package's DESIGN.md).
    */
   #applied(batch: AppliedBatch, entries: readonly Entry[], tookMs: number): void {
     this.#parts.metrics.applied(batch, tookMs);

@@ -1,5 +1,5 @@
 /**
- * The identity of the cluster as this member's store knows it, and the rules by which log entries set it. DESIGN.md
+ * The identity of the cluster as this member's store knows it, and the rules by which log entries set it. `replication/DESIGN.md`
  * ("The identity of a founding") explains why two members of one cluster never store different identities.
  *
  * Unlike the rest of the replicated state, the row may be missing on some members, because etcd and older releases skip

@@ -1,5 +1,5 @@
 /**
- * The results of writes with an idempotency key, which are part of the replicated state. "Exactly-once writes" in DESIGN.md has the
+ * The results of writes with an idempotency key, which are part of the replicated state. "Exactly-once writes" in `requests/features/DESIGN.md` has the
  * protocol and the argument for its safety.
  *
  * Results are appended to numbered pages, and each page is one row of a table. A page is the unit of eviction, oldest first. The newest

@@ -1,4 +1,4 @@
-/** Defects for the retry simulation. Each removes one premise of the safety argument in the member's DESIGN.md. */
+/** Defects for the retry simulation. Each removes one premise of the safety argument in `member/src/requests/features/DESIGN.md`. */
 import { idempotencyKeys, KeptResults, ResultIndex } from '@kv/member/internals';
 import { replaced } from '../sabotage.js';
 

@@ -3,7 +3,7 @@
  * rolled back and have taken new writes. Each side then holds acknowledged writes that the other lacks, and neither may overwrite the other.
  *
  * A conflict does not say which side is the cluster. So it opens a dispute on both sides, which ends for a member once a leader has
- * continued its log for a while. A member for which that does not happen is reported. DESIGN.md ("Logs that conflict") has the argument.
+ * continued its log for a while. A member for which that does not happen is reported. `tasks/integrity/DESIGN.md` has the argument.
  */
 import type { Message, MsgApp, MsgAppResp, MsgSnap } from '@kv/raft';
 import { textOf } from '../../ports/buffer.js';

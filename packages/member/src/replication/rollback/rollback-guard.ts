@@ -1,6 +1,6 @@
 /**
  * Recognizes that this member's disk was rolled back, which means that it has lost a term, a vote or entries that it had vouched for. From
- * that moment, no Raft message enters or leaves the member. DESIGN.md ("Detecting damage") explains why a healthy member is never accused.
+ * that moment, no Raft message enters or leaves the member. `tasks/integrity/DESIGN.md` explains why a healthy member is never accused.
  *
  * Every Raft message passes through here. The guard remembers what each peer has vouched for, and sends that to the peer on every connection.
  */

@@ -1,6 +1,6 @@
 /**
  * The types that describe a feature which etcd or an older release lacks. A feature is declared in one module with `defineFeature`,
- * and added to `list.ts`. "Add a replicated table" in docs/architecture.md shows the steps.
+ * and added to `list.ts`. "Add a replicated table" in docs/extending.md shows the steps.
  */
 import type { BucketWriter, MvccStore, Revision, TableName, TableWriter } from '@kv/mvcc';
 import type { LogIndex } from '@kv/raft';

@@ -1,6 +1,6 @@
 /**
  * The feature `repair`: the repair that is in progress, and the recent repairs of each member. Only the leader writes this state, and a new
- * leader resumes from it. `autopilot/founding-and-repair/` uses it, and DESIGN.md ("Founding, joining and repair") has the safety argument.
+ * leader resumes from it. `autopilot/founding-and-repair/` uses it, and `autopilot/DESIGN.md` has the safety argument.
  */
 import { featureSetFormat, releaseOf, type TableName } from '@kv/mvcc';
 import { textOf, utf8 } from '../../ports/buffer.js';

@@ -1,7 +1,7 @@
 /**
  * Completes the identity of a cluster. Once a second, a member exchanges reports with each peer that is not known to have
  * its identity, so a cluster in which all members have it sends nothing. From these reports, the leader repeats the identity
- * for members that lack it, or creates one if no member has any. DESIGN.md ("The identity of a founding") has the argument.
+ * for members that lack it, or creates one if no member has any. `replication/DESIGN.md` ("The identity of a founding") has the argument.
  */
 import { toTerm, type Term } from '@kv/raft';
 import type { Timer } from '../../ports/clock.js';

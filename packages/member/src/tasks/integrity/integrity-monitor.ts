@@ -1,6 +1,6 @@
 /**
  * Acts on what the comparison, the scrub and the guards against rollbacks and conflicts find: it reports each finding, and takes the member out of service when
- * that is called for. DESIGN.md ("Detecting damage") has the rules and the reasons.
+ * that is called for. DESIGN.md has the rules and the reasons.
  */
 import type { Clock, Timer } from '../../ports/clock.js';
 import { DamageError, errorOf } from '../../ports/errors.js';

@@ -1,6 +1,6 @@
 /**
  * The cluster's side of a repair, as a state machine. It does no I/O and reads no clock: `cluster-io/` passes it events together with a
- * view of the member, and carries out the effects. DESIGN.md ("Founding, joining and repair") draws it.
+ * view of the member, and carries out the effects. `autopilot/DESIGN.md` draws it.
  */
 import { foundingMemberId } from '../../../startup/identity.js';
 import { digestOfToken } from '../protocol.js';

@@ -1,7 +1,7 @@
 /**
  * The one place that decides what a missing or damaged data directory means: found, join, repair, wait or refuse. It is a state machine
  * that does no I/O and reads no clock. Each step returns actions, and then either a question whose result is the next event, or an
- * outcome. `member-io/` carries them out, and may crash between any two. DESIGN.md ("Founding, joining and repair") draws the machine.
+ * outcome. `member-io/` carries them out, and may crash between any two. `autopilot/DESIGN.md` draws the machine.
  */
 import { invariant } from '@kv/wire';
 import type { KnownCluster } from '../cluster-file.js';
