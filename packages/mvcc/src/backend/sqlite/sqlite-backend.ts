@@ -58,8 +58,8 @@ export interface SqliteBackendOptions {
    */
   readonly freeBytes?: FreeBytes;
   /**
-   * After this many bytes of records have been written, a writer thread takes over writing transactions, at the cost of
-   * some memory. Default 4 MiB. With 0, the thread is running when `open` resolves.
+   * After this many bytes of records have been written, a writer thread takes over writing transactions as soon as the
+   * store is busy, at the cost of some memory. Default 4 MiB. With 0, the thread is running when `open` resolves.
    */
   readonly threadBytesMin?: number;
 }

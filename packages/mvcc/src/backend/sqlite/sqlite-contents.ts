@@ -1,7 +1,7 @@
 /**
  * Reads and writes the records, rows and revision times of an SQLite database.
  *
- * At first the main thread writes each transaction itself. Once enough data have been written, a writer thread takes
+ * At first the main thread writes each transaction itself. Under load (`write-load.ts`), a writer thread takes
  * over: `commit` hands the transaction to it, and reads are served from memory until it has written them. If a
  * transaction needs an operation that the writer thread does not support, the main thread takes that transaction back.
  */
@@ -13,12 +13,13 @@ import type { Changes } from './changes.js';
 import { expandRecords, STORED_PART } from './expand-records.js';
 import type { SqliteConnection } from './sqlite-connection.js';
 import { SqliteFormats } from './sqlite-formats.js';
+import { WriteLoad } from './write-load.js';
 import { WriterHost } from './writer-host.js';
 
 const NOTHING = new Uint8Array(0);
 
 export interface WriterPlan {
-  /** The writer thread is started after the main thread has written this many bytes of records. */
+  /** The writer thread is not started before the main thread has written this many bytes of records. */
   readonly bytesMin: number;
   /** The pragmas of the writer thread's connection. */
   readonly settings: readonly string[];
@@ -40,8 +41,8 @@ export class SqliteContents {
    * ended its read transaction to see the newest commit.
    */
   #seenForgotten = 0;
-  /** The bytes of records that the main thread has written itself. */
-  #writtenBytes = 0;
+  /** What the main thread has written itself. Undefined once it has tried to start the writer thread. */
+  #load: WriteLoad | undefined;
   #knownSize: BackendSize | undefined;
   /**
    * The WAL frames that were not yet checkpointed at the last check. SQLite reports the number only outside a
@@ -58,6 +59,7 @@ export class SqliteContents {
     this.name = connection.name;
     this.connection = connection;
     this.#plan = plan;
+    this.#load = new WriteLoad(plan.bytesMin);
     this.formats = new SqliteFormats(connection.database, {
       prepareRead: () => {
         this.here().prepareRead();
@@ -92,7 +94,7 @@ export class SqliteContents {
     }
     this.connection.commit();
     if (this.#isLookDue) this.#lookAtLog();
-    if (this.#writtenBytes >= this.#plan.bytesMin) this.#startWriter();
+    if (this.#load?.committed(performance.now()) === true) this.#startWriter();
   }
 
   rollback(): void {
@@ -105,7 +107,7 @@ export class SqliteContents {
   appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void {
     if (this.#changes !== undefined) this.#changes.appendRecord(seq, head, tail);
     else {
-      this.#writtenBytes += head.length + tail.length;
+      this.#load?.written(head.length + tail.length);
       this.connection.appendRecord(seq, head, tail);
     }
   }
@@ -283,11 +285,11 @@ export class SqliteContents {
   }
 
   #startWriter(): void {
+    this.#load = undefined;
     try {
-      this.writer ??= new WriterHost(this.name, this.#plan.settings);
+      this.writer = new WriterHost(this.name, this.#plan.settings);
     } catch {
       // The operating system refused a new thread, so the main thread goes on writing and does not try again.
-      this.#writtenBytes = -Infinity;
     }
   }
 }
