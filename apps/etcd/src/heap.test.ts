@@ -3,7 +3,7 @@
 import * as v8 from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it, vi } from 'vitest';
-import { countBuffers, letHeapGrow } from './heap.js';
+import { countBuffers, letHeapGrow, postponeReducer, restoreReducerDelaysLater } from './heap.js';
 import { memoryGauge } from './memory.js';
 
 vi.mock('node:v8', async (original) => {
@@ -46,4 +46,15 @@ it('looks at the size after each collection of the whole heap', async () => {
     expect(given).toHaveBeenCalledWith(expect.stringMatching(/^--heap-growing-percent=/));
     expect(given).toHaveBeenCalledWith(expect.stringMatching(/external-memory-accounted/));
   });
+});
+
+it('postpones the memory reducer for as long as the process is starved', () => {
+  vi.useFakeTimers();
+  restoreReducerDelaysLater();
+  postponeReducer(true);
+  vi.runAllTimers();
+  vi.useRealTimers();
+  expect(given).toHaveBeenLastCalledWith('--memory-reducer-delay-ms=300000');
+  postponeReducer(false);
+  expect(given).toHaveBeenLastCalledWith('--memory-reducer-delay-ms=8000');
 });

@@ -91,6 +91,11 @@ export function limitYoungGeneration(): void {
 /** The time after it is ready within which an idle member has released the garbage from its start. */
 const START_MS = 10_000;
 
+/** V8's defaults for the two arguments of `setReducerDelays`. */
+const USUAL_DELAYS_MS = [30_000, 8000] as const;
+const STARVED_DELAY_MS = 300_000;
+let isReducerPostponed = false;
+
 /**
  * Sets the delays of V8's memory reducer: from a full collection to its first check whether the process is idle, and
  * between later checks.
@@ -121,5 +126,18 @@ if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
  */
 export function restoreReducerDelaysLater(): void {
   if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAGS) return;
-  setTimeout(setReducerDelays, START_MS, 30_000, 8000).unref();
+  setTimeout(() => {
+    if (!isReducerPostponed) setReducerDelays(...USUAL_DELAYS_MS);
+  }, START_MS).unref();
+}
+
+/**
+ * Makes the memory reducer wait while the process is starved of CPU time. It runs two or three full collections that are not needed, even in
+ * a busy process, and under a low CPU limit they take seconds. A delay that has begun is not shortened, so this one is finite.
+ */
+export function postponeReducer(isStarved: boolean): void {
+  if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAGS) return;
+  isReducerPostponed = isStarved;
+  if (isStarved) setReducerDelays(STARVED_DELAY_MS, STARVED_DELAY_MS);
+  else setReducerDelays(...USUAL_DELAYS_MS);
 }

@@ -11,7 +11,7 @@ import { processBudgetBytes } from './budget.js';
 import { optimizeEarly, prepareCompiler } from './compiler.js';
 import { ExitCode, crash, exitBySignal, fail, openLoggerOrExit, reportProblems } from './exits.js';
 import { readFile } from './files.js';
-import { restoreReducerDelaysLater } from './heap.js';
+import { postponeReducer, restoreReducerDelaysLater } from './heap.js';
 import { processMemoryLimit, warnOfLowMemory } from './memory-limit.js';
 import { memoryGauge } from './memory.js';
 import { nodeProblem } from './node-version.js';
@@ -90,7 +90,7 @@ async function run({
   }
   warnOfLowMemory(processMemoryLimit(), logger);
   prepareCompiler();
-  optimizeLessWhileStarved();
+  optimizeLessWhileStarved(postponeReducer);
   const transport = env['KV_TRANSPORT'] === 'grpc-js' ? 'grpc-js' : 'http2';
   const signals = new Signals(logger);
   const options: DaemonOptions = {

@@ -4,6 +4,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { SAMPLE_MS, optimizeLessWhileStarved } from './starvation.js';
 
 vi.mock('node:v8', () => ({ setFlagsFromString: vi.fn() }));
+const changed = vi.fn();
 afterEach(() => {
   vi.useRealTimers();
   vi.clearAllMocks();
@@ -13,7 +14,7 @@ afterEach(() => {
 function watch(): (samples: number, lateMs: number, coreShare: number) => unknown[] {
   vi.useFakeTimers();
   let now = { monotonicMs: 0, cpuMs: 0 };
-  optimizeLessWhileStarved(() => now);
+  optimizeLessWhileStarved(changed, () => now);
   return (samples, lateMs, coreShare) => {
     const passedMs = SAMPLE_MS + lateMs;
     for (let n = 0; n < samples; n++) {
@@ -38,6 +39,7 @@ it('holds the compilers back within a second, and not only for the samples that 
   expect(run(3, 40, 0.04)).toEqual([LESS]);
   expect(run(3, 0, 0.04)).toEqual([LESS]);
   expect(run(30, 0, 0.04)).toEqual([LESS, USUAL]);
+  expect(changed.mock.calls).toEqual([[true], [false]]);
 });
 
 it('forgets a long pause within five seconds, and at once if there is work and CPU time', () => {

@@ -44,8 +44,11 @@ function ownTimes(): ProcessTimes {
   return { monotonicMs: performance.now(), cpuMs: (user + system) / 1000 };
 }
 
-/** Watches this process until it exits. */
-export function optimizeLessWhileStarved(times: () => ProcessTimes = ownTimes): void {
+/** Watches this process until it exits. `changed` is called when the starvation begins or ends. */
+export function optimizeLessWhileStarved(
+  changed: (isStarved: boolean) => void,
+  times: () => ProcessTimes = ownTimes,
+): void {
   if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAG) return;
   const sample = starvationMeter(times());
   let wasStarved = false;
@@ -57,5 +60,6 @@ export function optimizeLessWhileStarved(times: () => ProcessTimes = ownTimes): 
     // instead would be unsafe, because a thread that starts meanwhile would be set up without them.
     const calls = isStarved ? STARVED_CALLS : USUAL_CALLS;
     setFlagsFromString(`--minimum-invocations-before-optimization=${calls}`);
+    changed(isStarved);
   }, SAMPLE_MS).unref();
 }
