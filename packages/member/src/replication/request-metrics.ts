@@ -12,6 +12,7 @@ import type { Counter, Metrics } from '../ports/metrics.js';
 import { READ_INDEX_RETRY_MS } from '../ports/request-limits.js';
 import type { TxnOutcome } from '../requests/outcome.js';
 import type { StoreOperations } from '../state/apply-observer.js';
+import { SlowLog } from '../state/slow-log.js';
 import type { ReadFailure } from './read-index-rounds.js';
 import type { Proposal } from '../requests/proposal.js';
 
@@ -26,7 +27,8 @@ const METHODS: Readonly<Record<string, string>> = {
 
 export class RequestMetrics {
   readonly #clock: Clock;
-  readonly #logger: Logger;
+  readonly #slowRequests: SlowLog;
+  readonly #lateRounds: SlowLog;
   readonly #slowMs: number;
   readonly #requests: SeriesByOutcome;
   readonly #ranges: SeriesByOutcome;
@@ -45,7 +47,12 @@ export class RequestMetrics {
   ) {
     this.#operations = operations;
     this.#clock = clock;
-    this.#logger = logger;
+    this.#slowRequests = new SlowLog(clock, logger, 'request stats');
+    this.#lateRounds = new SlowLog(
+      clock,
+      logger,
+      'waiting for ReadIndex response took too long, retrying',
+    );
     this.#slowMs = slowMs;
     const requests = metrics.histogram(
       'etcd_server_request_duration_seconds',
@@ -122,9 +129,7 @@ export class RequestMetrics {
   }
 
   roundIsLate(): void {
-    this.#logger.log('warn', 'waiting for ReadIndex response took too long, retrying', {
-      'retry-timeout': `${String(READ_INDEX_RETRY_MS)}ms`,
-    });
+    this.#lateRounds.warn(() => ({ 'retry-timeout': `${String(READ_INDEX_RETRY_MS)}ms` }));
   }
 
   /** Counts a round of linearizable reads that failed without obtaining a read index. */
@@ -140,12 +145,12 @@ export class RequestMetrics {
     command: Command | RangeCommand,
     remote: string | undefined,
   ): void {
-    this.#logger.log('warn', 'request stats', {
+    this.#slowRequests.warn(() => ({
       'time spent': `${tookMs.toFixed(3)}ms`,
       remote,
       'response type': METHODS[type],
       request: type,
       'request content': describeCommand(command),
-    });
+    }));
   }
 }

@@ -10,6 +10,7 @@ import type { Counter, Histogram, Metrics } from '../ports/metrics.js';
 import { nameOfCommand, type Command } from '../requests/command.js';
 import { describeCommand } from '../requests/describe-command.js';
 import type { Outcome, TxnOpOutcome, TxnOutcome } from '../requests/outcome.js';
+import { SlowLog } from './slow-log.js';
 
 export interface ApplyObserver {
   /** Called before a request is applied. */
@@ -61,7 +62,7 @@ export class StoreOperations {
 export class ApplyMetrics implements ApplyObserver {
   readonly operations: StoreOperations;
   readonly #clock: Clock;
-  readonly #logger: Logger;
+  readonly #slowLog: SlowLog;
   readonly #slowMs: number;
   readonly #duration: SeriesByOutcome;
   readonly #slow: Counter;
@@ -76,7 +77,7 @@ export class ApplyMetrics implements ApplyObserver {
   /** A request that takes longer than `slowMs` to apply is counted as slow and logged. */
   constructor(clock: Clock, logger: Logger, metrics: Metrics, slowMs: number) {
     this.#clock = clock;
-    this.#logger = logger;
+    this.#slowLog = new SlowLog(clock, logger, 'apply request took too long');
     this.#slowMs = slowMs;
     const duration = metrics.histogram(
       'etcd_server_apply_duration_seconds',
@@ -134,12 +135,12 @@ export class ApplyMetrics implements ApplyObserver {
 
   #logSlow(op: string, command: Command, tookMs: number): void {
     this.#slow.inc();
-    this.#logger.log('warn', 'apply request took too long', {
+    this.#slowLog.warn(() => ({
       took: `${tookMs.toFixed(3)}ms`,
       'expected-duration': `${this.#slowMs}ms`,
       request: op,
       'request content': describeCommand(command),
-    });
+    }));
   }
 
   #count(outcome: Outcome): void {

@@ -35,7 +35,8 @@ async function respond(
 ): Promise<void> {
   const gone = new AbortController();
   response.once('close', () => {
-    gone.abort();
+    // Aborting captures a stack trace, which would be a large part of the cost of a forwarded lease renewal.
+    if (!response.writableEnded) gone.abort();
   });
   const [path = '/'] = url.split('?', 1);
   const single = Object.entries(headers).map(([name, value]) => [name, String(value)] as const);

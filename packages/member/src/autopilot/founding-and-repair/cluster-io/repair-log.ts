@@ -16,9 +16,17 @@ import type { MemberContext } from '../../../context/context.js';
 /** Raft ignores a membership change while another is in progress, and then there is no outcome to wait for. */
 const CHANGE_MS_MAX = 3000;
 
+/** What the store held at an applied index. */
+interface StoredRepairs {
+  readonly index: number;
+  readonly isEnabled: boolean;
+  readonly state: RepairState;
+}
+
 export class RepairLog {
   readonly #context: MemberContext;
   readonly #reconfiguration: Pick<Reconfiguration, 'propose'>;
+  #stored: StoredRepairs | undefined;
   #isProposing = false;
   /** The end of the log when the last step ended. A step without an outcome is at or before it, or is in no log at all. */
   #lastIndex = 0;
@@ -29,13 +37,21 @@ export class RepairLog {
   }
 
   get isEnabled(): boolean {
-    return isReadyFor(this.#context.storage.store, repair);
+    return this.#read().isEnabled;
   }
 
   get state(): RepairState {
-    return this.isEnabled
-      ? repairStateIn(this.#context.storage.store.table(REPAIR_TABLE))
-      : NO_REPAIRS;
+    return this.#read().state;
+  }
+
+  /** Each tick asks several times, and only an applied entry or a snapshot changes the result. */
+  #read(): StoredRepairs {
+    const { store } = this.#context.storage;
+    const { index } = this.#context.replica.appliedIndex;
+    if (this.#stored?.index === index) return this.#stored;
+    const isEnabled = isReadyFor(store, repair);
+    const state = isEnabled ? repairStateIn(store.table(REPAIR_TABLE)) : NO_REPAIRS;
+    return (this.#stored = { index, isEnabled, state });
   }
 
   /**
