@@ -3,10 +3,20 @@
  * promise of `docs/guarantees.md` against the heads of the tests that are to prove it.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { anchorsOf, files, linksOf, pages } from './documents.js';
 import { root } from './workspace.js';
+
+/** Every way to name a file or a folder by the last parts of its path. */
+const pathEnds: ReadonlySet<string> = new Set(
+  [...files].flatMap((path) => {
+    const parts = path.split('/');
+    return parts.flatMap((_, last) =>
+      parts.slice(0, last + 1).map((_, first) => parts.slice(first, last + 1).join('/')),
+    );
+  }),
+);
 
 describe('the pages', () => {
   it('link to files and headings that exist', () => {
@@ -23,19 +33,37 @@ describe('the pages', () => {
   });
 
   it('name source files that exist', () => {
-    const ends = new Set(
-      [...files].flatMap((path) => {
-        const parts = path.split('/');
-        return parts.map((_, from) => parts.slice(from).join('/'));
-      }),
-    );
     const missing = pages.flatMap(({ path, text }) =>
       [...text.matchAll(/(?<![\w*./<-])[\w-][\w./-]*\.ts\b/g)]
         .map(([name]) => name)
-        .filter((name) => !name.endsWith('.d.ts') && !ends.has(name))
+        .filter((name) => !name.endsWith('.d.ts') && !pathEnds.has(name))
         .map((name) => `${path}: ${name}`),
     );
     expect(missing).toEqual([]);
+  });
+
+  it('name folders and scripts that exist, if they are written for contributors', () => {
+    const forContributors = /(^|\/)DESIGN\.md$|^docs\/(architecture|extending|testing)\.md$/;
+    // A word in backticks counts as a source path if it has a part `src`, starts at the root, or ends like a folder or a script.
+    const sourcePath = /(^|\/)src\/|^(apps|packages|scripts|tidy)\/|\/.+\/$|\.(mjs|tsx)$/;
+    const named = pages
+      .filter(({ path }) => forContributors.test(path))
+      .flatMap(({ path, text }) =>
+        [...text.matchAll(/`(\w[\w./-]*)`/g)].map(([, name = '']) => ({ path, name })),
+      )
+      .filter(({ name }) => sourcePath.test(name));
+    expect(named.map(({ name }) => name)).toContain('member/src/tasks/');
+    expect(named.filter(({ name }) => !pathEnds.has(name.replace(/\/$/, '')))).toEqual([]);
+  });
+
+  it('show every package in the picture of the architecture', () => {
+    const page = pages.find(({ path }) => path === 'docs/architecture.md')?.text ?? '';
+    const [, picture = ''] = page.split('```');
+    const words = new Set(picture.split(/[\s,;]+/));
+    const folders = [...files]
+      .filter((path) => /^(packages|apps)\/[\w-]+\/package\.json$/.test(path))
+      .map((path) => dirname(path).replace('packages/', ''));
+    expect(folders.filter((name) => !words.has(name))).toEqual([]);
   });
 
   it('warn before the first command of an upgrade that the files in deploy/ raise the data format', () => {
