@@ -285,6 +285,9 @@ importers:
       '@kv/backup':
         specifier: workspace:*
         version: link:../../packages/backup
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../../packages/base
       '@kv/client':
         specifier: workspace:*
         version: link:../../packages/client
@@ -372,6 +375,9 @@ importers:
 
   packages/backup:
     dependencies:
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/bolt':
         specifier: workspace:*
         version: link:../bolt
@@ -409,6 +415,25 @@ importers:
       '@typescript/native':
         specifier: 'catalog:'
         version: typescript@7.1.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+
+  packages/base:
+    dependencies:
+      '@kv/wire':
+        specifier: workspace:*
+        version: link:../wire
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.6
+      '@typescript/native':
+        specifier: 'catalog:'
+        version: typescript@7.1.2
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
@@ -689,6 +714,9 @@ importers:
       '@kv/auth':
         specifier: workspace:*
         version: link:../auth
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/lease':
         specifier: workspace:*
         version: link:../lease
@@ -766,15 +794,15 @@ importers:
 
   packages/proxy:
     dependencies:
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/cli':
         specifier: workspace:*
         version: link:../cli
       '@kv/client':
         specifier: workspace:*
         version: link:../client
-      '@kv/member':
-        specifier: workspace:*
-        version: link:../member
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
@@ -850,6 +878,9 @@ importers:
       '@kv/backup':
         specifier: workspace:*
         version: link:../backup
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/engine':
         specifier: workspace:*
         version: link:../engine
@@ -914,6 +945,9 @@ importers:
       '@kv/auth':
         specifier: workspace:*
         version: link:../auth
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/member':
         specifier: workspace:*
         version: link:../member
@@ -1026,6 +1060,9 @@ importers:
       '@kv/backup':
         specifier: workspace:*
         version: link:../backup
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/bolt':
         specifier: workspace:*
         version: link:../bolt

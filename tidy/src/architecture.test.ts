@@ -13,6 +13,7 @@ const bottom = '@kv/wire';
 /** What else a package's shipped source may import of ours: packages, or single entry points of them. Tests may also use the package's devDependencies. */
 const arrows: Readonly<Record<string, readonly string[]>> = {
   [bottom]: [],
+  '@kv/base': [],
   '@kv/threads': [],
   '@kv/proto': [],
   '@kv/raft': [],
@@ -28,6 +29,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/engine-rocksdb': ['@kv/engine'],
   '@kv/engine-leveldb': ['@kv/engine'],
   '@kv/member': [
+    '@kv/base',
     '@kv/raft',
     '@kv/snapshot',
     '@kv/wal',
@@ -39,6 +41,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/proto',
   ],
   '@kv/simulator': [
+    '@kv/base',
     '@kv/auth',
     '@kv/member',
     '@kv/mvcc',
@@ -48,6 +51,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/wal',
   ],
   '@kv/backup': [
+    '@kv/base',
     '@kv/threads',
     '@kv/member',
     '@kv/snapshot',
@@ -57,6 +61,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/rpc/network',
   ],
   '@kv/server': [
+    '@kv/base',
     '@kv/threads',
     '@kv/member',
     '@kv/backup',
@@ -71,14 +76,15 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/ctl': ['@kv/cli', '@kv/client', '@kv/proto', '@kv/auth', '@kv/rpc/network'],
   '@kv/console': ['@kv/client/browser', '@kv/client/browser-admin', '@kv/ctl/browser', '@kv/proto'],
   '@kv/proxy': [
+    '@kv/base',
     '@kv/cli',
     '@kv/client',
-    '@kv/member/ports',
     '@kv/proto',
     '@kv/rpc',
     '@kv/server/listening',
   ],
   '@kv/utl': [
+    '@kv/base',
     '@kv/threads',
     '@kv/backup',
     '@kv/bolt',
@@ -96,6 +102,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/etcd': ['@kv/cli/signals', '@kv/console', '@kv/server', '@kv/proxy'],
   '@kv/etcdctl': ['@kv/cli/signals', '@kv/ctl'],
   '@kv/sim': [
+    '@kv/base',
     '@kv/backup',
     '@kv/client',
     '@kv/engine',

@@ -4,7 +4,7 @@
  * same id. The proof is instead that the member has applied exactly the log entries that the history ends with. A
  * member without that proof begins a new history, so it never adds to, hides or expires the backup of another store.
  */
-import { errorOf, type Logger } from '@kv/member';
+import { errorOf, type Logger } from '@kv/base';
 import type { EntryId, Moment } from './file-name.js';
 import type { BackupHistory, Origin } from './history.js';
 import type { Lineage, LineageStore, PendingFork } from './lineage.js';

@@ -5,7 +5,8 @@
  * Each sample is a linearizable read. If a member only looked at its own applied index while it is partitioned or
  * replaying its log, it would record an old state as the current one, and a restore by time would silently omit writes.
  */
-import type { BackupSource, Clock } from '@kv/member';
+import type { Clock } from '@kv/base';
+import type { BackupSource } from '@kv/member';
 import type { EntryId } from './file-name.js';
 import type { Mark } from './log-file.js';
 import type { OwnLog } from './own-log.js';

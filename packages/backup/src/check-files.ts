@@ -2,7 +2,7 @@
  * Checks the files of a backup without restoring them: reads each file, and compares its contents with its SHA-256 and
  * its name.
  */
-import { errorOf } from '@kv/member';
+import { errorOf } from '@kv/base';
 import type { Catalogue } from './catalogue.js';
 import { describeGap } from './describe.js';
 import { verified } from './digest.js';

@@ -3,7 +3,7 @@
  * writes is missing, whichever member leads, and a faulty target cannot harm a member. Method: in-memory members on a
  * fake clock, and a target that fails or hangs on demand.
  */
-import type { Logger } from '@kv/member';
+import type { Logger } from '@kv/base';
 import { MemoryCluster, MemoryMember } from '@kv/member/testing';
 import { CompactionRequest, kvService, PutRequest } from '@kv/proto';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';

@@ -10,8 +10,8 @@
  * Four periodic tasks run independently, and none overlaps with itself: time samples (which record the newest log entry
  * at the current time), rounds that write the log, full backups, and restore verification.
  */
-import type { BackupSource, Clock, Logger, Metrics, Random } from '@kv/member';
-import { errorOf } from '@kv/member';
+import { errorOf, type Clock, type Logger, type Metrics, type Random } from '@kv/base';
+import type { BackupSource } from '@kv/member';
 import { randomInt } from 'node:crypto';
 import { Ancestry } from './ancestry.js';
 import { AppliedMarks } from './applied-marks.js';

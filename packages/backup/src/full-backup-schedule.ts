@@ -5,7 +5,7 @@
  * Every member lists the target, so it can count the age of the newest full backup on its monotonic clock from when it
  * first saw it. Only the time before the member started has to be taken from the wall clock.
  */
-import type { Clock } from '@kv/member';
+import type { Clock } from '@kv/base';
 import { DATE_TOLERANCE_MS } from './expired-files.js';
 import type { BackupHistory } from './history.js';
 

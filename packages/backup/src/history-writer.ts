@@ -3,7 +3,8 @@
  * whose name records a fact about a backup history (one sequence of Raft log entries), such as which history it forked
  * from.
  */
-import type { BackupSource, Clock, Logger, Random } from '@kv/member';
+import type { Clock, Logger, Random } from '@kv/base';
+import type { BackupSource } from '@kv/member';
 import type { Ancestry } from './ancestry.js';
 import type { AppliedMarks } from './applied-marks.js';
 import { describeOrigin } from './describe.js';

@@ -2,7 +2,7 @@
  * Tracks one periodic task: whether it is running, and when it is next due. It has no timer: the caller polls `isDue`
  * and calls `run`.
  */
-import type { Clock } from '@kv/member';
+import type { Clock } from '@kv/base';
 
 export class PeriodicTask {
   readonly #clock: Pick<Clock, 'monotonicMs'>;

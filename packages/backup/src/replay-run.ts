@@ -5,8 +5,9 @@
 import { rmSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { systemClock } from '@kv/base';
 import { BoltError, FileSource } from '@kv/bolt';
-import { Replay, systemClock } from '@kv/member';
+import { Replay } from '@kv/member';
 import { MvccError, SqliteBackend, type Backend } from '@kv/mvcc';
 import { readDatabase } from '@kv/snapshot';
 import { describeQuery, type RestoreQuery } from './choose-history.js';

@@ -4,7 +4,8 @@
  */
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock, type Replay } from '@kv/member';
+import { systemClock } from '@kv/base';
+import type { Replay } from '@kv/member';
 import type { Entry } from '@kv/raft';
 import type { Catalogue } from './catalogue.js';
 import {

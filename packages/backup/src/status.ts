@@ -1,5 +1,5 @@
 /** Reports the state of the continuous backup in three forms: a status object, Prometheus metrics and log messages. */
-import type { Logger, Metrics } from '@kv/member';
+import type { Logger, Metrics } from '@kv/base';
 import type { Moment } from './file-name.js';
 import type { BackupHistory } from './history.js';
 

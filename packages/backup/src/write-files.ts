@@ -1,5 +1,6 @@
 /** Writes log files and empty marker files to the backup target. A file becomes visible only when it is complete. */
-import type { BackupSource, Clock } from '@kv/member';
+import type { Clock } from '@kv/base';
+import type { BackupSource } from '@kv/member';
 import type { AppliedMark } from './applied-marks.js';
 import { withDigest } from './digest.js';
 import { logName, type EntryId } from './file-name.js';

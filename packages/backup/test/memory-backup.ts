@@ -2,7 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { noMetrics, silentLogger, type Logger, type Replay } from '@kv/member';
+import { noMetrics, silentLogger, type Logger } from '@kv/base';
+import type { Replay } from '@kv/member';
 import type { FakeClock, MemoryMember } from '@kv/member/testing';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import {

@@ -2,7 +2,7 @@
  * Helpers for the tests of backup histories (separate sequences of log entries in one backup) and of restores by time:
  * members with a backup, and restores that work as those of `kvutl` do.
  */
-import type { LogFields, Logger } from '@kv/member';
+import type { LogFields, Logger } from '@kv/base';
 import { FakeClock, MemoryMember } from '@kv/member/testing';
 import { kvService, PutRequest } from '@kv/proto';
 import { Catalogue } from '../src/catalogue.js';

@@ -1,11 +1,11 @@
 // Measures the CPU time that the counters of `kvctl top` add to one operation. A comparison of whole members cannot resolve that, because
 // their CPU time varies by more than the counters cost. Run `npm run build` first, then `node packages/member/bench/top.mjs`.
+import { systemRandom } from '@kv/base';
 import { countTraffic } from '../dist/services/kv/count-traffic.js';
 import { DEFAULT_GROUPING } from '../dist/pipeline/traffic/grouping.js';
 import { Tally } from '../dist/pipeline/traffic/tally.js';
 import { Traffic } from '../dist/pipeline/traffic/traffic.js';
 import { Viewer } from '../dist/pipeline/traffic/viewer.js';
-import { systemRandom } from '../dist/ports/random.js';
 
 const OPERATIONS = 600_000;
 const ROUNDS = 5;

@@ -27,27 +27,13 @@ export type {
   LookupAnswer,
   LookupQuestion,
 } from './ports/bootstrap-network.js';
-export { bufferOver, textOf, utf8 } from './ports/buffer.js';
-export { systemClock } from './ports/clock.js';
-export type { Clock, Timer } from './ports/clock.js';
-export { SteadyClock } from './ports/steady-clock.js';
-export { MemberError, errorOf } from './ports/errors.js';
+export { MemberError } from './ports/errors.js';
 export type { MemberErrorCode } from './ports/errors.js';
-export { formatDuration, parseDuration, toMs } from './ports/go-duration.js';
-export { parseTime } from './ports/parse-time.js';
-export { parseBool, parseInteger, parsed, quote, refused } from './ports/go-values.js';
-export type { Parsed } from './ports/go-values.js';
 export type { ClusterId, MemberId } from './ports/ids.js';
-export { hexOf, int64FromCounter } from './ports/int64.js';
-export { silentLogger } from './ports/logger.js';
-export type { LogFields, LogLevel, LogValue, Logger } from './ports/logger.js';
 export { defaultMemberConfig } from './ports/member-config.js';
 export type { AutoCompaction, InitialMember, MemberConfig } from './ports/member-config.js';
 export { memberToJson } from './ports/member-record.js';
 export type { MemberRecord } from './ports/member-record.js';
-export { doublingBuckets } from './ports/metric-buckets.js';
-export { noMetrics } from './ports/metrics.js';
-export type { Counter, Gauge, Histogram, Metrics } from './ports/metrics.js';
 export { PeerError } from './ports/peer-errors.js';
 export type { PeerErrorCode } from './ports/peer-errors.js';
 export type { HashRequester, PasswordHasher } from './ports/passwords.js';
@@ -62,13 +48,10 @@ export type {
 } from './ports/peer-transport.js';
 export { PeerFeatures } from './ports/peer-features.js';
 export type { StartPhase, StartProgress } from './ports/start-progress.js';
-export type { Random } from './ports/random.js';
 export type { SignedTokens, TokenClaims, VerifiedClaims } from './ports/signed-tokens.js';
 export type { RevisionAnswer, RevisionSource } from './ports/revision-source.js';
 export { INBOX_MESSAGE_BYTES_MAX } from './ports/request-limits.js';
 export { readMessage, reading } from './ports/read-message.js';
-export { isSecure, parseGoUrl, parseUrlList } from './ports/url-list.js';
-export type { EtcdUrl } from './ports/url-list.js';
 export { FEATURE_VERSION, SERVER_VERSION } from './ports/version.js';
 export type { Alarm, AlarmType } from './requests/command.js';
 export {
@@ -109,3 +92,44 @@ export {
   parseInitialCluster,
 } from './startup/initial-cluster.js';
 export { identitiesDiffer, IDENTITY_HEADER, IDENTITY_MISMATCH } from './ports/cluster-identity.js';
+
+// These names were released here and must stay. They have moved to `@kv/base`, from which new code imports them.
+export {
+  bufferOver,
+  doublingBuckets,
+  errorOf,
+  formatDuration,
+  hexOf,
+  int64FromCounter,
+  isSecure,
+  noMetrics,
+  parseBool,
+  parsed,
+  parseDuration,
+  parseGoUrl,
+  parseInteger,
+  parseTime,
+  parseUrlList,
+  quote,
+  refused,
+  silentLogger,
+  systemClock,
+  textOf,
+  toMs,
+  utf8,
+} from '@kv/base';
+export type {
+  Clock,
+  Counter,
+  EtcdUrl,
+  Gauge,
+  Histogram,
+  LogFields,
+  Logger,
+  LogLevel,
+  LogValue,
+  Metrics,
+  Parsed,
+  Random,
+  Timer,
+} from '@kv/base';

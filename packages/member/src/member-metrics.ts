@@ -1,13 +1,11 @@
 /** The member's general metrics: gauges that are computed at each scrape, and the delay of the event loop. */
+import { doublingBuckets, hexOf, type Gauge, type Histogram, type Metrics } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import type { Wal } from '@kv/wal';
 import type { Alarm } from './requests/command.js';
 import type { Membership } from './state/membership.js';
 import type { Quota } from './state/quota.js';
-import { hexOf } from './ports/int64.js';
 import type { MemberId } from './ports/ids.js';
-import { doublingBuckets } from './ports/metric-buckets.js';
-import type { Gauge, Histogram, Metrics } from './ports/metrics.js';
 import type { Pending } from './requests/pending.js';
 import { SERVER_VERSION } from './ports/version.js';
 import type { WatchStats } from '@kv/watch';

@@ -2,19 +2,25 @@
  * The ports of a member, and their defaults. A port is an injected interface to the outside world, such as the clock,
  * the disk or the network.
  */
+import {
+  noMetrics,
+  silentLogger,
+  systemClock,
+  systemRandom,
+  type Clock,
+  type Logger,
+  type Metrics,
+  type Random,
+} from '@kv/base';
 import { defaultMvccLimits, SqliteBackend, type Backend, type RequestResult } from '@kv/mvcc';
 import type { Entry } from '@kv/raft';
 import { MemoryBudget } from '@kv/rpc';
 import { nodeFileSystem, SEGMENT_BYTES, type FileSystem } from '@kv/wal';
 import type { AuditLog } from './ports/audit.js';
 import { noNetwork, type BootstrapNetwork } from './ports/bootstrap-network.js';
-import { systemClock, type Clock } from './ports/clock.js';
-import { silentLogger, type Logger } from './ports/logger.js';
 import type { MemoryGauge } from './ports/memory.js';
-import { noMetrics, type Metrics } from './ports/metrics.js';
 import { noPasswords, type PasswordHasher } from './ports/passwords.js';
 import { noPeers, type PeerTransport } from './ports/peer-transport.js';
-import { systemRandom, type Random } from './ports/random.js';
 import type { SignedTokens } from './ports/signed-tokens.js';
 import { lockLog, noLock, type Lock } from './startup/log-lock.js';
 

@@ -1,7 +1,7 @@
 /** Explains why a loaded member is not ready: it restores a snapshot, replays its log, has no leader, or has withdrawn. */
+import { hexOf } from '@kv/base';
 import type { MemberParts } from './assemble.js';
 import { WITHDRAWN_HINT } from './autopilot/founding-and-repair/member-machine/texts.js';
-import { hexOf } from './ports/int64.js';
 import type { MemberRecord } from './ports/member-record.js';
 import type { StartPhase, StartProgress } from './ports/start-progress.js';
 import { FINDING_TEXTS } from './tasks/integrity/finding.js';

@@ -3,6 +3,7 @@
  * complete only when no Raft log holds the feature's entries. Method: whole members in memory, whose disks and logs are
  * read directly.
  */
+import type { Logger } from '@kv/base';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import {
   AuthenticateRequest,
@@ -15,7 +16,6 @@ import {
 import { FeatureStatus_State as State, featuresService } from '@kv/proto/features';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { AuditRecord } from './ports/audit.js';
-import type { Logger } from './ports/logger.js';
 import { noPeers } from './ports/peer-transport.js';
 import { featuresOfEtcd, featuresUpTo } from './requests/features.js';
 import { findExportObstacle } from './startup/export-obstacle.js';

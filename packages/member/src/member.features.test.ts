@@ -3,6 +3,7 @@
  * that is downgraded afterwards is excluded without damage. Method: complete in-memory members, some of which support
  * only the first data format, as older releases do.
  */
+import type { LogFields, Logger } from '@kv/base';
 import {
   clusterService,
   kvService,
@@ -11,7 +12,6 @@ import {
   StatusRequest,
 } from '@kv/proto';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { LogFields, Logger } from './ports/logger.js';
 import { MemoryCluster, MemoryMember } from './testing/index.js';
 import { pairs, put, range } from './testing/requests.js';
 

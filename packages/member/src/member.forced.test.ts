@@ -2,6 +2,7 @@
  * Tests `--force-new-cluster`. Goal: a member of a cluster that has lost its quorum continues alone, with its IDs and
  * every write acknowledged there. Method: three in-memory members, two of which are stopped.
  */
+import { silentLogger, type Logger } from '@kv/base';
 import {
   clusterService,
   kvService,
@@ -12,7 +13,6 @@ import {
   StatusRequest,
 } from '@kv/proto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { silentLogger, type Logger } from './ports/logger.js';
 import { MemoryCluster, type MemoryMember } from './testing/index.js';
 import { pairs, put, range } from './testing/requests.js';
 

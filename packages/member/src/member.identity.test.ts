@@ -4,6 +4,7 @@
  * stands for an older release, which skips the identity in the log and keeps its row.
  * Promise: unforked
  */
+import type { LogFields, Logger } from '@kv/base';
 import { findIdentityRow, MvccStore } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { clusterService, kvService, MemberAddRequest } from '@kv/proto';
@@ -12,7 +13,6 @@ import type { ByteSource } from '@kv/snapshot';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { answerPeer } from './peer-api/answer-peer.js';
 import { IDENTITY_HEADER, IDENTITY_MISMATCH } from './ports/cluster-identity.js';
-import type { LogFields, Logger } from './ports/logger.js';
 import type { MemberConfig } from './ports/member-config.js';
 import { restoreOn } from './startup/restore.js';
 import { askMember } from './testing/ask-member.js';

@@ -3,6 +3,7 @@
  * stored value is changed with or without its checksums.
  * Promise: checked
  */
+import { hexOf, utf8 } from '@kv/base';
 import { alterStore, damageStore } from '@kv/mvcc/testing';
 import {
   AlarmRequest,
@@ -17,8 +18,6 @@ import {
 } from '@kv/proto';
 import { describe, expect, it, vi } from 'vitest';
 import { at, openWatched, type WatchedCluster } from '../test/watched-cluster.js';
-import { utf8 } from './ports/buffer.js';
-import { hexOf } from './ports/int64.js';
 import { INTEGRITY_PATH } from './tasks/integrity/report.js';
 import { askMember } from './testing/ask-member.js';
 import { MemoryCluster, put, seededRandom, type MemoryMember } from './testing/index.js';

@@ -2,6 +2,7 @@
  * Tests the log lines that operators' tools look for. Their messages and fields are those that etcd v3.7.1 logged for
  * the same requests.
  */
+import type { LogFields, Logger } from '@kv/base';
 import {
   CompactionRequest,
   DefragmentRequest,
@@ -12,7 +13,6 @@ import {
   maintenanceService,
 } from '@kv/proto';
 import { expect, it } from 'vitest';
-import type { LogFields, Logger } from './ports/logger.js';
 import { MemoryMember, put } from './testing/index.js';
 
 it('what happens to a cluster and its store is logged in the words of etcd', async () => {

@@ -3,13 +3,12 @@
  * majority. Method: clusters in memory, in which a member's files and store are replaced with earlier copies.
  * Promise: checked
  */
+import { silentLogger, utf8 } from '@kv/base';
 import { kvService } from '@kv/proto';
 import { toIndex, toTerm } from '@kv/raft';
 import { StableLog } from '@kv/wal';
 import { describe, expect, it, vi } from 'vitest';
 import { at, copyOf, openWatched } from '../test/watched-cluster.js';
-import { utf8 } from './ports/buffer.js';
-import { silentLogger } from './ports/logger.js';
 import { exceeds, durableStateOf, vouchedBy } from './replication/rollback/durable-state.js';
 import { PeerStates, type PeerStatesParts } from './replication/rollback/peer-states.js';
 import { RollbackGuard } from './replication/rollback/rollback-guard.js';

@@ -2,12 +2,11 @@
  * Tests how complete in-memory members look after their space. Goal: with autopilot, overwrites are never refused and a member's own
  * NOSPACE clears itself, while an operator's alarm and the protected history stay.
  */
+import { noMetrics, type LogFields, type Logger } from '@kv/base';
 import { AlarmRequest_AlarmAction, AlarmType, kvService, maintenanceService } from '@kv/proto';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { LogFields, Logger } from './ports/logger.js';
 import type { MemberConfig } from './ports/member-config.js';
-import { noMetrics } from './ports/metrics.js';
 import { MemoryCluster, MemoryMember } from './testing/index.js';
 import { deletion, put, range } from './testing/requests.js';
 

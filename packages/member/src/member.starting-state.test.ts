@@ -4,6 +4,7 @@
  * wherever it goes. Method: whole members in memory, restored from snapshots of another member.
  * Promise: unforked
  */
+import { hexOf, utf8, type LogFields, type Logger } from '@kv/base';
 import { findFingerprint, MvccStore } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import {
@@ -19,10 +20,7 @@ import { toIndex, toTerm } from '@kv/raft';
 import { readDatabase, type ByteSource } from '@kv/snapshot';
 import { saveSnapshotFile, Wal } from '@kv/wal';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { utf8 } from './ports/buffer.js';
 import type { MemberId } from './ports/ids.js';
-import { hexOf } from './ports/int64.js';
-import type { LogFields, Logger } from './ports/logger.js';
 import { memberToJson } from './ports/member-record.js';
 import type { PeerTransport } from './ports/peer-transport.js';
 import { StartingState } from './replication/starting-state.js';

@@ -2,13 +2,13 @@
  * A feature with replicated tables needs only its own module and a line in the list of features. This test declares such a feature,
  * adds it to the list from outside, and follows its tables through whole members in memory.
  */
+import { textOf, utf8 } from '@kv/base';
 import { encodeFeatureSet, featureSetKey, MvccStore, StoreContents } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { AlarmRequest_AlarmAction, AlarmType, kvService, maintenanceService } from '@kv/proto';
 import { FeatureStatus_State as State, featuresService } from '@kv/proto/features';
 import { readDatabase, type ByteSource } from '@kv/snapshot';
 import { afterEach, expect, it, vi } from 'vitest';
-import { textOf, utf8 } from './ports/buffer.js';
 import { defaultMemberConfig } from './ports/member-config.js';
 import { noPeers } from './ports/peer-transport.js';
 import { Proposer } from './replication/proposer.js';

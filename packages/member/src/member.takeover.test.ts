@@ -3,15 +3,14 @@
  * the voters that Raft counted, whatever the bucket says. Method: logs and stores are built as 3.5 builds them, from seeded histories.
  * Promise: migratable
  */
+import { hexOf, utf8 } from '@kv/base';
 import { MvccStore } from '@kv/mvcc';
 import { clusterService, kvService, MemberListRequest } from '@kv/proto';
 import { toIndex, toTerm, type ConfChange, type Entry } from '@kv/raft';
 import { encodeConfChange } from '@kv/raft/codec';
 import { saveSnapshotFile, Wal } from '@kv/wal';
 import { describe, expect, it } from 'vitest';
-import { utf8 } from './ports/buffer.js';
 import type { ClusterId, MemberId } from './ports/ids.js';
-import { hexOf } from './ports/int64.js';
 import { memberToJson, promotionToJson, type MemberRecord } from './ports/member-record.js';
 import { encodeIdentity } from './startup/founding.js';
 import { confStateOf, confStateToJson } from './state/conf-state.js';

@@ -1,8 +1,8 @@
 /** The `Member` class, which opens, starts and closes one member of a cluster. Its parts are built in `assemble.ts`. */
+import { errorOf, type Timer } from '@kv/base';
 import type { Status as RaftStatus } from '@kv/raft';
 import type { Service } from '@kv/rpc';
 import { invariant } from '@kv/wire';
-import type { Timer } from './ports/clock.js';
 import { describeIdentity } from './startup/founding.js';
 import { findStorageVersion } from './state/storage-version.js';
 import { isRepairable } from './autopilot/founding-and-repair/member-io/damage.js';
@@ -11,7 +11,7 @@ import { bootstrap } from './autopilot/founding-and-repair/member-io/bootstrap.j
 import { REMOVED_LINGER_MS } from './tasks/membership/limits.js';
 import { backupSource } from './backup-source.js';
 import { initialCheck } from './tasks/integrity/hashes/initial-check.js';
-import { errorOf, MemberError, removedError, type DamageError } from './ports/errors.js';
+import { MemberError, removedError, type DamageError } from './ports/errors.js';
 import type { MemberConfig } from './ports/member-config.js';
 import type { StartProgress } from './ports/start-progress.js';
 import type { MemberHandle, MemberView, Withdrawal } from './member-handle.js';

@@ -1,9 +1,9 @@
 /** A throwaway single-member cluster whose WAL and database are in memory. It runs the same code as a real member. */
+import type { Metrics } from '@kv/base';
 import { SqliteBackend } from '@kv/mvcc';
 import { volatileFileSystem } from '@kv/wal';
 import { Member } from './member.js';
 import { defaultMemberConfig } from './ports/member-config.js';
-import type { Metrics } from './ports/metrics.js';
 
 const SEGMENT_BYTES = 1024 * 1024;
 

@@ -4,6 +4,7 @@
  */
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { silentLogger, utf8 } from '@kv/base';
 import { MvccStore, SqliteBackend, StoreContents, type Backend } from '@kv/mvcc';
 import { exists, remove } from '@kv/mvcc/offline';
 import { toIndex } from '@kv/raft';
@@ -12,8 +13,6 @@ import type { AdoptedMember, AdoptOptions, StagedTakeover } from '@kv/snapshot';
 import { loadSnapshots, nodeFileSystem, readLog, readSnapshotFile } from '@kv/wal';
 import type { MemberPorts } from './member-ports.js';
 import { Member } from './member.js';
-import { utf8 } from './ports/buffer.js';
-import { silentLogger } from './ports/logger.js';
 import type { MemberConfig } from './ports/member-config.js';
 import { receivedName } from './snapshots/snapshot-inbox.js';
 import { dataDirOf, type DataDir } from './startup/data-dir.js';

@@ -1,8 +1,8 @@
 /** A cluster in memory that records its members' findings and exits. */
 import { join } from 'node:path';
+import type { LogFields, Logger } from '@kv/base';
 import { kvService } from '@kv/proto';
 import { onTestFinished } from 'vitest';
-import type { LogFields, Logger } from '../src/ports/logger.js';
 import type { MemberConfig } from '../src/ports/member-config.js';
 import { MemoryCluster, put, seededRandom, type MemoryMember } from '../src/testing/index.js';
 

@@ -1,8 +1,8 @@
 /** Endpoints of a cluster from DNS: SRV records of `_etcd-client-ssl._tcp` (https) and `_etcd-client._tcp` (http). */
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:tls';
+import type { Logger } from '@kv/base';
 import { withLookup } from '@kv/rpc/network';
-import type { Logger } from '@kv/member/ports';
 import { systemAuthorities } from '@kv/rpc';
 import { joinHostPort, splitHostPort } from './addresses.js';
 import { ProxyError } from './errors.js';

@@ -1,6 +1,6 @@
 /** What a proxy needs of its process, and what it gives back. */
+import type { Logger } from '@kv/base';
 import type { FlagSet } from '@kv/cli';
-import type { Logger } from '@kv/member/ports';
 
 /** What the proxies need of the process. */
 export interface ProxyPorts {

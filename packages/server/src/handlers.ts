@@ -2,7 +2,8 @@
  * Assembles the HTTP handlers of a member's client and metrics listeners. The table of routes is in `http/routes.ts`.
  */
 import { hostname } from 'node:os';
-import type { Logger, Member } from '@kv/member';
+import type { Logger } from '@kv/base';
+import type { Member } from '@kv/member';
 import { InProcessCalls, type MemoryBudget } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import type { DaemonConfig } from './config/daemon-config.js';

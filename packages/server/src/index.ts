@@ -11,15 +11,15 @@ export type { AutoCompaction, InitialMember, MemberConfig } from '@kv/member';
 export { MemberError } from '@kv/member';
 export type { MemberErrorCode } from '@kv/member';
 export { FEATURE_VERSION, SERVER_VERSION } from '@kv/member';
-export { hexOf } from '@kv/member';
+export { hexOf } from '@kv/base';
 
 // The ports (interfaces) for programs that supply their own clock, logger or network.
-export { systemClock } from '@kv/member';
-export type { Clock, Timer } from '@kv/member';
-export { silentLogger } from '@kv/member';
-export type { LogFields, Logger, LogLevel, LogValue } from '@kv/member';
-export { noMetrics } from '@kv/member';
-export type { Counter, Gauge, Histogram, Metrics } from '@kv/member';
+export { systemClock } from '@kv/base';
+export type { Clock, Timer } from '@kv/base';
+export { silentLogger } from '@kv/base';
+export type { LogFields, Logger, LogLevel, LogValue } from '@kv/base';
+export { noMetrics } from '@kv/base';
+export type { Counter, Gauge, Histogram, Metrics } from '@kv/base';
 export { HttpTransport } from './peers/http-transport.js';
 export type { HttpTransportPorts } from './peers/http-transport.js';
 export { clusterRoutes } from './peers/cluster-routes.js';
@@ -44,7 +44,7 @@ export type { DiscoveryTls } from './discovery/discovery-credentials.js';
 export type { Resolver, SrvDiscovery, SrvRecord } from './discovery/srv-discovery.js';
 export type { JoinSettings } from './join/credentials.js';
 export type { PasswordHasher, SignedTokens, TokenClaims, VerifiedClaims } from '@kv/member';
-export type { Random } from '@kv/member';
+export type { Random } from '@kv/base';
 export type { Alarm, AlarmType } from '@kv/member';
 
 // The building blocks of the daemon process around a member.
@@ -54,7 +54,7 @@ export type { ReadFile } from './config/parse-config.js';
 export type { DaemonConfig, ParsedConfig } from './config/daemon-config.js';
 export type { LoggingConfig } from './logging/logging-settings.js';
 export type { Note, Problem } from './config/report.js';
-export type { EtcdUrl } from '@kv/member';
+export type { EtcdUrl } from '@kv/base';
 export { flagListing, synopsis, usage } from './config/help.js';
 export { goArchOf, goPlatformOf, versionText } from './config/version.js';
 export { openTracing } from './tracing/tracing.js';

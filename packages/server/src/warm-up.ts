@@ -2,7 +2,8 @@
  * Warms up the JIT compiler: runs the most common requests through a temporary member, from HTTP/2 to the database and
  * back, so that the first real requests run optimized code.
  */
-import { defaultMemberConfig, openScratchMember, silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
+import { defaultMemberConfig, openScratchMember } from '@kv/member';
 import { Compare_CompareTarget, PutRequest, RangeRequest, TxnRequest, kvService } from '@kv/proto';
 import { warmUp } from '@kv/rpc';
 import type { WarmUpMethod, WarmUpOptions } from '@kv/rpc';

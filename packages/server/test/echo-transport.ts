@@ -1,5 +1,5 @@
 /** A client-facing gRPC transport for tests. Its only method responds with the request that it received. */
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import { clientTransport } from '../src/transport/client-transport.js';
 
 export function echoTransport(

@@ -12,10 +12,11 @@
  * A member that runs Raft on a rolled-back or wiped disk reaches only the peers that have seen a later state of it, and no client. A member with an altered
  * store reaches no client, and counts as lost if it sends a snapshot.
  */
+import type { LogFields } from '@kv/base';
 import { MvccError } from '@kv/mvcc';
 import type { Message } from '@kv/raft';
 import { WalError } from '@kv/wal';
-import { MemberError, type LogFields, type MemberId } from '@kv/member';
+import { MemberError, type MemberId } from '@kv/member';
 import { Actor } from '@kv/member/testing';
 import type { Chance } from './chance.js';
 import type { LogChecker } from './checkers/log-checker.js';

@@ -1,5 +1,5 @@
 /** Recognizes the lines in which a member logs that it, or a peer, has found damage. */
-import type { LogFields } from '@kv/member';
+import type { LogFields } from '@kv/base';
 import { fieldsText } from './process-log.js';
 
 export interface LoggedFinding {

@@ -3,20 +3,17 @@
  * process, which runs a real member. A process ends when power fails, when it is killed, or when it exits. A new one
  * can then be started.
  */
+import { errorOf, noMetrics, type LogFields, type LogLevel } from '@kv/base';
 import type { Backend } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import type { FileSystem } from '@kv/wal';
 import { FaultyDisk, PowerLoss, type CrashPolicy } from '@kv/wal/testing';
 import {
   defaultMemberConfig,
-  errorOf,
   Member,
-  noMetrics,
   SelfRepair,
   type BootstrapNetwork,
   type InitialMember,
-  type LogFields,
-  type LogLevel,
   type MemberConfig,
   type MemberId,
   type MemberPorts,

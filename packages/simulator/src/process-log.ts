@@ -1,5 +1,5 @@
 /** Passes the members' log messages to the simulation, which counts some of them and shows them when a seed fails. */
-import type { LogFields, Logger, LogLevel, LogValue } from '@kv/member';
+import type { LogFields, Logger, LogLevel, LogValue } from '@kv/base';
 
 export interface LogListener {
   line(level: LogLevel, message: string, fields: LogFields): void;

@@ -12,10 +12,10 @@ import {
   type RestoreRequest,
   type StoredFile,
 } from '@kv/backup';
+import { parseTime } from '@kv/base';
 import type { FileSource } from '@kv/bolt';
 import type { Io } from '@kv/ctl';
 import { toText } from '@kv/ctl/grammar';
-import { parseTime } from '@kv/member';
 import { refuseFolderAroundStore } from './copied-store.js';
 import { isStore, withDatabase } from './database-file.js';
 import { ReadingTarget } from './reading-target.js';

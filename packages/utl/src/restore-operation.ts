@@ -2,10 +2,11 @@
 import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { lineageOfRestore, type RestorePoint } from '@kv/backup';
+import { hexOf } from '@kv/base';
 import { FileSource, type ByteSource } from '@kv/bolt';
 import type { Progress } from '@kv/ctl/grammar';
 import { loadEngine, openStore, type EngineName } from '@kv/engine';
-import { hexOf, restoreMember, type MemberConfig } from '@kv/member';
+import { restoreMember, type MemberConfig } from '@kv/member';
 import { KvHashBuilder, StoreContents, type BuiltHash } from '@kv/mvcc';
 import { followLinks, freeSpace, makeDirectory, stageLog, STAGING_NAME } from '@kv/mvcc/offline';
 import type { Operation, SpaceNeed, Stage, StagedLog } from '@kv/mvcc/offline';

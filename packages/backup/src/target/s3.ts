@@ -2,7 +2,7 @@
  * A backup target in a bucket of Amazon S3 or a compatible server. S3 makes an object visible only when it is complete,
  * even if it is uploaded in parts.
  */
-import { errorOf } from '@kv/member';
+import { errorOf } from '@kv/base';
 import { redactUrls } from '@kv/wire';
 import { BackupError } from '../errors.js';
 import type { S3Response, S3Client, S3CommandName, S3Package } from './s3-client.js';

@@ -2,7 +2,8 @@
  * Schedules restore verification: from time to time, the leader restores its own backup history (the backed-up log
  * entries that its log continues) into a scratch store, and compares that store's HashKV with its own.
  */
-import { errorOf, type BackupSource, type Clock, type Logger } from '@kv/member';
+import { errorOf, type Clock, type Logger } from '@kv/base';
+import type { BackupSource } from '@kv/member';
 import { BackupError } from '../errors.js';
 import { verifiedName, type BackupFile } from '../file-name.js';
 import type { BackupHistory } from '../history.js';

@@ -2,7 +2,7 @@
  * Forwards a request that only the leader can serve. It retries, because leadership may move, until it gets a response
  * or the request times out.
  */
-import type { Clock, Timer } from '../ports/clock.js';
+import type { Clock, Timer } from '@kv/base';
 import type { MemberId } from '../ports/ids.js';
 import type { PeerAnswer, PeerRequest } from '../ports/peer-transport.js';
 import type { MemberContext } from './context.js';

@@ -2,6 +2,7 @@
  * Encodes `etcdserverpb.ResponseHeader`: the cluster ID, member ID, revision and Raft term. The two IDs never change,
  * so they are encoded only once.
  */
+import { allocate, finished, int64FromCounter } from '@kv/base';
 import type { ResponseHeader } from '@kv/proto';
 import {
   lengthFieldSize,
@@ -13,8 +14,6 @@ import {
 } from '@kv/wire';
 import type { AppliedIndex } from '../replication/applied-index.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
-import { allocate, finished } from '../ports/buffer.js';
-import { int64FromCounter } from '../ports/int64.js';
 
 /** The protobuf field number of the header, which is the same in every response that has one. */
 const HEADER_FIELD = 1;

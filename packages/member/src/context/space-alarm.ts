@@ -2,10 +2,10 @@
  * Raises this member's NOSPACE alarm by proposing a log entry. Only one such proposal is in flight at a time, however
  * many requests find the store full.
  */
+import type { Logger } from '@kv/base';
 import { RequestField } from '../requests/entry-codec.js';
 import { encodeAlarmActivation } from '../requests/state-codec.js';
 import type { MemberId } from '../ports/ids.js';
-import type { Logger } from '../ports/logger.js';
 import type { Proposer } from '../replication/proposer.js';
 import { automaticAlarmId } from '../state/alarms.js';
 import type { Quota } from '../state/quota.js';

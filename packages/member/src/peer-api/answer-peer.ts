@@ -5,12 +5,10 @@
  * The routes are `GET /members`, `/members/hashkv` and `/downgrade/enabled`, and `POST /members/promote/<decimal id>`,
  * `/leases` and `/leases/internal`. The routes below `/kv/` are our own additions.
  */
+import { bufferOver, errorOf, hexOf, utf8 } from '@kv/base';
 import { encodeRepairMessage, STANDING_PATH } from '../autopilot/founding-and-repair/protocol.js';
-import { bufferOver, utf8 } from '../ports/buffer.js';
 import { identitiesDiffer, IDENTITY_HEADER, IDENTITY_MISMATCH } from '../ports/cluster-identity.js';
-import { errorOf } from '../ports/errors.js';
 import type { MemberId } from '../ports/ids.js';
-import { hexOf } from '../ports/int64.js';
 import { memberToJson, type MemberRecord } from '../ports/member-record.js';
 import type { AccessProblem } from '../pipeline/access/access.js';
 import {

@@ -2,10 +2,10 @@
  * Handles the lease requests that followers forward to the leader on behalf of their clients: renewals and queries for
  * the remaining TTL.
  */
+import { int64FromCounter } from '@kv/base';
 import type { LeaseId } from '@kv/lease';
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '@kv/proto';
 import { LeaseInternalRequest } from '@kv/proto/internal';
-import { int64FromCounter } from '../ports/int64.js';
 import {
   RENEW_PATH,
   TIME_TO_LIVE_PATH,

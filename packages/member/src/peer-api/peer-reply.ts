@@ -1,5 +1,5 @@
 /** A request from another member and the response to it, as plain data that does not depend on Node's HTTP objects. */
-import { utf8 } from '../ports/buffer.js';
+import { utf8 } from '@kv/base';
 
 export interface PeerQuestion {
   readonly method: string;

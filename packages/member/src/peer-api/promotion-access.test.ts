@@ -2,10 +2,10 @@
  * Goal: while access control is on, the peer port promotes a learner only for an administrator, and an administrator can promote through
  * any member. Method: three members and a learner in memory.
  */
+import { silentLogger } from '@kv/base';
 import { authService, clusterService, MemberAddRequest } from '@kv/proto';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { MemberId } from '../ports/ids.js';
-import { silentLogger } from '../ports/logger.js';
 import { FakeUnaryCall } from '../testing/fake-calls.js';
 import { MemoryCluster, type MemoryMember } from '../testing/index.js';
 import { answerPeer } from './answer-peer.js';

@@ -7,8 +7,7 @@
  * The sender's name can be forged, but an attacker gains nothing by that: the peer port of that older member already
  * forwards any promotion. The exception ends when the last such member is upgraded or removed.
  */
-import { hexOf } from '../ports/int64.js';
-import type { Logger } from '../ports/logger.js';
+import { hexOf, type Logger } from '@kv/base';
 import type { PeerTransport } from '../ports/peer-transport.js';
 import { featureSet, usersAndRoles } from '../requests/features.js';
 import type { Access, AccessProblem } from '../pipeline/access/access.js';

@@ -1,5 +1,5 @@
 /** Handles the requests of a member that asks for a repair. */
-import { errorOf } from '../ports/errors.js';
+import { errorOf } from '@kv/base';
 import type { RepairApi } from '../autopilot/founding-and-repair/cluster-io/assemble.js';
 import {
   decodePartRequest,

@@ -4,6 +4,7 @@
  * leader and there is none, or if the caller fails the access rule. A rejected call never reaches its handler.
  */
 import type { AuthState } from '@kv/auth';
+import { errorOf, type Clock, type Counter, type Logger, type Metrics, type Timer } from '@kv/base';
 import { IDEMPOTENCY_KEY } from '@kv/proto/idempotency';
 import {
   RpcCode,
@@ -15,12 +16,8 @@ import {
   type UnaryHandler,
 } from '@kv/rpc';
 import { LinkedList, utf8Decoder, type Link } from '@kv/wire';
-import type { Clock, Timer } from '../ports/clock.js';
-import { errorOf } from '../ports/errors.js';
-import type { Logger } from '../ports/logger.js';
 import type { MemberId } from '../ports/ids.js';
 import type { Membership } from '../state/membership.js';
-import type { Counter, Metrics } from '../ports/metrics.js';
 import type { AuditLog } from '../ports/audit.js';
 import { AuditedCall } from './audit/audited-call.js';
 import { StreamAudit } from './audit/stream-audit.js';

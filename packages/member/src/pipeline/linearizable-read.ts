@@ -2,7 +2,7 @@
  * A promise-based wait for the read index, for health checks and other callers inside the member that have no gRPC
  * call.
  */
-import { errorOf } from '../ports/errors.js';
+import { errorOf } from '@kv/base';
 import type { ReadIndexRounds } from '../replication/read-index-rounds.js';
 import { rpcErrorOf } from './status.js';
 

@@ -2,12 +2,12 @@
  * Maps the member's internal failure codes to the gRPC errors that clients receive. The texts of etcd's errors come
  * from the table in `@kv/proto`.
  */
+import { hexOf } from '@kv/base';
 import { MvccError } from '@kv/mvcc';
 import { WireError } from '@kv/wire';
 import { MEMORY_FULL_MESSAGE, wireErrorOf, type WireErrorKey } from '@kv/proto/errors';
 import { appliedError, idempotencyErrors } from '@kv/proto/idempotency';
 import { RpcCode, RpcError } from '@kv/rpc';
-import { hexOf } from '../ports/int64.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import { releaseWith, type Feature } from '../requests/features.js';
 import type { NotExecutedOutcome, Rejection } from '../requests/outcome.js';

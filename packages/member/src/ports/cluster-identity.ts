@@ -2,8 +2,7 @@
  * The identity of a cluster: a random number that one founding or restore gets through its log. The cluster ID cannot
  * tell two foundings apart, because it follows from the flags.
  */
-import type { Clock } from './clock.js';
-import type { Random } from './random.js';
+import type { Clock, Random } from '@kv/base';
 
 /** The header in which members send each other their identity. etcd and older releases neither send nor read it. */
 export const IDENTITY_HEADER = 'x-kv-identity';

@@ -34,11 +34,6 @@ export function removedError(): MemberError {
   return new MemberError('removed', 'the member has been permanently removed from the cluster');
 }
 
-/** Converts a caught value, which can be of any type, into an Error. */
-export function errorOf(thrown: unknown): Error {
-  return thrown instanceof Error ? thrown : new Error(String(thrown));
-}
-
 /** The part of a member's data that cannot be trusted. A member that has lost its log has also forgotten its term and its vote. */
 export type Lost = 'store' | 'log';
 

@@ -1,7 +1,7 @@
 /** Reads and writes the small text files that a member keeps beside its WAL and its store. */
 import { basename, dirname } from 'node:path';
+import { textOf, utf8 } from '@kv/base';
 import type { FileHandle, FileSystem } from '@kv/wal';
-import { textOf, utf8 } from './buffer.js';
 
 /** The most bytes that are read from a file. This is also longer than any path that an operating system accepts. */
 const FILE_BYTES_MAX = 65_536;

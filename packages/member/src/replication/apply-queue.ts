@@ -5,10 +5,10 @@
  * takes several iterations, and later entries wait in this queue. Raft keeps running in the meantime, so a long entry
  * does not stop heartbeats and cause an election.
  */
+import type { Clock } from '@kv/base';
 import { WorkMeter } from '@kv/mvcc';
 import type { MvccStore, Steps } from '@kv/mvcc';
 import type { Entry, StorageApply } from '@kv/raft';
-import type { Clock } from '../ports/clock.js';
 import { APPLY_STEP_US } from '../ports/request-limits.js';
 import type { AppliedBatch, Applier } from '../state/applier.js';
 

@@ -10,8 +10,8 @@
  * The second case does not apply to a follower that has forwarded a proposal or requested a read index, because its
  * clients are waiting for the commit index.
  */
+import type { Clock, Timer } from '@kv/base';
 import type { Message } from '@kv/raft';
-import type { Clock, Timer } from '../ports/clock.js';
 import type { MemberId } from '../ports/ids.js';
 
 type Append = Extract<Message, { readonly type: 'MsgApp' }>;

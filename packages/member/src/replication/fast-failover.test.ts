@@ -3,9 +3,9 @@
  * Raft node that only counts calls, and a fake clock.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
+import type { LogFields } from '@kv/base';
 import { toTerm } from '@kv/raft';
 import type { MemberId } from '../ports/ids.js';
-import type { LogFields } from '../ports/logger.js';
 import { FakeClock } from '../testing/index.js';
 import { LOST_LEADER, FastFailover, REMOVED_LEADER, type ForgettingNode } from './fast-failover.js';
 

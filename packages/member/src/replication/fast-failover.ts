@@ -15,10 +15,9 @@
  * receive heartbeats refuse the pre-vote (Raft thesis §9.6, §4.2.3), and a member that has forgotten the leader follows
  * it again at its next message. See `ForgetLeader` in node.go of etcd-io/raft.
  */
+import type { Clock, Logger, Timer } from '@kv/base';
 import type { RawNode, Term } from '@kv/raft';
-import type { Clock, Timer } from '../ports/clock.js';
 import type { MemberId } from '../ports/ids.js';
-import type { Logger } from '../ports/logger.js';
 
 const NO_LEADER = 0n as MemberId;
 

@@ -2,12 +2,9 @@
  * Logs a warning when the leader sends a heartbeat late, which means that its disk or main thread is overloaded and
  * that followers may start an election (etcd v3.7.1 server/etcdserver/raft.go, processMessages, and pkg/contention).
  */
+import { formatDuration, hexOf, type Clock, type Logger } from '@kv/base';
 import type { Message } from '@kv/raft';
-import type { Clock } from '../ports/clock.js';
-import { formatDuration } from '../ports/go-duration.js';
-import { hexOf } from '../ports/int64.js';
 import type { MemberId } from '../ports/ids.js';
-import type { Logger } from '../ports/logger.js';
 import type { PeerTransport } from '../ports/peer-transport.js';
 import type { ReplicaMetrics } from './replica-metrics.js';
 

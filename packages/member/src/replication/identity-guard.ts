@@ -2,10 +2,9 @@
  * Refuses peers that belong to another founding of this cluster. They can have the same cluster ID, member IDs and
  * starting state, but their log is another one. See DESIGN.md ("The identity of a founding").
  */
-import type { Clock } from '../ports/clock.js';
+import type { Clock, Logger } from '@kv/base';
 import { identitiesDiffer, identityIn, NO_IDENTITY } from '../ports/cluster-identity.js';
 import type { MemberId } from '../ports/ids.js';
-import type { Logger } from '../ports/logger.js';
 import type { ClusterIdentity } from '../state/cluster-identity.js';
 import type { Membership } from '../state/membership.js';
 

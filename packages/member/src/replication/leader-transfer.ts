@@ -1,7 +1,6 @@
 /** Transfers leadership to another member, and waits until this member sees the target as the leader. */
-import type { Clock } from '../ports/clock.js';
+import type { Clock, Logger } from '@kv/base';
 import type { MemberId } from '../ports/ids.js';
-import type { Logger } from '../ports/logger.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import type { PeerTransport } from '../ports/peer-transport.js';
 import type { Replica } from './replica.js';

@@ -2,10 +2,8 @@
  * Tracks which member is the leader, as far as this member knows, and since when this member has been the leader. Only
  * the Raft loop updates it.
  */
+import { hexOf, type Clock, type Logger } from '@kv/base';
 import type { SoftState, Term } from '@kv/raft';
-import type { Clock } from '../ports/clock.js';
-import { hexOf } from '../ports/int64.js';
-import type { Logger } from '../ports/logger.js';
 import type { MemberId } from '../ports/ids.js';
 import type { ReplicaMetrics } from './replica-metrics.js';
 

@@ -10,11 +10,11 @@
  * At most one sync is in progress. It covers all writes that were waiting when it began, and later writes share the
  * next one. The caller of `sync` owns the returned promise, and must call `finish` when it resolves.
  */
+import type { Clock } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import type { RawNode, StorageAppend } from '@kv/raft';
 import type { StableLog, Wal } from '@kv/wal';
 import { invariant } from '@kv/wire';
-import type { Clock } from '../ports/clock.js';
 import { InlineSyncs } from './inline-sync.js';
 import type { ReplicaMetrics } from './replica-metrics.js';
 

@@ -1,11 +1,10 @@
 /** The dependencies of the Raft loop (`loop.ts`), and the listener that it notifies. */
+import type { Clock, Logger } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import type { RawNode, SoftState } from '@kv/raft';
 import type { StableLog, Wal } from '@kv/wal';
 import type { Applier } from '../state/applier.js';
 import type { AppliedIndex } from './applied-index.js';
-import type { Clock } from '../ports/clock.js';
-import type { Logger } from '../ports/logger.js';
 import type { PeerTransport } from '../ports/peer-transport.js';
 import type { ReadIndexRounds } from './read-index-rounds.js';
 import type { Pending } from '../requests/pending.js';

@@ -2,6 +2,7 @@
  * Checks the order of events in the Raft loop, using a disk whose syncs finish only when the test says so: that nothing
  * is acknowledged before it is durable (invariant I1), which work waits for a sync, and how the loop stops.
  */
+import { noMetrics, silentLogger } from '@kv/base';
 import { MvccStore } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { PutRequest, RangeRequest } from '@kv/proto';
@@ -12,9 +13,7 @@ import { ApplyMetrics } from '../state/apply-observer.js';
 import { RequestField } from '../requests/entry-codec.js';
 import { Quota } from '../state/quota.js';
 import { foundingOf } from '../startup/founding.js';
-import { silentLogger } from '../ports/logger.js';
 import { defaultMemberConfig } from '../ports/member-config.js';
-import { noMetrics } from '../ports/metrics.js';
 import { noPeers } from '../ports/peer-transport.js';
 import { loadReplicatedState } from '../state/replicated-state.js';
 import { RequestMetrics } from './request-metrics.js';

@@ -16,6 +16,7 @@
  *
  * An iteration is synchronous, so nothing here needs a lock.
  */
+import { errorOf, textOf } from '@kv/base';
 import { RaftError } from '@kv/raft';
 import type {
   ConfChange,
@@ -30,8 +31,6 @@ import type {
 } from '@kv/raft';
 import { WalError } from '@kv/wal';
 import type { AppliedBatch } from '../state/applier.js';
-import { textOf } from '../ports/buffer.js';
-import { errorOf } from '../ports/errors.js';
 import type { Proposal } from '../requests/proposal.js';
 import { ApplyQueue } from './apply-queue.js';
 import { CommitHistory } from './conflict/commit-history.js';

@@ -2,12 +2,10 @@
  * A file with one line of text that a member can do without. It is overwritten in place and never synced, so it does not compete with the
  * WAL for the disk, and a checksum reveals a torn one. Failures are logged, never thrown.
  */
+import { errorOf, utf8, type Logger } from '@kv/base';
 import type { FileSystem } from '@kv/wal';
 import { crc32c } from '@kv/wire/crc32c';
-import { utf8 } from '../ports/buffer.js';
-import { errorOf } from '../ports/errors.js';
 import type { MemberId } from '../ports/ids.js';
-import type { Logger } from '../ports/logger.js';
 import { hasFile, readSmallFile, writeText } from '../ports/small-file.js';
 
 export interface NoteFileParts {

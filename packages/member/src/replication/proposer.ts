@@ -3,6 +3,7 @@
  * registers the waiting caller, and queues the entry for the Raft loop. It also refuses requests when the member is
  * overloaded, and fails those that time out.
  */
+import type { Clock } from '@kv/base';
 import type { RawNode, Term } from '@kv/raft';
 import { unreachable } from '@kv/wire';
 import type { AppliedIndex } from './applied-index.js';
@@ -17,7 +18,6 @@ import {
 import { KEYED_WRITE_FIELD } from '../requests/features/idempotency-keys.js';
 import { decodeKeyedWrite, type KeyedRequest } from '../requests/keyed-write.js';
 import type { Feature } from '../requests/features.js';
-import type { Clock } from '../ports/clock.js';
 import type { RequestSequence } from '../ports/ids.js';
 import type { Inbox } from './inbox.js';
 import { APPLY_BACKLOG_MAX } from '../ports/request-limits.js';

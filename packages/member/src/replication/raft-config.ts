@@ -2,9 +2,8 @@
  * Builds the configuration with which the Raft node starts: the same settings as etcd's, and this member's applied
  * index.
  */
+import { hexOf, type Logger } from '@kv/base';
 import { toIndex, type LogIndex, type RaftEvent, type RawNode } from '@kv/raft';
-import { hexOf } from '../ports/int64.js';
-import type { Logger } from '../ports/logger.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import { electionTicksOf } from '../state/replicated-state.js';
 import type { Storage } from '../startup/storage.js';

@@ -9,9 +9,9 @@
  *
  * This class starts no timers. The replica reports ticks and changes of leader by calling its methods.
  */
+import { bufferOver } from '@kv/base';
 import type { LogIndex } from '@kv/raft';
 import { invariant, LinkedList } from '@kv/wire';
-import { bufferOver } from '../ports/buffer.js';
 import { READ_INDEX_RETRY_MS, WAITING_READS_MAX } from '../ports/request-limits.js';
 
 export type ReadFailure = 'timedOut' | 'leaderChanged' | 'stopped' | 'tooManyRequests';

@@ -2,12 +2,17 @@
  * The metrics for Raft leadership, WAL writes and applying entries. They have etcd's names where etcd has the same
  * metric.
  */
+import {
+  doublingBuckets,
+  silentLogger,
+  type Counter,
+  type Gauge,
+  type Histogram,
+  type Logger,
+  type Metrics,
+} from '@kv/base';
 import type { LogIndex } from '@kv/raft';
 import type { AppliedBatch } from '../state/applier.js';
-import { silentLogger } from '../ports/logger.js';
-import type { Logger } from '../ports/logger.js';
-import type { Counter, Gauge, Histogram, Metrics } from '../ports/metrics.js';
-import { doublingBuckets } from '../ports/metric-buckets.js';
 
 /** A WAL sync that takes longer than this is logged as a warning. etcd uses the same threshold. */
 const SLOW_SYNC_MS = 1000;

@@ -2,6 +2,7 @@
  * Assembles the consensus side of a member: the Raft node, the loop that drives it, and the entry points for proposals
  * and linearizable reads. It does not depend on the gRPC services.
  */
+import { utf8, type Clock, type Logger, type Metrics, type Random } from '@kv/base';
 import type { Backend } from '@kv/mvcc';
 import { RawNode, toIndex, toTerm, type Message } from '@kv/raft';
 import type { ConfChange, ConfState, LogIndex, Snapshot, SoftState, Status, Term } from '@kv/raft';
@@ -13,18 +14,13 @@ import { encodeV2Store } from '../state/v2-store.js';
 import { Applier, type ReplicatedState } from '../state/applier.js';
 import { handlesIdentity } from '../state/cluster-identity.js';
 import type { Quota } from '../state/quota.js';
-import { utf8 } from '../ports/buffer.js';
-import type { Clock } from '../ports/clock.js';
 import { NO_IDENTITY } from '../ports/cluster-identity.js';
 import { removedError } from '../ports/errors.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import type { MemberId } from '../ports/ids.js';
-import type { Logger } from '../ports/logger.js';
 import type { MemberConfig } from '../ports/member-config.js';
-import type { Metrics } from '../ports/metrics.js';
 import { PeerError } from '../ports/peer-errors.js';
 import type { LocalMember, PeerTransport } from '../ports/peer-transport.js';
-import type { Random } from '../ports/random.js';
 import type { StartProgress } from '../ports/start-progress.js';
 import { electionTicksOf } from '../state/replicated-state.js';
 import { ReadIndexRounds } from './read-index-rounds.js';

@@ -1,14 +1,17 @@
 /** Measures how long requests take inside the server, both writes and reads, and logs the slow ones. */
+import {
+  doublingBuckets,
+  SeriesByOutcome,
+  type Clock,
+  type Counter,
+  type Logger,
+  type Metrics,
+} from '@kv/base';
 import type { UnaryCall } from '@kv/rpc';
 import { nameOfCommand } from '../requests/command.js';
 import type { Command, RangeCommand, TxnCommand } from '../requests/command.js';
 import { describeCommand } from '../requests/describe-command.js';
 import type { Outcome } from '../requests/outcome.js';
-import type { Clock } from '../ports/clock.js';
-import type { Logger } from '../ports/logger.js';
-import { doublingBuckets } from '../ports/metric-buckets.js';
-import { SeriesByOutcome } from '../ports/metrics.js';
-import type { Counter, Metrics } from '../ports/metrics.js';
 import { READ_INDEX_RETRY_MS } from '../ports/request-limits.js';
 import type { TxnOutcome } from '../requests/outcome.js';
 import type { StoreOperations } from '../state/apply-observer.js';

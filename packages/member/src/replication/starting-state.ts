@@ -4,13 +4,11 @@
  * equal logs, but equal logs produce equal data only from equal starting states. DESIGN.md ("A common starting state")
  * explains why the check is sufficient.
  */
+import { hexOf, type Clock, type Logger } from '@kv/base';
 import { emptyFingerprint, findFingerprint, type MvccStore } from '@kv/mvcc';
 import type { Message } from '@kv/raft';
-import type { Clock } from '../ports/clock.js';
 import { MemberError } from '../ports/errors.js';
 import type { MemberId } from '../ports/ids.js';
-import { hexOf } from '../ports/int64.js';
-import type { Logger } from '../ports/logger.js';
 import type { MemberRecord } from '../ports/member-record.js';
 
 export interface StartingStateParts {

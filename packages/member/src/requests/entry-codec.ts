@@ -9,6 +9,7 @@
  *
  * Protobuf allows fields in any order. We write the header first, so that the request id is in an entry's first bytes.
  */
+import { allocate, counterFromInt64, finished, int64FromCounter } from '@kv/base';
 import {
   halvesSize,
   lengthFieldSize,
@@ -20,8 +21,6 @@ import {
 import { InternalRaftRequest, RequestHeader } from '@kv/proto/internal';
 import type { RequestIds } from './request-id.js';
 import type { RequestSequence } from '../ports/ids.js';
-import { allocate, finished } from '../ports/buffer.js';
-import { counterFromInt64, int64FromCounter } from '../ports/int64.js';
 import type { Caller } from './caller.js';
 import type { Command } from './command.js';
 import { decodeFeaturesPurged } from './feature-codec.js';

@@ -13,6 +13,7 @@
  * It is therefore sent as an `AuthStatusRequest`, which etcd skips without looking inside (etcd v3.7.1
  * server/etcdserver/apply/apply.go, noSideEffect).
  */
+import { allocate, counterFromHalves, finished, utf8 } from '@kv/base';
 import {
   lengthFieldSize,
   varintSize,
@@ -21,8 +22,6 @@ import {
   writeLengthPrefix,
   writeVarint,
 } from '@kv/wire';
-import { allocate, finished, utf8 } from '../ports/buffer.js';
-import { counterFromHalves } from '../ports/int64.js';
 import type { FeaturesPurgedCommand, FeatureSwitchCommand } from './command.js';
 
 const NUMBER_FIELD = 1;

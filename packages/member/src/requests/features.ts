@@ -4,6 +4,7 @@
  * used only when all members support it. The data format is the version number of a store's layout, which using a
  * feature can raise.
  */
+import { bufferOver } from '@kv/base';
 import {
   decodeFeatureSet,
   featureSetKey,
@@ -12,7 +13,6 @@ import {
   type MvccStore,
 } from '@kv/mvcc';
 import type { Entry } from '@kv/raft';
-import { bufferOver } from '../ports/buffer.js';
 import { requestIn } from './entry-codec.js';
 import { featureSet, featureSwitches } from './features/feature-switches.js';
 import type { Feature, StoreTraits, SwitchableFeature } from './features/feature.js';

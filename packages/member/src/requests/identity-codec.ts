@@ -10,10 +10,9 @@
  * An `AuthStatusRequest` has no effect in etcd (`noSideEffect` in server/etcdserver/apply.go of v3.5.17, and in
  * apply/apply.go of v3.7.1).
  */
+import { bufferOver, hexOf, utf8 } from '@kv/base';
 import { lengthFieldSize, WireReader, WireType, writeLengthPrefix } from '@kv/wire';
-import { bufferOver, utf8 } from '../ports/buffer.js';
 import { identityIn } from '../ports/cluster-identity.js';
-import { hexOf } from '../ports/int64.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import type { IdentitySetCommand } from './command.js';
 

@@ -3,13 +3,12 @@
  * encoder, with repeated oneof fields and unknown fields mixed in, and are read by our decoder and the generated one.
  * Set SEED to repeat a run.
  */
+import { bufferOver, counterFromInt64 } from '@kv/base';
 import type { Key, LeaseId } from '@kv/mvcc';
 import { Compare, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from '@kv/proto';
 import type { RequestOp } from '@kv/proto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { counterFromInt64 } from '../ports/int64.js';
-import { bufferOver } from '../ports/buffer.js';
 import type { Compare as CompareCommand, CompareOperand, TxnCommand, TxnOp } from './command.js';
 import { decodeTxn, keyRangeOf } from './kv-codec.js';
 

@@ -4,9 +4,9 @@
  * The decoder is deliberately lenient: any valid protobuf becomes a command, and `requests/validate.ts` rejects invalid
  * requests separately. An entry that another version accepted and committed can therefore always be applied.
  */
+import { counterFromHalves, signedFromHalves } from '@kv/base';
 import type { Key, KeyRange, LeaseId, SortOrder, SortTarget } from '@kv/mvcc';
 import { messagesNestedMax, WireError, WireReader, WireType } from '@kv/wire';
-import { counterFromHalves, signedFromHalves } from '../ports/int64.js';
 import type {
   Compare,
   CompareOperand,

@@ -2,6 +2,7 @@
  * Encodes and decodes the requests for compaction, leases, alarms and cluster settings. They are less frequent than
  * key-value requests, so the generated protobuf code is fast enough.
  */
+import { counterFromInt64, int64FromCounter } from '@kv/base';
 import {
   AlarmRequest,
   AlarmRequest_AlarmAction,
@@ -17,7 +18,6 @@ import {
   LeaseCheckpointRequest,
 } from '@kv/proto/internal';
 import type { LeaseId } from '@kv/lease';
-import { counterFromInt64, int64FromCounter } from '../ports/int64.js';
 import type { MemberId } from '../ports/ids.js';
 import type {
   AlarmCommand,

@@ -3,8 +3,8 @@
  * client URLs this way at every start, and a 3.5 leader sets the cluster version this way. As in etcd 3.6, these two become the equivalent
  * v3 commands, and a write to a v2 key cannot be applied.
  */
+import { textOf } from '@kv/base';
 import { WireError, WireReader, WireType } from '@kv/wire';
-import { textOf } from '../ports/buffer.js';
 import type { MemberId } from '../ports/ids.js';
 import { memberFromJsonParts } from '../ports/member-record.js';
 import type { Command } from './command.js';

@@ -3,6 +3,7 @@
  * run); responses are read by the generated decoder, written again by the generated encoder, and must be the same bytes;
  * requests are read by both, also with unknown fields between theirs and with fields that come twice.
  */
+import { bufferOver, counterFromInt64 } from '@kv/base';
 import type { Key, LeaseId, Revision, StoredKeyValue, StoreEvent } from '@kv/mvcc';
 import {
   DeleteRangeRequest,
@@ -22,9 +23,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeDeleteRange, decodePut, decodeRange, keyRangeOf } from '../requests/kv-codec.js';
 import type { RangeOutcome, TxnOpOutcome, TxnOutcome } from '../requests/outcome.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
-import { bufferOver } from '../ports/buffer.js';
 import { ResponseHeaders } from '../context/header.js';
-import { counterFromInt64 } from '../ports/int64.js';
 import {
   encodePutResponse,
   encodeRangeChunk,

@@ -2,13 +2,12 @@
  * Goal: an incoming snapshot that does not fit on the disk is refused before it is written, and an unusable snapshot
  * leaves no files behind.
  */
+import { noMetrics, silentLogger } from '@kv/base';
 import { MvccError, type PreparedStore } from '@kv/mvcc';
 import { EMPTY_CONF_STATE, toIndex, toTerm, type MsgSnap } from '@kv/raft';
 import { FaultyDisk } from '@kv/wal/testing';
 import { beforeEach, expect, it } from 'vitest';
 import type { MemberId } from '../ports/ids.js';
-import { silentLogger } from '../ports/logger.js';
-import { noMetrics } from '../ports/metrics.js';
 import { FakeClock } from '../testing/time/fake-clock.js';
 import { SnapshotInbox } from './snapshot-inbox.js';
 import { snapshotMetrics } from './snapshot-metrics.js';

@@ -13,16 +13,13 @@
  * `startup/storage.ts`).
  */
 import { join } from 'node:path';
+import { errorOf, utf8, type Clock, type Logger } from '@kv/base';
 import { describeDamage, isDiskFullError, MvccError, type PreparedStore } from '@kv/mvcc';
 import type { LogIndex, MsgSnap } from '@kv/raft';
 import type { importDatabase } from '@kv/snapshot';
 import type { FileSystem } from '@kv/wal';
 import { invariant } from '@kv/wire';
-import { utf8 } from '../ports/buffer.js';
-import type { Clock } from '../ports/clock.js';
 import { PeerError } from '../ports/peer-errors.js';
-import { errorOf } from '../ports/errors.js';
-import type { Logger } from '../ports/logger.js';
 import type { StartProgress } from '../ports/start-progress.js';
 import { confStateToJson } from '../state/conf-state.js';
 import { membershipBucketsOf } from '../state/etcd-roster.js';

@@ -1,8 +1,6 @@
 /** The metrics for snapshots that are sent to and received from other members, under etcd's names. */
-import { hexOf } from '../ports/int64.js';
+import { doublingBuckets, hexOf, type Metrics } from '@kv/base';
 import type { MemberId } from '../ports/ids.js';
-import { doublingBuckets } from '../ports/metric-buckets.js';
-import type { Metrics } from '../ports/metrics.js';
 
 /** Tracks one snapshot transfer that has just started. Call `ended` when it finishes. */
 export interface TransferWatch {

@@ -2,12 +2,11 @@
  * Goal: when the sender's or the receiver's disk is full, the leader does not copy the store again at every heartbeat.
  */
 import { Readable } from 'node:stream';
+import { noMetrics, type Logger } from '@kv/base';
 import { MvccError, type StoreImage } from '@kv/mvcc';
 import { EMPTY_CONF_STATE, toIndex, toTerm, type MsgSnap } from '@kv/raft';
 import { beforeEach, expect, it } from 'vitest';
 import type { MemberId } from '../ports/ids.js';
-import type { Logger } from '../ports/logger.js';
-import { noMetrics } from '../ports/metrics.js';
 import { PeerError } from '../ports/peer-errors.js';
 import { FakeClock } from '../testing/time/fake-clock.js';
 import { snapshotMetrics } from './snapshot-metrics.js';

@@ -7,18 +7,15 @@
  * until the receiver has had time to fetch them; otherwise it would need another snapshot as soon as this one is
  * installed.
  */
+import { errorOf, textOf, type Clock, type Logger, type Timer } from '@kv/base';
 import { isDiskFullError, type MvccStore } from '@kv/mvcc';
 import { toIndex, toTerm, type LogIndex, type MsgSnap } from '@kv/raft';
 import { databaseImage } from '@kv/snapshot';
 import { invariant } from '@kv/wire';
-import type { Clock, Timer } from '../ports/clock.js';
 import { confStateFromJson } from '../state/conf-state.js';
-import { errorOf } from '../ports/errors.js';
 import type { MemberId } from '../ports/ids.js';
-import type { Logger } from '../ports/logger.js';
 import { PeerError } from '../ports/peer-errors.js';
 import type { PeerTransport } from '../ports/peer-transport.js';
-import { textOf } from '../ports/buffer.js';
 import type { SnapshotMetrics } from './snapshot-metrics.js';
 
 /**

@@ -5,12 +5,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { noMetrics, silentLogger } from '@kv/base';
 import { EMPTY_CONF_STATE, toIndex, toTerm } from '@kv/raft';
 import { nodeFileSystem } from '@kv/wal';
 import { expect, it, onTestFinished } from 'vitest';
 import type { MemberId } from '../ports/ids.js';
-import { silentLogger } from '../ports/logger.js';
-import { noMetrics } from '../ports/metrics.js';
 import { seededRandom } from '../testing/memory-member.js';
 import { FakeClock } from '../testing/time/fake-clock.js';
 import { LogRetention } from './log-retention.js';

@@ -6,12 +6,11 @@
 import { copyFileSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { noMetrics, silentLogger } from '@kv/base';
 import { MvccStore, SqliteBackend, type Key, type LeaseId } from '@kv/mvcc';
 import { toIndex } from '@kv/raft';
 import { nodeFileSystem } from '@kv/wal';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { silentLogger } from '../ports/logger.js';
-import { noMetrics } from '../ports/metrics.js';
 import { FakeClock } from '../testing/time/fake-clock.js';
 import { Snapshotter } from './snapshotter.js';
 import type { SnapshotterParts } from './snapshotter.js';

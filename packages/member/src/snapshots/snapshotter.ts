@@ -15,14 +15,18 @@
  * Between snapshots the store is also checkpointed, to keep SQLite's own write-ahead log short and the database file
  * current.
  */
+import {
+  doublingBuckets,
+  errorOf,
+  type Clock,
+  type Histogram,
+  type Logger,
+  type Metrics,
+  type Timer,
+} from '@kv/base';
 import { MvccError, type MvccStore } from '@kv/mvcc';
 import type { LogIndex } from '@kv/raft';
 import { purgeSnapshots, saveSnapshotFile, WalError, type FileSystem, type Wal } from '@kv/wal';
-import type { Clock, Timer } from '../ports/clock.js';
-import { errorOf } from '../ports/errors.js';
-import type { Logger } from '../ports/logger.js';
-import { doublingBuckets } from '../ports/metric-buckets.js';
-import type { Histogram, Metrics } from '../ports/metrics.js';
 import type { LogRetention, SnapshotMark } from './log-retention.js';
 
 /** The minimum time between two snapshots that `snapshotCount` asks for. Each snapshot costs up to four syncs. */

@@ -7,12 +7,12 @@
  * index is not synced on its own, so those entries may include the last acknowledged writes. Keeping the others is also
  * correct, because no client was told that they had failed.
  */
+import { utf8 } from '@kv/base';
 import { EMPTY_HARD_STATE, toIndex } from '@kv/raft';
 import type { ConfChange, Entry, HardState, LogIndex } from '@kv/raft';
 import { decodeConfChange, encodeConfChange } from '@kv/raft/codec';
 import type { Recovered } from '@kv/wal';
 import type { MemberId } from '../ports/ids.js';
-import { utf8 } from '../ports/buffer.js';
 import { memberToJson, promotionToJson, type MemberRecord } from '../ports/member-record.js';
 
 /** The peer URL that this member gets if it must be added to its own cluster. etcd uses the same value. */

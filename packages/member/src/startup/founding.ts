@@ -3,15 +3,14 @@
  * entries from its flags: one configuration change that adds each founder (etcd v3.7.1 server/etcdserver/bootstrap.go).
  * The result is an ordinary log, so the member then starts exactly as it would after a restart.
  */
+import { hexOf, utf8 } from '@kv/base';
 import { Metadata } from '@kv/proto/internal';
 import { toIndex, toTerm, NONE } from '@kv/raft';
 import type { Entry, HardState } from '@kv/raft';
 import { encodeConfChange } from '@kv/raft/codec';
 import { MemberError } from '../ports/errors.js';
 import type { ClusterId, MemberId } from '../ports/ids.js';
-import { hexOf } from '../ports/int64.js';
 import type { MemberConfig } from '../ports/member-config.js';
-import { utf8 } from '../ports/buffer.js';
 import { clusterIdOf, foundingMemberId } from './identity.js';
 import { memberToJson, type MemberRecord } from '../ports/member-record.js';
 

@@ -1,8 +1,6 @@
 /** Parses and prints the `--initial-cluster` flag, and checks it before a new member founds or joins a cluster. */
+import { parsed, parseEtcdUrl, refused, type Parsed } from '@kv/base';
 import type { InitialMember, MemberConfig } from '../ports/member-config.js';
-import { parsed, refused } from '../ports/go-values.js';
-import type { Parsed } from '../ports/go-values.js';
-import { parseEtcdUrl } from '../ports/url-list.js';
 
 /**
  * Parses a comma-separated list of `name=url` pairs. A name may occur several times. Empty items are skipped, and an

@@ -2,12 +2,10 @@
  * Joins a running cluster to which this member has been added. The member gets its own id and the cluster id from the
  * other members, and starts with an empty log (etcd v3.7.1 etcdserver/bootstrap.go `bootstrapExistingClusterNoWAL`).
  */
+import { hexOf, type Clock, type Logger } from '@kv/base';
 import { bootstrapProblem } from './initial-cluster.js';
 import { MemberError } from '../ports/errors.js';
-import { hexOf } from '../ports/int64.js';
 import type { MemberConfig } from '../ports/member-config.js';
-import type { Clock } from '../ports/clock.js';
-import type { Logger } from '../ports/logger.js';
 import type { BootstrapNetwork, Joining } from '../ports/bootstrap-network.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import { describeCluster, findCluster, type RemoteCluster } from './remote-cluster.js';

@@ -1,7 +1,7 @@
 /** Detects a member that was given the data directory of another member of its cluster. */
+import { hexOf } from '@kv/base';
 import { MemberError } from '../ports/errors.js';
 import type { MemberId } from '../ports/ids.js';
-import { hexOf } from '../ports/int64.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import type { MemberRecord } from '../ports/member-record.js';
 

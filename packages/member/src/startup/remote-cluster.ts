@@ -2,10 +2,8 @@
  * Asks running members, by their peer URLs, for the cluster id and the member list (etcd v3.7.1
  * etcdserver/cluster_util.go).
  */
-import { errorOf } from '../ports/errors.js';
-import { hexOf } from '../ports/int64.js';
+import { errorOf, hexOf, type Logger } from '@kv/base';
 import type { ClusterId } from '../ports/ids.js';
-import type { Logger } from '../ports/logger.js';
 import type { BootstrapNetwork } from '../ports/bootstrap-network.js';
 import { membersFromJson, type MemberRecord } from '../ports/member-record.js';
 

@@ -7,12 +7,10 @@
  *
  * The repair need not be synced. It is repeated at each start until we take a snapshot of our own, which checkpoints the store first.
  */
+import { hexOf, textOf, utf8, type Logger } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import type { ConfState } from '@kv/raft';
-import { textOf, utf8 } from '../ports/buffer.js';
 import type { MemberId } from '../ports/ids.js';
-import { hexOf } from '../ports/int64.js';
-import type { Logger } from '../ports/logger.js';
 import { memberToJson } from '../ports/member-record.js';
 import { confStateFromJson, confStateOf, confStateToJson } from '../state/conf-state.js';
 import { assertReachable, rosterOf } from '../state/etcd-roster.js';

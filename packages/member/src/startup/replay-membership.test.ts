@@ -2,10 +2,10 @@
  * Goal: a start never changes the members of a store that is right. Method: a seed applies membership changes with few IDs and addresses,
  * so that many are refused and repeated, under a limit on learners that changes. Replaying their entries must give the same members.
  */
+import { utf8 } from '@kv/base';
 import { toIndex, toTerm, type ConfChange, type Entry } from '@kv/raft';
 import { encodeConfChange } from '@kv/raft/codec';
 import { expect, it } from 'vitest';
-import { utf8 } from '../ports/buffer.js';
 import type { MemberId } from '../ports/ids.js';
 import { memberToJson, promotionToJson } from '../ports/member-record.js';
 import { confStateOf } from '../state/conf-state.js';

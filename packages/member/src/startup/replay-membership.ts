@@ -5,9 +5,9 @@
  * time. A learner was therefore accepted only if the store knows its ID. A refused ID can also be added again, since IDs
  * repeat within a second. The attempt that succeeded is then the one that leads to the stored members.
  */
+import { bufferOver } from '@kv/base';
 import type { ConfChange, ConfState, Entry } from '@kv/raft';
 import { decodeConfChange } from '@kv/raft/codec';
-import { bufferOver } from '../ports/buffer.js';
 import type { MemberId } from '../ports/ids.js';
 import { memberToJson } from '../ports/member-record.js';
 import type { Command } from '../requests/command.js';

@@ -3,12 +3,11 @@
  * the backup (etcd v3.7.1 etcdutl/snapshot/v3_snapshot.go). Run it for each founding member with the same backup and
  * the same cluster settings, so that all start from the same state.
  */
+import { hexOf, utf8 } from '@kv/base';
 import { SqliteBackend, type Backend, type KvHashBuilder } from '@kv/mvcc';
 import { readDatabase, type ByteSource, type Row } from '@kv/snapshot';
 import { nodeFileSystem, saveSnapshotFile, Wal, type FileSystem, type WalOptions } from '@kv/wal';
 import { MemberError } from '../ports/errors.js';
-import { hexOf } from '../ports/int64.js';
-import { utf8 } from '../ports/buffer.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import { memberToJson, type MemberRecord } from '../ports/member-record.js';
 import { switchableFeatures } from '../requests/features.js';

@@ -3,9 +3,7 @@
  * (etcd v3.7.1 pkg/netutil).
  */
 import { isIP, isIPv6 } from 'node:net';
-import type { Clock } from '../ports/clock.js';
-import { errorOf } from '../ports/errors.js';
-import type { Logger } from '../ports/logger.js';
+import { errorOf, type Clock, type Logger } from '@kv/base';
 import type { BootstrapNetwork } from '../ports/bootstrap-network.js';
 
 export interface ResolvingPorts {

@@ -6,6 +6,7 @@
  * lock of its own, because `--wal-dir` could name the directory of another member.
  */
 import { join } from 'node:path';
+import { hexOf, type Logger } from '@kv/base';
 import { defaultMvccLimits, MvccStore, type Backend } from '@kv/mvcc';
 import { StableLog, Wal, loadSnapshots, logExists, snapshotFileName } from '@kv/wal';
 import type { FileSystem, Recovered, SnapshotId, WalOptions } from '@kv/wal';
@@ -31,8 +32,6 @@ import { checkDataIsOwn } from './own-data.js';
 import { repairMembership } from './repair-membership.js';
 import { dropIdentity, syncIfWithoutIdentity } from './stored-identity.js';
 import { DamageError, MemberError, removedError } from '../ports/errors.js';
-import { hexOf } from '../ports/int64.js';
-import type { Logger } from '../ports/logger.js';
 import type { MemberConfig } from '../ports/member-config.js';
 import { receivedName, removeReceived } from '../snapshots/snapshot-inbox.js';
 

@@ -2,10 +2,10 @@
  * Handles what etcd 3.5's v2 API leaves in a data directory: v2 keys, which a takeover would lose, and v2 log entries,
  * on which etcd 3.7 panics.
  */
+import { bufferOver } from '@kv/base';
 import type { StoreContents } from '@kv/mvcc';
 import { toIndex, toTerm, type Entry } from '@kv/raft';
 import { loadSnapshots, readLog, Wal } from '@kv/wal';
-import { bufferOver } from '../ports/buffer.js';
 import { MemberError } from '../ports/errors.js';
 import type { Command } from '../requests/command.js';
 import { decodeV2Command } from '../requests/v2-codec.js';

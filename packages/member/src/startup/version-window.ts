@@ -2,8 +2,7 @@
  * Checks whether this release may join a running cluster. At least one member must report the cluster version, and no
  * member may report one that is too low or too high (etcd v3.7.1 etcdserver/cluster_util.go `isCompatibleWithCluster`).
  */
-import { errorOf } from '../ports/errors.js';
-import type { Logger } from '../ports/logger.js';
+import { errorOf, type Logger } from '@kv/base';
 import { FEATURE_VERSION } from '../ports/version.js';
 import type { BootstrapNetwork } from '../ports/bootstrap-network.js';
 import type { MemberRecord } from '../ports/member-record.js';

@@ -17,6 +17,7 @@
  * steps end.
  */
 import type { AuthOperation, AuthState } from '@kv/auth';
+import { bufferOver, utf8 } from '@kv/base';
 import type { Lessor } from '@kv/lease';
 import { emptyFingerprint, finishSteps, recordFingerprint, WorkMeter } from '@kv/mvcc';
 import type { Key, MvccStore, PausableTxn, RequestResult, Steps, WriteTxn } from '@kv/mvcc';
@@ -32,7 +33,6 @@ import type { MemberId, RequestSequence } from '../ports/ids.js';
 import type { Pending } from '../requests/pending.js';
 import type { Proposal } from '../requests/proposal.js';
 import type { RequestIds } from '../requests/request-id.js';
-import { bufferOver, utf8 } from '../ports/buffer.js';
 import type { Alarms } from './alarms.js';
 import { applyAuth, applyAuthenticate } from './auth.js';
 import type { ApplyObserver } from './apply-observer.js';

@@ -2,11 +2,15 @@
  * Measures the applier and reports durations and counts under etcd's metric names. The observer reads the clock so that
  * the applier does not have to, and it has no influence on what is applied.
  */
-import type { Clock } from '../ports/clock.js';
-import type { Logger } from '../ports/logger.js';
-import { doublingBuckets } from '../ports/metric-buckets.js';
-import { SeriesByOutcome } from '../ports/metrics.js';
-import type { Counter, Histogram, Metrics } from '../ports/metrics.js';
+import {
+  doublingBuckets,
+  SeriesByOutcome,
+  type Clock,
+  type Counter,
+  type Histogram,
+  type Logger,
+  type Metrics,
+} from '@kv/base';
 import { nameOfCommand, type Command } from '../requests/command.js';
 import { describeCommand } from '../requests/describe-command.js';
 import type { Outcome, TxnOpOutcome, TxnOutcome } from '../requests/outcome.js';

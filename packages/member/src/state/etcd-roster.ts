@@ -5,10 +5,10 @@
  * promotions, names and new peer URLs. Members that are no longer in the cluster can stay in it too, and an upgrade to 3.6 carries them
  * along. A member that took its voters from there could acknowledge writes without a majority.
  */
+import { hexOf } from '@kv/base';
 import type { ConfState } from '@kv/raft';
 import type { StoreChanges } from '@kv/snapshot';
 import { MemberError } from '../ports/errors.js';
-import { hexOf } from '../ports/int64.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import { rowsOf, type Roster } from './membership.js';
 import { decodeV2Store } from './v2-store.js';

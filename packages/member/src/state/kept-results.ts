@@ -6,9 +6,9 @@
  * page, the tail, is written once per commit of the store, but where a page ends depends only on the entries, so all members store the same rows. A
  * record consists of three byte strings: its identity (the key and the user), the digest of its request, and its response.
  */
+import { bufferOver, utf8 } from '@kv/base';
 import type { MvccStore, PausableTxn, RowReplacer, RowStamp } from '@kv/mvcc';
 import { invariant } from '@kv/wire';
-import { bufferOver, utf8 } from '../ports/buffer.js';
 import type { KeyedWriteCommand, ResultsTickCommand, Since } from '../requests/command.js';
 import { isReadyFor } from '../requests/features.js';
 import {

@@ -3,11 +3,11 @@
  * JSON.
  * Promise: reconfigurable
  */
+import { utf8 } from '@kv/base';
 import { MvccStore } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { MemberId } from '../ports/ids.js';
-import { utf8 } from '../ports/buffer.js';
 import { memberFromJson, memberToJson, type MemberRecord } from '../ports/member-record.js';
 import { Membership } from './membership.js';
 import { parseClusterVersion } from '../startup/version-text.js';

@@ -5,14 +5,13 @@
  * This is replicated state. Log entries change it, and it is stored in the same transaction as their other effects, in
  * etcd's buckets `members`, `members_removed` and `cluster`.
  */
+import { hexOf, textOf, utf8 } from '@kv/base';
 import type { BucketName, BucketReader, BucketWriter } from '@kv/mvcc';
 import type { ConfChange, ConfChangeType } from '@kv/raft';
 import type { Row } from '@kv/snapshot';
 import { assertNever } from '@kv/wire';
 import { MemberError } from '../ports/errors.js';
-import { hexOf } from '../ports/int64.js';
 import type { MemberId } from '../ports/ids.js';
-import { textOf, utf8 } from '../ports/buffer.js';
 import {
   memberFromJson,
   memberToJson,

@@ -2,12 +2,11 @@
  * Converts the outcome of a write to the bytes that the cluster keeps, and back. The bytes are stored, so their layout must never change.
  * An outcome is its kind and its revision, followed by the fields of that kind.
  */
+import { counterFromInt64, textOf, utf8 } from '@kv/base';
 import type { LeaseId } from '@kv/lease';
 import { keyFromBytes, type Revision, type StoredKeyValue } from '@kv/mvcc';
 import { KeyValue } from '@kv/proto';
 import { unreachable } from '@kv/wire';
-import { counterFromInt64 } from '../ports/int64.js';
-import { textOf, utf8 } from '../ports/buffer.js';
 import type { Outcome, TxnOpOutcome } from '../requests/outcome.js';
 import { ResultReader, type ResultWriter } from './result-bytes.js';
 

@@ -2,8 +2,7 @@
  * Rations a warning about slow requests. In an overloaded member every request is slow, and a line for each would take a tenth of the
  * CPU time that the requests lack.
  */
-import type { Clock } from '../ports/clock.js';
-import type { LogFields, Logger } from '../ports/logger.js';
+import type { Clock, LogFields, Logger } from '@kv/base';
 
 /** This many warnings may follow each other at once. After that, one is logged in each interval. */
 const BURST = 20;

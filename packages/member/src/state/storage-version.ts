@@ -2,8 +2,8 @@
  * Reads and writes etcd's storage version (key `storageVersion` in the `meta` bucket), which follows the cluster
  * version.
  */
+import { textOf, utf8 } from '@kv/base';
 import type { ReadBuckets, WriteBuckets } from './membership.js';
-import { textOf, utf8 } from '../ports/buffer.js';
 
 const KEY = utf8('storageVersion');
 

@@ -10,10 +10,9 @@
  *   /1/...                           keys of the v2 API
  * ```
  */
-import { textOf, utf8 } from '../ports/buffer.js';
-import { errorOf, MemberError } from '../ports/errors.js';
+import { errorOf, hexOf, textOf, utf8 } from '@kv/base';
+import { MemberError } from '../ports/errors.js';
 import type { MemberId } from '../ports/ids.js';
-import { hexOf } from '../ports/int64.js';
 import { memberFromJsonParts, type MemberRecord } from '../ports/member-record.js';
 import type { Membership, Roster } from './membership.js';
 

@@ -1,6 +1,6 @@
 /** Goal: the index file is written when it is of use, a failure harms nothing, and a stop waits for it only for a bounded time. */
 import { expect, it, vi } from 'vitest';
-import { silentLogger } from '../ports/logger.js';
+import { silentLogger } from '@kv/base';
 import { FakeClock } from '../testing/time/fake-clock.js';
 import { IndexKeeper, type IndexKeeperParts } from './index-keeper.js';
 

@@ -1,8 +1,6 @@
 /** Keeps the index file of a large store current, so that the next start need not read every record. */
+import { errorOf, type Clock, type Logger, type Timer } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
-import type { Clock, Timer } from '../ports/clock.js';
-import { errorOf } from '../ports/errors.js';
-import type { Logger } from '../ports/logger.js';
 
 const CHECK_MS = 5000;
 /**

@@ -2,11 +2,11 @@
  * Answers requests to a member's peer API for the in-memory networks. The responses are the same as over HTTP, but no
  * socket is involved.
  */
+import { utf8 } from '@kv/base';
 import type { MemberHandle } from '../member-handle.js';
 import { answerPeer } from '../peer-api/answer-peer.js';
 import { reply, type PeerReply } from '../peer-api/peer-reply.js';
 import type { LookupAnswer } from '../ports/bootstrap-network.js';
-import { utf8 } from '../ports/buffer.js';
 import type { PeerAnswer, PeerRequest } from '../ports/peer-transport.js';
 import { SERVER_VERSION } from '../ports/version.js';
 

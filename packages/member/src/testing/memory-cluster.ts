@@ -2,7 +2,7 @@
  * A cluster of complete members in one process, which share a simulated clock and an in-memory network. The seed
  * determines its behaviour.
  */
-import { silentLogger, type Logger } from '../ports/logger.js';
+import { silentLogger, type Logger } from '@kv/base';
 import type { MemberConfig } from '../ports/member-config.js';
 import type { MemberId } from '../ports/ids.js';
 import type { LookupAnswer } from '../ports/bootstrap-network.js';

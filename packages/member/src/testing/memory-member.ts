@@ -3,6 +3,7 @@
  * sockets, files or real time. The test can cut its power at any point, and the member then restarts with only the data
  * that was durable.
  */
+import { noMetrics, silentLogger, type Logger, type Metrics } from '@kv/base';
 import { MemoryBackend, type BackendOperation } from '@kv/mvcc/testing';
 import type { BidiMethod, MethodDescriptor, ServerStreamMethod, UnaryMethod } from '@kv/proto';
 import { RpcError } from '@kv/rpc';
@@ -10,11 +11,9 @@ import type { MemoryBudget, Method } from '@kv/rpc';
 import { FaultyDisk, type CrashPolicy } from '@kv/wal/testing';
 import { noNetwork, type BootstrapNetwork } from '../ports/bootstrap-network.js';
 import type { AuditLog } from '../ports/audit.js';
-import { silentLogger, type Logger } from '../ports/logger.js';
 import { defaultMemberConfig, type MemberConfig } from '../ports/member-config.js';
 import { Member } from '../member.js';
 import type { MemoryGauge } from '../ports/memory.js';
-import { noMetrics, type Metrics } from '../ports/metrics.js';
 import { noPeers, type PeerTransport } from '../ports/peer-transport.js';
 import type { SignedTokens } from '../ports/signed-tokens.js';
 import { plainPasswords } from './plain-passwords.js';

@@ -2,6 +2,7 @@
  * A test fixture for the read path of the KV service, with its own store. The test decides when each step of a long
  * read runs.
  */
+import { noMetrics, silentLogger } from '@kv/base';
 import { finishSteps, MvccStore, WorkMeter } from '@kv/mvcc';
 import type { Key, LeaseId, PausableTxn, Revision } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
@@ -9,9 +10,7 @@ import { MemoryBudget } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import { toTerm } from '@kv/raft';
 import type { ClusterId, MemberId } from '../ports/ids.js';
-import { silentLogger } from '../ports/logger.js';
 import { defaultMemberConfig } from '../ports/member-config.js';
-import { noMetrics } from '../ports/metrics.js';
 import { RequestMetrics } from '../replication/request-metrics.js';
 import type { TxnCommand } from '../requests/command.js';
 import type { TxnOutcome } from '../requests/outcome.js';

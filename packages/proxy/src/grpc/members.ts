@@ -3,9 +3,9 @@
  * lease, in the form of etcd's Go client.
  */
 import { hostname } from 'node:os';
+import type { Logger } from '@kv/base';
 import type { Client } from '@kv/client';
 import type { RawClient } from '@kv/client/raw';
-import type { Logger } from '@kv/member/ports';
 import { clusterService } from '@kv/proto';
 import type { Member } from '@kv/proto/cluster';
 import type { GrpcProxyOptions } from './options.js';

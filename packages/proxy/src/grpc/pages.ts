@@ -2,9 +2,9 @@
 import { get as getPlain } from 'node:http';
 import { get as getSecure } from 'node:https';
 import { text } from 'node:stream/consumers';
+import type { Logger, Random } from '@kv/base';
 import { KvError } from '@kv/client/raw';
 import type { RawClient, TlsOptions } from '@kv/client/raw';
-import type { Logger, Random } from '@kv/member/ports';
 import { kvService, watchService } from '@kv/proto';
 import { httpAgent } from '@kv/rpc/network';
 import type { HttpHandler, HttpReply, PrometheusMetrics } from '@kv/server/listening';

@@ -1,9 +1,8 @@
 /** `etcd grpc-proxy start`: puts the parts together, from the listener to the members. */
 import { readFileSync } from 'node:fs';
+import { systemClock, systemRandom, type Logger } from '@kv/base';
 import { RawClient, proxyAwareTransport } from '@kv/client/raw';
 import type { FlagSet } from '@kv/cli';
-import { systemClock, systemRandom } from '@kv/member/ports';
-import type { Logger } from '@kv/member/ports';
 import { clusterService, electionService, kvService, lockService, watchService } from '@kv/proto';
 import { Http2Transport, type MemoryBudget } from '@kv/rpc';
 import {

@@ -2,9 +2,9 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Logger } from '@kv/base';
 import type { TlsOptions } from '@kv/client/raw';
 import type { FlagSet } from '@kv/cli';
-import type { Logger } from '@kv/member/ports';
 import { autoCertificate, opensslCipher } from '@kv/server/listening';
 import type { TlsSettings } from '@kv/server/listening';
 import { splitHostPort } from '../addresses.js';

@@ -1,5 +1,5 @@
 /** The endpoints of a TCP proxy: which one serves the next connection (RFC 2782, as etcd's tcpproxy reads it). */
-import type { Random } from '@kv/member/ports';
+import type { Random } from '@kv/base';
 import { joinHostPort } from '../addresses.js';
 import type { SrvRecord } from '../discovery.js';
 

@@ -1,5 +1,5 @@
 /** `etcd gateway start`: which endpoints there are, and that none of them is the gateway itself. */
-import { systemRandom } from '@kv/member/ports';
+import { systemRandom } from '@kv/base';
 import { listenAddress, splitHostPort, withoutScheme } from '../addresses.js';
 import { discover, type Resolver, type SrvRecord } from '../discovery.js';
 import { ProxyError } from '../errors.js';

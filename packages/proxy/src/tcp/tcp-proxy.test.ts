@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { systemRandom } from '@kv/member/ports';
+import { systemRandom } from '@kv/base';
 import { freePorts, refusingAddresses } from '@kv/rpc/testing';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { SrvRecord } from '../discovery.js';

@@ -4,7 +4,7 @@
  */
 import { connect, createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
-import type { Logger, Random } from '@kv/member/ports';
+import type { Logger, Random } from '@kv/base';
 import { bindingsOf, listenOn } from '@kv/server/listening';
 import { withLookup } from '@kv/rpc/network';
 import { listenAddress } from '../addresses.js';

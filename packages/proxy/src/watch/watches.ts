@@ -1,6 +1,6 @@
 /** The watches of a proxy: callers of the same identity share a link to the members. */
+import type { Metrics } from '@kv/base';
 import type { RawClient } from '@kv/client/raw';
-import type { Metrics } from '@kv/member/ports';
 import type { MemoryBudget, StreamHandler } from '@kv/rpc';
 import { callerMetadata } from '../upstream.js';
 import { ClientStream } from './client-stream.js';

@@ -1,5 +1,6 @@
 /** Creates the provider of authentication tokens that `--auth-token` selects. */
-import type { Logger, SignedTokens } from '@kv/member';
+import type { Logger } from '@kv/base';
+import type { SignedTokens } from '@kv/member';
 import { openJsonWebTokens } from './json-web-tokens.js';
 import type { TokenOptions } from './token-options.js';
 import { rpcErrorOf } from './wire-error.js';

@@ -5,7 +5,7 @@
  */
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { errorOf, systemClock } from '@kv/member';
+import { errorOf, systemClock } from '@kv/base';
 import type { SignedTokens, TokenClaims, VerifiedClaims } from '@kv/member';
 import type * as Jose from 'jose';
 import type { JWTPayload } from 'jose';

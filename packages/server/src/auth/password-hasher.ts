@@ -4,7 +4,7 @@
  */
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
-import { systemClock } from '@kv/member';
+import { systemClock } from '@kv/base';
 import type { HashRequester, PasswordHasher } from '@kv/member';
 import { RequestThread } from '@kv/threads';
 import type { BcryptTask } from './bcrypt-thread.js';

@@ -2,7 +2,7 @@
  * Parses the value of `--auth-token`: `simple`, `jwt,sign-method=ES256,priv-key=...`, or the empty string (etcd v3.7.1
  * server/auth/store.go, options.go).
  */
-import { parseDuration, toMs } from '@kv/member';
+import { parseDuration, toMs } from '@kv/base';
 import { AuthTokenError } from './auth-token-error.js';
 
 // prettier-ignore

@@ -4,8 +4,8 @@
  */
 import { join, resolve, sep } from 'node:path';
 import { ContinuousBackup, lineageFile, openPlace, tryOutInThread } from '@kv/backup';
-import { hexOf } from '@kv/member';
-import type { Clock, Logger, Member, Metrics } from '@kv/member';
+import { hexOf, type Clock, type Logger, type Metrics } from '@kv/base';
+import type { Member } from '@kv/member';
 import type { BackupConfig } from '../config/backup.js';
 
 export interface BackupPorts {

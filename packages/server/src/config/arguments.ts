@@ -1,7 +1,7 @@
 /** Parses the command line by the rules of Go's `flag` package. */
+import { parseBool, quote } from '@kv/base';
 import { FLAG_BY_NAME, IGNORED_FLAGS } from './flags/table.js';
 import { FORMER_BY_NAME } from './flags/former.js';
-import { parseBool, quote } from '@kv/member';
 import { isSwitch } from './settings.js';
 import type { Settings } from './settings.js';
 

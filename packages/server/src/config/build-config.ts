@@ -2,7 +2,8 @@
  * Builds the configuration objects of the member and of the daemon from valid flag values. Most of their fields are
  * copied from a single flag (see `fields.ts`). This file adds the ones that depend on several flags.
  */
-import { defaultMemberConfig, parseInitialCluster, toMs } from '@kv/member';
+import { toMs } from '@kv/base';
+import { defaultMemberConfig, parseInitialCluster } from '@kv/member';
 import type { AutoCompaction, MemberConfig } from '@kv/member';
 import type { Discovery } from '../discovery/discover.js';
 import { servesConsole } from './console.js';

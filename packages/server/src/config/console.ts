@@ -1,5 +1,5 @@
 /** Decides whether the member serves the web console, and at which address. */
-import type { EtcdUrl } from '@kv/member';
+import type { EtcdUrl } from '@kv/base';
 import type { DaemonConfig } from './daemon-config.js';
 import { isLoopback } from './loopback.js';
 import { invalid } from './report.js';

@@ -2,7 +2,8 @@
  * The types that parsing returns. `DaemonConfig` configures the process around a member: its listeners, its log and who may access it. The
  * member itself gets a `MemberConfig`.
  */
-import type { LogFields, MemberConfig } from '@kv/member';
+import type { LogFields } from '@kv/base';
+import type { MemberConfig } from '@kv/member';
 import type { TokenOptions } from '../auth/token-options.js';
 import type { Discovery } from '../discovery/discover.js';
 import type { JoinSettings } from '../join/credentials.js';

@@ -1,5 +1,6 @@
 /** Computes the settings whose defaults depend on other settings, by the rules of etcd. */
-import { initialClusterText, type EtcdUrl } from '@kv/member';
+import type { EtcdUrl } from '@kv/base';
+import { initialClusterText } from '@kv/member';
 import type { Settings } from './settings.js';
 
 export interface Derived {

@@ -1,9 +1,9 @@
 /** Reads the `ETCD_<FLAG>` environment variables. They apply only if there is no configuration file. */
+import { quote } from '@kv/base';
 import { variableOf } from './flags/flag-spec.js';
 import { FORMER_FLAGS } from './flags/former.js';
 import { COMMAND_FLAGS } from './flags/table.js';
 import { shown, shownOfUnknown } from './secrets.js';
-import { quote } from '@kv/member';
 import { invalid } from './report.js';
 import type { Note, Problem } from './report.js';
 import type { Settings } from './settings.js';

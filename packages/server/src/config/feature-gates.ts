@@ -2,8 +2,7 @@
  * The feature gates of etcd with their stages and defaults, and the syntax of `--feature-gates` (etcd v3.7.1
  * server/features, pkg/featuregate).
  */
-import { parseBool, parsed, quote, refused } from '@kv/member';
-import type { Parsed } from '@kv/member';
+import { parseBool, parsed, quote, refused, type Parsed } from '@kv/base';
 
 export interface FeatureGate {
   readonly stage: 'ALPHA' | 'BETA';

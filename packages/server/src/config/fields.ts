@@ -2,7 +2,7 @@
  * Copies the value of each flag into the configuration objects (`DaemonConfig`, `MemberConfig` and others), at the
  * fields that the flag's declaration names. Also derives the types of those fields from the declarations.
  */
-import { toMs } from '@kv/member';
+import { toMs } from '@kv/base';
 import { toCount } from './flags/counts.js';
 import type { FlagFields, FlagSpec, FlagType, ParsedValues } from './flags/flag-spec.js';
 import { ALL_FLAGS, type KnownFlag } from './flags/table.js';

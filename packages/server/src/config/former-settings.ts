@@ -1,5 +1,5 @@
 /** Carries settings that were given under the names of etcd 3.5 and 3.6 over to today's names, and warns about each. */
-import { parseBool } from '@kv/member';
+import { parseBool } from '@kv/base';
 import { FORMER_FLAGS, type FormerFlag } from './flags/former.js';
 import { invalid, type Note, type Problem } from './report.js';
 import type { Settings } from './settings.js';

@@ -1,5 +1,5 @@
 /** Validates the `--join` flags, and builds their settings. */
-import { quote } from '@kv/member';
+import { quote } from '@kv/base';
 import { isWildcard, urlOf } from '../join/addresses.js';
 import type { JoinSettings } from '../join/credentials.js';
 import { JOIN_FLAGS } from './flags/join.js';

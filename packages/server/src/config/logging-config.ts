@@ -2,10 +2,10 @@
  * Validates the logging flags and builds the configuration of the log. This runs before the other checks, because their
  * problems are reported in the log.
  */
+import { quote } from '@kv/base';
 import type { LoggingConfig } from '../logging/logging-settings.js';
 import type { LogRotation } from '../logging/rotation.js';
 import { JOURNAL_OUTPUT } from '../logging/sink.js';
-import { quote } from '@kv/member';
 import { parseLogRotation } from './log-rotation.js';
 import { invalid } from './report.js';
 import type { Problem } from './report.js';

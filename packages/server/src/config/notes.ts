@@ -1,9 +1,9 @@
 /** Produces the warnings for settings that are accepted, but are deprecated or have no effect. */
+import { isSecure } from '@kv/base';
 import { FEATURE_GATES } from './feature-gates.js';
 import { ALL_FLAGS } from './flags/table.js';
 import type { Note } from './report.js';
 import type { Settings } from './settings.js';
-import { isSecure } from '@kv/member';
 
 const warn = (message: string, fields?: Note['fields']): Note =>
   fields === undefined ? { level: 'warn', message } : { level: 'warn', message, fields };

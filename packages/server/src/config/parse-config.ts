@@ -3,7 +3,7 @@
  * problems that prevent a start. It has no side effects: the caller supplies the function that reads the file, and
  * writes the returned log messages ("notes") to the log.
  */
-import { quote } from '@kv/member';
+import { quote } from '@kv/base';
 import { nearestFlag, parseArguments } from './arguments.js';
 import { tokenOptions } from './auth.js';
 import { daemonConfig, memberConfig } from './build-config.js';

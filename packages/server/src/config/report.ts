@@ -1,7 +1,7 @@
 /**
  * The diagnostics from parsing the configuration: messages for the log ("notes"), and problems that prevent a start.
  */
-import type { LogFields, LogLevel } from '@kv/member';
+import type { LogFields, LogLevel } from '@kv/base';
 
 /** A log line that is held back until the log is open. */
 export interface Note {

@@ -2,9 +2,16 @@
  * Holds the parsed value of every flag. The command line, the environment and the configuration file all fill it
  * through the same parsers.
  */
-import { parseBool, parseDuration, parseInteger, parseUrlList, quote } from '@kv/member';
+import {
+  parseBool,
+  parseDuration,
+  parseInteger,
+  parseUrlList,
+  quote,
+  type EtcdUrl,
+  type Parsed,
+} from '@kv/base';
 import { invariant } from '@kv/wire';
-import type { EtcdUrl, Parsed } from '@kv/member';
 import { parseGates } from './feature-gates.js';
 import { toCount } from './flags/counts.js';
 import type { FlagSpec, FlagType, ParsedValues } from './flags/flag-spec.js';

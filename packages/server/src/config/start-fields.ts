@@ -2,8 +2,7 @@
  * Collects settings for the log line `starting an etcd server`, under etcd's field names. The daemon adds the fields
  * that it can read from the configuration.
  */
-import { formatDuration } from '@kv/member';
-import type { LogFields } from '@kv/member';
+import { formatDuration, type LogFields } from '@kv/base';
 import type { FlagType } from './flags/flag-spec.js';
 import type { NameOf } from './flags/table.js';
 import type { Settings } from './settings.js';

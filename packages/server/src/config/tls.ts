@@ -1,9 +1,8 @@
 /** Validates the TLS flags, and determines which self-signed certificates the daemon must generate. */
 import { join } from 'node:path';
+import { isSecure, quote, type EtcdUrl } from '@kv/base';
 import { opensslCipher } from '../tls/tls-settings.js';
 import type { AutoTls } from '../tls/tls-settings.js';
-import { isSecure, quote } from '@kv/member';
-import type { EtcdUrl } from '@kv/member';
 import { invalid } from './report.js';
 import type { Problem } from './report.js';
 import type { Settings } from './settings.js';

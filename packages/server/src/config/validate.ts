@@ -4,14 +4,8 @@
  * the declaration of its flag.
  */
 import { isIP } from 'node:net';
-import {
-  formatDuration,
-  parseDuration,
-  parseInitialCluster,
-  parseInteger,
-  quote,
-} from '@kv/member';
-import type { EtcdUrl } from '@kv/member';
+import { formatDuration, parseDuration, parseInteger, quote, type EtcdUrl } from '@kv/base';
+import { parseInitialCluster } from '@kv/member';
 import { invariant } from '@kv/wire';
 import { checkConsole } from './console.js';
 import type { Derived } from './derived.js';

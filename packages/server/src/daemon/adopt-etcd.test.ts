@@ -5,7 +5,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { defaultMemberConfig, silentLogger, type StartProgress } from '@kv/member';
+import { silentLogger } from '@kv/base';
+import { defaultMemberConfig, type StartProgress } from '@kv/member';
 import { expect, it, onTestFinished } from 'vitest';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { adoptEtcd, explainTakeoverError } from './adopt-etcd.js';

@@ -4,9 +4,10 @@
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Logger } from '@kv/base';
 import { convertStore, loadEngine, openStore } from '@kv/engine';
 import { isDatabase, takeOver } from '@kv/member';
-import type { Logger, MemberConfig, StartProgress } from '@kv/member';
+import type { MemberConfig, StartProgress } from '@kv/member';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { inspectDataDir, type DataDirState } from './data-dir.js';
 import { StartError } from './start-error.js';

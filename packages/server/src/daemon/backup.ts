@@ -1,8 +1,9 @@
 /** Starts the continuous backup if `--backup-dir` is set, and completes it when a standalone member stops. */
 import { BackupError } from '@kv/backup';
 import type { ContinuousBackup } from '@kv/backup';
-import { Member, systemClock } from '@kv/member';
-import type { Logger, MemberConfig, Metrics } from '@kv/member';
+import { systemClock, type Logger, type Metrics } from '@kv/base';
+import { Member } from '@kv/member';
+import type { MemberConfig } from '@kv/member';
 import { CodedError } from '@kv/wire';
 import { openBackup } from '../backup/open-backup.js';
 import type { DaemonConfig } from '../config/daemon-config.js';

@@ -4,16 +4,10 @@
  */
 import type { Duplex } from 'node:stream';
 import type { ContinuousBackup } from '@kv/backup';
+import { hexOf, systemClock, type Logger } from '@kv/base';
 import { findEngine, openStore } from '@kv/engine';
-import { Member, SelfRepair, foundingMemberId, hexOf, noPeers, systemClock } from '@kv/member';
-import type {
-  Logger,
-  MemberConfig,
-  MemberPorts,
-  MemoryGauge,
-  StartPhase,
-  Withdrawal,
-} from '@kv/member';
+import { Member, SelfRepair, foundingMemberId, noPeers } from '@kv/member';
+import type { MemberConfig, MemberPorts, MemoryGauge, StartPhase, Withdrawal } from '@kv/member';
 import { invariant } from '@kv/wire';
 import { openTokens } from '../auth/auth-ports.js';
 import { AuthTokenError } from '../auth/auth-token-error.js';

@@ -21,8 +21,8 @@ import {
 } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import type { Logger } from '@kv/base';
 import { isKeptOriginal } from '@kv/member';
-import type { Logger } from '@kv/member';
 import { syncDirectoryNow } from '@kv/wire/disk';
 import { systemText } from '../logging/sink.js';
 import { refuseMisplacedStore } from './misplaced-store.js';

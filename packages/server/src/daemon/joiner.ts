@@ -1,12 +1,12 @@
 /** Connects the join procedure (`--join`) to the daemon: to its peer listeners, its data directory and its running member. */
 import { randomUUID } from 'node:crypto';
 import type { RequestListener } from 'node:http';
-import { Member, systemClock } from '@kv/member';
+import { systemClock, type Logger } from '@kv/base';
+import { Member } from '@kv/member';
 import type {
   BootstrapNetwork,
   ClusterId,
   Joining,
-  Logger,
   MemberConfig,
   MemberId,
   StartProgress,

@@ -18,7 +18,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { Member, systemClock, type Logger } from '@kv/member';
+import { systemClock, type Logger } from '@kv/base';
+import { Member } from '@kv/member';
 import { syncDirectory } from './data-dir.js';
 
 /** A reading of the wall clock, and of the machine's monotonic clock, which all processes share until a reboot. */

@@ -3,7 +3,7 @@
  * reported at once.
  */
 import { isIP } from 'node:net';
-import type { EtcdUrl, Logger } from '@kv/member';
+import type { EtcdUrl, Logger } from '@kv/base';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { descriptorsMax } from '../http/process-metrics.js';
 import { ThreadedListener } from '../threads/threaded-listener.js';

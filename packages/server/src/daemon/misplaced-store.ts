@@ -7,7 +7,7 @@
  */
 import { readdirSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import type { Logger } from '@kv/member';
+import type { Logger } from '@kv/base';
 import { StartError } from './start-error.js';
 
 /**

@@ -1,7 +1,7 @@
 /** Gives a member that repairs itself (`--autopilot`) what it needs of the daemon: the peer listeners, the disk, a login and the backup. */
 import { randomUUID } from 'node:crypto';
 import { openPlace } from '@kv/backup';
-import { errorOf, hexOf } from '@kv/member';
+import { errorOf, hexOf } from '@kv/base';
 import type { MemberConfig, RepairHost } from '@kv/member';
 import type { BackupConfig } from '../config/backup.js';
 import type { DaemonConfig } from '../config/daemon-config.js';

@@ -8,7 +8,8 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { join } from 'node:path';
-import { CLUSTER_ID_HEADER, hexOf } from '@kv/member';
+import { hexOf } from '@kv/base';
+import { CLUSTER_ID_HEADER } from '@kv/member';
 import type { PeerApi } from '@kv/member';
 import { memberIdOf } from '../peers/headers.js';
 import { refuse } from '../peers/refusal.js';

@@ -5,7 +5,7 @@
  * Raft itself prevents a fork: a member of a larger cluster cannot commit anything alone. These rules turn the endless wait for a quorum
  * into an error.
  */
-import { hexOf, systemClock } from '@kv/member';
+import { hexOf, systemClock } from '@kv/base';
 import type { Member } from '@kv/member';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { Method, Service } from '@kv/rpc';

@@ -4,8 +4,9 @@
  */
 import { availableParallelism, cpus } from 'node:os';
 import { join } from 'node:path';
+import type { LogFields } from '@kv/base';
 import { SERVER_VERSION } from '@kv/member';
-import type { LogFields, MemberConfig } from '@kv/member';
+import type { MemberConfig } from '@kv/member';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { goArchOf, goPlatformOf } from '../config/version.js';
 import type { DataDirState } from './data-dir.js';

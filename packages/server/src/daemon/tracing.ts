@@ -1,5 +1,5 @@
 /** Starts distributed tracing if `--enable-distributed-tracing` is set. */
-import type { Logger } from '@kv/member';
+import type { Logger } from '@kv/base';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { openTracing } from '../tracing/tracing.js';
 import type { Tracing } from '../tracing/tracing.js';

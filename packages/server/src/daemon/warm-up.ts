@@ -2,7 +2,7 @@
  * Runs synthetic requests before the daemon is ready, so that V8 has compiled the request path when the first clients
  * arrive. DESIGN.md has the gain and the cost.
  */
-import type { Logger } from '@kv/member';
+import type { Logger } from '@kv/base';
 import { warmUpMember } from '../warm-up.js';
 
 /** This many requests trigger V8's first optimizing compiler. Twice as many brought no further gain. */

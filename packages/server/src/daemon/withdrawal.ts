@@ -3,7 +3,8 @@
  * be the last copy of the data. With `--autopilot` it asks for a repair meanwhile, and closes only once the cluster has granted that.
  */
 import type { ContinuousBackup } from '@kv/backup';
-import { SelfRepair, errorOf, isRepairable } from '@kv/member';
+import { errorOf } from '@kv/base';
+import { SelfRepair, isRepairable } from '@kv/member';
 import type { MemberConfig, StartProgress, Withdrawal } from '@kv/member';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { HttpTransport, type HttpTransportPorts } from '../peers/http-transport.js';

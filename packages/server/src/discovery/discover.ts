@@ -2,8 +2,9 @@
  * Cluster discovery: finds the initial members by DNS SRV records or through a discovery service. It runs once, before
  * a new member founds or joins a cluster.
  */
+import type { Clock, Logger } from '@kv/base';
 import { MemberError, foundingMemberId, initialClusterText } from '@kv/member';
-import type { Clock, Logger, MemberConfig, StartProgress } from '@kv/member';
+import type { MemberConfig, StartProgress } from '@kv/member';
 import type { TlsSettings } from '../tls/tls-settings.js';
 import type { TokenDiscovery } from './discovery-client.js';
 import { discoverBySrv, type Resolver, type SrvDiscovery } from './srv-discovery.js';

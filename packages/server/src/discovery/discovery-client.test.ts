@@ -8,7 +8,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { systemClock } from '@kv/member';
+import { systemClock } from '@kv/base';
 import { refusingAddresses } from '@kv/rpc/testing';
 import { DiscoveryClient, type TokenDiscovery } from './discovery-client.js';
 import { discoveryAccess } from './discovery-credentials.js';

@@ -2,6 +2,7 @@
  * A minimal client for the etcd cluster that acts as the discovery service. The package order does not allow this package
  * to import `@kv/client`.
  */
+import { errorOf, textOf, utf8, type Clock } from '@kv/base';
 import {
   authService,
   AuthenticateRequest,
@@ -10,8 +11,7 @@ import {
   RangeRequest,
   type UnaryMethod,
 } from '@kv/proto';
-import { MemberError, errorOf, textOf, utf8 } from '@kv/member';
-import type { Clock } from '@kv/member';
+import { MemberError } from '@kv/member';
 import { RpcCode, StatusError, proxyAwareTransport } from '@kv/rpc/client';
 import type { CallOptions, Channel } from '@kv/rpc/client';
 import {

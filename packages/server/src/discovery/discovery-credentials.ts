@@ -4,7 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
-import { MemberError, errorOf } from '@kv/member';
+import { errorOf } from '@kv/base';
+import { MemberError } from '@kv/member';
 import type { Endpoint, TlsOptions } from '@kv/rpc/client';
 import { systemText } from '../logging/sink.js';
 import type { DiscoveryEndpoint } from './discovery-endpoint.js';

@@ -3,7 +3,7 @@
  * members that etcd would find, in the same order and with the same names, or etcd's error.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import type { MemberId } from '@kv/member';
 import { FakeClock } from '@kv/member/testing';
 import { expectedServerName } from './discover.js';

@@ -3,8 +3,9 @@
  * `GetDNSClusterNames`).
  */
 import { isIP } from 'node:net';
-import { MemberError, errorOf, parseGoUrl, parseInitialCluster } from '@kv/member';
-import type { Logger, MemberConfig } from '@kv/member';
+import { errorOf, parseGoUrl, type Logger } from '@kv/base';
+import { MemberError, parseInitialCluster } from '@kv/member';
+import type { MemberConfig } from '@kv/member';
 
 export interface SrvRecord {
   /** The host name. DNS servers return it with a trailing dot. */

@@ -6,8 +6,9 @@
  * A member polls for the others instead of watching. That is sufficient, because discovery takes a few seconds once in
  * the life of a cluster.
  */
-import { MemberError, errorOf, hexOf, parseInitialCluster } from '@kv/member';
-import type { Clock, Logger, MemberConfig, MemberId, StartProgress } from '@kv/member';
+import { errorOf, hexOf, type Clock, type Logger } from '@kv/base';
+import { MemberError, parseInitialCluster } from '@kv/member';
+import type { MemberConfig, MemberId, StartProgress } from '@kv/member';
 
 const POLL_MS = 500;
 /** The delay after a failure doubles from 2 s up to 2 to the power of this number, in seconds. */

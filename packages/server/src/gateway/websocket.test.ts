@@ -8,7 +8,7 @@ import { request } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterEach, expect, it } from 'vitest';
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import { replyText } from '../http/answers.js';
 import type { HttpHandler, HttpRequest } from '../http/exchange.js';
 import { Listener } from '../transport/listener.js';

@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import type { Logger } from '@kv/member';
+import type { Logger } from '@kv/base';
 import type { MemoryBudget } from '@kv/rpc';
 import type * as Ws from 'ws';
 import { replyText } from '../http/answers.js';

@@ -3,7 +3,7 @@
  * headers that browsers send.
  */
 import { describe, expect, it } from 'vitest';
-import { noMetrics, silentLogger } from '@kv/member';
+import { noMetrics, silentLogger } from '@kv/base';
 import { Access } from './access.js';
 import type { AccessRules } from './access.js';
 import type { HttpHandler } from './exchange.js';

@@ -2,7 +2,7 @@
  * Checks the `Host` and `Origin` headers of HTTP requests. All routes and WebSocket upgrades go through this one check.
  */
 import { isIP } from 'node:net';
-import type { Logger } from '@kv/member';
+import type { Logger } from '@kv/base';
 import { isLoopback } from '../config/loopback.js';
 import { replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';

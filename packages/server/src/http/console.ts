@@ -6,7 +6,7 @@ import { readFile, readdir } from 'node:fs/promises';
 import { extname, join, relative, sep } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import type { Logger } from '@kv/member';
+import type { Logger } from '@kv/base';
 import { CONSOLE_PATH } from '../config/console.js';
 import { notFound, replyText } from './answers.js';
 import type { HttpHandler } from './exchange.js';

@@ -2,7 +2,7 @@
  * `/debug/vars`: the variables that etcd publishes through Go's expvar. Node's memory statistics appear under Go's
  * field names, because scripts read those.
  */
-import { hexOf } from '@kv/member';
+import { hexOf } from '@kv/base';
 import type { Member } from '@kv/member';
 import { withoutSecrets } from '../config/secrets.js';
 import { onlyGet } from './answers.js';

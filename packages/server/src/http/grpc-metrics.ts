@@ -1,7 +1,7 @@
 /** Counts gRPC calls by service and method, under the metric names that etcd's dashboards query. */
+import type { Histogram } from '@kv/base';
 import { RpcCode } from '@kv/rpc';
 import type { CallType, MethodObserver } from '@kv/rpc';
-import type { Histogram } from '@kv/member';
 import { ValueFamily } from './exposition.js';
 import type { Sample } from './exposition.js';
 import type { PrometheusMetrics } from './prometheus.js';

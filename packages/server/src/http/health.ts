@@ -2,7 +2,7 @@
  * The health endpoints `/health`, `/livez` and `/readyz`. They are answered from the member's local state and from
  * linearizable reads.
  */
-import type { Counter, Gauge, Logger, Metrics } from '@kv/member';
+import type { Counter, Gauge, Logger, Metrics } from '@kv/base';
 import { replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';
 

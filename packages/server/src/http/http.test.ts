@@ -6,13 +6,14 @@ import { createServer } from 'node:http';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
+import { silentLogger } from '@kv/base';
 import { RpcCode, RpcError } from '@kv/rpc';
 import { formatNumber } from './exposition.js';
 import { grpcMetrics } from './grpc-metrics.js';
 import type { HealthView } from './health.js';
 import { PrometheusMetrics } from './prometheus.js';
 import { clientRoutes, healthRoutes, metricsRoutes, peerRoutes } from './node-routes.js';
-import { silentLogger, type RevisionAnswer, type RevisionSource } from '@kv/member';
+import type { RevisionAnswer, RevisionSource } from '@kv/member';
 
 const well = {
   leaderId: 1n,

@@ -4,7 +4,7 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, expect, it, vi } from 'vitest';
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import type { HttpHandler } from './exchange.js';
 import { requestListener } from './http1.js';
 

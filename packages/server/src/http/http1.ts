@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import type { Socket } from 'node:net';
-import type { Logger } from '@kv/member';
+import type { Logger } from '@kv/base';
 import { remoteAddressOf } from '@kv/rpc';
 import type { HttpHandler, HttpRequest } from './exchange.js';
 import { abortSocket } from './metered-socket.js';

@@ -8,7 +8,7 @@ import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, expect, it, vi } from 'vitest';
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import { clientTransport } from '../transport/client-transport.js';
 import type { HttpHandler } from './exchange.js';
 import { grpcMetrics } from './grpc-metrics.js';

@@ -1,9 +1,8 @@
 /**
  * Adapts an `HttpHandler` to HTTP/2. It serves the requests that arrive at the gRPC transport but are not gRPC calls.
  */
+import { systemClock, type Logger } from '@kv/base';
 import type { WebHandler, WebRequest } from '@kv/rpc';
-import { systemClock } from '@kv/member/ports';
-import type { Logger } from '@kv/member';
 import type { HttpHandler, HttpRequest } from './exchange.js';
 import { hasNoBody, targetOf } from './http1.js';
 import { runHandler } from './run-handler.js';

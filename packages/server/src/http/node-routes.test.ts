@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import { expect, it } from 'vitest';
 import { withAccess } from './node-routes.js';
 

@@ -1,7 +1,7 @@
 /** The member's HTTP routes as request listeners for `node:http`, for programs that run their own HTTP server. */
 import type { RequestListener, ServerResponse } from 'node:http';
-import { silentLogger } from '@kv/member';
-import type { Logger, Metrics, RevisionSource } from '@kv/member';
+import { silentLogger, type Logger, type Metrics } from '@kv/base';
+import type { RevisionSource } from '@kv/member';
 import { Access } from './access.js';
 import type { AccessRules } from './access.js';
 import { notFound, onlyGet } from './answers.js';

@@ -3,8 +3,8 @@
  * traffic.
  */
 import { readFileSync, readdirSync } from 'node:fs';
+import type { Metrics } from '@kv/base';
 import { FEATURE_GATES } from '../config/feature-gates.js';
-import type { Metrics } from '@kv/member';
 
 /** Returns the number of open file descriptors of this process, or 0 if /proc is not available. */
 export function descriptorsUsed(): number {

@@ -4,8 +4,8 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import { Registry, collectDefaultMetrics } from 'prom-client';
+import type { Counter, Gauge, Histogram, Metrics } from '@kv/base';
 import { invariant } from '@kv/wire';
-import type { Counter, Gauge, Histogram, Metrics } from '@kv/member';
 import { CONTENT_TYPES, ending, formatBound, head, labelText, line } from './exposition-format.js';
 import type { ExpositionForm } from './exposition-format.js';
 import { CallbackFamily, HistogramFamily, ValueFamily, observe } from './exposition.js';

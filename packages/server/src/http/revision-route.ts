@@ -1,5 +1,5 @@
 /** `GET /kv/revision?time=<RFC 3339>`: returns the revision that the store had at the given time. */
-import { errorOf, parseTime } from '@kv/member';
+import { errorOf, parseTime } from '@kv/base';
 import type { RevisionAnswer, RevisionSource } from '@kv/member';
 import { RpcError } from '@kv/rpc';
 import { replyJson, replyText } from './answers.js';

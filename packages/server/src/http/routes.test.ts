@@ -3,7 +3,7 @@
  * memory.
  */
 import { expect, it } from 'vitest';
-import { noMetrics, silentLogger } from '@kv/member';
+import { noMetrics, silentLogger } from '@kv/base';
 import { guarded } from './access.js';
 import type { HttpHandler } from './exchange.js';
 import { Health } from './health.js';

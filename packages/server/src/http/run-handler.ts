@@ -1,6 +1,5 @@
 /** Runs an HTTP handler for one request, over any HTTP version. An exception in the handler fails only that request. */
-import { errorOf } from '@kv/member/ports';
-import type { Logger } from '@kv/member';
+import { errorOf, type Logger } from '@kv/base';
 import { RpcError } from '@kv/rpc';
 import { replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';

@@ -1,6 +1,5 @@
 /** Classifies URLs, and chooses the client URLs to which a joining member may send its requests. */
-import { isSecure, parseUrlList } from '@kv/member';
-import type { EtcdUrl } from '@kv/member';
+import { isSecure, parseUrlList, type EtcdUrl } from '@kv/base';
 
 /** Parses one URL. Returns undefined if it is invalid, which a URL that a member has published can be. */
 export function urlOf(text: string): EtcdUrl | undefined {

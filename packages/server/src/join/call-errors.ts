@@ -1,5 +1,5 @@
 /** Sorts the failures of requests to a cluster by what a joining member does about them, and adds the hints for the operator. */
-import { errorOf } from '@kv/member';
+import { errorOf } from '@kv/base';
 import { findWireErrorKey, type WireErrorKey } from '@kv/proto/errors';
 import { ConnectionError, RpcCode, StatusError, type ConnectionErrorCode } from '@kv/rpc/client';
 import { CallError } from './ports.js';

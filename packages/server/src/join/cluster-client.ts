@@ -2,7 +2,7 @@
  * Sends the membership requests of a joining member over gRPC. It uses the transport of `@kv/rpc` directly, because the package order does
  * not allow this package to import `@kv/client`.
  */
-import { errorOf, isSecure } from '@kv/member';
+import { errorOf, isSecure } from '@kv/base';
 import type { ClusterId, MemberId } from '@kv/member';
 import {
   AuthenticateRequest,

@@ -4,7 +4,7 @@
  * the leader changes, the crashes and the wiped disks. `KV_LONG=1` runs more seeds.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import type { ClusterId, MemberId, MemberRecord } from '@kv/member';
 import { seededRandom } from '@kv/member/testing';
 import { describe, expect, it } from 'vitest';

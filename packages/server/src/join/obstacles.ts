@@ -1,5 +1,5 @@
 /** Compares a candidate with the member list: finds the learner that it has added earlier, and the reasons why it must not join. */
-import { hexOf } from '@kv/member';
+import { hexOf } from '@kv/base';
 import type { MemberRecord } from '@kv/member';
 import { isLocal } from './addresses.js';
 import {

@@ -1,5 +1,5 @@
 /** The cases of the peer checks that real processes cannot produce on demand. The network is a table of responses. */
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import type { ClusterId, MemberId } from '@kv/member';
 import { expect, it } from 'vitest';
 import { peerChecks } from './peer-checks.js';

@@ -1,6 +1,7 @@
 /** Checks the peer network in both directions, as far as that is possible before the cluster is changed. */
-import { FEATURE_VERSION, askCluster, checkClusterVersion, errorOf, hexOf } from '@kv/member';
-import type { BootstrapNetwork, Logger, MemberRecord } from '@kv/member';
+import { errorOf, hexOf, type Logger } from '@kv/base';
+import { FEATURE_VERSION, askCluster, checkClusterVersion } from '@kv/member';
+import type { BootstrapNetwork, MemberRecord } from '@kv/member';
 import { CallError, type MemberList, type PeerChecks } from './ports.js';
 
 /** The path at which a member that is joining responds with a text that no other process has. */

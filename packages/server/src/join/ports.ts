@@ -1,5 +1,6 @@
 /** The interfaces through which the join procedure reaches the cluster, the disk and the clock, and the errors that they report. */
-import type { Clock, ClusterId, Logger, MemberId, MemberRecord, StartProgress } from '@kv/member';
+import type { Clock, Logger } from '@kv/base';
+import type { ClusterId, MemberId, MemberRecord, StartProgress } from '@kv/member';
 
 /** The member that wants to join. */
 export interface Candidate {

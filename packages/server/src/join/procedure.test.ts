@@ -1,5 +1,5 @@
 /** What a joining member tells its operator while no member responds. `model.test.ts` checks the procedure itself. */
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import { expect, it } from 'vitest';
 import { CallError } from './ports.js';
 import { joinAsLearner } from './procedure.js';

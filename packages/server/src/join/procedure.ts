@@ -2,7 +2,7 @@
  * The first half of a join: makes a member without a log a learner of a running cluster, and returns its identity. It is a state machine
  * that does all its I/O through ports, and it may crash between any two of their calls. The package's DESIGN.md has the safety argument.
  */
-import { hexOf } from '@kv/member';
+import { hexOf } from '@kv/base';
 import type { Joining, MemberId, MemberRecord } from '@kv/member';
 import { withPublished } from './addresses.js';
 import { describeMember, findObstacle, findOwnLearner, sameUrls } from './obstacles.js';

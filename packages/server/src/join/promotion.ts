@@ -2,7 +2,7 @@
  * The second half of a join: has a running learner promoted. It keeps no state of its own, because the member's log says whether it is
  * still a learner, so it resumes at any later start.
  */
-import { hexOf } from '@kv/member';
+import { hexOf } from '@kv/base';
 import type { ClusterId, MemberId, MemberRecord } from '@kv/member';
 import { withPublished } from './addresses.js';
 import { CallError, JoinError, type ClusterApi, type WaitPorts } from './ports.js';

@@ -1,7 +1,7 @@
 /** Stores the record of a join in `member/join.json`. It lies in `member`, so that it is moved or deleted together with the data. */
 import { open, readFile, rename, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { hexOf } from '@kv/member';
+import { hexOf } from '@kv/base';
 import type { ClusterId, MemberId } from '@kv/member';
 import { syncDirectoryWith } from '@kv/wire/disk';
 import { JoinError, type JoinRecord, type RecordStore } from './ports.js';

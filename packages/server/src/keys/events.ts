@@ -3,7 +3,7 @@
  * with the last event of that revision. A client that reconnects with `Last-Event-ID` therefore misses nothing, even if
  * it was cut off in the middle of a revision.
  */
-import { systemClock } from '@kv/member';
+import { systemClock } from '@kv/base';
 import { Event, Event_EventType, WatchCreateRequest, WatchResponse, watchService } from '@kv/proto';
 import { watchCancelReasons } from '@kv/proto/errors';
 import type { WatchRequest } from '@kv/proto';

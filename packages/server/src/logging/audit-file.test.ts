@@ -2,7 +2,8 @@ import type * as Fs from 'node:fs';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { silentLogger, type AuditRecord } from '@kv/member';
+import { silentLogger } from '@kv/base';
+import type { AuditRecord } from '@kv/member';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { openAuditFile } from './audit-file.js';
 

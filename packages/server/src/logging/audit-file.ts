@@ -15,7 +15,8 @@ import {
 } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { errorOf, type AuditLog, type AuditRecord, type Clock, type Logger } from '@kv/member';
+import { errorOf, type Clock, type Logger } from '@kv/base';
+import type { AuditLog, AuditRecord } from '@kv/member';
 import { systemText } from './sink.js';
 
 const FILE_BYTES_MAX: number = 100 * 1024 * 1024;

@@ -9,7 +9,7 @@
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
-import type { LogLevel } from '@kv/member';
+import type { LogLevel } from '@kv/base';
 
 export const JOURNAL_SOCKET = '/run/systemd/journal/stdout';
 

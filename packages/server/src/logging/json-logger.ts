@@ -1,6 +1,6 @@
 /** Implements `Logger` with the same line format as etcd. */
+import type { LogFields, Logger, LogLevel } from '@kv/base';
 import type { LoggingConfig } from './logging-settings.js';
-import type { LogFields, LogLevel, Logger } from '@kv/member';
 import { consoleLine, jsonLine } from './line.js';
 import { LogSampler } from './sampler.js';
 import { openSink } from './sink.js';

@@ -2,7 +2,7 @@
  * Formats one log line as etcd's logger (zap) does: as JSON, or tab-separated for the console. This file performs no
  * I/O.
  */
-import type { LogFields, LogLevel, LogValue } from '@kv/member';
+import type { LogFields, LogLevel, LogValue } from '@kv/base';
 import { redactUrls } from '@kv/wire';
 
 export interface LogLine {

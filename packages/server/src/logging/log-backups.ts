@@ -6,7 +6,7 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import { SteadyClock, type Clock } from '@kv/member';
+import { SteadyClock, type Clock } from '@kv/base';
 import { goParts, timeOf } from './rotation.js';
 import type { LogRotation } from './rotation.js';
 

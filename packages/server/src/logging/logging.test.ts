@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { LogFields } from '@kv/member';
+import type { LogFields } from '@kv/base';
 import { loggerTo, openLogger, shortPlace } from './json-logger.js';
 import { consoleLine, jsonLine, timestamp } from './line.js';
 import { LogSampler } from './sampler.js';

@@ -12,7 +12,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import type { Clock } from '@kv/member';
+import type { Clock } from '@kv/base';
 import { LogBackups } from './log-backups.js';
 import { backupName } from './rotation.js';
 import type { LogRotation } from './rotation.js';

@@ -2,7 +2,7 @@
  * Keeps a flood of identical log messages from filling the disk. As in zap, the first 100 lines with the same message
  * are written in each second, and after that every 100th.
  */
-import type { LogLevel } from '@kv/member';
+import type { LogLevel } from '@kv/base';
 
 const SECOND_MS = 1000;
 const FIRST = 100;

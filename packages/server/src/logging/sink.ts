@@ -3,8 +3,7 @@
  * the last line before an exit is not lost.
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { systemClock } from '@kv/member/ports';
-import type { LogLevel } from '@kv/member';
+import { systemClock, type LogLevel } from '@kv/base';
 import { JOURNAL_SOCKET, Journal } from './journal.js';
 import { RotatingFile } from './rotating-file.js';
 import type { LogRotation } from './rotation.js';

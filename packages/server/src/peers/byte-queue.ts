@@ -2,7 +2,7 @@
  * A queue of the chunks received from a socket, from which a decoder takes pieces of any size. A piece is copied only
  * if it spans several chunks.
  */
-import { bufferOver } from '@kv/member';
+import { bufferOver } from '@kv/base';
 import { invariant } from '@kv/wire';
 
 export class ByteQueue {

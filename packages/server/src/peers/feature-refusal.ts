@@ -2,8 +2,9 @@
  * Refuses a peer whose release lacks a feature that the cluster uses. The logs of both members tell the operator which
  * release to start.
  */
+import type { Logger } from '@kv/base';
 import { releaseWith } from '@kv/member';
-import type { Logger, MemberId } from '@kv/member';
+import type { MemberId } from '@kv/member';
 import type { LogThrottle } from './log-throttle.js';
 
 /** Returns the response text for the refused member, which writes it to its own log. */

@@ -2,6 +2,7 @@
  * Builds and checks the HTTP headers of requests between members. They identify the sender, the receiver, the cluster,
  * and the sender's version and features.
  */
+import { hexOf } from '@kv/base';
 import {
   CLUSTER_ID_HEADER,
   FIRST_SNAPSHOT_FORM,
@@ -9,7 +10,6 @@ import {
   IDENTITY_MISMATCH,
   SERVER_VERSION,
   featuresOfEtcd,
-  hexOf,
   identitiesDiffer,
   snapshotFormOf,
 } from '@kv/member';

@@ -5,7 +5,8 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { PeerError, errorOf, systemClock, type Clock } from '@kv/member';
+import { errorOf, systemClock, type Clock } from '@kv/base';
+import { PeerError } from '@kv/member';
 import { httpAgent } from '@kv/rpc/network';
 import { explainRefusal } from './certificate-refusal.js';
 import { collect } from './collect-body.js';

@@ -6,10 +6,11 @@
 import { request } from 'node:http';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { noMetrics, silentLogger, systemClock } from '@kv/base';
 import { EMPTY_CONF_STATE, toIndex, toTerm } from '@kv/raft';
 import type { Message, MsgSnap } from '@kv/raft';
 import { encodeMessage } from '@kv/raft/codec';
-import { noMetrics, PeerError, silentLogger, systemClock } from '@kv/member';
+import { PeerError } from '@kv/member';
 import type { ClusterId, MemberId, PeerReceiver } from '@kv/member';
 import { Listener } from '../transport/listener.js';
 import { HttpTransport } from './http-transport.js';

@@ -4,24 +4,21 @@
  * separate POST request.
  */
 import type { RequestListener } from 'node:http';
+import { hexOf, type Clock, type Logger, type Metrics, type Timer } from '@kv/base';
 import type { Message, MsgSnap } from '@kv/raft';
-import { CLUSTER_ID_HEADER, IDENTITY_HEADER, PeerError, PeerFeatures, hexOf } from '@kv/member';
+import { CLUSTER_ID_HEADER, IDENTITY_HEADER, PeerError, PeerFeatures } from '@kv/member';
 import type {
   BootstrapNetwork,
-  Clock,
   LocalMember,
-  Logger,
   LookupAnswer,
   LookupQuestion,
   MemberId,
   MemberRecord,
-  Metrics,
   PeerAnswer,
   PeerReceiver,
   PeerRequest,
   PeerTransport,
   SnapshotImage,
-  Timer,
 } from '@kv/member';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
 import { HttpClient } from './http-client.js';

@@ -1,6 +1,6 @@
 /** Tests when a stream that has ended is reopened, with a fake HTTP client that records the dials and a fake clock. */
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import type { ClusterId, MemberId } from '@kv/member';
 import { FakeClock } from '@kv/member/testing';
 import type { HttpClient, HttpStreamListener } from './http-client.js';

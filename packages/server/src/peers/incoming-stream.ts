@@ -3,9 +3,9 @@
  * is dialled again immediately. While the peer does not respond, the delay between further attempts grows up to a
  * limit.
  */
+import { errorOf, hexOf, type Clock, type LogFields, type Logger, type Timer } from '@kv/base';
 import type { Message } from '@kv/raft';
-import { errorOf, hexOf } from '@kv/member';
-import type { Clock, LocalMember, LogFields, Logger, MemberId, Timer } from '@kv/member';
+import type { LocalMember, MemberId } from '@kv/member';
 import { plainProxyOf } from './plain-proxy.js';
 import { AppendDecoder } from './append-codec.js';
 import { CLUSTER_ID_HINT, headersOf, mismatchIn, type ReceivedHeaders } from './headers.js';

@@ -3,7 +3,8 @@
  * with the reason, but not on every attempt.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { Logger, MemberId } from '@kv/member';
+import type { Logger } from '@kv/base';
+import type { MemberId } from '@kv/member';
 import { FakeClock } from '@kv/member/testing';
 import { LinkStatus } from './link-status.js';
 

@@ -2,7 +2,8 @@
  * Tracks whether a peer is connected and since when, and logs the changes with the messages that etcd's operators look
  * for (etcd v3.7.1 rafthttp/peer_status.go).
  */
-import type { Clock, Logger, MemberId } from '@kv/member';
+import type { Clock, Logger } from '@kv/base';
+import type { MemberId } from '@kv/member';
 import { NAME_NOT_ALLOWED } from '../tls/client-identity.js';
 import { CLOSED_AFTER_HANDSHAKE } from './certificate-refusal.js';
 import { CLUSTER_ID_HINT } from './headers.js';

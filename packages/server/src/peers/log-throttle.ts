@@ -2,7 +2,7 @@
  * Throttles log messages that would otherwise repeat with every connection attempt of a peer. Each is logged once, and
  * again after ten minutes if the problem persists.
  */
-import type { Clock } from '@kv/member';
+import type { Clock } from '@kv/base';
 
 const REPEAT_MS: number = 10 * 60_000;
 /**

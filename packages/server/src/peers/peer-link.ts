@@ -3,19 +3,11 @@
  * streams that the peer opens and this member sends on, and POST requests for messages while the peer has no stream
  * open.
  */
+import { errorOf, formatDuration, type Clock, type Logger } from '@kv/base';
 import type { Message, MsgSnap } from '@kv/raft';
-import {
-  PeerError,
-  encodeSnapshotBody,
-  errorOf,
-  formatDuration,
-  snapshotFormOf,
-  snapshotFormsOf,
-} from '@kv/member';
+import { PeerError, encodeSnapshotBody, snapshotFormOf, snapshotFormsOf } from '@kv/member';
 import type {
-  Clock,
   LocalMember,
-  Logger,
   MemberId,
   PeerAnswer,
   PeerFeatures,

@@ -1,6 +1,13 @@
 /** The metrics of the traffic between members, under etcd's metric names. */
-import { doublingBuckets, hexOf } from '@kv/member';
-import type { Counter, Gauge, Histogram, MemberId, Metrics } from '@kv/member';
+import {
+  doublingBuckets,
+  hexOf,
+  type Counter,
+  type Gauge,
+  type Histogram,
+  type Metrics,
+} from '@kv/base';
+import type { MemberId } from '@kv/member';
 
 /** Counts the bytes that this member exchanges with one peer. */
 export interface PeerBytes {

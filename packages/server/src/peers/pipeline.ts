@@ -2,9 +2,10 @@
  * Sends Raft messages as individual POST requests, which is the fallback while a peer has no stream open. The queue is
  * bounded: a message that does not fit is dropped and reported as lost.
  */
+import { errorOf } from '@kv/base';
 import type { Message } from '@kv/raft';
 import { encodeMessage } from '@kv/raft/codec';
-import { PeerError, errorOf } from '@kv/member';
+import { PeerError } from '@kv/member';
 import type { LocalMember } from '@kv/member';
 import { headersOf, namedFeaturesIn, seenHeaders } from './headers.js';
 import type { HttpClient } from './http-client.js';

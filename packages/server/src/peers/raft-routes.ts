@@ -1,16 +1,15 @@
 /** Serves the paths below `/raft` for other members: message streams, single messages, snapshots and probes. */
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import { errorOf, hexOf, type Clock } from '@kv/base';
 import {
   IDENTITY_HEADER,
   PeerError,
   SERVER_VERSION,
   decodeSnapshotBody,
-  errorOf,
-  hexOf,
   readMessage,
   snapshotFormsOf,
 } from '@kv/member';
-import type { Clock, LocalMember, MemberId, PeerReceiver } from '@kv/member';
+import type { LocalMember, MemberId, PeerReceiver } from '@kv/member';
 import { ChunkedBody } from './chunked-body.js';
 import { hasOurSnapshots, isMeantFor, memberIdOf, peerUrlsOf, snapshotFormIn } from './headers.js';
 import { collect } from './collect-body.js';

@@ -1,5 +1,5 @@
 /** Periodically measures the round-trip time to a peer, and compares its clock with ours (etcd v3.7.1 rafthttp/probing_status.go). */
-import type { Clock, Timer } from '@kv/member';
+import type { Clock, Timer } from '@kv/base';
 import type { HttpClient } from './http-client.js';
 import { PROBE_PERIOD_MS, PROBE_RETRY_MS, REQUEST_TIMEOUT_MS } from './limits.js';
 import type { UrlRotation } from './url-rotation.js';

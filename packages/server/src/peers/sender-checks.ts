@@ -3,8 +3,9 @@
  * and the features that it supports. A check that fails has already sent the refusal.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { CLUSTER_ID_HEADER, SERVER_VERSION, hexOf } from '@kv/member';
-import type { LocalMember, Logger, MemberId, PeerReceiver } from '@kv/member';
+import { hexOf, type Logger } from '@kv/base';
+import { CLUSTER_ID_HEADER, SERVER_VERSION } from '@kv/member';
+import type { LocalMember, MemberId, PeerReceiver } from '@kv/member';
 import { findRefusal } from './feature-refusal.js';
 import {
   CLUSTER_ID_HINT,

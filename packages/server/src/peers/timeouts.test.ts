@@ -1,6 +1,6 @@
 /** Tests the order of Node's event loop after a stall: first the timers that are due, then the sockets, then what `soon` has scheduled. */
 import { expect, it, vi } from 'vitest';
-import type { Clock } from '@kv/member';
+import type { Clock } from '@kv/base';
 import { afterReading, watchSilence } from './timeouts.js';
 
 function stallingClock(): { clock: Clock; stall: (ms: number, read?: () => void) => void } {

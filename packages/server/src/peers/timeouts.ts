@@ -2,7 +2,7 @@
  * Timeouts that do not blame a peer for a stall of this member. After a stall, Node runs the timers that are due before it reads the
  * sockets, so a plain timer would fire although the peer's data arrived long ago.
  */
-import type { Clock, Timer } from '@kv/member';
+import type { Clock, Timer } from '@kv/base';
 
 /** Calls `expired` after `delayMs`, but only once the event loop has read what has arrived by then. */
 export function afterReading(clock: Clock, delayMs: number, expired: () => void): Timer {

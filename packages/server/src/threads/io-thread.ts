@@ -2,9 +2,9 @@
 import { getHeapStatistics } from 'node:v8';
 import { workerData } from 'node:worker_threads';
 import type { MessagePort } from 'node:worker_threads';
+import type { Logger } from '@kv/base';
 import { CallForwarder, ThreadBudget } from '@kv/rpc';
 import type { ServiceDescription, Transport } from '@kv/rpc';
-import type { Logger } from '@kv/member/ports';
 import { notifyOwner, serveRequests } from '@kv/threads/worker';
 import { invariant } from '@kv/wire';
 import { webSocketListener } from '../gateway/websocket.js';

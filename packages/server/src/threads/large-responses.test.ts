@@ -10,7 +10,7 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import { RangeRequest, RangeResponse, RangeStreamResponse } from '@kv/proto';
 import { encodeMessage } from '@kv/proto/codec';
 import { MemoryBudget, RpcCode, RpcError, replyInParts } from '@kv/rpc';

@@ -2,7 +2,7 @@
  * The control messages between the main thread and an I/O thread. The calls of clients use a separate `MessagePort`.
  */
 import type { MessagePort } from 'node:worker_threads';
-import type { LogFields, LogLevel } from '@kv/member';
+import type { LogFields, LogLevel } from '@kv/base';
 import type { ServiceDescription } from '@kv/rpc';
 import type { ClientTransportOptions } from '../transport/http2-client-transport.js';
 import type { ListenerOptions } from '../transport/listener.js';

@@ -15,8 +15,7 @@ import {
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { isIPv4, isIPv6 } from 'node:net';
 import { join, resolve } from 'node:path';
-import { systemClock } from '@kv/member/ports';
-import type { Logger } from '@kv/member';
+import { systemClock, type Logger } from '@kv/base';
 import { systemText } from '../logging/sink.js';
 import { Tag, der } from './der.js';
 import { TlsError } from './tls-error.js';

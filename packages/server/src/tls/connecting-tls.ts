@@ -4,7 +4,7 @@
  */
 import { checkServerIdentity, createSecureContext } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
-import type { Logger } from '@kv/member';
+import type { Logger } from '@kv/base';
 import { systemAuthorities } from '@kv/rpc';
 import { NAME_NOT_ALLOWED } from './client-identity.js';
 import { TlsMaterial } from './tls-material.js';

@@ -5,8 +5,7 @@
 import type { Socket } from 'node:net';
 import { createServer } from 'node:tls';
 import type { Server, TLSSocket, TlsOptions } from 'node:tls';
-import { systemClock } from '@kv/member/ports';
-import type { Logger } from '@kv/member';
+import { systemClock, type Logger } from '@kv/base';
 import { refusalOf, verificationProblem } from './client-identity.js';
 import { addressProblem } from './remote-address.js';
 import { TlsMaterial, validityProblem } from './tls-material.js';

@@ -7,7 +7,7 @@ import type { KeyObject } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import type { SecureContextOptions } from 'node:tls';
-import type { Logger } from '@kv/member';
+import type { Logger } from '@kv/base';
 import { systemText } from '../logging/sink.js';
 import { certificateBlocks, trustEach } from './certificate-blocks.js';
 import { readRevocationList } from './revocation-list.js';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { afterEach, expect, it, vi } from 'vitest';
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import { bindingsOf, listenOn } from './bindings.js';
 import type { Binding } from './bindings.js';
 import { Listener } from './listener.js';

@@ -4,8 +4,7 @@
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { silentLogger } from '@kv/member';
-import type { LogFields } from '@kv/member';
+import { silentLogger, type LogFields } from '@kv/base';
 import { FakeClock } from '@kv/member/testing';
 import { MemoryBudget } from '@kv/rpc';
 import { expect, it, vi } from 'vitest';

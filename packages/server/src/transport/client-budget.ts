@@ -2,7 +2,7 @@
  * Creates the process-wide budget for memory held on behalf of clients, together with its timer, log messages and
  * metrics.
  */
-import type { Clock, Logger, Metrics } from '@kv/member';
+import type { Clock, Logger, Metrics } from '@kv/base';
 import { MemoryBudget } from '@kv/rpc';
 import type { BudgetHolder } from '@kv/rpc';
 

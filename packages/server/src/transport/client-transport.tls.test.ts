@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client, credentials } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { silentLogger } from '@kv/base';
 import type { Service } from '@kv/rpc';
 import { selfSigned } from '@kv/rpc/testing';
-import { silentLogger } from '@kv/member';
 import { clientTransport } from './client-transport.js';
 import { Listener } from './listener.js';
 

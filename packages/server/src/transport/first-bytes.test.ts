@@ -5,7 +5,7 @@
  */
 import { connect } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import { Listener } from './listener.js';
 import { echoTransport } from '../../test/echo-transport.js';
 

@@ -4,6 +4,7 @@
  * unsent bytes are counted.
  */
 import type { Metadata as GrpcMetadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import { systemClock } from '@kv/base';
 import { RpcCode, RpcError, StreamBuffer, openStreamAccount } from '@kv/rpc';
 import type {
   MemoryBudget,
@@ -15,7 +16,6 @@ import type {
   UnaryCall,
   UnaryHandler,
 } from '@kv/rpc';
-import { systemClock } from '@kv/member';
 import { etcdStatus, grpcStatus, rpcCodeOf, statusOf } from './grpc-js-status.js';
 import type { GrpcStatus } from './grpc-js-status.js';
 

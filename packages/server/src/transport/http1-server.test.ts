@@ -3,7 +3,7 @@
  * still work meanwhile. Raw sockets connect to a listener with a small budget, whose gateway calls test services.
  */
 import { afterEach, describe, expect, it } from 'vitest';
-import { silentLogger } from '@kv/member';
+import { silentLogger } from '@kv/base';
 import { InProcessCalls, MemoryBudget } from '@kv/rpc';
 import { gatewayHandler } from '../gateway/gateway.js';
 import { BIDI_PATHS } from '../gateway/routes.js';

@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Logger } from '@kv/member';
+import type { Logger } from '@kv/base';
 import type { MemoryBudget } from '@kv/rpc';
 import { wantsWebSocket } from '../gateway/websocket.js';
 import type { UpgradeListener } from '../gateway/websocket.js';

@@ -1,4 +1,5 @@
 /** Configures our own HTTP/2 gRPC transport to serve a member's clients, with the limits that the operator has set. */
+import type { Logger } from '@kv/base';
 import { Http2Transport, warmUp } from '@kv/rpc';
 import type {
   Backlog,
@@ -8,7 +9,6 @@ import type {
   TransportOptions,
 } from '@kv/rpc';
 import type { DaemonConfig } from '../config/daemon-config.js';
-import type { Logger } from '@kv/member';
 import type { ObserveMethod } from '../http/grpc-metrics.js';
 import type { HttpHandler } from '../http/exchange.js';
 import { webHandler } from '../http/http2.js';

@@ -12,9 +12,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
+import { silentLogger } from '@kv/base';
 import type { Transport } from '@kv/rpc';
 import { hasKeepAlive, showsKeepAlive } from '@kv/rpc/testing';
-import { silentLogger } from '@kv/member';
 import { Listener } from './listener.js';
 import type { ListenerOptions } from './listener.js';
 

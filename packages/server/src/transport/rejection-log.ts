@@ -1,7 +1,7 @@
 /** Logs the connections that a listener rejects, with etcd's message and at a limited rate. */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { LogFields, Logger } from '@kv/member';
+import type { LogFields, Logger } from '@kv/base';
 import { remoteAddressOf } from '@kv/rpc';
 import { NAME_NOT_ALLOWED } from '../tls/client-identity.js';
 import { CLOSED_BY_PEER, plainSocketOf } from '../tls/tls-acceptor.js';

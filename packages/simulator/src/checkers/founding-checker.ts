@@ -6,7 +6,8 @@
  * The checker does not read the members' responses. It looks at what a peer knew when the process asked it, so it is independent of the
  * protocol and of the code that decides.
  */
-import { foundingMemberId, hexOf, type BootstrapNetwork, type MemberId } from '@kv/member';
+import { hexOf } from '@kv/base';
+import { foundingMemberId, type BootstrapNetwork, type MemberId } from '@kv/member';
 import { dataDirOf } from '@kv/member/internals';
 import { logExists, readLog } from '@kv/wal';
 import type { FaultyDisk } from '@kv/wal/testing';

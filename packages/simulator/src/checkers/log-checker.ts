@@ -3,11 +3,11 @@
  * (log matching), and each entry must change exactly the keys that it changes in the naive store (state machine). A
  * divergence is reported immediately.
  */
+import { bufferOver } from '@kv/base';
 import { KeyValue } from '@kv/proto';
 import { InternalRaftRequest } from '@kv/proto/internal';
 import type { RequestResult } from '@kv/mvcc';
 import type { Entry } from '@kv/raft';
-import { bufferOver } from '@kv/member';
 import { usersAndRoles } from '@kv/member/internals';
 import { promised } from '../violation.js';
 import { AuthModel } from './auth-model.js';

@@ -2,7 +2,7 @@
  * The port through which the outcome simulation runs the real client library. The caller supplies the library, so that this package, which
  * is installed with `@kv/member`, does not depend on it.
  */
-import type { Clock } from '@kv/member';
+import type { Clock } from '@kv/base';
 import type { UnaryMethod } from '@kv/proto';
 import type { Transport } from '@kv/rpc/client';
 

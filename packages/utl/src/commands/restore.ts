@@ -1,5 +1,6 @@
 /** `snapshot restore`: a new member out of a backup. This file reads the arguments and reports; `restore-operation.ts` does the work. */
 import { join } from 'node:path';
+import { parseUrlList, silentLogger, systemClock, type Parsed } from '@kv/base';
 import { ExitCode, ExitError } from '@kv/ctl';
 import { Progress, toText } from '@kv/ctl/grammar';
 import {
@@ -7,11 +8,7 @@ import {
   defaultMemberConfig,
   findDifference,
   parseInitialCluster,
-  parseUrlList,
-  silentLogger,
-  systemClock,
   type MemberConfig,
-  type Parsed,
 } from '@kv/member';
 import { runOperation } from '@kv/mvcc/offline';
 import { addressOf } from '@kv/rpc/network';

@@ -1,7 +1,7 @@
 /** `wal dump`: what a log holds, for people who look for the cause of something. */
+import { hexOf } from '@kv/base';
 import { ExitCode } from '@kv/ctl';
 import { fromText } from '@kv/ctl/grammar';
-import { hexOf } from '@kv/member';
 import { InternalRaftRequest, Metadata } from '@kv/proto/internal';
 import { logExists, readLog } from '@kv/wal';
 import { failure, type UtilityCommand } from '../utility.js';

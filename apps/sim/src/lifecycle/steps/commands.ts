@@ -1,5 +1,6 @@
 /** Runs the real kvutl and the real takeover in this process, interrupts them, and checks what every refusal must satisfy. */
-import { errorOf, takeOver as takeOverMember, type MemberConfig } from '@kv/member';
+import { errorOf } from '@kv/base';
+import { takeOver as takeOverMember, type MemberConfig } from '@kv/member';
 import { SimulatedKill, withStepHook } from '@kv/mvcc/offline';
 import { run } from '@kv/utl';
 import { demand } from '../violation.js';

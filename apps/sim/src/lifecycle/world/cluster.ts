@@ -1,5 +1,6 @@
 /** A cluster of real members on a network of its own, together with the timeline that the model expects it to serve. */
-import { defaultMemberConfig, errorOf } from '@kv/member';
+import { errorOf } from '@kv/base';
+import { defaultMemberConfig } from '@kv/member';
 import type { InitialMember, Member, MemberConfig, Witness } from '@kv/member';
 import { MachineClock, MemberNetwork } from '@kv/member/testing';
 import { contentsOf, describeContents, type Write } from '../model/state.js';

@@ -2,9 +2,10 @@
 import { cpSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { ContinuousBackup, lineageFile, openTarget, runTrial } from '@kv/backup';
 import type { BackupParts } from '@kv/backup';
+import { errorOf, hexOf, noMetrics, type Logger } from '@kv/base';
 import { openStore } from '@kv/engine';
-import { errorOf, hexOf, Member, noMetrics } from '@kv/member';
-import type { Logger, MemberConfig, Witness } from '@kv/member';
+import { Member } from '@kv/member';
+import type { MemberConfig, Witness } from '@kv/member';
 import { Actor, ProcessClock } from '@kv/member/testing';
 import type { Host, MachineClock, MemberNetwork } from '@kv/member/testing';
 import { findingIn } from '@kv/simulator';

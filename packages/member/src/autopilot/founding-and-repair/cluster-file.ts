@@ -4,18 +4,10 @@
  * it a founder.
  */
 import { join } from 'node:path';
+import { fieldsOf, parseJson, textIn, textsIn } from '@kv/base';
 import type { FileSystem } from '@kv/wal';
 import { identityIn } from '../../ports/cluster-identity.js';
-import type { ClusterId, MemberId } from '../../ports/ids.js';
-import {
-  clusterIdIn,
-  fieldsOf,
-  idIn,
-  jsonWithIds,
-  parseJson,
-  textIn,
-  textsIn,
-} from '../../ports/json.js';
+import { clusterIdIn, idIn, jsonWithIds, type ClusterId, type MemberId } from '../../ports/ids.js';
 import { readSmallFile, replaceSmallFile } from '../../ports/small-file.js';
 
 export interface KnownCluster {

@@ -1,7 +1,7 @@
 /** The file `member/founding.json`, with which a strict founding survives a crash of any founder at any point. */
 import { join } from 'node:path';
+import { fieldsOf, parseJson, textIn, textsIn } from '@kv/base';
 import type { FileSystem } from '@kv/wal';
-import { fieldsOf, parseJson, textIn, textsIn } from '../../ports/json.js';
 import { readSmallFile, replaceSmallFile } from '../../ports/small-file.js';
 
 export interface FoundingRecord {

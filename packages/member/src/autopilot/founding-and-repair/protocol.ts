@@ -4,19 +4,10 @@
  * 0.3.0 ignores the fields that it does not know, so every later field is optional.
  */
 import { createHash } from 'node:crypto';
-import { textOf, utf8 } from '../../ports/buffer.js';
+import { fieldsOf, parseJson, textIn, textOf, textsIn, utf8 } from '@kv/base';
 import { identityIn } from '../../ports/cluster-identity.js';
 import type { Lost } from '../../ports/errors.js';
-import type { ClusterId, MemberId } from '../../ports/ids.js';
-import {
-  clusterIdIn,
-  fieldsOf,
-  idIn,
-  jsonWithIds,
-  parseJson,
-  textIn,
-  textsIn,
-} from '../../ports/json.js';
+import { clusterIdIn, idIn, jsonWithIds, type ClusterId, type MemberId } from '../../ports/ids.js';
 
 /** Takes a `RepairRequest`, and responds with a `RepairAnswer`. */
 export const REPAIR_PATH = '/kv/repair';

@@ -2,8 +2,8 @@
  * With `--autopilot`, the leader clears the NOSPACE alarms that members have raised, once every member has room again. It keeps no
  * state: the alarms themselves say who raised them (see `state/alarms.ts`), so a new leader simply continues.
  */
+import { hexOf } from '@kv/base';
 import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeAlarmDeactivation } from '../../requests/state-codec.js';
 import { automaticAlarmId } from '../../state/alarms.js';

@@ -2,9 +2,7 @@
  * Keeps this member's store below its quota with `--autopilot`: proposes the compactions that the policy asks for, and returns free
  * pages to the file system. Every member does so for its own store, because sizes and quotas can differ between members.
  */
-import { errorOf } from '../../ports/errors.js';
-import { formatDuration } from '../../ports/go-duration.js';
-import type { Counter } from '../../ports/metrics.js';
+import { errorOf, formatDuration, type Counter } from '@kv/base';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeCompact } from '../../requests/state-codec.js';
 import type { MemberContext } from '../../context/context.js';

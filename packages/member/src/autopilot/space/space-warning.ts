@@ -1,7 +1,6 @@
 /** Warns in the log and in metrics before the store reaches its quota, and names the prefixes that grow. It changes nothing. */
+import { formatDuration, loggedBytes } from '@kv/base';
 import type { Steps } from '@kv/mvcc';
-import { formatDuration } from '../../ports/go-duration.js';
-import { humanBytes } from '../../ports/human-bytes.js';
 import type { MemberContext } from '../../context/context.js';
 import type { Client, Scheduler } from '../../pipeline/fairness/scheduler.js';
 import { isReplaced } from '../../pipeline/status.js';
@@ -69,7 +68,7 @@ export class SpaceWarning {
       .slice(0, PREFIXES_LOGGED)
       .map(
         ({ name, sum, historyBytes }) =>
-          `${escaped(name)} +${humanBytes(sum)} (${humanBytes(historyBytes)} history)`,
+          `${escaped(name)} +${loggedBytes(sum)} (${loggedBytes(historyBytes)} history)`,
       );
     ports.logger.log('warn', 'the store is approaching its quota', {
       'used-bytes': now.usedBytes,

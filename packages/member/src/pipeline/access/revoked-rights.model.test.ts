@@ -5,6 +5,7 @@
  * More seeds: `KV_REVOKE_SEEDS=100 pnpm --filter @kv/member test src/pipeline/access/revoked-rights`.
  * Promise: private
  */
+import { silentLogger, type Logger } from '@kv/base';
 import {
   authService,
   kvService,
@@ -15,7 +16,6 @@ import {
 } from '@kv/proto';
 import type { UnaryMethod } from '@kv/proto';
 import { afterEach, expect, it } from 'vitest';
-import { silentLogger, type Logger } from '../../ports/logger.js';
 import type { SignedTokens, TokenClaims } from '../../ports/signed-tokens.js';
 import { FakeStreamCall, FakeUnaryCall, metadataOf } from '../../testing/fake-calls.js';
 import { MemoryCluster, type MemoryMember } from '../../testing/index.js';

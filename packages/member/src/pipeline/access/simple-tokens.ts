@@ -7,10 +7,9 @@
  * the memory for tokens is used up, the user who has the most tokens loses one that has not been used recently.
  */
 import type { AuthOperation, AuthState } from '@kv/auth';
+import type { Clock, Random } from '@kv/base';
 import { toIndex, type LogIndex } from '@kv/raft';
 import type { MemoryBudget } from '@kv/rpc';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
 import type { Caller } from '../../requests/caller.js';
 import type { AppliedIndex } from '../../replication/applied-index.js';
 import type { Login } from '../../requests/outcome.js';

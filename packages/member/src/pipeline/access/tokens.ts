@@ -2,9 +2,9 @@
  * The tokens that clients present in place of a password. One interface covers simple tokens, which members keep in
  * memory, and signed tokens.
  */
+import type { Clock } from '@kv/base';
 import type { Caller } from '../../requests/caller.js';
 import type { Login } from '../../requests/outcome.js';
-import type { Clock } from '../../ports/clock.js';
 import type { SignedTokens } from '../../ports/signed-tokens.js';
 
 /** Cancels a wait. Its callback is not called afterwards. */

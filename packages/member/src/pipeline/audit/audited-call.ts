@@ -2,12 +2,12 @@
  * Wraps a unary call and writes an audit record when it ends, if the method's audit rule asks for one or access control
  * refused the call.
  */
+import { counterFromInt64 } from '@kv/base';
 import { AuthEnableResponse } from '@kv/proto';
 import { replyInParts, RpcCode } from '@kv/rpc';
 import type { Metadata, PartialReply, Peer, RpcError, UnaryCall } from '@kv/rpc';
 import { WireReader } from '@kv/wire';
 import type { AuditLog } from '../../ports/audit.js';
-import { counterFromInt64 } from '../../ports/int64.js';
 import type { Caller, Identifiable } from '../caller.js';
 import { rpcErrorOf } from '../status.js';
 import { isRecorded, subjectsOf, type AuditRule } from './audit-rule.js';

@@ -2,9 +2,9 @@
  * Builds an audit record of bounded size. The bound is needed because any client can cause a record by sending a
  * request that is refused, and the client chooses the keys and names in it.
  */
+import { bufferOver } from '@kv/base';
 import { keyToBytes, type Key, type KeyRange } from '@kv/mvcc';
 import type { AuditedKey, AuditedKeys, AuditRecord } from '../../ports/audit.js';
-import { bufferOver } from '../../ports/buffer.js';
 import type { AuditSubjects } from './audit-rule.js';
 
 /**

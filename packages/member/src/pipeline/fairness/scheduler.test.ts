@@ -3,9 +3,9 @@
  * that advances a clock by its cost, in an event loop that the test turns by hand; a seed mixes clients, blocking, shedding and streams.
  * Promise: fair
  */
+import type { Clock } from '@kv/base';
 import { MemoryBudget, type Peer, type UnaryCall } from '@kv/rpc';
 import { describe, expect, it } from 'vitest';
-import type { Clock } from '../../ports/clock.js';
 import { FakeStreamCall, FakeUnaryCall, metadataOf } from '../../testing/fake-calls.js';
 import { rpcErrorOf } from '../status.js';
 import type { WorkKind } from './client-queues.js';

@@ -7,8 +7,8 @@
  * Raft, which runs in every iteration, never waits long. Nothing waits for a timer, so the thread is never idle while
  * there is work that it could do.
  */
+import type { Clock, Timer } from '@kv/base';
 import { acceptBursts, type MemoryBudget, type Peer, type UnaryCall } from '@kv/rpc';
-import type { Clock, Timer } from '../../ports/clock.js';
 import { ClientQueues, type Work, type WorkKind, type WorkQueue } from './client-queues.js';
 import { SLICE_MS, SliceLength } from './slice-length.js';
 

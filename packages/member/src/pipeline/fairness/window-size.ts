@@ -4,7 +4,7 @@
  * must wait. The right number is the smallest that keeps the main thread busy, so the window shrinks while the thread
  * has no time to spare, and grows gradually when it has.
  */
-import type { Clock } from '../../ports/clock.js';
+import type { Clock } from '@kv/base';
 
 /**
  * The most proposals in flight. It is enough for 40,000 writes a second between members that are 100 ms apart, and less

@@ -2,9 +2,8 @@
  * Receives the operations that the KV and Watch services have served, and passes them to the tallies of the calls of `Top.Traffic`
  * that are in progress. While there is none, a request pays for one comparison. Under load, only a random sample is counted.
  */
+import type { Clock, Random, Timer } from '@kv/base';
 import type { KeyRange } from '@kv/mvcc';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
 import type { Identifiable } from '../caller.js';
 import type { Activity, Tally } from './tally.js';
 

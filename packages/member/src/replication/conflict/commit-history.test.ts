@@ -1,7 +1,7 @@
 /** Goal: two outlines conflict only if their logs do, wherever they begin and end. Method: logs that are written as lists of terms. */
+import { utf8 } from '@kv/base';
 import { toIndex, toTerm } from '@kv/raft';
 import { expect, it } from 'vitest';
-import { utf8 } from '../../ports/buffer.js';
 import { CommitHistory } from './commit-history.js';
 
 /** The outline of a log with these terms, which begins at a snapshot after `from` entries. */

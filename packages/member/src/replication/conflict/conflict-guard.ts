@@ -5,12 +5,9 @@
  * A conflict does not say which side is the cluster. So it opens a dispute on both sides, which ends for a member once a leader has
  * continued its log for a while. A member for which that does not happen is reported. `tasks/integrity/DESIGN.md` has the argument.
  */
+import { hexOf, textOf, type Clock, type Logger } from '@kv/base';
 import type { Message, MsgApp, MsgAppResp, MsgSnap } from '@kv/raft';
-import { textOf } from '../../ports/buffer.js';
-import type { Clock } from '../../ports/clock.js';
 import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
-import type { Logger } from '../../ports/logger.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 import { PEERS_MAX } from '../rollback/peer-states.js';
 import { CommitHistory } from './commit-history.js';

@@ -3,9 +3,9 @@
  * file, and only if it leads up to that snapshot. So an old, missing or torn file merely shortens the history, and it needs no sync.
  */
 import { join } from 'node:path';
+import type { Logger } from '@kv/base';
 import { toIndex } from '@kv/raft';
 import type { FileSystem } from '@kv/wal';
-import type { Logger } from '../../ports/logger.js';
 import type { Storage } from '../../startup/storage.js';
 import { NoteFile } from '../note-file.js';
 import { CommitHistory } from './commit-history.js';

@@ -1,8 +1,8 @@
 /** How far a member's WAL has come, as far as its messages vouch for it. On a disk that keeps what was synced, this never goes back. */
+import { hexOf } from '@kv/base';
 import type { Message } from '@kv/raft';
 import type { StableLog } from '@kv/wal';
 import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
 
 export interface DurableState {
   readonly term: number;

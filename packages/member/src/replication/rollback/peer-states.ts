@@ -8,9 +8,9 @@
  * member's own state, and is ignored if the WAL has not reached that state.
  */
 import { join } from 'node:path';
+import type { Logger } from '@kv/base';
 import type { FileSystem } from '@kv/wal';
 import type { MemberId } from '../../ports/ids.js';
-import type { Logger } from '../../ports/logger.js';
 import { NoteFile } from '../note-file.js';
 import {
   decodeState,

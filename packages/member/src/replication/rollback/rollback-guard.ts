@@ -4,10 +4,10 @@
  *
  * Every Raft message passes through here. The guard remembers what each peer has vouched for, and sends that to the peer on every connection.
  */
+import { hexOf } from '@kv/base';
 import type { Message } from '@kv/raft';
 import type { StableLog } from '@kv/wal';
 import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 import {
   decodeState,

@@ -1,8 +1,8 @@
 /** Goal: a member whose Node has no zstd never agrees to compression. Method: clusters in memory, on a Node that seems to lack it. */
+import type { Logger } from '@kv/base';
 import { encodeFeatureSet, featureSetFormat } from '@kv/mvcc';
 import type * as mvcc from '@kv/mvcc';
 import { afterEach, expect, it, vi } from 'vitest';
-import type { Logger } from '../../ports/logger.js';
 import { MemoryCluster } from '../../testing/index.js';
 import { featuresToAnnounce, releaseWith, type FeatureSource } from '../features.js';
 

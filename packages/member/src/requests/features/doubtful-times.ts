@@ -6,10 +6,9 @@
  * The periods follow from the log entries alone, so all members have the same. They are one row of the bucket `meta`.
  * Older releases ignore that row and the additional fields of a mark, and record the same table as this one.
  */
+import { bufferOver, CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS, utf8 } from '@kv/base';
 import { doubtfulTimesKey, type BucketReader, type BucketWriter } from '@kv/mvcc';
 import type { RevisionTimes } from '@kv/mvcc';
-import { bufferOver, utf8 } from '../../ports/buffer.js';
-import { CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS } from '../../ports/steady-clock.js';
 
 /** Beyond this number, the two oldest periods are merged. */
 const PERIODS_MAX = 64;

@@ -2,10 +2,9 @@
  * The feature `repair`: the repair that is in progress, and the recent repairs of each member. Only the leader writes this state, and a new
  * leader resumes from it. `autopilot/founding-and-repair/` uses it, and `autopilot/DESIGN.md` has the safety argument.
  */
+import { textOf, utf8 } from '@kv/base';
 import { featureSetFormat, releaseOf, type TableName } from '@kv/mvcc';
-import { textOf, utf8 } from '../../ports/buffer.js';
-import type { MemberId } from '../../ports/ids.js';
-import { jsonWithIds } from '../../ports/json.js';
+import { jsonWithIds, type MemberId } from '../../ports/ids.js';
 import { defineEntry, defineFeature } from './define.js';
 import type { FeatureEntry, SwitchableFeature } from './feature.js';
 

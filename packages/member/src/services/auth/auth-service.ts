@@ -4,6 +4,7 @@
  * of the member's own state.
  */
 import { PermissionType, ROOT, type AuthState, type Permission as AuthPermission } from '@kv/auth';
+import { errorOf } from '@kv/base';
 import { keyToBytes, type MvccStore } from '@kv/mvcc';
 import {
   AuthEnableResponse,
@@ -18,7 +19,6 @@ import {
   type ResponseHeader,
 } from '@kv/proto';
 import type { UnaryCall, UnaryHandler } from '@kv/rpc';
-import { errorOf } from '../../ports/errors.js';
 import type { MemberRecord } from '../../ports/member-record.js';
 import type { AuthField } from '../../requests/auth-codec.js';
 import type { Command } from '../../requests/command.js';

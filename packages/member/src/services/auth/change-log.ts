@@ -3,7 +3,7 @@
  * passwords, hashes or tokens.
  */
 import type { AuthOperation } from '@kv/auth';
-import type { LogFields, Logger } from '../../ports/logger.js';
+import type { LogFields, Logger } from '@kv/base';
 
 const MESSAGES: Readonly<Record<AuthOperation['type'], string>> = {
   enable: 'enabled authentication',

@@ -4,8 +4,8 @@
  * the first one was counted. Clients on the same machine are exempt.
  */
 import { createHash } from 'node:crypto';
+import type { Clock } from '@kv/base';
 import type { MemoryBudget } from '@kv/rpc';
-import type { Clock } from '../../ports/clock.js';
 import { Allowance } from '../../pipeline/access/allowance.js';
 
 const FAILURES_MAX = 10;

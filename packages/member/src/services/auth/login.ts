@@ -10,9 +10,9 @@
  * ```
  */
 import type { AuthState } from '@kv/auth';
+import { errorOf } from '@kv/base';
 import { AuthenticateRequest, AuthenticateResponse } from '@kv/proto';
 import { RpcCode, RpcError, type BudgetAccount, type MemoryBudget, type UnaryCall } from '@kv/rpc';
-import { errorOf } from '../../ports/errors.js';
 import type { PasswordHasher } from '../../ports/passwords.js';
 import { AuthField, encodeAuthenticate } from '../../requests/auth-codec.js';
 import type { Login, Outcome } from '../../requests/outcome.js';

@@ -1,4 +1,5 @@
 /** The `etcdserverpb.Cluster` service: lists, adds, removes, updates and promotes members. */
+import { hexOf, parseEtcdUrl, utf8, type Clock, type Logger } from '@kv/base';
 import {
   MemberAddRequest,
   MemberAddResponse,
@@ -15,7 +16,6 @@ import type { Member, ResponseHeader } from '@kv/proto';
 import { provesNoEffect } from '@kv/proto/errors';
 import type { ConfChange } from '@kv/raft';
 import { RpcCode, RpcError, type UnaryCall } from '@kv/rpc';
-import type { Clock } from '../../ports/clock.js';
 import { addedMemberId } from '../../startup/identity.js';
 import { memberToJson, type MemberRecord } from '../../ports/member-record.js';
 import type { Membership } from '../../state/membership.js';
@@ -23,17 +23,13 @@ import type { Promotion, PromotionListener } from '../../tasks/membership/promot
 import type { Reconfiguration } from '../../tasks/membership/reconfiguration.js';
 import type { StrictProblem } from '../../pipeline/membership-failures.js';
 import { mayAdd, mayRemove, type StrictView } from '../../tasks/membership/strict-check.js';
-import { parseEtcdUrl } from '../../ports/url-list.js';
 import type { MemberId } from '../../ports/ids.js';
-import type { Logger } from '../../ports/logger.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
-import { utf8 } from '../../ports/buffer.js';
 import type { Identifiable } from '../../pipeline/caller.js';
 import { tokenOf } from '../../pipeline/access/identities.js';
 import { CallReader } from '../../pipeline/call-waiter.js';
 import type { Scheduler } from '../../pipeline/fairness/scheduler.js';
 import type { ResponseHeaders } from '../../context/header.js';
-import { hexOf } from '../../ports/int64.js';
 import { readRequest } from '../../pipeline/request-bytes.js';
 import { rpcErrorOf, type CallProblem } from '../../pipeline/status.js';
 

@@ -1,8 +1,8 @@
 /** `kv.admin.v1.Members`: asks all members for their version and progress, for a client that can reach only this one. */
+import { hexOf } from '@kv/base';
 import { MemberStatus_Kind as Kind, membersService, type MemberStatus } from '@kv/proto/members';
 import type { UnaryHandler } from '@kv/rpc';
 import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
 import type { MemberContext } from '../../context/context.js';
 import { readRequest } from '../../pipeline/request-bytes.js';
 import {

@@ -1,8 +1,7 @@
 /** The request by which a member asks another how far it has got: `GET /kv/status` on the peer port. etcd and release 0.2.0 lack it. */
+import { fieldsOf, hexOf } from '@kv/base';
 import { MemberStatus_Kind as Kind } from '@kv/proto/members';
 import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
-import { fieldsOf } from '../../ports/json.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 import { SERVER_VERSION } from '../../ports/version.js';
 import type { MemberContext } from '../../context/context.js';

@@ -1,5 +1,6 @@
 /** `kv.admin.v1.Features`: lists the features, and proposes the entries that disable and enable them. */
 import type { AuthState } from '@kv/auth';
+import { hexOf } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import {
   FeatureListRequest,
@@ -10,7 +11,6 @@ import {
   type FeatureStatus,
 } from '@kv/proto/features';
 import { RpcCode, RpcError, type UnaryCall, type UnaryHandler } from '@kv/rpc';
-import { hexOf } from '../../ports/int64.js';
 import type { MemberRecord } from '../../ports/member-record.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';

@@ -1,8 +1,8 @@
 /** `kv.admin.v1.History`: lists the changes of a key from the key index, and looks up the times of revisions. */
+import { bufferOver } from '@kv/base';
 import type { Key } from '@kv/mvcc';
 import { historyService } from '@kv/proto/history';
 import { RpcCode, RpcError, type UnaryCall, type UnaryHandler } from '@kv/rpc';
-import { bufferOver } from '../../ports/buffer.js';
 import { timeOf } from '../../requests/features/doubtful-times.js';
 import type { AuthParts } from '../../pipeline/access/assemble.js';
 import type { MemberContext } from '../../context/context.js';

@@ -1,6 +1,6 @@
 /** Decodes KV requests for the audit log: which keys a request refers to, and whether a transaction can write. */
+import { bufferOver } from '@kv/base';
 import type { KeyRange } from '@kv/mvcc';
-import { bufferOver } from '../../ports/buffer.js';
 import type { TxnCommand } from '../../requests/command.js';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn } from '../../requests/kv-codec.js';
 import { isReadOnly } from '../../state/txn.js';

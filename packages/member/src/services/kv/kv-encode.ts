@@ -3,6 +3,7 @@
  * its bytes are copied into the response as they are. The size is computed first, and everything is then written once
  * into a single buffer.
  */
+import { allocate, finished } from '@kv/base';
 import type { StoredKeyValue } from '@kv/mvcc';
 import { singleUse } from '@kv/rpc';
 import {
@@ -20,7 +21,6 @@ import type {
   TxnOpOutcome,
   TxnOutcome,
 } from '../../requests/outcome.js';
-import { allocate, finished } from '../../ports/buffer.js';
 import { bareHeaderSize, writeBareHeader, type ResponseHeaders } from '../../context/header.js';
 
 /**

@@ -2,6 +2,7 @@
  * The handlers of `etcdserverpb.KV`. Each validates its request, then proposes it to the log or reads the store, and
  * responds.
  */
+import { bufferOver } from '@kv/base';
 import type { StreamCall, UnaryCall } from '@kv/rpc';
 import { assertNever, invariant, unreachable } from '@kv/wire';
 import { withoutKey, type TxnCommand, type TxnOp } from '../../requests/command.js';
@@ -13,7 +14,6 @@ import type { CompactionDriver } from '../../tasks/compaction/driver.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { RequestMetrics } from '../../replication/request-metrics.js';
-import { bufferOver } from '../../ports/buffer.js';
 import { CallReader, CallWaiter, type AnswerOutcome } from '../../pipeline/call-waiter.js';
 import type { KeyAccess } from '../../pipeline/access/key-access.js';
 import type { ProposalRenewal } from '../../pipeline/access/renewed-proposal.js';

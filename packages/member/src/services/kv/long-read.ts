@@ -2,11 +2,11 @@
  * Runs one read in steps, no faster than its client receives the response. It owns the pinned revisions and the memory
  * that the read holds between steps, and releases them however the read ends.
  */
+import type { Timer } from '@kv/base';
 import { WorkMeter } from '@kv/mvcc';
 import type { FixedView, Pin, ReaderMemory, Steps } from '@kv/mvcc';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { BudgetAccount, UnaryCall } from '@kv/rpc';
-import type { Timer } from '../../ports/clock.js';
 import {
   COMPACTION_HOLD_MS_MAX,
   KEPT_BYTES_MAX,

@@ -1,7 +1,7 @@
 /** The warning about a slow request names the client and the keys, and never a value. Method: a member for which every request is slow. */
+import type { LogFields } from '@kv/base';
 import { kvService } from '@kv/proto';
 import { expect, it } from 'vitest';
-import type { LogFields } from '../../ports/logger.js';
 import { MemoryMember } from '../../testing/index.js';
 import { put, range } from '../../testing/requests.js';
 

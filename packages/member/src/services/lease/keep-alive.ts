@@ -3,12 +3,12 @@
  * works in both directions: no request is handled while the client is not reading its responses, and the stream is
  * paused while {@link WAITING_MAX} requests are queued.
  */
+import { int64FromCounter } from '@kv/base';
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '@kv/proto';
 import type { LeaseId } from '@kv/lease';
 import type { StreamCall } from '@kv/rpc';
 import type { KeyAccess } from '../../pipeline/access/key-access.js';
 import type { ResponseHeaders } from '../../context/header.js';
-import { int64FromCounter } from '../../ports/int64.js';
 import { readRequest } from '../../pipeline/request-bytes.js';
 import { rpcErrorOf, type CallProblem } from '../../pipeline/status.js';
 import type { LeaseQuestions } from '../../tasks/leases/lease-questions.js';

@@ -2,6 +2,7 @@
  * The `etcdserverpb.Lease` service. Grants and revocations go through the Raft log. Renewals and remaining TTLs are
  * served from the leader's memory.
  */
+import { counterFromInt64, int64FromCounter } from '@kv/base';
 import type { LeaseId } from '@kv/lease';
 import { keyToBytes } from '@kv/mvcc';
 import type { MvccStore } from '@kv/mvcc';
@@ -29,7 +30,6 @@ import type { RequestIds } from '../../requests/request-id.js';
 import { CallWaiter, type AnswerOutcome } from '../../pipeline/call-waiter.js';
 import type { ResponseHeaders } from '../../context/header.js';
 import type { KeyedWrites } from '../../pipeline/keyed-writes.js';
-import { counterFromInt64, int64FromCounter } from '../../ports/int64.js';
 import { readRequest } from '../../pipeline/request-bytes.js';
 import { responseTooLarge, quotaError, rpcErrorOf } from '../../pipeline/status.js';
 

@@ -15,8 +15,8 @@
  * request of this member that uses it has ended, so that such a request keeps its position.
  */
 import type { AuthState } from '@kv/auth';
+import type { Clock, Timer } from '@kv/base';
 import { TxnRequest } from '@kv/proto';
-import type { Clock, Timer } from '../../ports/clock.js';
 import type { Proposer } from '../../replication/proposer.js';
 import { RequestField } from '../../requests/entry-codec.js';
 import { memberItself } from '../../pipeline/caller.js';

@@ -1,6 +1,6 @@
 /** Builds the parts that the Lock and Election services share. Both are implemented by in-process calls to the member's other services. */
+import { errorOf } from '@kv/base';
 import { InProcessCalls, type Service } from '@kv/rpc';
-import { errorOf } from '../../ports/errors.js';
 import type { MemberContext } from '../../context/context.js';
 import { AbandonedPositions } from './abandoned-positions.js';
 import type { LockServiceParts } from './lock-service.js';

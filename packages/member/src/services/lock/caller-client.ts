@@ -3,6 +3,7 @@
  * requests. It passes on the caller's metadata and peer, so each request is authorized as if the caller had made it.
  * etcd embeds a whole client for this (etcd v3.7.1 server/etcdserver/api/v3client).
  */
+import { errorOf } from '@kv/base';
 import {
   kvService,
   RangeRequest,
@@ -14,7 +15,6 @@ import {
 } from '@kv/proto';
 import { RpcCode, RpcError, consume, openStreamAccount } from '@kv/rpc';
 import type { InProcessCalls, MemoryBudget, StreamCall, UnaryCall } from '@kv/rpc';
-import { errorOf } from '../../ports/errors.js';
 import { failedWith, rpcErrorOf } from '../../pipeline/status.js';
 
 /**

@@ -2,6 +2,7 @@
  * The steps that locks and elections share: joining a wait queue, waiting to reach its head, and leaving it after a
  * failure.
  */
+import { utf8 } from '@kv/base';
 import {
   Event_EventType,
   kvService,
@@ -17,7 +18,6 @@ import {
   type ResponseHeader,
   type TxnResponse,
 } from '@kv/proto';
-import { utf8 } from '../../ports/buffer.js';
 import type { AbandonedPositions, KeyClaim } from './abandoned-positions.js';
 import type { CallerClient } from './caller-client.js';
 import { createdAt, firstOf, type WaitQueue, type Position } from './wait-queue.js';

@@ -2,6 +2,7 @@
  * The wait queue of a lock or an election: the keys under one name, each attached to a lease. The key with the lowest
  * create revision holds the lock or leads the election (etcd v3.7.1 client/v3/concurrency/key.go).
  */
+import { utf8 } from '@kv/base';
 import {
   Compare,
   Compare_CompareResult,
@@ -13,7 +14,6 @@ import {
   TxnRequest,
   type RangeRequest,
 } from '@kv/proto';
-import { utf8 } from '../../ports/buffer.js';
 
 /**
  * A position in a wait queue: a key and its create revision. A key that is deleted and created again is a different

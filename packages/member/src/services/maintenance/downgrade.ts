@@ -3,10 +3,10 @@
  * records the target version in the Raft log. The version monitor then lowers the cluster version, and the storage
  * version follows that.
  */
+import type { Logger } from '@kv/base';
 import { DowngradeRequest_DowngradeAction as Action, DowngradeResponse } from '@kv/proto';
 import type { DowngradeRequest } from '@kv/proto';
 import type { UnaryCall } from '@kv/rpc';
-import type { Logger } from '../../ports/logger.js';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeDowngradeSet } from '../../requests/state-codec.js';
 import type { Membership } from '../../state/membership.js';

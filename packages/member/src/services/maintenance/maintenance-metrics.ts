@@ -1,12 +1,16 @@
 /** Metrics for the duration of a member's maintenance operations: hashes, snapshots and defragmentation. */
-import type { Clock } from '../../ports/clock.js';
-import { formatDuration } from '../../ports/go-duration.js';
-import { silentLogger } from '../../ports/logger.js';
-import type { Logger } from '../../ports/logger.js';
+import {
+  doublingBuckets,
+  formatDuration,
+  silentLogger,
+  type Clock,
+  type Gauge,
+  type Histogram,
+  type Logger,
+  type Metrics,
+} from '@kv/base';
 import { sizeFields } from '../../tasks/compaction/size-fields.js';
 import type { BackendSize } from '../../tasks/compaction/size-fields.js';
-import { doublingBuckets } from '../../ports/metric-buckets.js';
-import type { Gauge, Histogram, Metrics } from '../../ports/metrics.js';
 
 export class MaintenanceMetrics {
   readonly #clock: Clock;

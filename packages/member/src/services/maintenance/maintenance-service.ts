@@ -2,6 +2,7 @@
  * The `etcdserverpb.Maintenance` service: status, alarms, defragmentation, hashes, snapshots, leadership transfer and
  * downgrade. Most of its methods concern only the member that receives the request.
  */
+import { counterFromInt64, errorOf, int64FromCounter, type Clock, type Logger } from '@kv/base';
 import type { MvccStore, SlicedTask } from '@kv/mvcc';
 import {
   AlarmRequest,
@@ -28,9 +29,7 @@ import { RequestField } from '../../requests/entry-codec.js';
 import type { StoredAlarmType } from '../../requests/command.js';
 import { alarmOfWire, encodeAlarmDeactivation, wireAlarmOf } from '../../requests/state-codec.js';
 import type { Quota } from '../../state/quota.js';
-import type { Clock } from '../../ports/clock.js';
 import type { Membership } from '../../state/membership.js';
-import { errorOf } from '../../ports/errors.js';
 import type { MemberId } from '../../ports/ids.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Proposer } from '../../replication/proposer.js';
@@ -38,8 +37,6 @@ import { SERVER_VERSION } from '../../ports/version.js';
 import { CallWaiter, type AnswerOutcome } from '../../pipeline/call-waiter.js';
 import { downgrade } from './downgrade.js';
 import type { ResponseHeaders } from '../../context/header.js';
-import { counterFromInt64, int64FromCounter } from '../../ports/int64.js';
-import type { Logger } from '../../ports/logger.js';
 import type { CompactionDriver } from '../../tasks/compaction/driver.js';
 import type { MaintenanceMetrics } from './maintenance-metrics.js';
 import { draftRequest, readRequest } from '../../pipeline/request-bytes.js';

@@ -2,10 +2,10 @@
  * The snapshot of a member that has withdrawn. The usual way opens the store's file by name in a worker thread and writes a file beside it,
  * which is impossible once the folder is gone. This one reads the open store on the main thread, which has little else to do by then.
  */
+import type { Clock } from '@kv/base';
 import { MvccStore } from '@kv/mvcc';
 import { streamContents } from '@kv/snapshot';
 import { invariant } from '@kv/wire';
-import type { Clock } from '../../ports/clock.js';
 import type { SnapshotSource } from './snapshot-stream.js';
 
 /** The store must not change any more. */

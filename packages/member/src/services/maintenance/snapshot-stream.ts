@@ -4,14 +4,11 @@
  * is converted while it is sent, and compaction waits meanwhile.
  */
 import { createHash } from 'node:crypto';
+import { errorOf, int64FromCounter, type Clock, type Logger, type Timer } from '@kv/base';
 import type { ImageForm, StoreImage } from '@kv/mvcc';
 import { SnapshotResponse } from '@kv/proto';
 import { databaseImage } from '@kv/snapshot';
 import { freeBytes, RpcCode, RpcError, singleUse, type StreamCall } from '@kv/rpc';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { errorOf } from '../../ports/errors.js';
-import { int64FromCounter } from '../../ports/int64.js';
-import type { Logger } from '../../ports/logger.js';
 import { READER_STALL_MS } from '../../ports/request-limits.js';
 
 /** The size of a snapshot chunk, which equals etcd's snapshotSendBufferSize. */

@@ -1,8 +1,8 @@
 /** `kv.admin.v1.Top`: counts this member's traffic for a requested time, and measures the space of prefixes. */
+import type { Timer } from '@kv/base';
 import { keyToBytes, type Key, type Steps } from '@kv/mvcc';
 import { topService, type KeyGrouping } from '@kv/proto/top';
 import { RpcCode, RpcError, type UnaryCall, type UnaryHandler } from '@kv/rpc';
-import type { Timer } from '../../ports/clock.js';
 import type { AuthParts } from '../../pipeline/access/assemble.js';
 import type { Identifiable } from '../../pipeline/caller.js';
 import type { MemberContext } from '../../context/context.js';

@@ -2,6 +2,7 @@
  * The `etcdserverpb.Watch` service. Each gRPC call owns one stream of the watch hub, and sends that stream's responses
  * as fast as the client reads them.
  */
+import { counterFromInt64, type Clock, type Metrics, type Random, type Timer } from '@kv/base';
 import { WatchCreateRequest_FilterType, WatchRequest } from '@kv/proto';
 import type { WatchCreateRequest as WireCreateRequest } from '@kv/proto';
 import { keyFromBytes } from '@kv/mvcc';
@@ -10,17 +11,13 @@ import { singleUse } from '@kv/rpc';
 import type { MemoryBudget, RpcError, StreamHandler } from '@kv/rpc';
 import { watchId, type WatchCreateRequest, type WatchResponse, type WatchStream } from '@kv/watch';
 import { keyRangeOf } from '../../requests/kv-codec.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
 import type {
   AccessedWatch,
   WatchAccess,
   WatchingCall,
 } from '../../pipeline/access/watch-access.js';
 import type { WatchEngine } from '../../tasks/watches/watch-engine.js';
-import type { Metrics } from '../../ports/metrics.js';
 import type { ResponseHeaders } from '../../context/header.js';
-import { counterFromInt64 } from '../../ports/int64.js';
 import { readRequest } from '../../pipeline/request-bytes.js';
 import type { Traffic } from '../../pipeline/traffic/traffic.js';
 import { WatchAccount, WatchBudget, type BudgetedWatch } from '../../tasks/watches/watch-budget.js';

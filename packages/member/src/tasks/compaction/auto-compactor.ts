@@ -2,11 +2,10 @@
  * Automatic compaction of the store's history, by age or by number of revisions. Only the leader proposes these
  * compactions.
  */
+import type { Clock, Logger } from '@kv/base';
 import { assertNever } from '@kv/wire';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeCompact } from '../../requests/state-codec.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Logger } from '../../ports/logger.js';
 import type { AutoCompaction } from '../../ports/member-config.js';
 import type { Proposer } from '../../replication/proposer.js';
 import { EagerCompactor } from './eager.js';

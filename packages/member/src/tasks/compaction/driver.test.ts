@@ -1,7 +1,6 @@
 /** Goal: a compaction goes no faster than checkpoints write its changes, and a log that cannot be emptied does not stop it. */
 import { expect, it, vi } from 'vitest';
-import { silentLogger } from '../../ports/logger.js';
-import { noMetrics } from '../../ports/metrics.js';
+import { noMetrics, silentLogger } from '@kv/base';
 import { FakeClock } from '../../testing/time/fake-clock.js';
 import { CompactionDriver } from './driver.js';
 

@@ -3,12 +3,17 @@
  * entries, and pauses after each slice. Compactions run one after another, and a client that asked for a physical
  * compaction waits until none is left.
  */
+import {
+  doublingBuckets,
+  formatDuration,
+  type Clock,
+  type Gauge,
+  type Histogram,
+  type Logger,
+  type Metrics,
+  type Timer,
+} from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { formatDuration } from '../../ports/go-duration.js';
-import type { Logger } from '../../ports/logger.js';
-import { doublingBuckets } from '../../ports/metric-buckets.js';
-import type { Gauge, Histogram, Metrics } from '../../ports/metrics.js';
 import { sizeFields } from './size-fields.js';
 
 export interface CompactionDriverOptions {

@@ -2,7 +2,7 @@
  * Automatic compaction that retains a number of revisions, for a process that may run only briefly. etcd's two compactors first act after
  * minutes, so they would never compact the store of a command-line tool.
  */
-import type { Timer } from '../../ports/clock.js';
+import type { Timer } from '@kv/base';
 import type { AutoCompactor, CompactorPorts } from './auto-compactor.js';
 
 const INTERVAL_MS = 1000;

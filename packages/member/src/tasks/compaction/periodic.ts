@@ -2,7 +2,7 @@
  * Automatic compaction that retains the history of a period. It samples the store's revision at regular intervals, and
  * compacts at the revision sampled one period ago (etcd v3.7.1 server/etcdserver/api/v3compactor/periodic.go).
  */
-import type { Timer } from '../../ports/clock.js';
+import type { Timer } from '@kv/base';
 import type { AutoCompactor, CompactorPorts } from './auto-compactor.js';
 
 const HOUR_MS = 3_600_000;

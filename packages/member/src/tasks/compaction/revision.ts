@@ -2,7 +2,7 @@
  * Automatic compaction that retains a number of revisions. Every five minutes, it compacts at the current revision
  * minus that number (etcd v3.7.1 server/etcdserver/api/v3compactor/revision.go).
  */
-import type { Timer } from '../../ports/clock.js';
+import type { Timer } from '@kv/base';
 import type { AutoCompactor, CompactorPorts } from './auto-compactor.js';
 
 const INTERVAL_MS = 300_000;

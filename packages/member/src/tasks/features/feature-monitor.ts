@@ -3,12 +3,10 @@
  * supports them. That includes learners and members that are unreachable. Until then the cluster runs without the
  * feature, and a log line names the members that it waits for. A feature that an operator has disabled stays disabled.
  */
+import { hexOf, type Clock, type Logger, type Timer } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import type { Term } from '@kv/raft';
-import type { Clock, Timer } from '../../ports/clock.js';
 import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
-import type { Logger } from '../../ports/logger.js';
 import type { MemberRecord } from '../../ports/member-record.js';
 import type { Proposer } from '../../replication/proposer.js';
 import { encodeNumber } from '../../requests/feature-codec.js';

@@ -11,13 +11,11 @@
  * that in a log entry which etcd can apply.
  * 3. Each member checkpoints its store after that entry, so that `kvutl export` finds the result even after a crash.
  */
+import { bufferOver, hexOf, type Clock, type Timer } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import { toIndex, type LogIndex } from '@kv/raft';
 import type { StableLog } from '@kv/wal';
-import { bufferOver } from '../../ports/buffer.js';
-import type { Clock, Timer } from '../../ports/clock.js';
 import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
 import type { MemberRecord } from '../../ports/member-record.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 import type { Replica } from '../../replication/replica.js';

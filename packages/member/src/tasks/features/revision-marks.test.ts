@@ -2,12 +2,11 @@
  * Tests revision marks, the log entries that record when revisions were written. The cluster's data format was raised
  * by adding users, although not every member supports marks. A mark would crash an etcd member.
  */
+import { bufferOver, silentLogger } from '@kv/base';
 import type { Revision } from '@kv/mvcc';
 import { toTerm } from '@kv/raft';
 import { expect, it } from 'vitest';
-import { bufferOver } from '../../ports/buffer.js';
 import type { RequestSequence } from '../../ports/ids.js';
-import { silentLogger } from '../../ports/logger.js';
 import { featuresUsedIn } from '../../requests/features.js';
 import { FakeClock } from '../../testing/time/fake-clock.js';
 import { RevisionMarks } from './revision-marks.js';

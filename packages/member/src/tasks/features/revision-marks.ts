@@ -6,11 +6,16 @@
  * A mark also reports a jump of the leader's clock, so that lookups refuse the times around it. An idle leader proposes
  * a mark only to begin, extend or end such a doubtful period.
  */
+import {
+  CLOCK_SETTLE_MS,
+  SteadyClock,
+  type Clock,
+  type ClockReading,
+  type Logger,
+  type Timer,
+} from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import type { Term } from '@kv/raft';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { Logger } from '../../ports/logger.js';
-import { CLOCK_SETTLE_MS, SteadyClock, type ClockReading } from '../../ports/steady-clock.js';
 import type { Proposer } from '../../replication/proposer.js';
 import { isReadyFor, revisionTimes, type FeatureSource } from '../../requests/features.js';
 import {

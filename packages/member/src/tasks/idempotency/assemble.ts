@@ -1,5 +1,5 @@
 /** Builds the parts for writes with an idempotency key, and registers their metrics. */
-import type { Metrics } from '../../ports/metrics.js';
+import type { Metrics } from '@kv/base';
 import type { KeptResults, ResultCounts } from '../../state/kept-results.js';
 import type { MemberContext } from '../../context/context.js';
 import { KeyedWrites } from '../../pipeline/keyed-writes.js';

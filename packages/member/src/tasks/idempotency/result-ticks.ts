@@ -3,10 +3,9 @@
  * clock by the monotonic time that has passed since this member saw the clock's present value, so a wrong wall clock or a change of leader
  * cannot expire a result early. While no results are kept there are no ticks, and an idle cluster writes nothing.
  */
+import type { Clock, Random, Timer } from '@kv/base';
 import type { Term } from '@kv/raft';
-import type { Clock, Timer } from '../../ports/clock.js';
 import type { MemberConfig } from '../../ports/member-config.js';
-import type { Random } from '../../ports/random.js';
 import type { Proposer } from '../../replication/proposer.js';
 import { encodeResultsTick, RESULTS_TICK_FIELD } from '../../requests/features/idempotency-keys.js';
 import type { KeptResults } from '../../state/kept-results.js';

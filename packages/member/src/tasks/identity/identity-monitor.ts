@@ -3,11 +3,10 @@
  * its identity, so a cluster in which all members have it sends nothing. From these reports, the leader repeats the identity
  * for members that lack it, or creates one if no member has any. `replication/DESIGN.md` ("The identity of a founding") has the argument.
  */
+import type { Gauge, Timer } from '@kv/base';
 import { toTerm, type Term } from '@kv/raft';
-import type { Timer } from '../../ports/clock.js';
 import { newIdentity, NO_IDENTITY } from '../../ports/cluster-identity.js';
 import type { MemberId } from '../../ports/ids.js';
-import type { Gauge } from '../../ports/metrics.js';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeIdentitySet, memberListOf } from '../../requests/identity-codec.js';
 import { handlesIdentity } from '../../state/cluster-identity.js';

@@ -2,11 +2,9 @@
  * The exchange by which two connected members tell each other their identities: `POST /kv/identity` on the peer port, with
  * JSON in both directions. It is sent only to peers that are known to have this path.
  */
-import { textOf, utf8 } from '../../ports/buffer.js';
+import { fieldsOf, hexOf, parseJson, textOf, utf8 } from '@kv/base';
 import { identityIn } from '../../ports/cluster-identity.js';
-import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
-import { fieldsOf, idIn, parseJson } from '../../ports/json.js';
+import { idIn, type MemberId } from '../../ports/ids.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 
 export const IDENTITY_PATH = '/kv/identity';

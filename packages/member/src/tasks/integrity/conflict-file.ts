@@ -3,9 +3,9 @@
  * member. It is separate from `finding.json`, because that file makes older releases repair the member.
  */
 import { join } from 'node:path';
+import { fieldsOf, parseJson, textIn } from '@kv/base';
 import type { FileSystem } from '@kv/wal';
-import type { MemberId } from '../../ports/ids.js';
-import { fieldsOf, idIn, jsonWithIds, parseJson, textIn } from '../../ports/json.js';
+import { idIn, jsonWithIds, type MemberId } from '../../ports/ids.js';
 import { hasFile, readSmallFile, replaceSmallFile } from '../../ports/small-file.js';
 
 export class ConflictFile {

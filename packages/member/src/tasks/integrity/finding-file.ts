@@ -1,11 +1,9 @@
 /** The file `member/finding.json`, which keeps a member that has stopped because of a finding from starting again. */
 import { join } from 'node:path';
+import { fieldsOf, hexOf, parseJson, type Logger } from '@kv/base';
 import type { FileSystem } from '@kv/wal';
 import { DamageError, type Lost } from '../../ports/errors.js';
 import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
-import { fieldsOf, parseJson } from '../../ports/json.js';
-import type { Logger } from '../../ports/logger.js';
 import { readSmallFile, replaceSmallFile } from '../../ports/small-file.js';
 import { FINDING_TEXTS, findingIn, type Finding } from './finding.js';
 

@@ -1,5 +1,5 @@
 /** The kinds of damage that a member can find in itself, with what is logged about each. */
-import { fieldsOf } from '../../ports/json.js';
+import { fieldsOf } from '@kv/base';
 
 /**
  * - `damaged`: the scrub has found a checksum that does not match, or a record is missing.

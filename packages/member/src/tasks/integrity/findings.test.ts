@@ -1,9 +1,8 @@
 /** Goal: each message about damage gives one remedy, and with `--autopilot` that is never a removal. */
+import { noMetrics, silentLogger } from '@kv/base';
 import { FaultyDisk } from '@kv/wal/testing';
 import { expect, it, vi } from 'vitest';
 import type { MemberId } from '../../ports/ids.js';
-import { silentLogger } from '../../ports/logger.js';
-import { noMetrics } from '../../ports/metrics.js';
 import { FindingFile } from './finding-file.js';
 import { Findings } from './findings.js';
 

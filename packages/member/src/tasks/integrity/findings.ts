@@ -2,10 +2,8 @@
  * The current finding about each member, which is logged when it appears and exported as a metric while it lasts. A member that has stopped
  * serves no metrics, so its peers keep what it last reported.
  */
+import { hexOf, type Gauge, type Logger, type Metrics } from '@kv/base';
 import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
-import type { Logger } from '../../ports/logger.js';
-import type { Gauge, Metrics } from '../../ports/metrics.js';
 import { FINDING_TEXTS, remedyFor, type Finding } from './finding.js';
 
 export class Findings {

@@ -2,11 +2,9 @@
  * Acts on what the comparison, the scrub and the guards against rollbacks and conflicts find: it reports each finding, and takes the member out of service when
  * that is called for. DESIGN.md has the rules and the reasons.
  */
-import type { Clock, Timer } from '../../ports/clock.js';
-import { DamageError, errorOf } from '../../ports/errors.js';
+import { errorOf, type Clock, type Gauge, type Logger, type Metrics, type Timer } from '@kv/base';
+import { DamageError } from '../../ports/errors.js';
 import type { MemberId } from '../../ports/ids.js';
-import type { Logger } from '../../ports/logger.js';
-import type { Gauge, Metrics } from '../../ports/metrics.js';
 import type { ConflictGuard } from '../../replication/conflict/conflict-guard.js';
 import type { Comparison } from './comparison.js';
 import type { ConflictFile } from './conflict-file.js';

@@ -2,11 +2,9 @@
  * The exchange by which members compare their stores and report findings: `POST /kv/integrity` on the peer port, with JSON in both
  * directions. It is sent only to peers that are known to have this path.
  */
+import { fieldsOf, hexOf, parseJson, textIn, textOf, utf8 } from '@kv/base';
 import type { ContentSummary } from '@kv/mvcc';
-import { textOf, utf8 } from '../../ports/buffer.js';
-import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
-import { fieldsOf, idIn, parseJson, textIn } from '../../ports/json.js';
+import { idIn, type MemberId } from '../../ports/ids.js';
 import type { PeerRequest, PeerTransport } from '../../ports/peer-transport.js';
 import { findingIn, type Finding, type FindingKind } from './finding.js';
 

@@ -2,12 +2,17 @@
  * Runs the scrub, which reads and verifies the whole store in the background, so that damage is found in data that no client reads. It takes
  * about 1 % of the main thread's time while a pass runs.
  */
+import {
+  errorOf,
+  formatDuration,
+  type Clock,
+  type Counter,
+  type Gauge,
+  type Logger,
+  type Metrics,
+  type Timer,
+} from '@kv/base';
 import { describeDamage, MvccError, type MvccStore, type ScrubPass } from '@kv/mvcc';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { errorOf } from '../../ports/errors.js';
-import { formatDuration } from '../../ports/go-duration.js';
-import type { Logger } from '../../ports/logger.js';
-import type { Counter, Gauge, Metrics } from '../../ports/metrics.js';
 
 export const SCRUB_INTERVAL_MS: number = 24 * 60 * 60 * 1000;
 

@@ -1,7 +1,7 @@
 /** Decides from the summaries of one round whether this member's store holds the right data. */
+import { hexOf } from '@kv/base';
 import type { ContentSummary } from '@kv/mvcc';
 import type { MemberId } from '../../ports/ids.js';
-import { hexOf } from '../../ports/int64.js';
 import type { Report } from './report.js';
 
 export type Verdict =

@@ -3,14 +3,13 @@
  * exist only in the leader's memory. A lease really ends only when the proposed revocation is applied.
  */
 import type { AuthState } from '@kv/auth';
+import type { Clock, Counter, Metrics, Timer } from '@kv/base';
 import { Primary } from '@kv/lease';
 import type { LeaseCheckpoint, LeaseId, Lessor, RenewOutcome } from '@kv/lease';
 import type { Term } from '@kv/raft';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeLeaseCheckpoint, encodeLeaseRevoke } from '../../requests/state-codec.js';
 import { memberItself } from '../../pipeline/caller.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { Counter, Metrics } from '../../ports/metrics.js';
 import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { Waiter } from '../../requests/proposal.js';

@@ -3,11 +3,11 @@
  * locally. Any other member forwards them to the leader's peer port, and retries until the leader responds or the
  * request times out (etcd v3.7.1 server/etcdserver/v3_server.go).
  */
+import { counterFromInt64, int64FromCounter } from '@kv/base';
 import type { LeaseId } from '@kv/lease';
 import { keyFromBytes, keyToBytes } from '@kv/mvcc';
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '@kv/proto';
 import { LeaseInternalRequest, LeaseInternalResponse } from '@kv/proto/internal';
-import { counterFromInt64, int64FromCounter } from '../../ports/int64.js';
 import type { PeerAnswer } from '../../ports/peer-transport.js';
 import { askLeader, type AskLeaderParts } from '../../context/ask-leader.js';
 import type {

@@ -1,7 +1,7 @@
 /** Goal: a refused membership change is not logged as an error of the member, which would come with a stack trace. */
 import { expect, it } from 'vitest';
+import type { Logger } from '@kv/base';
 import type { ClusterId, MemberId } from '../../ports/ids.js';
-import type { Logger } from '../../ports/logger.js';
 import { logMembershipChange } from './change-log.js';
 
 it.each([

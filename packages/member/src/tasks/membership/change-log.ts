@@ -2,9 +2,9 @@
  * Logs changes of the membership, the cluster version and the data format. Where etcd has such a message, the text is
  * etcd's, because operators search for it.
  */
+import type { LogFields, Logger } from '@kv/base';
 import type { Effect, MembershipChange } from '../../state/applier.js';
 import type { ClusterId, MemberId } from '../../ports/ids.js';
-import type { LogFields, Logger } from '../../ports/logger.js';
 import type { MemberRecord } from '../../ports/member-record.js';
 import { releaseWith } from '../../requests/features.js';
 import { shortVersion } from '../../startup/version-text.js';

@@ -1,6 +1,6 @@
 /** The metrics that count the learner promotions that this member has made or refused. */
+import type { Metrics } from '@kv/base';
 import { rpcErrorOf } from '../../pipeline/status.js';
-import type { Metrics } from '../../ports/metrics.js';
 import type { PromotionFailure } from '../../pipeline/membership-failures.js';
 import { PROMOTION_REFUSALS, type PromotionParts } from './promotion.js';
 

@@ -7,9 +7,9 @@
  * client that is identified by its certificate has no token. Its follower therefore asks the leader only whether the
  * learner is ready, and then proposes the change itself, as it does with every other membership change.
  */
+import { utf8, type Counter } from '@kv/base';
 import type { LogIndex, ProgressStatus } from '@kv/raft';
 import type { MemberId } from '../../ports/ids.js';
-import type { Counter } from '../../ports/metrics.js';
 import type { PeerAnswer } from '../../ports/peer-transport.js';
 import type { AccessProblem } from '../../pipeline/access/access.js';
 import { rpcErrorOf } from '../../pipeline/status.js';
@@ -17,7 +17,6 @@ import { askLeader, type AskLeaderParts } from '../../context/ask-leader.js';
 import { membersFromJson, promotionToJson, type MemberRecord } from '../../ports/member-record.js';
 import type { Reconfiguration } from './reconfiguration.js';
 import type { PromotionFailure, StrictProblem } from '../../pipeline/membership-failures.js';
-import { utf8 } from '../../ports/buffer.js';
 
 /** The path on the peer port to which members forward a promotion. The learner's id follows it, in decimal. */
 export const PROMOTE_PATH = '/members/promote/';

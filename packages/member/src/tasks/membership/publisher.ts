@@ -2,13 +2,12 @@
  * Publishes this member's name and client URLs to the cluster through the Raft log at each start, and retries until
  * that succeeds.
  */
+import type { Clock, LogFields, Logger, Timer } from '@kv/base';
 import { RequestField } from '../../requests/entry-codec.js';
 import { withIdentity } from '../../requests/identity-codec.js';
 import { encodeMemberAttributesSet } from '../../requests/state-codec.js';
-import type { Clock, Timer } from '../../ports/clock.js';
 import { rpcErrorOf } from '../../pipeline/status.js';
 import type { ClusterId, MemberId } from '../../ports/ids.js';
-import type { LogFields, Logger } from '../../ports/logger.js';
 import type { Proposer } from '../../replication/proposer.js';
 
 const RETRY_MS = 500;

@@ -3,11 +3,10 @@
  * unless a downgrade was enabled. Each check asks all other members for their versions, and the cluster version does
  * not rise while one of them fails to respond.
  */
+import type { Clock, Logger, Timer } from '@kv/base';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeClusterVersionSet } from '../../requests/state-codec.js';
-import type { Clock, Timer } from '../../ports/clock.js';
 import type { MemberId } from '../../ports/ids.js';
-import type { Logger } from '../../ports/logger.js';
 import type { Proposer } from '../../replication/proposer.js';
 import type { Membership } from '../../state/membership.js';
 import { downgradeTargetOf, isBelow, shortVersion } from '../../startup/version-text.js';

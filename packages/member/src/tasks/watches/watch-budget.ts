@@ -6,10 +6,10 @@
  * large events are queued for one stream at a time. The other watchers catch up from the store's revision history
  * later, so a change with many watchers slows them down but cancels none.
  */
+import type { Clock } from '@kv/base';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { BudgetAccount, BudgetHolder, MemoryBudget } from '@kv/rpc';
 import type { StreamMemory } from '@kv/watch';
-import type { Clock } from '../../ports/clock.js';
 
 /**
  * Even while the memory budget is nearly used up, events up to this size are queued for any client that holds little

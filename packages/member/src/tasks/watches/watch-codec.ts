@@ -2,6 +2,7 @@
  * Encodes watch responses as protobuf. The header and the watch id are written for each response. The events are copied
  * in as bytes, which the hub has encoded once for all watchers.
  */
+import { allocate, finished, utf8 } from '@kv/base';
 import type { WatchId, WatchResponse } from '@kv/watch';
 import {
   assertNever,
@@ -12,7 +13,6 @@ import {
   writeVarint,
   writeVarint64,
 } from '@kv/wire';
-import { allocate, finished, utf8 } from '../../ports/buffer.js';
 import type { ResponseHeaders } from '../../context/header.js';
 
 // etcdserverpb.WatchResponse: header 1, watch_id 2, created 3, canceled 4, compact_revision 5, cancel_reason 6, fragment 7,

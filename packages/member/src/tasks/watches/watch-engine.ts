@@ -6,9 +6,9 @@
  * later event-loop iteration, so that writers do not wait for watchers. The more watchers an event has, the less often
  * notifications are sent.
  */
+import type { Clock, Timer } from '@kv/base';
 import type { MvccStore, RequestResult, Revision, StoreEvent } from '@kv/mvcc';
 import { WatchHub, type StreamMemory, type WatchStream } from '@kv/watch';
-import type { Clock, Timer } from '../../ports/clock.js';
 import type { ResponseHeaders } from '../../context/header.js';
 import { watchEnvelopeBytes } from './watch-codec.js';
 import { StoreHistory } from './store-history.js';

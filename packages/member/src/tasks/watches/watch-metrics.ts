@@ -2,8 +2,7 @@
  * Metrics for the time that a member spends sending on watch streams, under etcd's names (etcd v3.7.1
  * server/etcdserver/api/v3rpc/metrics.go, watch.go).
  */
-import { doublingBuckets } from '../../ports/metric-buckets.js';
-import type { Line, Metrics } from '../../ports/metrics.js';
+import { doublingBuckets, type Line, type Metrics } from '@kv/base';
 
 /** Counts of what was written to one watch stream in one burst. */
 export interface Written {

@@ -1,5 +1,5 @@
 /** A `Clock` for tests. Its timers and immediate callbacks run only when the test advances it. */
-import type { Clock, Timer } from '../../ports/clock.js';
+import type { Clock, Timer } from '@kv/base';
 import { Actor } from './actor.js';
 import { EventQueue } from './event-queue.js';
 import { MachineClock, WALL_START_MS } from './machine-clock.js';

@@ -2,7 +2,7 @@
  * The `Clock` of one simulated process, based on its machine's clocks. Its timers wait while the process is paused, and
  * never fire after it has exited.
  */
-import type { Clock, Timer } from '../../ports/clock.js';
+import type { Clock, Timer } from '@kv/base';
 import type { Actor } from './actor.js';
 import type { EventQueue } from './event-queue.js';
 import { MachineClock } from './machine-clock.js';

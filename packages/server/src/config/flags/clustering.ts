@@ -1,5 +1,5 @@
 /** Declares the flags for creating or joining a cluster, for discovery, and for automatic compaction. */
-import type { EtcdUrl } from '@kv/member';
+import type { EtcdUrl } from '@kv/base';
 
 /** The values of `--v2-deprecation` with which etcd starts although its data contain keys of the v2 API. */
 const STAGES_THAT_DROP_V2_KEYS: ReadonlySet<string> = new Set([

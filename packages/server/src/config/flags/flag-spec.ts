@@ -3,7 +3,8 @@
  * configuration, `--help` and `docs/reference/etcd.md` are all derived from it.
  */
 import type { BackupSettings } from '@kv/backup';
-import type { EtcdUrl, MemberConfig } from '@kv/member';
+import type { EtcdUrl } from '@kv/base';
+import type { MemberConfig } from '@kv/member';
 import type { TokenDiscovery } from '../../discovery/discovery-client.js';
 import type { SrvDiscovery } from '../../discovery/srv-discovery.js';
 import type { TlsSettings } from '../../tls/tls-settings.js';

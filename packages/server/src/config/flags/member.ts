@@ -1,6 +1,6 @@
 /** Declares the flags for the storage, the listeners and the limits of one member. */
+import { quote } from '@kv/base';
 import { engineNames, isEngineName, type EngineName } from '@kv/engine';
-import { quote } from '@kv/member';
 import type { Note } from '../report.js';
 import { countOrDefault, toCount } from './counts.js';
 

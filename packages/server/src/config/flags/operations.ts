@@ -1,5 +1,5 @@
 /** Declares the flags for monitoring, logging, tracing and optional features, and the unsafe flags. */
-import { formatDuration, toMs } from '@kv/member';
+import { formatDuration, toMs } from '@kv/base';
 import type { Note } from '../report.js';
 import { countOrDefault, toCount } from './counts.js';
 

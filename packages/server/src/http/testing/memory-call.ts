@@ -2,8 +2,7 @@
  * Calls an HTTP handler without a connection. The test plays the client: it decides when to read the response and when
  * to disconnect.
  */
-import { silentLogger } from '@kv/member';
-import type { Logger } from '@kv/member';
+import { silentLogger, type Logger } from '@kv/base';
 import type { HttpHandler, HttpRequest } from '../exchange.js';
 import { runHandler } from '../run-handler.js';
 import type { CarriedReply } from '../run-handler.js';

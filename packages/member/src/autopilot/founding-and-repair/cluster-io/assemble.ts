@@ -2,8 +2,8 @@
  * Builds the cluster's side of a repair. These parts have no timers, and run on the member's
  * tick. Without `--autopilot`, a member only responds to requests.
  */
+import { hexOf } from '@kv/base';
 import type { MemberId } from '../../../ports/ids.js';
-import { hexOf } from '../../../ports/int64.js';
 import type { Access } from '../../../pipeline/access/access.js';
 import type { Reconfiguration } from '../../../tasks/membership/reconfiguration.js';
 import type { MemberContext } from '../../../context/context.js';

@@ -1,6 +1,6 @@
 /** Keeps `member/cluster.json` up to date while a member with `--autopilot` runs. */
-import { errorOf } from '../../../ports/errors.js';
-import { jsonWithIds } from '../../../ports/json.js';
+import { errorOf } from '@kv/base';
+import { jsonWithIds } from '../../../ports/ids.js';
 import type { MemberContext } from '../../../context/context.js';
 import { clusterFilePath, writeClusterFile } from '../cluster-file.js';
 

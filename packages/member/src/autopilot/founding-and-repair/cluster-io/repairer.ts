@@ -1,9 +1,7 @@
 /** Runs the cluster's side of a repair in a member: gives the state machine its events and its view, and carries out its effects. */
+import { hexOf, textOf, utf8, type Gauge } from '@kv/base';
 import type { ConfChange } from '@kv/raft';
-import { textOf, utf8 } from '../../../ports/buffer.js';
-import { hexOf } from '../../../ports/int64.js';
 import { memberToJson, promotionToJson, type MemberRecord } from '../../../ports/member-record.js';
-import type { Gauge } from '../../../ports/metrics.js';
 import { isDisabledIn } from '../../../requests/features.js';
 import { repair } from '../../../requests/features/repair.js';
 import type { Access, AccessProblem } from '../../../pipeline/access/access.js';

@@ -1,7 +1,6 @@
 /** The conditions under which the leader may repair a member. Each returns the reason for waiting, or undefined if there is none. */
-import { formatDuration } from '../../../ports/go-duration.js';
+import { formatDuration, hexOf } from '@kv/base';
 import type { MemberId } from '../../../ports/ids.js';
-import { hexOf } from '../../../ports/int64.js';
 import { silentMs } from './observed.js';
 import type { ClusterState, ClusterView } from './types.js';
 

@@ -2,9 +2,9 @@
  * Responds to a member that asks for a repair. Every member says whether it knows the asker. Only the leader begins a repair, by a log entry.
  * The asker repeats its request until it gets a new identity, a store, or a refusal.
  */
+import { hexOf } from '@kv/base';
 import { identitiesDiffer } from '../../../ports/cluster-identity.js';
 import type { MemberId } from '../../../ports/ids.js';
-import { hexOf } from '../../../ports/int64.js';
 import type { MemberRecord } from '../../../ports/member-record.js';
 import type { Repair, RepairState } from '../../../requests/features/repair.js';
 import { NO_LEADER, ticketOf, type Decision, type RepairRequest } from '../protocol.js';

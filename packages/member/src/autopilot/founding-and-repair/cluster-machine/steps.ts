@@ -1,6 +1,6 @@
 /** On the leader, takes the repair in progress to its end. Its stage follows from the replicated state and the membership alone. */
+import type { LogFields, LogLevel } from '@kv/base';
 import type { Term } from '@kv/raft';
-import type { LogFields, LogLevel } from '../../../ports/logger.js';
 import type { Repair } from '../../../requests/features/repair.js';
 import { sharesUrl } from '../rules.js';
 import { repairConditions } from './conditions.js';

@@ -2,9 +2,9 @@
  * The states, events and effects of the cluster's side of a repair. The replicated part of its state is `RepairState` together with the
  * membership, so a new leader continues where the last one stopped. `ClusterState` is what one member has observed by itself.
  */
+import type { LogFields, LogLevel } from '@kv/base';
 import type { Term } from '@kv/raft';
 import type { ClusterId, MemberId } from '../../../ports/ids.js';
-import type { LogFields, LogLevel } from '../../../ports/logger.js';
 import type { MemberRecord } from '../../../ports/member-record.js';
 import type { RepairState } from '../../../requests/features/repair.js';
 import type { Decision, RepairRequest } from '../protocol.js';

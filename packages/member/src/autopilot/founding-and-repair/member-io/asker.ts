@@ -1,6 +1,6 @@
 /** Sends the requests of a member that cannot start to its peers. A request that fails is no response, and is never taken for one. */
+import { errorOf } from '@kv/base';
 import type { ResolvedPorts } from '../../../member-ports.js';
-import { errorOf } from '../../../ports/errors.js';
 import type { ClusterId } from '../../../ports/ids.js';
 import { askCluster } from '../../../startup/remote-cluster.js';
 import type { Answered, Plea, Sighting } from '../member-machine/types.js';

@@ -3,9 +3,9 @@
  * belong together. The next start with `--autopilot` begins the repair again.
  */
 import { join } from 'node:path';
+import { fieldsOf, parseJson } from '@kv/base';
 import type { FileSystem } from '@kv/wal';
 import { DamageError, type Lost } from '../../../ports/errors.js';
-import { fieldsOf, parseJson } from '../../../ports/json.js';
 import { hasFile, readSmallFile, replaceSmallFile } from '../../../ports/small-file.js';
 
 const pathIn = (memberDir: string): string => join(memberDir, 'repair.json');

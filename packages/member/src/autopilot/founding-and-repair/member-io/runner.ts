@@ -1,11 +1,11 @@
 /** Runs the member's state machine to its outcome: carries out its actions, and turns the results of its questions into events. */
+import { errorOf, textOf } from '@kv/base';
 import { MvccError } from '@kv/mvcc';
 import type { SnapshotMeta } from '@kv/raft';
 import { invariant } from '@kv/wire';
 import type { ResolvedPorts } from '../../../member-ports.js';
 import type { Joining } from '../../../ports/bootstrap-network.js';
-import { textOf } from '../../../ports/buffer.js';
-import { errorOf, MemberError, type Lost } from '../../../ports/errors.js';
+import { MemberError, type Lost } from '../../../ports/errors.js';
 import type { MemberConfig } from '../../../ports/member-config.js';
 import type { StartProgress } from '../../../ports/start-progress.js';
 import { FINDING_NAME } from '../../../tasks/integrity/finding-file.js';

@@ -1,5 +1,5 @@
 /** Decides how a member without data enters a cluster that is running, once it is clear that no repair will give it an id. */
-import { hexOf } from '../../../ports/int64.js';
+import { hexOf } from '@kv/base';
 import type { Move } from './moves.js';
 import { isAdded } from './seen-cluster.js';
 import { cannotRepair, hasRunBefore, wasAdded, wasRemoved } from './texts.js';

@@ -1,6 +1,5 @@
 /** The small moves from which the transitions of the member's machine are composed. */
-import type { MemberId } from '../../../ports/ids.js';
-import { jsonWithIds } from '../../../ports/json.js';
+import { jsonWithIds, type MemberId } from '../../../ports/ids.js';
 import type { StartProgress } from '../../../ports/start-progress.js';
 import type { KnownCluster } from '../cluster-file.js';
 import type {

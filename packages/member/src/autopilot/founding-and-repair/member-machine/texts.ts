@@ -1,8 +1,7 @@
 /** What a member without usable data tells its operator. Each text has one remedy, and following it must be safe in every case. */
 import { join } from 'node:path';
-import { humanBytes } from '../../../ports/human-bytes.js';
+import { hexOf, loggedBytes } from '@kv/base';
 import type { ClusterId, MemberId } from '../../../ports/ids.js';
-import { hexOf } from '../../../ports/int64.js';
 import type { Flags, FounderEntry, Refusal, SeenCluster, Sighting } from './types.js';
 
 export const NO_RESPONSE = 'no other member responds';
@@ -56,7 +55,7 @@ export function unfinishedFounding(
 
 export function lacksRoom({ memberDir }: Flags, neededBytes: number): readonly [string, string] {
   return [
-    `the repair needs ${humanBytes(neededBytes)} of free space, and the disk of ${memberDir} has less`,
+    `the repair needs ${loggedBytes(neededBytes)} of free space, and the disk of ${memberDir} has less`,
     `free some space on that disk, or enlarge it. If ${join(memberDir, 'set-aside')} exists, you may delete it: it holds only the damaged data of earlier repairs`,
   ];
 }

@@ -1,8 +1,8 @@
 /** The states, events and effects of a member that cannot simply start, because its data are missing or damaged. */
+import type { LogFields, LogLevel } from '@kv/base';
 import type { Joining } from '../../../ports/bootstrap-network.js';
 import type { Lost } from '../../../ports/errors.js';
 import type { ClusterId, MemberId } from '../../../ports/ids.js';
-import type { LogFields, LogLevel } from '../../../ports/logger.js';
 import type { InitialMember } from '../../../ports/member-config.js';
 import type { MemberRecord } from '../../../ports/member-record.js';
 import type { StartProgress } from '../../../ports/start-progress.js';

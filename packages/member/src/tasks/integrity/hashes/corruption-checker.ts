@@ -3,13 +3,11 @@
  * differs gets the CORRUPT alarm, and the cluster then refuses writes until an operator intervenes. The check at
  * start-up is in `initial-check.ts`.
  */
+import { errorOf, type Clock, type Logger, type Timer } from '@kv/base';
 import type { KeyValueHash } from '@kv/mvcc';
 import { RequestField } from '../../../requests/entry-codec.js';
 import { encodeAlarmActivation } from '../../../requests/state-codec.js';
-import type { Clock, Timer } from '../../../ports/clock.js';
-import { errorOf } from '../../../ports/errors.js';
 import type { MemberId } from '../../../ports/ids.js';
-import type { Logger } from '../../../ports/logger.js';
 import type { Proposer } from '../../../replication/proposer.js';
 import type { PeerHashResult } from './peer-hash.js';
 import { describeHash, type StoreHash, type StoreHasher } from './store-hash.js';

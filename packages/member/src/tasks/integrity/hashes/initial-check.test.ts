@@ -4,9 +4,9 @@
  * each address.
  */
 import { describe, expect, it } from 'vitest';
+import type { LogFields } from '@kv/base';
 import type { LookupQuestion } from '../../../ports/bootstrap-network.js';
 import type { ClusterId, MemberId } from '../../../ports/ids.js';
-import type { LogFields } from '../../../ports/logger.js';
 import { initialCheck } from './initial-check.js';
 import { hashToJson } from './peer-hash.js';
 import type { StoreHash } from './store-hash.js';

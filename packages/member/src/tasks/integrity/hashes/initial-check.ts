@@ -2,12 +2,11 @@
  * The corruption check at start-up. It compares the store's hash with those of the other members before Raft starts, so
  * that a member with a diverged store never votes or serves clients (etcd v3.7.1 etcdserver/corrupt.go `InitialCheck`).
  */
+import { hexOf, type Logger } from '@kv/base';
 import type { BootstrapNetwork } from '../../../ports/bootstrap-network.js';
 import type { MemberRecord } from '../../../ports/member-record.js';
 import { MemberError } from '../../../ports/errors.js';
-import { hexOf } from '../../../ports/int64.js';
 import type { ClusterId, MemberId } from '../../../ports/ids.js';
-import type { Logger } from '../../../ports/logger.js';
 import { HASH_REFUSALS, lookUpHash, type PeerHashResult } from './peer-hash.js';
 import { describeHash, type StoreHash, type StoreHasher } from './store-hash.js';
 import { initialSuspects } from './suspects.js';

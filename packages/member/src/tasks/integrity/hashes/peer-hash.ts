@@ -2,12 +2,11 @@
  * Requests the hash of another member's store over the peer port, and encodes and decodes the JSON of the response
  * (etcd v3.7.1 etcdserver/corrupt.go).
  */
+import { errorOf, utf8 } from '@kv/base';
 import type { BootstrapNetwork } from '../../../ports/bootstrap-network.js';
 import type { MemberRecord } from '../../../ports/member-record.js';
 import type { ClusterId, MemberId } from '../../../ports/ids.js';
-import { errorOf } from '../../../ports/errors.js';
 import type { PeerTransport } from '../../../ports/peer-transport.js';
-import { utf8 } from '../../../ports/buffer.js';
 import type { HashProblem, StoreHash } from './store-hash.js';
 
 export const HASH_PATH = '/members/hashkv';

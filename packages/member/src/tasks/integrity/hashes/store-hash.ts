@@ -1,9 +1,8 @@
 /**
  * Computes the hash of this member's store at a revision. It works in steps, so that requests are served in between.
  */
+import { errorOf, type Clock } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
-import type { Clock } from '../../../ports/clock.js';
-import { errorOf } from '../../../ports/errors.js';
 
 /**
  * The hash of a store, which members compare to detect corruption. Two hashes are comparable only if their

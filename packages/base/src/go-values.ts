@@ -21,7 +21,7 @@ export function parseBool(text: string): boolean | undefined {
 }
 
 /** The minimum and maximum, both inclusive, of each integer type that a flag can have. */
-export const INTEGER_BOUNDS: Readonly<
+const INTEGER_BOUNDS: Readonly<
   Record<'int' | 'uint' | 'u32' | 'u64' | 'i64', { readonly min: bigint; readonly max: bigint }>
 > = {
   int: { min: -(2n ** 63n), max: 2n ** 63n - 1n },

@@ -5,7 +5,7 @@
 
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'];
 
-export function humanBytes(bytes: number): string {
+export function loggedBytes(bytes: number): string {
   if (bytes < 10) return `${String(bytes)} B`;
   const power = Math.min(Math.floor(Math.log10(bytes) / 3 + 1e-9), UNITS.length - 1);
   const value = Math.floor((bytes / 1000 ** power) * 10 + 0.5) / 10;

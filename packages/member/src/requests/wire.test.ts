@@ -1,15 +1,14 @@
 /** Compares the hand-written protobuf reader and writer with the generated codecs, on valid and on malformed input. */
+import { bufferOver, counterFromHalves, counterFromInt64, hexOf, signedFromHalves } from '@kv/base';
 import { PutRequest, RangeRequest, TxnRequest } from '@kv/proto';
 import { InternalRaftRequest } from '@kv/proto/internal';
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeCommand, ownSequence, RequestField, spliceEntry } from '../requests/entry-codec.js';
-import { decodePut, decodeRange, decodeTxn } from '../requests/kv-codec.js';
-import { counterFromHalves, counterFromInt64, hexOf, signedFromHalves } from './int64.js';
-import type { MemberId } from './ids.js';
-import { RequestIds } from '../requests/request-id.js';
-import { bufferOver } from './buffer.js';
+import { decodeCommand, ownSequence, RequestField, spliceEntry } from './entry-codec.js';
+import { decodePut, decodeRange, decodeTxn } from './kv-codec.js';
+import type { MemberId } from '../ports/ids.js';
+import { RequestIds } from './request-id.js';
 
 const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 const edges = fc.constantFrom(0n, 1n, -1n, 2n ** 31n, 2n ** 53n, 2n ** 63n - 1n, -(2n ** 63n));

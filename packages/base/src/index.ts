@@ -1,0 +1,29 @@
+/** The general helpers of a member and of the programs around it. None of them knows about Raft, the store or gRPC. */
+export { allocate, bufferOver, finished, textOf, utf8 } from './buffer.js';
+export { systemClock } from './clock.js';
+export type { Clock, Timer } from './clock.js';
+export { errorOf } from './errors.js';
+export { formatDuration, parseDuration, toMs } from './go-duration.js';
+export { parseBool, parsed, parseInteger, quote, refused } from './go-values.js';
+export type { Parsed } from './go-values.js';
+export {
+  counterFromHalves,
+  counterFromInt64,
+  hexOf,
+  int64FromCounter,
+  signedFromHalves,
+  unsignedFromHalves,
+} from './int64.js';
+export { fieldsOf, parseJson, textIn, textsIn } from './json.js';
+export { silentLogger } from './logger.js';
+export type { LogFields, Logger, LogLevel, LogValue } from './logger.js';
+export { doublingBuckets, noMetrics, SeriesByOutcome } from './metrics.js';
+export type { Counter, Gauge, Histogram, Line, Metrics } from './metrics.js';
+export { parseTime } from './parse-time.js';
+export { systemRandom } from './random.js';
+export type { Random } from './random.js';
+export { loggedBytes } from './sizes.js';
+export { CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS, SteadyClock } from './steady-clock.js';
+export type { ClockReading } from './steady-clock.js';
+export { isSecure, parseEtcdUrl, parseGoUrl, parseUrlList } from './url-list.js';
+export type { EtcdUrl, UrlScheme } from './url-list.js';
