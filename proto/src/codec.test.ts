@@ -116,7 +116,7 @@ describe('proto2', () => {
 });
 
 describe('bytes', () => {
-  it('are borrowed: a decoded field is a view of the input (P5)', () => {
+  it('are borrowed: a decoded field is a view of the input', () => {
     const input = bytes('0a0161120162');
     const put = decodeMessage(PutRequest, input);
     expect(put.key.buffer).toBe(input.buffer);

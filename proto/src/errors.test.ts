@@ -1,5 +1,5 @@
 /**
- * Goal: codes and texts of errors are etcd's (P4). Method: compare with what `rpctypes` v3.7.1 printed of itself, and look each text up
+ * Goal: codes and texts of errors are etcd's. Method: compare with what `rpctypes` v3.7.1 printed of itself, and look each text up
  * again as a client does.
  */
 import { describe, expect, it } from 'vitest';
@@ -38,7 +38,7 @@ const unlisted: readonly WireErrorKey[] = [
   'unknownHealthService',
 ];
 
-describe('P4: the table of errors', () => {
+describe('the table of errors', () => {
   it('has the code and the text of every error of rpctypes, and no other row but the named ones', () => {
     const theirs = referenceLines('errors.txt').map((line) => line.replace(/^\w+ /, ''));
     expect(theirs).toHaveLength(63);

@@ -1,5 +1,5 @@
 /**
- * Goal: names, numbers, types and labels are etcd's (P1). Method: buf compiles our .proto files to descriptors, and the listing of those
+ * Goal: names, numbers, types and labels are etcd's. Method: buf compiles our .proto files to descriptors, and the listing of those
  * is compared, line by line, with the listing that the real packages printed of theirs.
  */
 import { execFileSync } from 'node:child_process';
@@ -102,7 +102,7 @@ function fileLines(file: File): string[] {
   ];
 }
 
-it('P1: every message, field, enum number and method is that of the real packages, and there are no others', () => {
+it('every message, field, enum number and method is that of the real packages, and there are no others', () => {
   // Our own services are in packages below `kv`.
   const ofEtcd = compiledFiles().filter((file) => !file.package.startsWith('kv.'));
   const ours = ofEtcd.flatMap(fileLines).sort();

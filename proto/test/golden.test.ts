@@ -1,5 +1,5 @@
 /**
- * Goal: our bytes are etcd's bytes (P2), and our verdict on damaged bytes is Go's (P3). Method: every line that the real packages
+ * Goal: our bytes are etcd's bytes, and our verdict on damaged bytes is Go's. Method: every line that the real packages
  * printed is decoded and encoded again.
  */
 import { readFileSync } from 'node:fs';
@@ -25,7 +25,7 @@ function verdictOf(name: string, hex: string): string {
   }
 }
 
-describe('P2: bytes are equal to those of the real implementation', () => {
+describe('bytes are equal to those of the real implementation', () => {
   const lines = referenceLines('golden.txt').map(split);
 
   it('covers every message', () => {
@@ -40,7 +40,7 @@ describe('P2: bytes are equal to those of the real implementation', () => {
   });
 });
 
-describe('P3: bytes from a seed get the verdict of the real implementation', () => {
+describe('bytes from a seed get the verdict of the real implementation', () => {
   const text = readFileSync(
     new URL('../../packages/wire/testdata/verdicts.txt', import.meta.url),
     'utf8',
@@ -57,7 +57,7 @@ describe('P3: bytes from a seed get the verdict of the real implementation', () 
   );
 });
 
-describe('P3: damaged bytes get the verdict of the real implementation', () => {
+describe('damaged bytes get the verdict of the real implementation', () => {
   const lines = referenceLines('mutants.txt').map(split);
   const refused = lines.filter(([, , verdict]) => verdict === 'refused');
   const accepted = lines.filter(([, , verdict]) => verdict !== 'refused');

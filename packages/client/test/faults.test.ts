@@ -79,7 +79,7 @@ describe.skipIf(servers.length === 0).each(servers)('with $name', (binary) => {
   const endpoint = (): string => server?.endpoint ?? '';
 
   test.each(transports)(
-    `$name: C3: a watch over ${cutCount} cuts (grpc-js: a quarter) yields each event once, in order`,
+    `$name: a watch over ${cutCount} cuts (grpc-js: a quarter) yields each event once, in order`,
     { timeout: 60_000 + cutCount * 400 },
     async ({ transport, name }) => {
       await using proxy = await FaultyProxy.open(endpoint(), seed);
@@ -131,7 +131,7 @@ describe.skipIf(servers.length === 0).each(servers)('with $name', (binary) => {
   );
 
   test.each(transports)(
-    '$name: C1: a write is done at most once, and its outcome is as told',
+    '$name: a write is done at most once, and its outcome is as told',
     { timeout: 120_000 },
     async ({ transport, name }) => {
       await using proxy = await FaultyProxy.open(endpoint(), seed);

@@ -1,4 +1,4 @@
-/** A server that goes away: calls in progress finish or fail, and nothing of the old connection outlives them (C4). */
+/** A server that goes away: calls in progress finish or fail, and nothing of the old connection outlives them. */
 import { createServer, type Http2Session, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
 import { expect, test } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * Goal: a client leaves nothing behind, however often one is opened and closed (C4). Method: 1,000 cycles with calls, watches and leases, then the
+ * Goal: a client leaves nothing behind, however often one is opened and closed. Method: 1,000 cycles with calls, watches and leases, then the
  * handles and the heap of the process.
  */
 import { setFlagsFromString } from 'node:v8';

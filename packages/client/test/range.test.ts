@@ -1,4 +1,4 @@
-/** C7: where RangeStream is missing or breaks, a range goes on by pages from behind the last pair, at the same revision. */
+/** Where RangeStream is missing or breaks, a range goes on by pages from behind the last pair, at the same revision. */
 import type { RangeRequest } from '@kv/proto/kv';
 import { KeyValue, RangeResponse, RangeStreamResponse, kvService } from '@kv/proto/kv';
 import { expect, test } from 'vitest';

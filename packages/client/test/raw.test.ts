@@ -91,7 +91,7 @@ describe('honest errors', () => {
     [5, 'etcdserver: requested lease not found', 'leaseNotFound', 'definite'],
     [7, 'etcdserver: permission denied', 'permissionDenied', 'definite'],
   ])(
-    'C1: a write that failed with %i %s is sent once, and says that the outcome is %s',
+    'a write that failed with %i %s is sent once, and says that the outcome is %s',
     async (code, text, key, outcome) => {
       let calls = 0;
       await using server = await fakeServer({
@@ -113,7 +113,7 @@ describe('honest errors', () => {
     },
   );
 
-  test('C1: a write whose connection broke is not sent again, although the server is back', async () => {
+  test('a write whose connection broke is not sent again, although the server is back', async () => {
     let calls = 0;
     await using server = await fakeServer({
       [put]: () => {

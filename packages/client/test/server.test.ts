@@ -77,7 +77,7 @@ describe.skipIf(servers.length === 0)('against servers', () => {
   );
 
   test.each(cases.slice(0, 1))(
-    '$name: C3: a watch goes on when the server was killed and came back',
+    '$name: a watch goes on when the server was killed and came back',
     { timeout: 120_000 },
     async ({ binary, transport }) => {
       await using server = await TestServer.start(binary);

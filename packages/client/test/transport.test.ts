@@ -189,7 +189,7 @@ describe.each([
     channel.close();
   });
 
-  test('C1: an answer above the limit says nothing of what the server did', async () => {
+  test('an answer above the limit says nothing of what the server did', async () => {
     await using fake = await server();
     const channel = transport.channel(parseEndpoint(fake.endpoint, false), {
       ...options,

@@ -1,5 +1,5 @@
 /**
- * C3: a watch yields each event once and in order, whatever happens to its streams.
+ * A watch yields each event once and in order, whatever happens to its streams.
  * Promise: resumable
  */
 import {
@@ -79,7 +79,7 @@ async function revisionsOf(
 
 const lost = new Failure(14, 'etcdserver: server stopped');
 
-describe('C3: watches', () => {
+describe('watches', () => {
   test('after a lost stream the watch goes on after the last event', async () => {
     const starts: bigint[] = [];
     await using server = await scripted([

@@ -88,7 +88,7 @@ describe.each(policies)(
       expect(at).toBeGreaterThan(20);
     });
 
-    it('I5 with snapshots, and segments that are let go', async () => {
+    it('with snapshots, and segments that are let go', async () => {
       let at = 0;
       const config = { snapshotCount: 5, snapshotCatchupEntries: 3, maxWals: 1, maxSnapshots: 1 };
       while (await crashOnce(at, policy, 12, config)) at += 2;

@@ -118,7 +118,7 @@ describe('start', () => {
 });
 
 describe('replay', () => {
-  it('I2 I3 applying the whole log again gives the same state, hash included', async () => {
+  it('applying the whole log again gives the same state, hash included', async () => {
     const m = await MemoryMember.open();
     await someHistory(m);
     const before = [await everything(m), await hash(m), await revision(m)];

@@ -72,7 +72,7 @@ test('an endpoint of nobody is never ready, and the reason names those that exis
   await expect(client.kv.get('key')).rejects.toThrow('they are at m1:2379');
 });
 
-test('T1: neither side sees the memory of the other', async () => {
+test('neither side sees the memory of the other', async () => {
   await using cluster = await createTestCluster();
   const client = await cluster.client();
   const value = new TextEncoder().encode('value');

@@ -124,7 +124,7 @@ describe('the tail', () => {
     expect(usedBytes(repaired)).toBeLessThanOrEqual(recovered.repair?.offset ?? 0);
   });
 
-  it('W5: power loss at any moment of the repair leaves the tail as it was, or its copy', async () => {
+  it('power loss at any moment of the repair leaves the tail as it was, or its copy', async () => {
     const content = await killed(async (wal) => {
       wal.append({ entries: [entry(1), entry(2, 1, new Uint8Array(3000).fill(7))] });
       await wal.sync();

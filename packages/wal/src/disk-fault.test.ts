@@ -112,7 +112,7 @@ describe('EIO on the n-th call', () => {
   });
 });
 
-describe('W3: a failed sync', () => {
+describe('a failed sync', () => {
   it('is fatal for ever; a second one, which would succeed, is not tried', async () => {
     const disk = makeDisk();
     const wal = await create(disk);

@@ -1,4 +1,4 @@
-// Goal: what the records of a log mean: R1 to R4 of replay.ts, the choice of the snapshot to start from, and each code.
+// Goal: what the records of a log mean: the rules of replay.ts, the choice of the snapshot to start from, and each code.
 // Method: logs written record by record, read with different sets of snapshot files.
 import { describe, expect, it } from 'vitest';
 import { toIndex } from '@kv/raft';
@@ -97,7 +97,7 @@ describe('the start', () => {
   });
 });
 
-describe('R1: an index already seen', () => {
+describe('an index already seen', () => {
   it('replaces the tail', async () => {
     const disk = log((records) => {
       put(records, entries(1, 6), entries(3, 4, 2), state(2, 2));
@@ -115,7 +115,7 @@ describe('R1: an index already seen', () => {
   });
 });
 
-describe('R2 R3 R4: a snapshot of the leader', () => {
+describe('a snapshot of the leader', () => {
   it('replaces the log: older entries above it do not follow it (etcd keeps them)', async () => {
     const disk = log((records) => {
       put(records, entries(1, 9), state(1, 3), snapshot(6, 5), state(5, 6));

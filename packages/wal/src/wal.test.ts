@@ -99,7 +99,7 @@ describe('create', () => {
 });
 
 describe('append and sync', () => {
-  it('W1: what was appended before a sync is there after power loss, in order', async () => {
+  it('what was appended before a sync is there after power loss, in order', async () => {
     const disk = makeDisk();
     const wal = await create(disk);
     wal.append({ entries: entries(1, 3), hardState: state(1, 0, 2n ** 64n - 1n) });
@@ -141,7 +141,7 @@ describe('append and sync', () => {
     await running;
   });
 
-  it('W1: a sync on this thread is done when it returns, and is the only one for what it covers', async () => {
+  it('a sync on this thread is done when it returns, and is the only one for what it covers', async () => {
     const disk = makeDisk();
     const { fileSystem, syncs } = gate(disk);
     const wal = await Wal.create(DIRECTORY, METADATA, { fileSystem });
@@ -157,7 +157,7 @@ describe('append and sync', () => {
     expect(recovered.hardState?.commit).toBe(1);
   });
 
-  it('W2: a sync on this thread is refused while one runs, whose bytes come first', async () => {
+  it('a sync on this thread is refused while one runs, whose bytes come first', async () => {
     const disk = makeDisk();
     const wal = await create(disk);
     wal.append({ entries: entries(1, 1) });
@@ -170,7 +170,7 @@ describe('append and sync', () => {
     expect(ids((await open(disk)).recovered.entries)).toEqual(['1@1', '2@1']);
   });
 
-  it('W2: a sync on this thread is refused where a new segment begins', async () => {
+  it('a sync on this thread is refused where a new segment begins', async () => {
     const disk = makeDisk();
     const wal = await create(disk, { segmentBytes: 1000 });
     wal.append({ entries: [entry(1, 1, new Uint8Array(2000))] });
@@ -351,7 +351,7 @@ describe('segments', () => {
     ]);
   });
 
-  it('a mark says nothing of a segment that was begun while the one before it was synced (W5)', async () => {
+  it('a mark says nothing of a segment that was begun while the one before it was synced', async () => {
     const disk = makeDisk();
     const { fileSystem, hold } = gate(disk);
     const wal = await Wal.create(DIRECTORY, METADATA, { segmentBytes: 4096, fileSystem });
@@ -375,7 +375,7 @@ describe('segments', () => {
     expect(recovered.repair?.reason).toContain('torn write');
   });
 
-  it("purge does not count on a leader's snapshot before its commit index is durable (W4)", async () => {
+  it("purge does not count on a leader's snapshot before its commit index is durable", async () => {
     const disk = makeDisk();
     const wal = await create(disk);
     for (let i = 1; i <= 9; i++) {
@@ -397,7 +397,7 @@ describe('segments', () => {
     expect((await again.purge(1)).length).toBeGreaterThan(0);
   });
 
-  it('purge does not count on a commit index that came while the sync ran (W4)', async () => {
+  it('purge does not count on a commit index that came while the sync ran', async () => {
     const { fileSystem, hold } = gate(makeDisk());
     const wal = await Wal.create(DIRECTORY, METADATA, { segmentBytes: 4096, fileSystem });
     for (let i = 1; i <= 9; i++) {

@@ -129,7 +129,7 @@ describe('encode once', () => {
 
 describe('memory', () => {
   test.each([1_000, 64 * 1024])(
-    'W5: a client that never reads holds at most its bound, with values of %d bytes',
+    'a client that never reads holds at most its bound, with values of %d bytes',
     (valueBytes) => {
       const outboxBytesMax = 1024 * 1024;
       const { store, hub } = world({ limits: { outboxBytesMax } }, valueBytes);
@@ -379,7 +379,7 @@ describe('several revisions notified together', () => {
     expect(batch?.events.map(({ kv }) => kv.modRevision)).toEqual([3, 4]);
   });
 
-  test('W2: one whose stream is full gets all of them from history', () => {
+  test('one whose stream is full gets all of them from history', () => {
     const { store, hub } = world({ limits: { outboxResponsesMax: 1 } });
     const stream = open(hub);
     stream.create({ ...now, range: { type: 'all' } });
@@ -418,7 +418,7 @@ describe('bugs of ours are told', () => {
     }).toThrow('events of its own');
   });
 
-  test('W7: an end by the server without a reason', () => {
+  test('an end by the server without a reason', () => {
     const { hub } = world();
     expect(() => open(hub).revoke(watchId(0n), '')).toThrow('with a reason');
   });

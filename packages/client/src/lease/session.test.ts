@@ -167,7 +167,7 @@ test('a process that was stopped over the end knows at the first look, before an
   await client.close();
 });
 
-test('C6: a margin that would tell the loss too late, or at once, is refused before there is a lease', async () => {
+test('a margin that would tell the loss too late, or at once, is refused before there is a lease', async () => {
   const { client } = await setUp();
   for (const marginMs of [-1, Number.NaN, 10_000]) {
     await expect(client.lease.session(10, { marginMs })).rejects.toBeInstanceOf(TypeError);

@@ -90,7 +90,7 @@ test('H-L: whose key was deleted is told, also when the store cannot be asked at
   expect(get.calls).toBe(3);
 });
 
-test('R3: under a lease that lives on, a release whose answer was lost is sent again: others wait for it', async () => {
+test('under a lease that lives on, a release whose answer was lost is sent again: others wait for it', async () => {
   const transact = new Answers(broken(), { succeeded: false, results: [] });
   await held({ transact }).release();
   expect(transact.calls).toBe(2);

@@ -1,6 +1,6 @@
 /**
- * Checks the order in which WAL writes complete, and that nothing is acknowledged before it is durable (invariant I1 in
- * the package's DESIGN.md). The test's disk finishes a sync only when the test says so.
+ * Checks the order in which WAL writes complete, and that nothing is acknowledged before it is durable.
+ * The test's disk finishes a sync only when the test says so.
  */
 import type { Entry, HardState, StorageAppend } from '@kv/raft';
 import { toIndex, toTerm } from '@kv/raft';
@@ -102,7 +102,7 @@ function finish(): readonly string[] {
 }
 
 describe('a piece of work', () => {
-  it('I1 says nothing before its sync has ended: then memory has it, others hear, and Raft', () => {
+  it('says nothing before its sync has ended: then memory has it, others hear, and Raft', () => {
     writer.write(entries(entry(1)), true);
     expect(told).toEqual(['written 1']);
     void writer.sync();
@@ -120,7 +120,7 @@ describe('a piece of work', () => {
     expect(writer.sync()).toBeUndefined();
   });
 
-  it('I1 that is written during a sync waits for the next one, with all that is', () => {
+  it('that is written during a sync waits for the next one, with all that is', () => {
     writer.write(entries(entry(1)), true);
     void writer.sync();
     writer.write(entries(entry(2)), true);
@@ -132,7 +132,7 @@ describe('a piece of work', () => {
     expect(syncs).toHaveLength(0);
   });
 
-  it('I1 that needs no sync is done with what was before it, never earlier', () => {
+  it('that needs no sync is done with what was before it, never earlier', () => {
     writer.write(entries(entry(1)), true);
     void writer.sync();
     writer.write(commit(1), false);

@@ -1,6 +1,6 @@
 /**
  * Checks the order of events in the Raft loop, using a disk whose syncs finish only when the test says so: that nothing
- * is acknowledged before it is durable (invariant I1), which work waits for a sync, and how the loop stops.
+ * is acknowledged before it is durable, which work waits for a sync, and how the loop stops.
  */
 import { noMetrics, silentLogger } from '@kv/base';
 import { MvccStore } from '@kv/mvcc';
@@ -171,7 +171,7 @@ function read(name: string): void {
 }
 
 describe('a put', () => {
-  it('I1 is applied, told and answered only after its entry is synced', async () => {
+  it('is applied, told and answered only after its entry is synced', async () => {
     put('a');
     await clock.settle();
     expect(log.syncsUnderWay).toBe(1);
@@ -253,7 +253,7 @@ describe('a put on a quick disk', () => {
     log.quick = true;
   });
 
-  it('I1 that is alone is synced, applied and answered in one turn', async () => {
+  it('that is alone is synced, applied and answered in one turn', async () => {
     const { revision } = store;
     put('a');
     await clock.turns(1);
@@ -261,7 +261,7 @@ describe('a put on a quick disk', () => {
     expect(heard).toEqual([`applied ${revision + 1}`, 'a answered']);
   });
 
-  it('I1 that comes with others is synced and answered with them, if the disk takes next to no time', async () => {
+  it('that comes with others is synced and answered with them, if the disk takes next to no time', async () => {
     put('a');
     put('b');
     await clock.turns(1);
@@ -275,7 +275,7 @@ describe('a put on a quick disk', () => {
     expect([log.syncedNow, log.syncsUnderWay, heard]).toEqual([0, 1, []]);
   });
 
-  it('I4 whose sync fails ends the member, and is answered to nobody', async () => {
+  it('whose sync fails ends the member, and is answered to nobody', async () => {
     log.syncNow = () => {
       throw new Error('EIO');
     };
@@ -299,7 +299,7 @@ describe('a read', () => {
     expect(log.syncsUnderWay).toBe(0);
   });
 
-  it('I6 that arrives after a put was answered sees it', async () => {
+  it('that arrives after a put was answered sees it', async () => {
     put('a');
     read('before');
     await clock.settle();
@@ -332,7 +332,7 @@ it('a heartbeat that Raft refuses is logged once a minute, however often it arri
 });
 
 describe('the end', () => {
-  it('I4 a failed sync ends it at once: told once, answered to nobody as success, not tried again', async () => {
+  it('a failed sync ends it at once: told once, answered to nobody as success, not tried again', async () => {
     put('a');
     await clock.settle();
     log.finishSync(new Error('EIO'));

@@ -37,7 +37,7 @@ const answer = (n: number, index = 5): void => {
 };
 
 describe('a round', () => {
-  it('serves all who were there when it began; later ones wait for the next (I6)', () => {
+  it('serves all who were there when it began; later ones wait for the next', () => {
     reads.join(reader('a'));
     reads.join(reader('b'));
     reads.begin(0);

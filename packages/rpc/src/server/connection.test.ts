@@ -65,7 +65,7 @@ it('connectionWindowBytes: what is granted beyond the default is announced, and 
   expect(bench.ended).toBe(0);
 });
 
-it('C2: the header block of a refused call counts for the next one', () => {
+it('the header block of a refused call counts for the next one', () => {
   const seen: DecodedBlock[] = [];
   const bench = new ConnectionBench({
     concurrentStreamsMax: 1,
@@ -136,7 +136,7 @@ it('DATA that was on its way when its stream was reset is no flood', () => {
   expect(bench.reason?.code).toBe(ErrorCode.enhanceYourCalm);
 });
 
-it('C1: after the end nothing is read, and every call has been aborted once', () => {
+it('after the end nothing is read, and every call has been aborted once', () => {
   const streams: SilentStream[] = [];
   const bench = new ConnectionBench({
     requests: {

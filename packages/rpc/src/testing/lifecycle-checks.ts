@@ -1,4 +1,4 @@
-/** How a transport stops: politely for a while, then at once (rule T5 of whoever implements it). */
+/** How a transport stops: politely for a while, then at once. */
 import { once } from 'node:events';
 import { expect } from 'vitest';
 import { RpcCode } from '../errors.js';

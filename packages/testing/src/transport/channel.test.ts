@@ -100,7 +100,7 @@ test('how a call fails: by its handler, for want of a method, by its size, by an
   expect(await code('/test/Fail', new Uint8Array(REQUEST_BYTES_MAX + 512 * 1024 + 1))).toBe(8);
 });
 
-test('T2: the first end of a call counts, and a cancelled handler may answer in vain', async () => {
+test('the first end of a call counts, and a cancelled handler may answer in vain', async () => {
   let held: UnaryCall | undefined;
   const { channel, clock, inProcess } = bench({
     Hold: unary((call) => {
@@ -120,7 +120,7 @@ test('T2: the first end of a call counts, and a cancelled handler may answer in 
   expect(inProcess.callCount).toBe(0);
 });
 
-test('T3: a call inside of a member that dies may have happened; one that finds none never left', async () => {
+test('a call inside of a member that dies may have happened; one that finds none never left', async () => {
   const { channel, clock, inProcess, open } = bench({ Hold: unary(() => undefined) });
   const inside = channel.unary('/test/Hold', none, settings());
   const outcome = expect(inside).rejects.toMatchObject({ grpcCode: 14, unprocessed: false });
@@ -213,7 +213,7 @@ test('a member that writes more than is read is told to wait, and when to go on'
   expect(read).toBe(500);
 });
 
-test('T2: a handler that writes as long as it may stops when its client has gone', async () => {
+test('a handler that writes as long as it may stops when its client has gone', async () => {
   let held: StreamCall | undefined;
   const { channel, clock } = bench({
     Hold: stream(true, (call) => {
