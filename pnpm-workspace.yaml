@@ -62,5 +62,5 @@ allowBuilds:
 # The toolchain (scripts/toolchain.mjs) installs the one version that `packageManager` names; pnpm need not look for it.
 pmOnFail: ignore
 
-# @kv/member has @kv/simulator as a peer dependency, only to keep `@kv/member/sim` working. The build order ignores peers.
+# @kv/member has @kv/simulator as an optional peer dependency, only to keep `@kv/member/sim` working. The build order ignores peers.
 ignoreWorkspaceCycles: true

@@ -8,7 +8,9 @@ export const root: string = join(dirname(fileURLToPath(import.meta.url)), '..', 
 
 export interface Manifest {
   readonly name: string;
+  readonly description?: string;
   readonly private?: boolean;
+  readonly publishConfig?: Readonly<Record<string, unknown>>;
   readonly exports?: unknown;
   readonly bin?: unknown;
   readonly browser?: unknown;

@@ -23,6 +23,6 @@ export function nodeProblem(version: string, path: string): string | undefined {
   const needed = Array.from(MINOR_MIN, (parts) => parts.join('.')).join(' or ');
   return (
     `etcd: Node ${version} (${path}) is too old: ${needed} or newer is needed. ` +
-    `Install it and put it first on PATH, or run "npm install node@26" in this project and start with "npx etcd"\n`
+    `Install it and put it first on PATH, or run "npm install node@26" in this project and start with "npx --no -- etcd"\n`
   );
 }
