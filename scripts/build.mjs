@@ -49,29 +49,36 @@ function removeNpmInstall() {
   if (existsSync(join(modules, '.package-lock.json'))) rmSync(modules, { recursive: true });
 }
 
+const filtersOf = (isWhole) => (isWhole ? [] : WITHOUT_OPTIONAL);
+
+/** Brings the toolchain and the dependencies up to date. The argument and the result are those of {@link build}. */
+export function install(isWhole = true) {
+  ensureToolchain();
+  removeNpmInstall();
+  const args = ['install', '--frozen-lockfile', ...filtersOf(isWhole)];
+  return step({
+    stampFile: INSTALL_STAMP,
+    inputs: fingerprintOf(root, 'install'),
+    isWhole,
+    run: () => pnpm('Installing dependencies', args),
+  });
+}
+
 /**
  * Brings the toolchain, the dependencies and every `dist` folder up to date. Without `isWhole`, the optional engines are left out.
  * @returns {{ problem: string, output: string } | undefined} The failure, if a step failed.
  */
 export function build(isWhole = true) {
-  ensureToolchain();
-  removeNpmInstall();
-  const filters = isWhole ? [] : WITHOUT_OPTIONAL;
-  const turbo = ['exec', 'turbo', 'run', 'build', '--output-logs=errors-only', ...filters];
+  const turbo = ['exec', 'turbo', 'run', 'build', '--output-logs=errors-only'];
   return (
-    step({
-      stampFile: INSTALL_STAMP,
-      inputs: fingerprintOf(root, 'install'),
-      isWhole,
-      run: () => pnpm('Installing dependencies', ['install', '--frozen-lockfile', ...filters]),
-    }) ??
+    install(isWhole) ??
     step({
       stampFile: BUILD_STAMP,
       inputs: fingerprintOf(root, 'build'),
       outputs: () => outputFingerprintOf(root),
       isWhole,
       run() {
-        const failure = pnpm('Building', turbo);
+        const failure = pnpm('Building', [...turbo, ...filtersOf(isWhole)]);
         removeOrphans(root);
         return failure;
       },

@@ -7,9 +7,9 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { RELEASES } from './releases.mjs';
 import { NODE_VERSION, nodeBin, pnpmScript, root, toolchainEnv } from './toolchain.mjs';
 
-const LATEST = '63897ade';
 const NOT_AVAILABLE = 3;
 /** Longer than a build takes on a machine that is busy with other things. */
 const WAIT_MS_MAX = 20 * 60_000;
@@ -72,7 +72,7 @@ function build(commit, folder) {
   writeFileSync(complete, stamp);
 }
 
-const [name = LATEST] = process.argv.slice(2);
+const [name = RELEASES.at(-1)] = process.argv.slice(2);
 const missing = `the history of this clone does not hold ${name}`;
 const commit = run(
   'git',

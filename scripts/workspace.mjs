@@ -1,7 +1,7 @@
 // The root commands, for a machine that has only git, npm and Node >= 20. Each one installs and builds first, if anything has changed.
 //   npm start [-- flags]       runs one member on 127.0.0.1:2379
 //   npm run build              only installs and builds
-//   npm test                   runs the quick tests; test:slow, test:all and verify run more (see test/main.mjs)
+//   npm test                   runs the quick tests; test:slow, test:quarter, test:all and verify run more (see test/main.mjs)
 //   npm run bench              compares our speed with etcd's
 //   npm run sim [-- flags]     simulates a cluster from a seed
 //   npm run operator [-- ...]  lets a careless operator loose on real members
@@ -9,7 +9,7 @@
 //   npm run check:artifacts    packs, and uses every artifact as a user would
 //   npm run check:arm64        runs the archive for arm64 under emulation
 //   npm run check:systemd      runs the systemd unit in an emulated Debian
-//   npm run release            makes a new version, with checksums; --dry-run changes nothing
+//   npm run release            makes a new version, and packs and signs it
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { build as tryBuild } from './build.mjs';
@@ -100,8 +100,8 @@ switch (command) {
     break;
   case 'release':
     releaseOptions(args);
-    build();
-    become(nodeBin, [join(root, 'scripts', 'release.mjs'), ...args], toolchainEnv());
+    ensureToolchain();
+    become(nodeBin, [join(root, 'scripts', 'release', 'main.mjs'), ...args], toolchainEnv());
     break;
   default:
     process.stderr.write(

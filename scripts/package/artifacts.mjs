@@ -1,5 +1,5 @@
 // npm run check:artifacts: uses every artifact for this processor as a user would, each in an empty folder. options.mjs describes the
-// arguments. `npm run release` runs the full check before it commits, and the slow tests run the npm installs with --quick.
+// arguments. `npm run release` runs the full check before it signs, and the slow tests run the npm installs with --quick.
 // It needs the npm registry. The full check also needs moto as a server for S3.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

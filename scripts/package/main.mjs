@@ -11,7 +11,7 @@ import { writeLibrary } from './library.mjs';
 import { packageOptions } from './options.mjs';
 import { BILL, makeProgramFolder } from './program-folder.mjs';
 import { has } from './programs.mjs';
-import { archiveFolder, run } from './run.mjs';
+import { archiveFolder, commitSeconds, run } from './run.mjs';
 
 /** What the archive contains beside the programs. */
 const DOCUMENTS = [
@@ -27,12 +27,6 @@ const DOCUMENTS = [
 const options = packageOptions(process.argv.slice(2));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const out = resolve(options.out ?? join(root, 'release'));
-
-/** The time of all files: that of the commit, so that the same commit gives the same archives. */
-function commitSeconds() {
-  const known = process.env.SOURCE_DATE_EPOCH;
-  return Number(known ?? run('git', ['log', '-1', '--format=%ct'], { cwd: root }));
-}
 
 /** The version of etcd whose protocol the daemon speaks. Asks the built one: the packed one may be for another processor. */
 function spokenVersion() {

@@ -43,16 +43,29 @@ Boots Debian in qemu-system, and runs deploy/etcd.service from the x64 archive i
   -h, --help      Show this text.
 `;
 
-const RELEASE_USAGE = `Usage: npm run release [-- --dry-run]
+const RELEASE_USAGE = `Usage: npm run release -- --key=FILE [OPTION...]
 
-Raises the version, runs all tests, writes the artifacts to release/ and checks them, then commits and tags. Publishes nothing.
+Takes the steps version, test, pack, check, sign and tag, as docs/releasing.md describes. Publishes nothing unless --only asks for it.
 
-  --dry-run       Make and check the files, but leave the repository unchanged.
-  -h, --help      Show this text.
+  --key=FILE          The secret key of minisign, for the step sign.
+  --only=STEP         Take only this step: one of the above, verify or publish. Repeatable.
+  --public-key=FILE   The public key of minisign, for the steps verify and publish.
+  --registry=URL      The npm registry, for the step publish. It has no default.
+  --arch=ARCH         Pack only for x64 or arm64. Repeatable. Default: both.
+  --dry-run           Take only the steps test, pack and check, which leave the repository unchanged.
+  -h, --help          Show this text.
 `;
 
-/** Returns the options, or prints the usage and exits. An option with `choices` is repeatable, and has all of them by default. */
-function parse(args, usage, options) {
+const DRY_STEPS = ['test', 'pack', 'check'];
+const DEFAULT_STEPS = ['version', ...DRY_STEPS, 'sign', 'tag'];
+const RELEASE_STEPS = [...DEFAULT_STEPS, 'verify', 'publish'];
+const OPTION_OF_STEP = { sign: 'key', verify: 'public-key', publish: 'registry' };
+
+/**
+ * Returns the options, or prints the usage and exits. An option with `choices` is repeatable, and has all of them unless it names a default.
+ * `complete` may add values, or throw if they do not fit together.
+ */
+function parse(args, usage, options, complete = (values) => values) {
   try {
     const help = { type: 'boolean', short: 'h' };
     const { values } = parseArgs({ args, options: { ...options, help } });
@@ -69,7 +82,7 @@ function parse(args, usage, options) {
         throw new Error(`--${name}=${unknown}: not one of ${choices.join(', ')}`);
       }
     }
-    return values;
+    return complete(values);
   } catch (error) {
     process.stderr.write(`${error.message}\n\n${usage}`);
     process.exit(2);
@@ -110,6 +123,37 @@ export function systemdOptions(args) {
   });
 }
 
+/** Returns the steps of a release in their order. */
+function stepsOf(values) {
+  const wanted = values.only.includes('publish') ? [...values.only, 'verify'] : values.only;
+  const possible = values['dry-run'] ? DRY_STEPS : RELEASE_STEPS;
+  const steps = possible.filter((step) => wanted.includes(step));
+  if (steps.length === 0) throw new Error('--dry-run takes none of these steps');
+  for (const [step, option] of Object.entries(OPTION_OF_STEP)) {
+    if (steps.includes(step) && values[option] === undefined) {
+      throw new Error(`the step ${step} needs --${option}`);
+    }
+  }
+  if (values.registry !== undefined && !steps.includes('publish')) {
+    throw new Error('--registry is only for --only=publish');
+  }
+  // npm ignores a registry that is no URL, and uses the public one.
+  if (values.registry !== undefined && !isHttpUrl(values.registry)) {
+    throw new Error('--registry must be a URL that begins with http:// or https://');
+  }
+  return steps;
+}
+
+const isHttpUrl = (text) => /^https?:\/\/\S+$/.test(text) && URL.canParse(text);
+
 export function releaseOptions(args) {
-  return parse(args, RELEASE_USAGE, { 'dry-run': { type: 'boolean' } });
+  const options = {
+    key: { type: 'string' },
+    only: { ...anyOf(...RELEASE_STEPS), default: DEFAULT_STEPS },
+    'public-key': { type: 'string' },
+    registry: { type: 'string' },
+    arch: anyOf(...Object.keys(architectures)),
+    'dry-run': { type: 'boolean' },
+  };
+  return parse(args, RELEASE_USAGE, options, (values) => ({ ...values, steps: stepsOf(values) }));
 }

@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+export { RELEASES } from '../../../scripts/releases.mjs';
+
 const script = fileURLToPath(new URL('../../../scripts/released.mjs', import.meta.url));
-/** The commits of all releases, oldest first: 0.1.0, 0.2.0 and 0.3.0. */
-export const RELEASES = ['64f8a8c', '9daeec9', '63897ade'] as const;
 
 /** The exit code of the build script when this machine cannot build the release. */
 const NOT_AVAILABLE = 3;

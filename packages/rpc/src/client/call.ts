@@ -9,6 +9,7 @@ import { StatusError } from './status-error.js';
 import type { Http2Connection } from './connection.js';
 import { MessageReader, frameMessage } from './message.js';
 import type { Stream, StreamEvents } from './stream.js';
+import { PACKAGE_VERSION } from './version.js';
 
 /** What becomes of a call; the implementation is a unary call or a stream. */
 export interface CallSink {
@@ -40,7 +41,7 @@ type Field = CallOptions['metadata'][number];
 /** See `LargeResponseListener`. */
 const LARGE_RESPONSE_BYTES: number = 256 * 1024;
 
-const USER_AGENT = 'grpc-node-kv/0.3.0';
+const USER_AGENT = `grpc-node-kv/${PACKAGE_VERSION}`;
 
 /** HTTP/2 errors as gRPC codes (grpc PROTOCOL-HTTP2, "Errors"). */
 const CODE_OF_RESET: ReadonlyMap<number, number> = new Map([

@@ -1,0 +1,97 @@
+// Makes, signs and verifies the files in release/. One signature covers them all, because it signs the list of their checksums.
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { archiveFolder, commitSeconds, run } from '../package/run.mjs';
+import { nodeBin, pnpmScript, root, toolchainEnv } from '../toolchain.mjs';
+import { packageDirs, readManifest } from '../workspace-state.mjs';
+import { currentVersion } from './version.mjs';
+
+export const OUT = join(root, 'release');
+/** Holds the tarball of each package, as a registry gets it. */
+export const PACKAGES = join(OUT, 'npm');
+const SUMS = 'SHA256SUMS';
+const SIGNATURE = `${SUMS}.minisig`;
+/** Names the commit that the files were packed from. */
+const COMMIT = 'COMMIT';
+
+const inRoot = { cwd: root, env: toolchainEnv() };
+const pnpm = (...args) => run(nodeBin, [pnpmScript, ...args], inRoot);
+
+/** Returns one line for each file, in the format of `sha256sum`. */
+function checksums() {
+  const digestOf = (name) => createHash('sha256').update(readFileSync(join(OUT, name)));
+  return readdirSync(OUT, { recursive: true, withFileTypes: true })
+    .filter((entry) => !entry.isDirectory())
+    .map((entry) => relative(OUT, join(entry.parentPath, entry.name)))
+    .filter((name) => name !== SUMS && name !== SIGNATURE)
+    .sort()
+    .map((name) => `${digestOf(name).digest('hex')}  ${name}`);
+}
+
+function packPackages() {
+  const filters = packageDirs(root)
+    .map((dir) => readManifest(root, dir))
+    .filter((manifest) => manifest.private !== true && manifest.name !== '@kv/client')
+    .map(({ name }) => `--filter=${name}`);
+  pnpm(...filters, 'pack', '--pack-destination', PACKAGES);
+  // The client has already been packed, which takes longer than all the others together.
+  const client = `kv-client-${currentVersion()}.tgz`;
+  cpSync(join(OUT, client), join(PACKAGES, client));
+}
+
+function packApiReference() {
+  // A type that is missing from the reference is a fault of the page, and no reason to stop a release.
+  pnpm('--filter', '@kv/client', 'run', 'docs', '--treatWarningsAsErrors', 'false');
+  const target = join(OUT, `kv-${currentVersion()}-api.tar.gz`);
+  archiveFolder(join(root, 'packages', 'client', 'docs'), target, commitSeconds(), ['api']);
+}
+
+/** Replaces the files with those of the built workspace. */
+export function packFiles(commit, architectures) {
+  rmSync(OUT, { recursive: true, force: true });
+  const flags = architectures.map((arch) => `--arch=${arch}`);
+  run(nodeBin, ['scripts/package/main.mjs', ...flags], { ...inRoot, stdio: 'inherit' });
+  packPackages();
+  packApiReference();
+  writeFileSync(join(OUT, COMMIT), `${commit}\n`);
+  writeFileSync(join(OUT, SUMS), `${checksums().join('\n')}\n`);
+}
+
+/** Throws unless the folder has exactly the files that the checksums describe. */
+function checkSums() {
+  if (!existsSync(join(OUT, SUMS))) throw new Error(`release/${SUMS} does not exist.`);
+  const listed = new Set(readFileSync(join(OUT, SUMS), 'utf8').trimEnd().split('\n'));
+  const differing = listed.symmetricDifference(new Set(checksums()));
+  const names = new Set([...differing].map((line) => line.replace(/^\S+ +/, '')));
+  if (names.size > 0) {
+    throw new Error(`These files are changed, missing or not in ${SUMS}: ${[...names].join(', ')}`);
+  }
+}
+
+/** Throws unless the files are unchanged, and were packed from `commit`. */
+export function checkPackedFrom(commit) {
+  checkSums();
+  const packed = readFileSync(join(OUT, COMMIT), 'utf8').trim();
+  if (packed !== commit) {
+    throw new Error(
+      `The files were packed from ${packed}, not ${commit}. Run the step pack again.`,
+    );
+  }
+}
+
+/** minisign asks on the terminal for the key's password. */
+export function signFiles(key) {
+  const comment = `kv ${currentVersion()}`;
+  run('minisign', ['-S', '-s', key, '-m', SUMS, '-t', comment], { cwd: OUT, stdio: 'inherit' });
+}
+
+/** Throws unless the owner of the key has signed exactly these files. */
+export function verifyFiles(publicKey) {
+  try {
+    run('minisign', ['-V', '-q', '-p', publicKey, '-m', join(OUT, SUMS)]);
+  } catch (cause) {
+    throw new Error(`release/${SUMS} has no valid signature of this key.`, { cause });
+  }
+  checkSums();
+}

@@ -1,0 +1,1 @@
+export declare const RELEASES: readonly string[];
