@@ -48,6 +48,8 @@ export default tseslint.config(
       'lib/**',
       'release/**',
       '**/testdata/**',
+      // The tests build clients in other languages here, possibly while the linter runs.
+      'apps/etcd/clients/*/{.venv,.build,target}/**',
     ],
   },
   eslint.configs.recommended,

@@ -22,3 +22,12 @@ jobs:
       - run: .ci/prepare && source .ci/env && npm run test:slow
         env:
           KV_SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
+  quarter:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: ./.github/actions/setup
+      - run: .ci/prepare && source .ci/env && npm run test:quarter

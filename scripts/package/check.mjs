@@ -13,7 +13,7 @@ import { run } from './run.mjs';
 const { version: packageVersion } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
 if (!has('apt-get') || !has('dpkg-deb')) {
-  process.stdout.write('packaging skipped: apt-get and dpkg-deb are needed\n');
+  process.stdout.write('skipped: apt-get or dpkg-deb is not available\n');
   process.exit(0);
 }
 const work = mkdtempSync(join(tmpdir(), 'kv-package-'));

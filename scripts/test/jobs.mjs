@@ -13,6 +13,7 @@ import { tierOf } from './tiers.mjs';
  * @property {string} name
  * @property {number} weight The share of the machine that the job reserves. One core has room for a weight of `WEIGHT_PER_CORE`.
  * @property {number} seconds
+ * @property {boolean} [isBackground] Whether the job runs beside all others, on the CPU time that they leave. It must wait for no timer.
  * @property {() => Promise<import('./report.mjs').Outcome>} run
  */
 
@@ -25,6 +26,10 @@ const BATCH_SECONDS = 100;
 /** Vitest cannot interrupt a test that blocks its event loop, so each process also has a limit. */
 const TEST_LIMIT_SECONDS = 15 * 60;
 const CHECK_LIMIT_SECONDS = 25 * 60;
+/** A job in the background may get no CPU time until the last test has ended. */
+const BACKGROUND_LIMIT_SECONDS = 75 * 60;
+/** One process for everything would need more than 4 GiB, and one for each package would compile the linter's own code again each time. */
+const LINT_PROCESSES = 8;
 
 /** The folder for the log and the JSON report of each job. */
 export const RESULTS = join(root, 'test-results');
@@ -44,7 +49,8 @@ export function testFilesOf(dir) {
 /** Returns the environment of a test process. The quick tier does not see etcd or moto, so it behaves alike on every machine. */
 function testEnv(isQuick) {
   // The user's settings for etcd would change the programs under test, and npm's settings for this script would change nested npm calls.
-  const isForeign = (name) => /^ETCD(CTL|UTL)?_|^KV_SHARD$|^npm_(?!config_registry$)/.test(name);
+  const isForeign = (name) =>
+    /^ETCD(CTL|UTL)?_|^KV_(SHARD|QUARTER)$|^npm_(?!config_registry$)/.test(name);
   const env = Object.fromEntries(
     Object.entries(toolchainEnv()).filter(([name]) => !isForeign(name)),
   );
@@ -99,13 +105,17 @@ export function vitestJob({ name, dir, files, isLive = false, options = [] }) {
   };
 }
 
-/** Returns the jobs that run every test file of a tier. */
-export function testJobs(tier) {
+/** Returns the test files of a tier, each with its package and its seconds. */
+export function filesOfTier(tier) {
+  return packageDirs(root)
+    .flatMap((dir) => testFilesOf(dir).map((path) => ({ dir, path, ...tierOf(path) })))
+    .filter((file) => file.tier === tier);
+}
+
+/** Returns the jobs that run the test files of a tier, or only the `chosen` ones. */
+export function testJobs(tier, chosen = filesOfTier(tier)) {
   return packageDirs(root).flatMap((dir) => {
-    const files = testFilesOf(dir)
-      .map((path) => ({ path, ...tierOf(path) }))
-      .filter((file) => file.tier === tier)
-      .sort((a, b) => b.seconds - a.seconds);
+    const files = chosen.filter((file) => file.dir === dir).sort((a, b) => b.seconds - a.seconds);
     const batches = [];
     for (const { path, seconds } of files) {
       let batch = batches.find((each) => each.seconds + seconds <= BATCH_SECONDS);
@@ -120,7 +130,14 @@ export function testJobs(tier) {
   });
 }
 
-/** Divides the jobs into `count` parts of about equal duration, and returns the part with this number, counted from 1. */
+/**
+ * Divides jobs or files into `count` parts of about equal duration, and returns the part with this number, counted from 1.
+ * @template {{ seconds: number }} Item
+ * @param {readonly Item[]} jobs
+ * @param {number} number
+ * @param {number} count
+ * @returns {Item[]}
+ */
 export function shardOf(jobs, number, count) {
   const shards = Array.from({ length: count }, () => ({ jobs: [], seconds: 0 }));
   for (const job of jobs.toSorted((a, b) => b.seconds - a.seconds)) {
@@ -135,36 +152,44 @@ export function shardOf(jobs, number, count) {
  * Returns a job that passes if `command` exits with 0.
  * @returns {Job}
  */
-export function checkJob({ name, command, seconds, weight = 1, dir = '.' }) {
+export function checkJob({ name, command, seconds, dir = '.', isBackground = false }) {
   return {
     name,
-    weight,
+    weight: 1,
     seconds,
+    isBackground,
     async run() {
       const exit = await runProcess({
         command,
         cwd: join(root, dir),
         env: toolchainEnv(),
         log: resultFile(name, '.log'),
-        limitSeconds: CHECK_LIMIT_SECONDS,
+        limitSeconds: isBackground ? BACKGROUND_LIMIT_SECONDS : CHECK_LIMIT_SECONDS,
+        isBackground,
       });
       return outcomeOfCheck(name, exit);
     },
   };
 }
 
-/** Returns one job for each package, and one for all other files. One process for everything would need more than 4 GiB. */
+/** Returns a check that only computes, and reads nothing that a test writes. */
+const backgroundJob = (check) => checkJob({ ...check, isBackground: true });
+
+/** Returns the jobs that lint the packages, and one for all other files. */
 export function lintJobs() {
   const dirs = packageDirs(root);
   const lint = (name, args, seconds) => {
     // The type checker allocates heavily. A larger young generation lets it spend less time in garbage collection.
     const eslint = [nodeBin, '--max-semi-space-size=128', 'node_modules/eslint/bin/eslint.js'];
-    return checkJob({ name: `lint of ${name}`, command: [...eslint, ...args], seconds });
+    return backgroundJob({ name: `lint ${name}`, command: [...eslint, ...args], seconds });
   };
-  return [
-    ...dirs.map((dir) => lint(dir, [dir], 5 + testFilesOf(dir).length / 2)),
-    lint('the other files', ['.', ...dirs.map((dir) => `--ignore-pattern=${dir}/**`)], 10),
-  ];
+  const packages = dirs.map((dir) => ({ dir, seconds: 10 + testFilesOf(dir).length }));
+  const parts = Array.from({ length: LINT_PROCESSES }, (_, n) => {
+    const part = shardOf(packages, n + 1, LINT_PROCESSES).map(({ dir }) => dir);
+    return lint(`${n + 1}/${LINT_PROCESSES}`, part, 100);
+  });
+  const others = ['.', ...dirs.map((dir) => `--ignore-pattern=${dir}/**`)];
+  return [...parts, lint('of the other files', others, 10)];
 }
 
 /** Returns the checks that are not tests: lint, format, the types of tests and benchmarks, the packed packages, licences and compatibility. */
@@ -172,25 +197,26 @@ export function checkJobs() {
   const pnpm = (...args) => [nodeBin, pnpmScript, ...args];
   const script = (name) => [nodeBin, join(root, 'scripts', 'package', name)];
   const ofPackage = (dir) => [
-    checkJob({ name: `types of ${dir}`, command: pnpm('run', 'types'), seconds: 5, dir }),
+    backgroundJob({ name: `types of ${dir}`, command: pnpm('run', 'types'), seconds: 5, dir }),
+    // Packing the client writes to a folder that the slow tests also use, so these run before them.
     ...(readManifest(root, dir).private === true
       ? []
       : [checkJob({ name: `tarball of ${dir}`, command: script('lint.mjs'), seconds: 10, dir })]),
   ];
   return [
     ...lintJobs(),
-    checkJob({ name: 'format', command: pnpm('run', 'format'), seconds: 90 }),
+    backgroundJob({ name: 'format', command: pnpm('run', 'format'), seconds: 200 }),
     checkJob({ name: 'archive and image', command: script('check.mjs'), seconds: 60 }),
     checkJob({ name: 'licences', command: [nodeBin, 'scripts/check-licences.mjs'], seconds: 5 }),
-    checkJob({
+    backgroundJob({
       name: 'types of released versions',
       command: [nodeBin, 'compatibility/types.mjs', 'check', '.'],
-      seconds: 120,
+      seconds: 70,
     }),
     checkJob({
       name: 'data of released versions',
       command: ['compatibility/data.sh', 'check', '.'],
-      seconds: 300,
+      seconds: 200,
     }),
     ...packageDirs(root).flatMap(ofPackage),
   ];

@@ -1,8 +1,9 @@
 // The test runner. It builds the workspace, runs tests, and ends with "N passed, N failed". It never reuses an earlier result.
 //   main.mjs quick|slow|all [PACKAGE [FILE...] [VITEST_OPTION...]]   one tier or all three, of the workspace or of one package
 //   main.mjs here [FILE...] [VITEST_OPTION...]                      the quick and slow tiers of the package in the working directory
-//   main.mjs verify [COMMAND...]                                    the checks, each COMMAND as one more check, then quick and slow
-//   main.mjs check                                                  the checks alone
+//   main.mjs quarter                                                one quarter of the release tier, by the commit or by KV_QUARTER=1..4
+//   main.mjs verify [COMMAND...]                                    the checks, each COMMAND as one more check, quick, slow and the quarter
+//   main.mjs check [NAME...]                                        the checks alone, or those with a NAME in their name
 //   main.mjs lint                                                   the linter alone
 // A FILE is any part of a path. A file that is named runs whichever tier it belongs to.
 // With KV_SHARD=2/3, a run of whole tiers takes the second of three parts.
@@ -13,16 +14,16 @@ import { build } from '../build.mjs';
 import { root } from '../toolchain.mjs';
 import { packageDirs, readManifest } from '../workspace-state.mjs';
 import { checkJob, checkJobs, lintJobs, testFilesOf, testJobs, vitestJob } from './jobs.mjs';
-import { RESULTS, shardOf, WEIGHT_PER_CORE } from './jobs.mjs';
+import { filesOfTier, RESULTS, shardOf, WEIGHT_PER_CORE } from './jobs.mjs';
 import { interruptProcesses, schedule } from './processes.mjs';
 import { outcomeOfCheck, summaryOf } from './report.mjs';
+import { chooseQuarter, currentCommit, QUARTERS } from './rotation.mjs';
 import { tierOf } from './tiers.mjs';
 
 const TIERS_OF_COMMAND = {
   quick: ['quick'],
   slow: ['slow'],
   here: ['quick', 'slow'],
-  verify: ['quick', 'slow'],
   all: ['quick', 'slow', 'release'],
 };
 /** More cores than this are left unused, because the jobs would then compete for the disk and for memory. */
@@ -59,20 +60,54 @@ function ownShard(jobs) {
   return shardOf(jobs, number, count);
 }
 
-/** Returns the jobs in phases. A phase starts when the previous one has finished. */
+/** Lines that are printed before the first job and again before the summary, because CI may keep only the end of a long log. */
+const notes = [];
+
+function quarterJobs() {
+  let quarter;
+  try {
+    quarter = chooseQuarter(process.env['KV_QUARTER'], currentCommit());
+  } catch (error) {
+    refuse(error.message);
+  }
+  const all = filesOfTier('release');
+  const files = shardOf(all, quarter.number, QUARTERS);
+  notes.push(
+    `release tier: quarter ${quarter.number} of ${QUARTERS}, because ${quarter.reason}. It has ${files.length} of the ${all.length} files.`,
+    `To run only this quarter: KV_QUARTER=${quarter.number} npm run test:quarter`,
+  );
+  return testJobs('release', files);
+}
+
+function namedChecks(names) {
+  const all = checkJobs();
+  const named = names.flatMap((part) => {
+    const found = all.filter(({ name }) => name.includes(part));
+    return found.length > 0 ? found : refuse(`No check has "${part}" in its name.`);
+  });
+  return names.length === 0 ? all : [...new Set(named)];
+}
+
+/** Returns the jobs in phases. A phase starts when the previous one has finished. Jobs in the background belong to no phase. */
 function plan(command, args) {
   if (command === 'lint') return [lintJobs()];
-  if (command === 'check') return [checkJobs()];
-  const tiers = TIERS_OF_COMMAND[command] ?? refuse(`Unknown command: ${command}`);
-  if (command === 'here') return [[packageJob(relative(root, process.cwd()), tiers, args)]];
+  if (command === 'check') return [namedChecks(args)];
+  if (command === 'quarter') {
+    return args.length === 0 ? [quarterJobs()] : refuse('Choose the quarter with KV_QUARTER.');
+  }
   if (command === 'verify') {
     const more = args.map((line) =>
       checkJob({ name: line, command: ['sh', '-c', line], seconds: 300 }),
     );
-    // The slow tier comes second, because a COMMAND may install programs that it needs.
-    return [[...checkJobs(), ...more, ...testJobs('quick')], testJobs('slow')];
+    // The slow tier and the quarter come second, because a COMMAND may install programs that they need.
+    return [
+      [...checkJobs(), ...more, ...testJobs('quick')],
+      [...testJobs('slow'), ...quarterJobs()],
+    ];
   }
-  if (args.length === 0) return [ownShard(tiers.flatMap(testJobs))];
+  const tiers = TIERS_OF_COMMAND[command] ?? refuse(`Unknown command: ${command}`);
+  if (command === 'here') return [[packageJob(relative(root, process.cwd()), tiers, args)]];
+  if (args.length === 0) return [ownShard(tiers.flatMap((tier) => testJobs(tier)))];
   const [target, ...rest] = args;
   const dirs = packageDirs(root);
   const owner = dirs.find((dir) => `${target}/`.startsWith(`${dir}/`));
@@ -85,7 +120,7 @@ function plan(command, args) {
 
 const [command, ...args] = process.argv.slice(2).filter((argument) => argument !== '--');
 if (command === 'all') process.env['KV_LONG'] ??= '1';
-if (['slow', 'verify', 'all'].includes(command)) process.env['KV_CLIENTS'] ??= '1';
+if (['slow', 'quarter', 'verify', 'all'].includes(command)) process.env['KV_CLIENTS'] ??= '1';
 const phases = plan(command, args);
 
 const outcomes = [];
@@ -102,6 +137,10 @@ async function runJob(job) {
   for (const { name } of outcome.failures) process.stdout.write(`         ${name}\n`);
 }
 
+function printNotes() {
+  for (const note of notes) process.stdout.write(`${note}\n`);
+}
+
 const buildFailure = build();
 if (buildFailure === undefined) {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
@@ -115,8 +154,17 @@ if (buildFailure === undefined) {
     rmSync(RESULTS, { recursive: true, force: true });
     process.stdout.write(`The output of each job goes to ${relative(root, RESULTS)}/.\n`);
   }
-  const capacity = WEIGHT_PER_CORE * Math.min(availableParallelism(), CORES_MAX);
-  for (const jobs of phases) await schedule(jobs, capacity, runJob);
+  printNotes();
+  const cores = Math.min(availableParallelism(), CORES_MAX);
+  // Clusters of daemons spend much of their time waiting, but another job at their priority would starve them when they have work.
+  const inBackground = phases.flat().filter((job) => job.isBackground);
+  const background = schedule(inBackground, cores, runJob);
+  for (const jobs of phases) {
+    const inForeground = jobs.filter((job) => !job.isBackground);
+    await schedule(inForeground, WEIGHT_PER_CORE * cores, runJob);
+  }
+  await background;
+  printNotes();
 } else {
   process.stderr.write(buildFailure.output);
   outcomes.push(outcomeOfCheck('build', buildFailure));

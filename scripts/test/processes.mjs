@@ -1,6 +1,6 @@
 // Runs the child processes of a test run: several at a time, each with a time limit.
 import { spawn } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 /**
@@ -17,6 +17,20 @@ export function interruptProcesses() {
   for (const kill of running) kill('was interrupted');
 }
 
+const LOWEST_PRIORITY = '19';
+
+/**
+ * Linux may divide the CPU among sessions first, and each of our children leads a session of its own. `nice` then has no effect unless the
+ * session gets the same value (see "autogroup" in sched(7)).
+ */
+function lowerSessionPriority(pid) {
+  try {
+    writeFileSync(`/proc/${pid}/autogroup`, LOWEST_PRIORITY);
+  } catch {
+    // This system does not group by session, or the process has already exited.
+  }
+}
+
 /**
  * Runs a command in a process group of its own, and kills the group when the command exits or exceeds its time limit. This way no
  * daemon outlives the test that started it.
@@ -26,13 +40,16 @@ export function interruptProcesses() {
  * @param {NodeJS.ProcessEnv} options.env
  * @param {string} [options.log] The file that receives the output. Without one, the output goes to this process's own.
  * @param {number} [options.limitSeconds]
+ * @param {boolean} [options.isBackground] Whether the process gets only the CPU time that others leave.
  * @returns {Promise<Exit>}
  */
-export function runProcess({ command: [program, ...args], cwd, env, log, limitSeconds }) {
+export function runProcess({ command, cwd, env, log, limitSeconds, isBackground = false }) {
+  const [program, ...args] = isBackground ? ['nice', '-n', LOWEST_PRIORITY, ...command] : command;
   if (log !== undefined) mkdirSync(dirname(log), { recursive: true });
   const file = log === undefined ? 'inherit' : openSync(log, 'w');
   const child = spawn(program, args, { cwd, env, detached: true, stdio: ['ignore', file, file] });
   if (file !== 'inherit') closeSync(file);
+  if (isBackground) lowerSessionPriority(child.pid);
 
   let problem;
   const kill = (why) => {

@@ -16,13 +16,17 @@ const headOf = (text) => linesOf(text).slice(0, DETAIL_LINES_MAX).join('\n');
 const tailOf = (text) => linesOf(text).slice(-DETAIL_LINES_MAX).join('\n');
 
 /**
- * Returns the outcome of a check, such as the linter, whose exit code alone decides.
+ * Returns the outcome of a check, such as the linter, whose exit code alone decides. A check that cannot run on this machine exits with 0,
+ * and prints a line `skipped: REASON`.
  * @param {string} name
  * @param {import('./processes.mjs').Exit} exit
  * @returns {Outcome}
  */
 export function outcomeOfCheck(name, { problem, output }) {
-  if (problem === undefined) return { passed: 1, skips: [], failures: [] };
+  if (problem === undefined) {
+    const skips = output.match(/(?<=^skipped: ).+/gm) ?? [];
+    return { passed: skips.length === 0 ? 1 : 0, skips, failures: [] };
+  }
   const failure = { name: `${name}: ${problem}`, detail: tailOf(output) };
   return { passed: 0, skips: [], failures: [failure] };
 }

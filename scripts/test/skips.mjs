@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmdirSync, statfsSync } from 'node:fs';
 import { homedir, networkInterfaces, tmpdir } from 'node:os';
 import { join, matchesGlob } from 'node:path';
+import { RELEASES } from '../releases.mjs';
 import { nodeBin, root } from '../toolchain.mjs';
 
 /**
@@ -18,6 +19,8 @@ import { nodeBin, root } from '../toolchain.mjs';
 const { env } = process;
 const REFERENCE = env['REF'] ?? join(homedir(), 'ref');
 const GUIDES = 'apps/etcd/e2e/guides/guides.test.ts';
+const REHEARSAL = 'tidy/src/release.test.ts';
+const IN_CONTAINER = ['apps/etcd/e2e/fixed-faults/offline-commands.test.ts', /in a container/];
 const EXT4 = 0xef53;
 /** The exit code of released.mjs when this machine cannot build a release. */
 const NOT_AVAILABLE = 3;
@@ -37,9 +40,7 @@ function canMountSmallDisk() {
 
 function hasReleases() {
   const script = join(root, 'scripts', 'released.mjs');
-  return ['64f8a8c', '9daeec9', '63897ade'].every(
-    (commit) => spawnSync(nodeBin, [script, commit]).status !== NOT_AVAILABLE,
-  );
+  return RELEASES.every((commit) => spawnSync(nodeBin, [script, commit]).status !== NOT_AVAILABLE);
 }
 
 function listenBacklogMax() {
@@ -89,6 +90,8 @@ export const SKIP_REASONS = [
     ['apps/etcd/e2e/identity.test.ts', /^a cluster of the last release/],
     'apps/etcd/e2e/{integrity/mixed,starting-state,tls,migration/*}.test.ts',
     ['apps/etcd/e2e/doctor/*.test.ts', /with etcd/],
+    ['apps/etcd/e2e/fixed-faults/continuous-backup.test.ts', /while etcd leads/],
+    IN_CONTAINER,
     'apps/etcdctl/{conformance/golden,e2e/commands}.test.ts',
     'packages/{auth,mvcc}/conformance/**',
     'packages/client/test/recipes/{election,lock,released}.test.ts',
@@ -162,7 +165,14 @@ export const SKIP_REASONS = [
     ['apps/etcd/e2e/deploy.test.ts', /^Kubernetes/],
     'apps/etcd/e2e/kubernetes*.test.ts',
   ),
-  missing('apt-get or dpkg-deb', () => isOnPath('apt-get') && isOnPath('dpkg-deb'), GUIDES),
+  missing(
+    'apt-get or dpkg-deb',
+    () => isOnPath('apt-get') && isOnPath('dpkg-deb'),
+    GUIDES,
+    REHEARSAL,
+  ),
+  missing('minisign, for the rehearsal of a release,', () => isOnPath('minisign'), REHEARSAL),
+  missing('verdaccio, for the rehearsal of a release,', () => isOnPath('verdaccio'), REHEARSAL),
   missing(
     'the packed archive',
     () => env['KV_GUIDE_PROGRAMS'] === undefined,
@@ -208,6 +218,11 @@ export const SKIP_REASONS = [
       'packages/mvcc/src/**/sqlite-errors.test.ts',
       'packages/utl/src/**/small-disk.test.ts',
     ],
+  },
+  {
+    text: 'a PID namespace cannot be created',
+    holds: () => !succeeds('unshare', '--pid', '--fork', '--mount-proc', '--kill-child', 'true'),
+    tests: [IN_CONTAINER],
   },
   {
     text: 'the tests do not run as root',

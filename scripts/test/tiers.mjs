@@ -1,9 +1,9 @@
 // Declares which command runs each test file. A file that is not listed here belongs to the quick tier.
 //   quick     npm test            needs only git, npm and Node
 //   slow      npm run test:slow   campaigns, most process tests, and every file that uses another program
-//   release   npm run test:all    does not fit into CI; `npm run release` runs it
+//   release   npm run test:all    too long for one CI run, which takes a quarter of it (rotation.mjs)
 // An entry is a glob, relative to the repository root, and the seconds that one matching file takes on two busy cores. The first entry
-// that matches a file applies. The seconds only serve to start long files first, so a rough figure is enough.
+// that matches a file applies. The seconds serve to start long files first and to balance the quarters, so a rough figure is enough.
 import { matchesGlob } from 'node:path';
 
 /** @type {readonly (readonly [glob: string, tier: 'quick' | 'slow' | 'release', seconds: number])[]} */
@@ -21,17 +21,19 @@ export const TIERS = [
   ['apps/etcd/e2e/membership.test.ts', 'release', 90],
   ['apps/etcd/e2e/outgoing.test.ts', 'release', 25],
   ['apps/etcd/e2e/migration/migration.test.ts', 'release', 145],
-  ['apps/etcd/e2e/operator/defects.test.ts', 'release', 150],
+  ['apps/etcd/e2e/operator/defects.test.ts', 'release', 185],
   ['apps/etcd/e2e/repair/at-scale.test.ts', 'release', 300],
   ['apps/etcd/e2e/repair/{joined,refusals,room}.test.ts', 'release', 120],
-  ['apps/etcd/e2e/repair/upgrade.test.ts', 'release', 200],
+  ['apps/etcd/e2e/repair/upgrade.test.ts', 'release', 120],
   ['apps/etcd/e2e/snapshot.test.ts', 'release', 100],
   ['apps/etcd/e2e/starting-state.test.ts', 'release', 100],
   ['apps/sim/src/engine-stores.test.ts', 'release', 100],
   ['bench/src/pauses/measure.test.ts', 'release', 100],
   ['packages/client/test/leaks.test.ts', 'release', 100],
-  ['packages/embedded/test/*.test.ts', 'release', 60],
+  ['packages/embedded/test/{cluster,process}.test.ts', 'release', 60],
+  ['packages/embedded/test/*.test.ts', 'release', 15],
   ['packages/testing/test/lifecycle.test.ts', 'release', 60],
+  ['tidy/src/release.test.ts', 'release', 400],
 
   // These three show that the real daemon starts, serves, and survives a crash.
   ['apps/etcd/e2e/serving.test.ts', 'quick', 35],
@@ -41,14 +43,15 @@ export const TIERS = [
   ['apps/etcd/e2e/install.test.ts', 'slow', 240],
   ['apps/etcd/e2e/clients.test.ts', 'slow', 110],
   ['apps/etcd/e2e/operator/operator.test.ts', 'slow', 70],
-  ['apps/etcd/e2e/upgrade.test.ts', 'slow', 90],
+  ['apps/etcd/e2e/upgrade.test.ts', 'slow', 260],
   ['apps/etcd/conformance/{access,conformance,gateway}.test.ts', 'slow', 75],
   ['apps/etcd/e2e/{auth,ending,formats,chaos/chaos}.test.ts', 'slow', 65],
   ['apps/etcd/e2e/{cluster,corruption,data-at-risk,storage-engines}.test.ts', 'slow', 40],
   ['apps/etcd/e2e/{misbehaving/misbehaving,promotion-token}.test.ts', 'slow', 35],
   ['apps/etcd/e2e/{doctor/problems,join/join}.test.ts', 'slow', 35],
   ['apps/etcd/e2e/waiting/*.test.ts', 'slow', 25],
-  ['apps/etcd/e2e/repair/{founding,repair}.test.ts', 'slow', 45],
+  ['apps/etcd/e2e/repair/founding.test.ts', 'slow', 100],
+  ['apps/etcd/e2e/repair/repair.test.ts', 'slow', 45],
   ['apps/etcd/e2e/space.test.ts', 'slow', 35],
   ['apps/etcd/e2e/integrity/findings.test.ts', 'slow', 35],
   ['apps/etcd/{conformance,e2e}/**', 'slow', 15],
@@ -72,8 +75,8 @@ export const TIERS = [
 
   ['packages/member/test/exhaustive/explore.test.ts', 'slow', 30],
   ['packages/simulator/src/simulation.test.ts', 'slow', 250],
-  ['packages/simulator/src/defects.test.ts', 'slow', 80],
-  ['packages/simulator/src/repairs.test.ts', 'slow', 20],
+  ['packages/simulator/src/defects.test.ts', 'slow', 105],
+  ['packages/simulator/src/repairs.test.ts', 'slow', 80],
   ['packages/simulator/src/retries/simulation.test.ts', 'slow', 15],
   ['apps/sim/src/outcomes.test.ts', 'slow', 10],
   ['packages/testing/test/{readme,models/models}.test.ts', 'slow', 50],

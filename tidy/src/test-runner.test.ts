@@ -6,8 +6,9 @@ import { existsSync, mkdirSync, mkdtempDisposableSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join, matchesGlob } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { shardOf } from '../../scripts/test/jobs.mjs';
+import { filesOfTier, shardOf } from '../../scripts/test/jobs.mjs';
 import { schedule } from '../../scripts/test/processes.mjs';
+import { chooseQuarter } from '../../scripts/test/rotation.mjs';
 import { SKIP_REASONS } from '../../scripts/test/skips.mjs';
 import { TIERS, tierOf } from '../../scripts/test/tiers.mjs';
 import { fingerprintOf, removeOrphans } from '../../scripts/workspace-state.mjs';
@@ -45,11 +46,35 @@ describe('the tables of tiers and skips', () => {
 
 it('shards have every job once, and about equal durations', () => {
   const jobs = [1, 50, 30, 20, 49].map((seconds) => ({ seconds }));
-  expect([1, 2, 3].map((number) => shardOf(jobs, number, 3) as unknown)).toEqual([
+  expect([1, 2, 3].map((number) => shardOf(jobs, number, 3))).toEqual([
     [{ seconds: 50 }],
     [{ seconds: 49 }, { seconds: 1 }],
     [{ seconds: 30 }, { seconds: 20 }],
   ]);
+});
+
+describe('the rotation of the release tier', () => {
+  it('has every file in one quarter, and quarters of about equal duration', () => {
+    const all = filesOfTier('release');
+    const quarters = [1, 2, 3, 4].map((number) => shardOf(all, number, 4));
+    expect(quarters.flatMap((quarter) => quarter.map(({ path }) => path)).sort()).toEqual(
+      testFiles.filter((path) => tierOf(path).tier === 'release').sort(),
+    );
+    const sums = quarters.map((quarter) => quarter.reduce((sum, file) => sum + file.seconds, 0));
+    expect(Math.max(...sums) / Math.min(...sums)).toBeLessThan(1.2);
+  });
+
+  it('takes the quarter from the commit, unless one is chosen', () => {
+    const commits = ['ffffff00', 'ffffff01', 'ffffff02', 'ffffff03'].map((id) => id.repeat(5));
+    expect(commits.map((commit) => chooseQuarter(undefined, commit).number)).toEqual([1, 2, 3, 4]);
+    expect(chooseQuarter('', commits[1]).number).toBe(2);
+    expect(chooseQuarter('3', commits[1]).number).toBe(3);
+    expect(chooseQuarter(undefined, undefined).number).toBe(1);
+  });
+
+  it.each(['0', '5', '1.5', '2/4'])('refuses the quarter %s', (chosen) => {
+    expect(() => chooseQuarter(chosen, undefined)).toThrow('KV_QUARTER must be a number');
+  });
 });
 
 it('the scheduler starts heavy and long jobs first, and stays within its capacity', async () => {

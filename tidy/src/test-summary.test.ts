@@ -118,6 +118,25 @@ describe('the summary', () => {
     ]);
   });
 
+  it('lists a check that could not run as skipped, not as passed', async () => {
+    const exit = await runScript('console.log("skipped: apt-get is not available")');
+    expect(summaryOf([outcomeOfCheck('archive', exit)])).toBe(
+      'skipped 1: apt-get is not available\n0 passed, 0 failed\n',
+    );
+  });
+
+  it('reports a check in the background, which runs at the lowest priority', async () => {
+    const exit = await runProcess({
+      command: [process.execPath, '-e', 'console.log(os.getPriority()); process.exitCode = 3'],
+      cwd: folder,
+      env: process.env,
+      log: join(folder, 'background.log'),
+      isBackground: true,
+    });
+    expect(exit.problem).toBe('exited with code 3');
+    expect(exit.output).toContain('19');
+  });
+
   it('names each failed check, after the end of its output', async () => {
     const absent = { command: [join(folder, 'absent')], cwd: folder, env: {} };
     const outcomes = [
