@@ -17,14 +17,17 @@ import type {
 } from './watch/watch.js';
 import { platform } from './calls/platform.js';
 
+/** The methods that the clients for Node and for browsers share. */
 export abstract class BaseClient implements AsyncDisposable {
+  /** Reads and writes keys. Values are bytes; use `withCodec` for other types. */
   abstract readonly kv: KvClient;
+  /** Grants, renews and revokes leases. */
   readonly lease: LeaseClient;
-  /** Any method by its descriptor, with the messages of the wire. */
+  /** Calls any method of the API by its descriptor, with protobuf messages as request and response. */
   readonly raw: RawClient;
 
   protected constructor(raw: RawClient) {
-    // JavaScript does not know that this is protected.
+    // JavaScript callers can call the constructor although it is protected.
     if (!(raw instanceof RawClient)) {
       const message = 'a client is made by `await Client.open(options)`, not by `new Client`';
       throw new KvError('config', message, { outcome: 'definite' });
@@ -37,32 +40,35 @@ export abstract class BaseClient implements AsyncDisposable {
     RawClient.warnEarly(raw);
   }
 
-  /** Where the client looks for the cluster. */
+  /** The endpoints that the client currently uses. */
   get endpoints(): readonly string[] {
     return this.raw.endpoints;
   }
 
-  /** See `KvClient.range`. */
+  /** Iterates over a range of keys at one revision, in pages of bounded size. See `KvClient.range`. */
   range(keys: KeySelector, options: RangeOptions = {}): Range {
     return this.kv.range(keys, options);
   }
 
-  /** See `KvClient.txn`. */
+  /** An empty transaction to build on: `client.txn.if(...).then(...).else(...).commit()`. See `KvClient.txn`. */
   get txn(): Txn {
     return this.kv.txn;
   }
 
-  /** See `KvClient.watch`. */
+  /**
+   * Watches keys for changes, and lists them again if the history that the watch needs is gone. See `KvClient.watch`.
+   */
   watch(
     keys: KeySelector,
     options: WatchOptions & { readonly onCompacted: 'relist' },
   ): Watch<WatchBatch | ListBatch>;
+  /** Watches keys for changes, and resumes after a lost connection. See `KvClient.watch`. */
   watch(keys: KeySelector, options?: WatchOptions): Watch<WatchBatch>;
   watch(keys: KeySelector, options: WatchOptions = {}): Watch<WatchBatch | ListBatch> {
     return this.kv.watch(keys, options);
   }
 
-  /** See `KvClient.listThenWatch`. */
+  /** Yields the current key-value pairs, and then every later change. See `KvClient.listThenWatch`. */
   listThenWatch(
     keys: KeySelector,
     options: ListThenWatchOptions = {},
@@ -71,14 +77,24 @@ export abstract class BaseClient implements AsyncDisposable {
   }
 
   /**
-   * The keys of a selector in memory, equal to the store: filled from now on, and `ready` when it is. Close it, or declare it with `await
-   * using`.
+   * Creates an in-memory copy of the selected keys, which a watch keeps up to date. The cache starts to load at once;
+   * await its `ready` before you read it. Close it, or declare it with `await using`.
+   *
+   * @example
+   * ```ts
+   * await using cache = client.cache(prefix('config/'));
+   * await cache.ready;
+   * console.log(cache.get('config/mode')?.text());
+   * ```
    */
   cache(keys: KeySelector, options: CacheOptions = {}): Cache {
     return cacheOf(this, keys, options);
   }
 
-  /** Rejects calls in flight with `closed`; afterwards nothing of the client keeps the process alive. Idempotent. */
+  /**
+   * Closes the client. Requests in flight reject with `closed`, and the leases of open sessions are revoked, which
+   * takes at most a second. Afterwards the client no longer keeps the process alive. It is safe to call this again.
+   */
   async close(): Promise<void> {
     await this.raw.close();
   }

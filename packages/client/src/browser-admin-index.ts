@@ -1,4 +1,7 @@
-/** Users, members, maintenance and raw calls for the browser client. They are apart from `@kv/client/browser` because most pages do not need them. */
+/**
+ * Users, members, maintenance and raw requests for the browser client. They are separate from `@kv/client/browser`
+ * because most pages do not need them.
+ */
 export { adminOf, services } from './browser-admin.js';
 
 export type { Admin } from './browser-admin.js';

@@ -14,13 +14,17 @@ addAdminRoutes();
 /** The descriptors of all methods, for `client.raw`. */
 export const services: typeof allServices = allServices;
 
+/** The administration APIs that `adminOf` returns. */
 export interface Admin {
   readonly auth: AuthClient;
   readonly cluster: ClusterClient;
   readonly maintenance: MaintenanceClient;
 }
 
-/** The parts use the client's endpoints and login, and need no closing: `await adminOf(client).cluster.members()`. */
+/**
+ * Returns the administration APIs for a browser client: `await adminOf(client).cluster.members()`. They use the
+ * client's endpoints and login, and need not be closed. Throws `TypeError` if `client` is not a client.
+ */
 export function adminOf(client: Pick<Client, 'raw'>): Admin {
   const raw: unknown = (client as Client | undefined)?.raw;
   if (!(raw instanceof RawClient)) throw wrongArgument('client', 'an open client', client);

@@ -17,16 +17,31 @@ export interface ClientOptions extends Omit<NodeOptions, 'endpoints' | (typeof N
   /** Origins such as `https://kv.example:2379` or `location.origin`, as a list or separated by commas. */
   readonly endpoints: readonly string[] | string;
   /**
-   * Allows writes to etcd, which takes them only by POST. A browser silently repeats a POST when its connection breaks, so such a write may be applied
-   * twice, and its result may describe the second time. Default false: writes to etcd are refused.
+   * Allows writes to etcd, which accepts them only by POST. A browser silently repeats a POST when its connection
+   * breaks, so such a write may be applied twice, and its result may describe the second time. Default false, which
+   * refuses writes to etcd.
    */
   readonly allowRepeatedWrites?: boolean;
 }
 
+/**
+ * A client for web pages and web workers, which reaches the cluster through the JSON gateway. Create it with
+ * `Client.open`.
+ */
 export class Client extends BaseClient {
+  /** Reads and writes keys. Values are bytes; use `withCodec` for other types. */
   readonly kv: CacheableKeys;
 
-  /** Checks the options; the first call connects. Throws `KvError` of code `config`, or `TypeError` for a value of the wrong type. */
+  /**
+   * Checks the options and creates a client. The client does not connect until its first request.
+   *
+   * @throws `KvError` with the code `config` for an invalid option, or `TypeError` for a value of the wrong type.
+   * @example
+   * ```ts
+   * const client = await Client.open({ endpoints: [location.origin] });
+   * await client.kv.put('greeting', 'hello');
+   * ```
+   */
   static async open(options: ClientOptions): Promise<Client> {
     checkRecord('options', options);
     checkBrowser();
@@ -48,12 +63,12 @@ export class Client extends BaseClient {
     this.kv = new CacheableKeys(raw, new Scope(new Uint8Array(0), bytes));
   }
 
-  /** See `KvClient.namespace`. */
+  /** Returns a view of the keys that begin with `prefix`. See `KvClient.namespace`. */
   namespace(prefix: Bytes): CacheableKeys {
     return this.kv.namespace(prefix);
   }
 
-  /** See `KvClient.withCodec`. */
+  /** Returns a view of the same keys whose values pass through `codec`. See `KvClient.withCodec`. */
   withCodec<Value, Input = Value>(codec: Codec<Value, Input>): CacheableKeys<Value, Input> {
     return this.kv.withCodec(codec);
   }

@@ -26,14 +26,37 @@ import { Service } from './recipes/service.js';
 import { Topic } from './recipes/topic.js';
 import type { Bytes } from './data/data.js';
 
+/**
+ * A client for this store or for etcd. Create one with `Client.open`, share it within the process, and close it when
+ * you are done.
+ *
+ * @example
+ * ```ts
+ * import { Client } from '@kv/client';
+ *
+ * await using client = await Client.open({ endpoints: ['127.0.0.1:2379'] });
+ * await client.kv.put('greeting', 'hello');
+ * const pair = await client.kv.find('greeting');
+ * console.log(pair?.text());
+ * ```
+ */
 export class Client extends BaseClient {
+  /** Reads and writes keys. Values are bytes; use `withCodec` for other types. */
   readonly kv: Namespace;
+  /** Lists, adds and removes members. */
   readonly cluster: ClusterClient;
+  /** Manages users, roles and permissions. */
   readonly auth: AuthClient;
+  /** Reads the status of members, handles alarms and takes snapshots. */
   readonly maintenance: MaintenanceClient;
   readonly #syncing: Promise<void>;
 
-  /** Checks the options; the first call connects. Throws `KvError` of code `config`. */
+  /**
+   * Checks the options and creates a client. The client does not connect until its first request, so this also succeeds
+   * while the cluster is down.
+   *
+   * @throws `KvError` with the code `config` for an invalid option, or `TypeError` for a value of the wrong type.
+   */
   static async open(options: ClientOptions): Promise<Client> {
     checkRecord('options', options);
     const { tls } = options;
@@ -54,98 +77,118 @@ export class Client extends BaseClient {
       syncIntervalMs === Infinity ? Promise.resolve() : syncForEver(raw, syncIntervalMs);
   }
 
-  /** Asks the cluster for its members and uses their client addresses as endpoints from now on; returns them. An endpoint that works is kept while its member cannot be reached at the address that it advertises. */
+  /**
+   * Replaces the endpoints with the client URLs of the cluster's voters, and resolves with the new list. An endpoint
+   * that works is kept if its member cannot be reached at the URL that it advertises.
+   */
   sync(signal?: AbortSignal): Promise<readonly string[]> {
     return syncEndpoints(this.raw, signal);
   }
 
-  /** The keys and recipes below `prefix`. See `Namespace`. */
+  /** Returns a view of the keys and recipes below `prefix`. See `Namespace`. */
   namespace(prefix: Bytes): Namespace {
     return this.kv.namespace(prefix);
   }
 
-  /** See `KvClient.withCodec`. */
+  /** Returns a view of the same keys whose values pass through `codec`, as in `client.withCodec(json<Config>())`. */
   withCodec<Value, Input = Value>(codec: Codec<Value, Input>): Namespace<Value, Input> {
     return this.kv.withCodec(codec);
   }
 
   /**
-   * Waits for the lock of that name: `await using lock = await client.lock('jobs')`. First come, first served, together with etcd's Go
-   * client and `etcdctl lock`. Rejects with `deadline`, the signal's reason, or `leaseLost`.
+   * Waits for the lock with this name, by default without a time limit. Callers get the lock in order of arrival, and
+   * share it with etcd's Go client and `etcdctl lock`.
+   *
+   * @throws `KvError` with the code `deadline` after `timeoutMs`, or the signal's reason. With the option `lease`, it
+   * also rejects if that lease is lost.
+   * @example
+   * ```ts
+   * await using lock = await client.lock('jobs', { timeoutMs: 10_000 });
+   * await lock.put('report', 'done'); // Applied only while the lock is held.
+   * ```
    */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return acquireLock(this, name, options);
   }
 
-  /** The lock if nobody has it or waits for it, else undefined. */
+  /**
+   * Acquires the lock without waiting for it. Resolves with undefined if another caller holds it or is waiting for it.
+   */
   tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
     return tryAcquireLock(this, name, options);
   }
 
-  /** A lock for many readers or one writer: `await using lock = await client.readWriteLock('index').read()`. */
+  /** Returns a lock for many readers or one writer: `await using lock = await client.readWriteLock('index').read()`. */
   readWriteLock(name: string): ReadWriteLock;
   readWriteLock(name: string, surplus?: unknown): ReadWriteLock {
     warnOfOptions('readWriteLock', surplus);
     return this.kv.readWriteLock(name);
   }
 
-  /** An atomic counter: `const id = await client.counter('orders/next').add()`. */
+  /** Returns an atomic counter: `const id = await client.counter('orders/next').add()`. */
   counter(key: Bytes): Counter;
   counter(key: Bytes, surplus?: unknown): Counter {
     warnOfOptions('counter', surplus);
     return this.kv.counter(key);
   }
 
-  /** An election to stand in or to follow. Asks nothing of the store yet, as the recipes below. */
+  /** Returns the election with this name, in which you can campaign or observe the leader. It sends no request yet. */
   election(name: string): Election;
   election(name: string, surplus?: unknown): Election {
     warnOfOptions('election', surplus);
     return new Election(this, name);
   }
 
-  /** A counting semaphore; all who use it give the same number of permits. */
+  /** Returns a counting semaphore. All callers must give the same number of permits. It sends no request yet. */
   semaphore(name: string, permits: number): Semaphore;
   semaphore(name: string, permits: number, surplus?: unknown): Semaphore {
     warnOfOptions('semaphore', surplus);
     return new Semaphore(this, name, permits);
   }
 
-  /** A gate that is closed while the key exists. */
+  /** Returns a barrier, which blocks its waiting callers while `key` exists. It sends no request yet. */
   barrier(key: Bytes): Barrier;
   barrier(key: Bytes, surplus?: unknown): Barrier {
     warnOfOptions('barrier', surplus);
     return new Barrier(this, key);
   }
 
-  /** A meeting of `count` participants, of which this lease is one. */
+  /**
+   * Returns one participant of a barrier at which `count` participants wait for each other. The participant leaves when
+   * `lease` ends. It sends no request yet.
+   */
   doubleBarrier(name: string, count: number, lease: HeldLease): DoubleBarrier;
   doubleBarrier(name: string, count: number, lease: HeldLease, surplus?: unknown): DoubleBarrier {
     warnOfOptions('doubleBarrier', surplus);
     return new DoubleBarrier(this, name, count, lease);
   }
 
-  /** A queue of work. */
+  /** Returns the work queue with this name. It sends no request yet. */
   queue(name: string): Queue;
   queue(name: string, surplus?: unknown): Queue {
     warnOfOptions('queue', surplus);
     return new Queue(this, name);
   }
 
-  /** A service whose instances register and are found. */
+  /** Returns the service with this name, whose instances you can register and discover. It sends no request yet. */
   service(name: string): Service;
   service(name: string, surplus?: unknown): Service {
     warnOfOptions('service', surplus);
     return new Service(this, name);
   }
 
-  /** A topic to publish messages to, and to subscribe to. */
+  /** Returns the topic with this name, to which you can publish and subscribe. It sends no request yet. */
   topic(name: string): Topic;
   topic(name: string, surplus?: unknown): Topic {
     warnOfOptions('topic', surplus);
     return new Topic(this, name);
   }
 
-  /** Rejects calls in flight with `closed`; afterwards nothing of the client keeps the process alive. Idempotent. */
+  /**
+   * Closes the client. Requests in flight reject with `closed`, and the leases of its sessions and locks are revoked,
+   * which takes at most a second. Afterwards the client no longer keeps the process alive. It is safe to call this
+   * again.
+   */
   override async close(): Promise<void> {
     await super.close();
     await this.#syncing;

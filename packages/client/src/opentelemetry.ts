@@ -1,13 +1,14 @@
 /**
- * Hooks that make spans and metrics with the OpenTelemetry API that the application hands in: `hooks: openTelemetryHooks(api)` with
- * `import * as api from '@opentelemetry/api'`. Names are those of the semantic conventions for gRPC.
+ * Hooks that record spans and metrics through the OpenTelemetry API. The application passes that API in, so the client
+ * does not depend on it.
  */
 import { KvError } from './calls/errors.js';
 import type { ClientHooks, RequestInfo, ResponseInfo } from './calls/hooks.js';
 
+/** The attributes of a span or a metric. */
 export type Attributes = Record<string, string | number>;
 
-/** What we need of a span. */
+/** The methods of an OpenTelemetry span that the hooks use. */
 export interface OpenTelemetrySpan {
   setAttributes(attributes: Attributes): unknown;
   setStatus(status: { code: number; message?: string }): unknown;
@@ -16,7 +17,7 @@ export interface OpenTelemetrySpan {
   end(): void;
 }
 
-/** What we need of the API: the module itself fits. `Context` is its own type. */
+/** The parts of the OpenTelemetry API that the hooks use. The module `@opentelemetry/api` satisfies this type. */
 export interface OpenTelemetryApi<Context, Span extends OpenTelemetrySpan> {
   readonly context: { active(): Context };
   readonly trace: {
@@ -45,7 +46,18 @@ const LIBRARY_NAME = '@kv/client';
 const SPAN_KIND_CLIENT = 2;
 const STATUS_ERROR = 2;
 
-/** Streams make no spans, since they last for as long as the program; their ends are counted. */
+/**
+ * Returns client hooks that record a span for each request, and its duration in the histogram `rpc.client.duration`.
+ * Names follow the semantic conventions for gRPC. Streams get no span, because they can last as long as the program,
+ * but their duration is recorded.
+ *
+ * @example
+ * ```ts
+ * import * as api from '@opentelemetry/api';
+ *
+ * const client = await Client.open({ endpoints: ['127.0.0.1:2379'], hooks: openTelemetryHooks(api) });
+ * ```
+ */
 export function openTelemetryHooks<Context, Span extends OpenTelemetrySpan>(
   api: OpenTelemetryApi<Context, Span>,
 ): ClientHooks<Span | undefined> {
@@ -103,7 +115,7 @@ function responseAttributes({ methodPath, endpoint, error }: ResponseInfo): Attr
   };
 }
 
-/** What is no status of the server was given up by the caller: CANCELLED. */
+/** An error that is not a `KvError` is the reason of the caller's signal, which counts as CANCELLED. */
 function codeOf(error: unknown): number {
   return error instanceof KvError ? (error.grpcCode ?? 2) : 1;
 }

@@ -1,4 +1,7 @@
-/** The lower half of the client, for tools that speak in messages of the wire and must start fast. Loads no conveniences and no grpc-js. */
+/**
+ * The low-level client, for tools that use protobuf messages and must start quickly. It loads neither the recipes nor
+ * grpc-js.
+ */
 export { parseEndpoint } from './calls/endpoint.js';
 export { KvError } from './calls/errors.js';
 export { RawClient } from './calls/raw.js';

@@ -1,4 +1,7 @@
-/** The port by which a client reaches members, for whoever brings another transport (`@kv/testing` has one inside the process). */
+/**
+ * The transport interface, for programs that bring their own transport. `@kv/testing` uses it to connect within one
+ * process.
+ */
 export { PulledStream, StatusError } from '@kv/rpc/client';
 
 export type {

@@ -1,9 +1,9 @@
 /**
- * A cache of a range of keys that stays equal to the store: list, then watch from the next revision; list again when that revision is compacted or
- * the store has been restored to an older one.
+ * An in-memory copy of a range of keys. The cache lists the range and then watches from the next revision. It lists
+ * again when that revision has been compacted, or the store has been restored to an older one.
  *
- * All that one revision changed becomes visible in one turn of the loop, so that what is read without an `await` between belongs together:
- * it is the range as it was at `revision`.
+ * All changes of one revision become visible together. Reads without an `await` between them are therefore consistent:
+ * they see the range as it was at `revision`.
  */
 import { checkFunction } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
@@ -18,30 +18,40 @@ import { isRestored, restoredError } from '../watch/restored.js';
 import { Contents, type KeyChange } from './contents.js';
 import type { ChangeFeed, CacheSource } from './source.js';
 
-/** Pause between two requests for progress while somebody waits for a revision, milliseconds. */
+/** The interval between progress requests while a caller waits for a revision. */
 const PROGRESS_PAUSE_MS = 100;
-/** Longest wait for a revision unless told otherwise, milliseconds. */
+/** The default time limit of a wait for a revision. */
 const TIMEOUT_MS_DEFAULT = 5_000;
 
+/** Options of `Client.cache`. */
 export interface CacheOptions {
-  /** Bounds of what is held; beyond them the cache fails with `limit`. Default 1 000 000 keys, 256 MiB. */
+  /** The maximum number of keys. Above it, the cache fails with `limit`. Default 1,000,000. */
   readonly keysMax?: number;
+  /**
+   * The maximum estimated memory of the contents, in bytes. Above it, the cache fails with `limit`. Default 256 MiB.
+   */
   readonly bytesMax?: number;
   /** Closes the cache when it aborts. */
   readonly signal?: AbortSignal;
 }
 
-/** What happened between two states of the cache. */
+/** The difference between two states of a cache, as `Cache.onChange` reports it. */
 export interface CacheChange<Value = Uint8Array> {
-  /** The cache is now as the store was at this revision. */
+  /** The cache now matches the store at this revision. */
   readonly revision: number;
-  /** Sorted by nothing in particular when `listed`, else in the order of events. */
+  /** The changed keys, in the order of their events. If `listed` is true, the order is unspecified. */
   readonly changes: readonly KeyChange<Value>[];
-  /** The range was read anew (at the start, or after a compaction or a restore): several changes of one key may have become one. */
+  /**
+   * True if the range was listed, which happens at the start and after a compaction or a restore. Several changes of
+   * one key may then appear as one.
+   */
   readonly listed: boolean;
 }
 
-/** `listing` until the first listing is in; `failed` and `closed` are final, and reads then throw. */
+/**
+ * The state of a cache. It is `listing` until the first listing has arrived. `failed` and `closed` are final, and reads
+ * then throw.
+ */
 export type CacheState = 'listing' | 'ready' | 'failed' | 'closed';
 
 interface Waiter {
@@ -52,6 +62,12 @@ interface Waiter {
   readonly reject: (error: unknown) => void;
 }
 
+/**
+ * An in-memory copy of a range of keys, which a watch keeps up to date. Create it with `Client.cache`.
+ *
+ * Reads are synchronous, and see the range as it was at `revision`. They may lag behind the store; use `waitFor` or
+ * `sync` to see a write.
+ */
 export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyValue<Value>> {
   readonly #source: CacheSource<Value>;
   readonly #contents: Contents<Value>;
@@ -63,18 +79,24 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
   #feed: ChangeFeed<Value> | undefined;
   /** Aborts the current listing and watch. */
   #following: AbortController | undefined;
-  /** True from noticing a restore until the next listing: `revision` is of the lost history, and satisfies no wait. */
+  /**
+   * True from the detection of a restore until the next listing. `revision` then belongs to the lost history, so it
+   * must not satisfy any wait.
+   */
   #isOutdated = false;
   #progressTimer: Timer | undefined;
-  /** How many want to know as soon as possible. */
+  /** The number of callers that need the watch to report its progress. */
   #waitersForProgress = 0;
   #state: CacheState = 'listing';
   #error: unknown;
-  /** Resolves when the first listing is in; rejects when the cache fails or closes before. */
+  /** Resolves when the first listing has arrived. Rejects if the cache fails or closes first. */
   readonly #listed: Promise<void>;
   #ready: Promise<void> | undefined;
 
-  /** @internal Begins to fill at once. `name` is what messages call the range. Programs use `client.cache` or `cacheOf`. */
+  /**
+   * @internal Starts to load at once. `name` describes the range in error messages. Programs use `client.cache` or
+   * `cacheOf`.
+   */
   constructor(source: CacheSource<Value>, name: string, options: CacheOptions = {}) {
     this.#source = source;
     this.#keysMax = bound('keysMax', options.keysMax ?? 1_000_000);
@@ -83,7 +105,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     this.#listed = new Promise((resolve, reject) => {
       this.#waiters.add({ revision: 0, resolve, reject });
     });
-    // Whoever does not look at `ready` learns of the failure from the next read.
+    // A caller that never awaits `ready` gets the error from its next read.
     this.#listed.catch(() => undefined);
     const { signal } = options;
     const stop = (): void => {
@@ -97,8 +119,9 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
   }
 
   /**
-   * Resolves when the first listing is in; rejects when the cache fails or closes before. It also rejects if the client has never been
-   * connected after its `firstConnectionTimeoutMs`. The cache keeps trying then, and `ready` can be awaited again.
+   * Resolves when the first listing has arrived, and rejects if the cache fails or closes first. It also rejects if the
+   * client has still never been connected after its `firstConnectionTimeoutMs`. The cache then keeps trying, and
+   * `ready` can be awaited again.
    */
   get ready(): Promise<void> {
     if (this.#ready === undefined) {
@@ -110,30 +133,43 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     return this.#ready;
   }
 
+  /** Whether the cache is still loading, is ready, has failed or was closed. */
   get state(): CacheState {
     return this.#state;
   }
 
-  /** The contents are the range as it was at this revision; 0 before the first listing. It falls after a restore. */
+  /**
+   * The revision at which the contents match the store, or 0 before the first listing. It decreases after a restore.
+   */
   get revision(): number {
     return this.#contents.revision;
   }
 
-  /** Number of keys. */
+  /** The number of keys. Throws as `get` does. */
   get size(): number {
     return this.#read().size;
   }
 
-  /** The pair, which belongs to the cache: do not change its bytes. Throws before `ready` and after the end. */
+  /**
+   * Returns the key-value pair, or undefined if the key does not exist. The pair belongs to the cache, so do not modify
+   * its bytes.
+   *
+   * @throws `KvError` with the code `notReady` before `ready` has resolved and `closed` after `close`, or the error
+   * with which the cache has failed.
+   */
   get(key: Bytes): KeyValue<Value> | undefined {
     return this.#read().find(bytesOf('key', key));
   }
 
+  /** Returns whether the key exists. Throws as `get` does. */
   has(key: Bytes): boolean {
     return this.get(key) !== undefined;
   }
 
-  /** All pairs in byte order, as they are now: later changes do not touch the array. */
+  /**
+   * Returns all key-value pairs in byte order of their keys. Later changes do not affect the array. Throws as `get`
+   * does.
+   */
   all(): readonly KeyValue<Value>[] {
     return this.#read().all();
   }
@@ -143,8 +179,8 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
   }
 
   /**
-   * Calls `listener` after each change, before anything else runs. What it throws is thrown from a microtask, as an event listener's.
-   * Returns how to stop.
+   * Calls `listener` synchronously after each change, and returns a function that removes the listener. An error that
+   * the listener throws is rethrown from a microtask, so it becomes an uncaught exception.
    */
   onChange(listener: (change: CacheChange<Value>) => void): () => void {
     checkFunction('listener', listener);
@@ -155,8 +191,11 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
   }
 
   /**
-   * Resolves when the cache has reached `revision`, such as that of a put whose effect is to be seen. Waits 5 000 ms at most unless told
-   * otherwise. Rejects with `deadline`, the reason of the signal, or why the cache ended.
+   * Resolves when the cache has reached `revision`. Pass the revision of a write in order to read that write from the
+   * cache. `timeoutMs` defaults to 5,000.
+   *
+   * @throws `KvError` with the code `deadline`, the signal's reason, or the error with which the cache has failed or
+   * closed.
    */
   async waitFor(revision: number, limits: WaitLimits = {}): Promise<void> {
     checked(limits, 'wait');
@@ -175,8 +214,8 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
   }
 
   /**
-   * Resolves when the cache is beyond `revision`, whether or not anything changed, or has listed a restored store; no limit by default. Rejects as
-   * `waitFor` does.
+   * Resolves when the cache has passed `revision`, even if none of its keys changed, or when it has listed a restored
+   * store. There is no time limit by default. Rejects as `waitFor` does.
    */
   async movedBeyond(revision: number, limits: WaitLimits = {}): Promise<void> {
     revisionToWire('revision', revision);
@@ -206,7 +245,10 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     }
   }
 
-  /** Resolves when the cache holds all that was acknowledged before the call; with the revision that it then has at least. */
+  /**
+   * Resolves when the cache contains every write that was acknowledged before this call. The result is a revision that
+   * the cache has reached. `timeoutMs` defaults to 5,000. Rejects as `waitFor` does.
+   */
   async sync(limits: WaitLimits = {}): Promise<number> {
     this.#throwIfEnded();
     const { timeoutMs = TIMEOUT_MS_DEFAULT } = checked(limits, 'wait');
@@ -228,7 +270,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     }
   }
 
-  /** Ends the watch; reads and waits then fail with `closed`. Idempotent. */
+  /** Stops the watch. Reads and waits then fail with `closed`. It is safe to call this again. */
   async close(): Promise<void> {
     this.#end('closed', undefined);
     await this.#finished;
@@ -273,7 +315,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     }
   }
 
-  /** Lists, then watches, until something goes wrong. */
+  /** Lists the range and then watches it, until an error occurs. */
   async #follow(signal: AbortSignal): Promise<void> {
     const { revision, kvs } = await this.#source.list(this.#keysMax, signal);
     signal.throwIfAborted();
@@ -287,7 +329,8 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
       for await (const batch of this.#feed) {
         signal.throwIfAborted();
         const last = batch.events.at(-1);
-        // A member that catches up sends old events under its newest revision: only the events say how far they go.
+        // A member that is catching up sends old events with its newest revision in the header. Only the events show
+        // how far the watch has got.
         const reached = last === undefined ? batch.revision : last.kv.modRevision;
         this.#changed(this.#contents.apply(reached, batch.events), false, false);
       }
@@ -296,7 +339,10 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     }
   }
 
-  /** After a lost stream: the store may have been restored and have passed our revision again, which the watch cannot notice. */
+  /**
+   * Runs after a lost stream. The store may have been restored and have passed the cache's revision again, which the
+   * watch cannot detect.
+   */
   async #verify(signal: AbortSignal): Promise<void> {
     const { revision, size } = this.#contents;
     const summary = { revision, size, newest: this.#contents.newest() };
@@ -327,7 +373,7 @@ export class Cache<Value = Uint8Array> implements AsyncDisposable, Iterable<KeyV
     }
   }
 
-  /** Without events the store does not tell how far a watch is: asks until nobody waits any more. */
+  /** A watch without events reports its revision only on request. This repeats the request while any caller waits. */
   #askProgress(): void {
     this.#feed?.requestProgress();
     const { clock } = this.#source.ambient;

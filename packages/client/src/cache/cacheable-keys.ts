@@ -19,19 +19,19 @@ export class CacheableKeys<Value = Uint8Array, Input = Bytes> extends KvClient<V
     this.#scope = scope;
   }
 
-  /** See `KvClient.namespace`. */
+  /** Returns a view of the keys that begin with `prefix`. See `KvClient.namespace`. */
   override namespace(prefix: Bytes): CacheableKeys<Value, Input> {
     return new CacheableKeys(this.#raw, this.#scope.below(bytesOf('prefix', prefix)));
   }
 
-  /** See `KvClient.withCodec`. */
+  /** Returns a view of the same keys whose values pass through `codec`. See `KvClient.withCodec`. */
   override withCodec<NewValue, NewInput = NewValue>(
     codec: Codec<NewValue, NewInput>,
   ): CacheableKeys<NewValue, NewInput> {
     return new CacheableKeys(this.#raw, this.#scope.with(checkCodec(codec)));
   }
 
-  /** See `Client.cache`. */
+  /** Creates an in-memory copy of the selected keys, which a watch keeps up to date. See `Client.cache`. */
   cache(keys: KeySelector, options: CacheOptions = {}): Cache<Value> {
     return cacheOf<Value, Input>({ kv: this, raw: this.#raw }, keys, options);
   }

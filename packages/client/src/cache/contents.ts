@@ -1,14 +1,16 @@
 /**
- * What a cache holds: the pairs of a range as they were at one revision, in byte order, within bounds. Pure; `cache.ts` feeds it.
+ * The contents of a cache: the key-value pairs of a range at one revision, in byte order and within size limits. This
+ * file does no I/O; `cache.ts` passes it the listings and events.
  *
- * Invariants: `#keys` is sorted and has exactly the keys of `#kvs`; `revision` falls only with the listing of a restored store. After a throw the contents are of no use.
+ * `#keys` is always sorted and has exactly the keys of `#kvs`. `revision` decreases only when a restored store is
+ * listed. After a method has thrown, the contents must not be used.
  */
 import { isSameBytes, latin1 } from '../calls/bytes.js';
 import { KvError } from '../calls/errors.js';
 import type { KeyValue } from '../data/key-value.js';
 import type { WatchEvent } from '../watch/watch.js';
 
-/** Bytes counted for a pair beside its key and value: the objects that hold them. */
+/** The estimated size of the objects that hold a pair, in addition to its key and value. */
 const OVERHEAD_BYTES = 200;
 
 export interface ContentLimits {
@@ -16,7 +18,7 @@ export interface ContentLimits {
   readonly bytesMax: number;
 }
 
-/** How one key changed: `before` is absent for a new key, `after` for a deleted one. */
+/** The change of one key. `before` is undefined for a new key, and `after` for a deleted one. */
 export interface KeyChange<Value = Uint8Array> {
   readonly key: Uint8Array;
   readonly before: KeyValue<Value> | undefined;
@@ -32,7 +34,7 @@ export class Contents<Value> {
   #revision = 0;
   #sorted: readonly KeyValue<Value>[] | undefined;
 
-  /** `name` is how messages call what is cached. */
+  /** `name` describes the cached range in error messages. */
   constructor(name: string, limits: ContentLimits) {
     this.#name = name;
     this.#limits = limits;
@@ -63,7 +65,7 @@ export class Contents<Value> {
     return this.#kvs.get(latin1(key));
   }
 
-  /** All pairs in byte order. The array is never changed afterwards: it stays as it was at this revision. */
+  /** Returns all pairs in byte order. Later changes do not affect the array. */
   all(): readonly KeyValue<Value>[] {
     this.#sorted ??= Object.freeze(
       this.#keys.flatMap((key) => {
@@ -74,7 +76,7 @@ export class Contents<Value> {
     return this.#sorted;
   }
 
-  /** Takes a whole listing of the range, in byte order, in place of what is held; tells the difference. Throws `limit`. */
+  /** Replaces the contents with a complete listing of the range, and returns the differences. Throws `limit`. */
   replace(revision: number, listed: readonly KeyValue<Value>[]): readonly KeyChange<Value>[] {
     const kvs = new Map<string, KeyValue<Value>>();
     const changes: KeyChange<Value>[] = [];
@@ -82,7 +84,7 @@ export class Contents<Value> {
     for (const kv of listed) {
       const key = latin1(kv.key);
       const before = this.#kvs.get(key);
-      // What did not change stays the same object.
+      // An unchanged pair keeps its object identity.
       const after = before !== undefined && isSamePair(before, kv) ? before : kv;
       if (after !== before) changes.push({ key: after.key, before, after });
       bytes += sizeOf(after);
@@ -100,7 +102,10 @@ export class Contents<Value> {
     return changes;
   }
 
-  /** Takes the events of whole revisions up to `revision`. What is older than the contents is passed over. Throws `limit`. */
+  /**
+   * Applies the events of complete revisions up to `revision`, skipping those that the contents already include. Throws
+   * `limit`.
+   */
   apply(revision: number, events: readonly WatchEvent<Value>[]): readonly KeyChange<Value>[] {
     const kvs = this.#kvs;
     const changes: KeyChange<Value>[] = [];
@@ -152,7 +157,7 @@ function sizeOf({ key, bytes }: KeyValue<unknown>): number {
   return OVERHEAD_BYTES + 2 * key.length + bytes.length;
 }
 
-/** Index of the first of `keys`, which are sorted, that is not below `key`. */
+/** Returns the index of the first element of the sorted `keys` that is not less than `key`. */
 function placeOf(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;

@@ -1,4 +1,4 @@
-/** Opening a cache over a client, or over a part of the key space. */
+/** Creates a cache for a client or a namespace. */
 import { checked } from '../calls/call-options.js';
 import { rangeOf, type KeySelector } from '../data/data.js';
 import type { KvClient } from '../kv/kv.js';
@@ -6,13 +6,15 @@ import type { Ambient } from '../calls/wait.js';
 import { Cache, type CacheOptions } from './cache.js';
 import { cacheSource } from './source.js';
 
-/** What a cache needs of a client. `kv` may be a namespace, or have a codec. */
+/** The parts of a client that a cache uses. `kv` may be a namespace, and may have a codec. */
 export interface CacheClient<Value, Input> {
   readonly kv: KvClient<Value, Input>;
   readonly raw: Ambient;
 }
 
-/** See `Client.cache`. */
+/**
+ * Creates an in-memory copy of the selected keys, which a watch keeps up to date. `Client.cache` is the shorter form.
+ */
 export function cacheOf<Value, Input>(
   client: CacheClient<Value, Input>,
   keys: KeySelector,
@@ -23,7 +25,7 @@ export function cacheOf<Value, Input>(
   return new Cache(cacheSource(client.kv, client.raw, keys), nameOf(keys), options);
 }
 
-/** How messages call the keys. */
+/** Describes the selected keys for error messages. */
 function nameOf(keys: KeySelector): string {
   const text = (bytes: string | Uint8Array): string =>
     JSON.stringify(typeof bytes === 'string' ? bytes : new TextDecoder().decode(bytes));

@@ -1,4 +1,4 @@
-/** Where a cache learns what the store holds: a port, and the client behind it. */
+/** The port through which a cache reads the store, and its implementation over the client. */
 import { concat, rangeOf, type KeySelector } from '../data/data.js';
 import type { KeyValue } from '../data/key-value.js';
 import type { KvClient } from '../kv/kv.js';
@@ -22,28 +22,34 @@ export interface Summary<Value> {
 }
 
 export interface ChangeFeed<Value> extends AsyncIterable<WatchBatch<Value>> {
-  /** Asks for a batch that tells how far the feed is; may go unanswered. */
+  /** Requests a batch that reports the feed's current revision. The server may not respond. */
   requestProgress(): void;
 }
 
 /** Every method rejects with the signal's reason when it aborts. */
 export interface CacheSource<Value> {
   readonly ambient: Ambient;
-  /** All pairs at one revision. Of more than `keysMax` pairs only some more than that need be listed. */
+  /** Lists all pairs at one revision. It may stop once it has more than `keysMax` pairs. */
   list(keysMax: number, signal: AbortSignal): Promise<Listing<Value>>;
-  /** Changes from `startRevision` on, whole revisions in order. `onResumed` is awaited after each lost stream; what it throws ends the feed. */
+  /**
+   * Yields the changes from `startRevision` on, in order and in complete revisions. `onResumed` is awaited after each
+   * lost stream, and an error that it throws ends the feed.
+   */
   watch(
     startRevision: number,
     signal: AbortSignal,
     onResumed?: () => Promise<void>,
   ): ChangeFeed<Value>;
-  /** Whether the range was as summarized at that revision. False also if the revision cannot be read any more. */
+  /**
+   * Returns whether the range matched the summary at its revision. It also returns false if that revision can no longer
+   * be read.
+   */
   matches?(summary: Summary<Value>, signal: AbortSignal): Promise<boolean>;
-  /** The newest revision, linearizably: all that was acknowledged before is in it. */
+  /** Returns the current revision by a linearizable read, so it includes every write that was acknowledged before. */
   latestRevision(signal: AbortSignal): Promise<number>;
 }
 
-/** The keys of a selector as a source. */
+/** Returns the source for the selected keys. */
 export function cacheSource<Value, Input>(
   kv: KvClient<Value, Input>,
   ambient: Ambient,
@@ -72,7 +78,7 @@ export function cacheSource<Value, Input>(
     matches: (summary, signal) =>
       patiently(() => matches(kv, keys, summary, signal), signal, ambient),
     latestRevision: async (signal) => {
-      // Any key will do, below the prefix of a namespace too.
+      // Any key gives the revision. This one is never empty, so a namespace accepts it too.
       const key = concat(rangeOf(keys).key, new Uint8Array([0]));
       const { revision } = await kv.get(key, { signal, keysOnly: true });
       return revision;

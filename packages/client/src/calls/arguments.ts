@@ -50,7 +50,10 @@ export function checkChoice<Choice extends string>(
   throw new TypeError(`${name} must be one of '${choices.join("', '")}', is ${given}`);
 }
 
-/** Refuses everything but an object with named properties. An array, a promise or a signal in its place is always a slip. */
+/**
+ * Refuses everything but an object with named properties. An array, a promise or a signal in its place is always a
+ * mistake.
+ */
 export function checkRecord(name: string, value: unknown): void {
   if (typeof value !== 'object' || value === null) throw wrongArgument(name, 'an object', value);
   if (value instanceof AbortSignal) {

@@ -34,7 +34,7 @@ export class Beginnings {
     beginning.then(remove, remove);
   }
 
-  /** Resolves when none of those that have been added by now can miss a write. */
+  /** Resolves when none of the watches that have been added so far can miss a write. */
   async settled(): Promise<void> {
     await Promise.all(Array.from(this.#all, (wait) => wait()));
   }

@@ -100,7 +100,7 @@ const listThenWatch = {
 };
 const acquire = { ...wait, ...expiry, lease: checkHeldLease };
 
-/** Which kind of call an option object is for. */
+/** The kind of call that an option object belongs to. */
 export type OptionsKind =
   | 'call'
   | 'wait'
@@ -281,7 +281,10 @@ function checkUnknown(name: string, value: unknown, kind: OptionsKind, keys: unk
   );
 }
 
-/** For a method that creates a recipe and takes no options. Other surplus arguments, such as the index that `map` passes, are no slip. */
+/**
+ * Warns about options that were passed to a method that creates a recipe and takes none. Other surplus arguments, such
+ * as the index that `map` passes, are harmless.
+ */
 export function warnOfOptions(method: string, surplus: unknown): void {
   if (typeof surplus !== 'object' || surplus === null) return;
   warnOnce(

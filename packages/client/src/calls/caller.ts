@@ -1,4 +1,7 @@
-/** One unary call: pick a connection, token, deadline, retry policy (invariants C1 and C2). */
+/**
+ * Runs one unary call: chooses a connection, adds the token, and retries within the deadline (invariants C1 and C2 in
+ * DESIGN.md).
+ */
 import type { CallOptions, Channel, Endpoint, LargeResponseListener } from '@kv/rpc/client';
 import { RpcCode, StatusError } from '@kv/rpc/port';
 import { pause } from './clock.js';
@@ -22,23 +25,23 @@ import {
 import { isRenewable, type TokenSource } from './token.js';
 import { unlessAborted } from './wait.js';
 
-/** Version of the API that we speak, as every call tells the server. */
+/** The API version that the client sends with every request. */
 const CLIENT_API_VERSION = '3.7';
-/** New tokens in one call: a server that refuses each one must not keep us busy for ever. */
+/** The limit on token renewals in one call, so that a server that rejects every token cannot cause an endless loop. */
 const RENEWALS_MAX = 3;
-/** A read that waits for one endpoint this part of its time asks another. */
+/** A read that has waited for one endpoint for this fraction of its time limit moves to another. */
 const READ_ATTEMPT_PART = 1 / 3;
 const READ_ATTEMPT_MS_MIN = 1_000;
 const READ_ATTEMPT_MS_MAX = 10_000;
 /** No read is repeated on a new connection sooner than this. */
 const HEDGE_MS_MIN = 250;
 
-/** So much earlier than here a call's time limit may be over at the server, whose clock runs at another speed and whose timers are others. */
+/** The server may see a deadline expire this much earlier than the client, because it has its own clock and timers. */
 const LIMIT_SLACK_MS = 50;
 
 type Metadata = CallOptions['metadata'];
 
-/** What to send, and what became of it. */
+/** The request of one call, and the state of its attempts. */
 export interface Call {
   readonly path: string;
   readonly request: Uint8Array;
@@ -52,7 +55,7 @@ export interface Call {
   readonly onLargeResponse: LargeResponseListener | undefined;
   /** Whether the caller has received a part of the response. */
   isInParts: boolean;
-  /** Whether the request may have left. */
+  /** Whether the request may have been sent. */
   handedOver: boolean;
   /** Set if the call is a write that gets an idempotency key where the cluster takes one. */
   write: KeyedWrite | undefined;
@@ -67,7 +70,10 @@ export class Caller {
   readonly #hooks: Hooks;
   readonly #support: IdempotencySupport;
   readonly #keys = new IdempotencyKeys();
-  /** Of calls to which no hook adds a header: one list for all, so that a transport knows it again. */
+  /**
+   * The metadata of all calls that have no headers of their own. They share one array, so that the transport can
+   * recognize it.
+   */
   #common: { readonly token: string | undefined; readonly metadata: Metadata } | undefined;
 
   constructor(options: CheckedOptions, pool: Pool, token: TokenSource, hooks: Hooks) {
@@ -233,13 +239,16 @@ export class Caller {
     return this.#common.metadata;
   }
 
-  /** Tells the pool how the endpoint did, and makes an attempt that ran into its own time limit a status that is repeated. */
+  /**
+   * Reports the outcome of an attempt to the pool. If the attempt exceeded its own time limit, this turns that into a
+   * retryable status.
+   */
   #judge(call: Call, lent: Lent, error: unknown): unknown {
     if (error instanceof StatusError) {
       lent.release(
         error.grpcCode === RpcCode.unavailable && !error.unprocessed ? 'lost' : 'answered',
       );
-      // The server counts down the same time, and its word or its reset may arrive before the timer here fires.
+      // The server has the same deadline, and its status or stream reset may arrive before the client's timer fires.
       const isLimit =
         (error.grpcCode === RpcCode.cancelled || error.grpcCode === RpcCode.deadlineExceeded) &&
         call.scope.remainingMs <= LIMIT_SLACK_MS;
@@ -261,7 +270,9 @@ export class Caller {
     return new CallScope(this.#options.clock, attemptMs, scope.signal);
   }
 
-  /** For those who watch attempts: a deadline without a connection is explained by why there is none. */
+  /**
+   * Returns the error for `onFailedAttempt`. If the deadline passed without a connection, it says why there is none.
+   */
   #reason(error: unknown): Error {
     const cause = error instanceof Error ? error : new Error(String(error));
     if (!(cause instanceof DeadlineReached) || this.#pool.problems.length === 0) return cause;
@@ -297,7 +308,7 @@ export function metadataOf(
   return metadata;
 }
 
-/** With a `signal` of its own where an attempt ends before the call. */
+/** Pass `signal` if the attempt can end before the call does. */
 export function callOptions(
   scope: CallScope,
   metadata: Metadata,

@@ -1,17 +1,22 @@
-/** Time for the client: a port, so that tests (and `@kv/testing`) can move it by hand. */
+/** The client's clock. It is a port, so that tests and `@kv/testing` can control time. */
 import { platform } from './platform.js';
 
+/** A pending callback of a `Clock`. */
 export interface Timer {
-  /** The callback will not be called. Again, or after it was called: nothing happens. */
+  /** Cancels the callback. It does nothing if the timer has already fired or been cancelled. */
   cancel(): void;
 }
 
+/** The source of time for a client. Pass your own as the option `clock` to control time in tests. */
 export interface Clock {
-  /** Milliseconds that only rise; the origin means nothing: wall time steps. */
+  /** Returns milliseconds since an arbitrary origin. Unlike the wall clock, the value never decreases. */
   monotonicMs(): number;
-  /** Calls back once, `delayMs` from now or later; at most 2^31-1. The timer may keep the process alive until then. */
+  /**
+   * Calls `callback` once, after at least `delayMs` milliseconds. Delays are capped at 2^31-1. The timer may keep the
+   * process alive until it fires.
+   */
   after(delayMs: number, callback: () => void): Timer;
-  /** Milliseconds since 1970, for what is dated by another machine. Default: the machine's. */
+  /** Returns milliseconds since 1970, for times that are shared with other machines. Default `Date.now`. */
   wallMs?(): number;
 }
 

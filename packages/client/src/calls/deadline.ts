@@ -1,4 +1,4 @@
-/** One signal for a call out of the caller's signal, a time limit, and the closing of the client. */
+/** Combines the caller's signal, a time limit and the closing of the client into one signal for a call. */
 import type { Clock, Timer } from './clock.js';
 
 /** The reason with which a call's signal aborts at its time limit. */
@@ -11,7 +11,7 @@ export class ClientClosing extends Error {
   override readonly name: string = 'ClientClosing';
 }
 
-/** Signal of one call. `dispose` must follow, else the timer and listeners stay. */
+/** The signal of one call. Dispose of the scope when the call ends, or its timer and listeners leak. */
 export class CallScope implements Disposable {
   readonly #controller = new AbortController();
   readonly #sources: readonly (AbortSignal | undefined)[];
@@ -22,7 +22,7 @@ export class CallScope implements Disposable {
     this.#controller.abort((event.target as AbortSignal).reason);
   };
 
-  /** `timeoutMs` may be Infinity: no limit. */
+  /** `timeoutMs` may be Infinity for no limit. */
   constructor(clock: Clock, timeoutMs: number, ...sources: readonly (AbortSignal | undefined)[]) {
     this.#sources = sources;
     this.#clock = clock;
@@ -43,13 +43,13 @@ export class CallScope implements Disposable {
     return Math.max(0, this.#endsAtMs - this.#clock.monotonicMs());
   }
 
-  /** From now on only the sources abort the signal. */
+  /** Removes the time limit. From now on only the source signals abort this one. */
   liftLimit(): void {
     this.#timer?.cancel();
   }
 
   #arm(): void {
-    // A timer may end early: it has a longest delay.
+    // A timer's delay is capped, so it may fire before the deadline.
     this.#timer = this.#clock.after(this.remainingMs, () => {
       if (this.remainingMs > 0) this.#arm();
       else this.#controller.abort(new DeadlineReached('deadline reached'));

@@ -1,4 +1,7 @@
-/** What a call would have needed when the server says "permission denied", which names neither user nor key. Loaded only then. */
+/**
+ * Works out which permissions a request needed. The server's "permission denied" names neither the user nor the key.
+ * The client loads this module only after such an error.
+ */
 import {
   DeleteRangeRequest,
   PutRequest,
@@ -10,7 +13,7 @@ import {
 import { toHex } from './bytes.js';
 import type { Denied, NeededPermission } from './errors.js';
 
-/** Texts longer than this are cut, and of longer lists the rest is counted. */
+/** Longer keys are truncated in a message. Of a longer list of permissions, the remainder is only counted. */
 const KEY_CHARACTERS_MAX = 100;
 const SHOWN_MAX = 4;
 
@@ -39,7 +42,7 @@ interface Keys {
 }
 
 function needed(access: NeededPermission['access'], { key, rangeEnd }: Keys): NeededPermission {
-  // Answers may be looked at long after the request's buffer is used for another one.
+  // The keys are copied, because the error may be read long after the request's buffer has been reused.
   return { access, key: new Uint8Array(key), rangeEnd: new Uint8Array(rangeEnd) };
 }
 
@@ -56,7 +59,10 @@ function ofDelete({ prevKv, ...keys }: DeleteRangeRequest): readonly NeededPermi
   return prevKv ? [needed('write', keys), needed('read', keys)] : [needed('write', keys)];
 }
 
-/** Of both branches: which one is taken is not known when permissions are looked at. */
+/**
+ * A transaction needs the permissions of both branches, because the server checks them before it evaluates the
+ * conditions.
+ */
 function ofTxn({ compare, success, failure }: TxnRequest): readonly NeededPermission[] {
   return [...compare.flatMap(ofRange), ...[...success, ...failure].flatMap(ofOperation)];
 }
@@ -82,7 +88,7 @@ function distinct(needs: readonly NeededPermission[]): readonly NeededPermission
   return [...found.values()];
 }
 
-/** For programs: which permission to grant, in a sentence. */
+/** Returns a sentence that says which permission to grant. */
 export function remedyOfDenied({ user, needs }: Denied): string {
   const name = user === undefined ? 'The user of this client' : `User ${JSON.stringify(user)}`;
   if (needs.length === 0) {
@@ -104,7 +110,7 @@ function phrase({ access, key, rangeEnd }: NeededPermission, charactersMax: numb
   return isAll ? `${access} all keys` : `${access} the keys from ${from} on`;
 }
 
-/** Quoted where it is text, else in hex. */
+/** Quotes a key that is valid UTF-8, and formats any other in hexadecimal. */
 function keyText(key: Uint8Array, charactersMax: number): string {
   const cut = (text: string): string =>
     text.length > charactersMax ? `${text.slice(0, charactersMax)}…` : text;

@@ -1,10 +1,15 @@
-/** Endpoint texts: `host:port`, `http://host:port`, `https://host:port`, `unix:path`, `unix://path`, `unixs:…`. */
+/** Parses endpoints: `host:port`, `http://host:port`, `https://host:port`, `unix:path`, `unix://path` and `unixs:…`. */
 import type { Endpoint } from '@kv/rpc/client';
 import { KvError } from './errors.js';
 
 const PORT_MAX = 65_535;
 
-/** `secureByDefault`: whether a text without a scheme means TLS. Throws `KvError` of code `config` that names the text. */
+/**
+ * Parses an endpoint such as `127.0.0.1:2379`, `https://host:2379` or `unix:path`. `secureByDefault` says whether an
+ * endpoint without a scheme uses TLS.
+ *
+ * @throws `KvError` with the code `config` if the text is not an endpoint.
+ */
 export function parseEndpoint(text: string, secureByDefault: boolean): Endpoint {
   const unix = /^unix(s?):(?:\/\/)?(.*)$/.exec(text);
   if (unix !== null) return unixEndpoint(text, unix[2] ?? '', unix[1] === 's');

@@ -1,4 +1,6 @@
-/** What goes wrong in the client: one class, with codes from the table that server and client share. */
+/**
+ * The client's error class. Its codes are those of the error table that server and client share, plus the client's own.
+ */
 import { brandError, CodedError } from '@kv/wire';
 import { findWireErrorKey, type WireErrorKey } from '@kv/proto/errors';
 import type { ConnectionErrorCode, StatusError } from '@kv/rpc/client';
@@ -9,9 +11,9 @@ import { isRead, outcomeOf } from './retry.js';
 
 export type { ConnectionErrorCode } from '@kv/rpc/client';
 
-/** Codes beside those of the wire. */
+/** The error codes that the client raises itself, as opposed to those that the server sends. */
 export type ClientErrorCode =
-  /** An option or an address makes no sense, or the endpoints lead to different clusters; nothing was sent. */
+  /** An option or an address is invalid, or the endpoints lead to different clusters. Nothing was sent. */
   | 'config'
   /** The client was closed, before or during the call. */
   | 'closed'
@@ -19,65 +21,75 @@ export type ClientErrorCode =
   | 'deadline'
   /** The connection broke during the call, or the server could not be reached. */
   | 'connectionLost'
-  /** The server broke a promise: a revision beyond 2^53, an answer that cannot be decoded. */
+  /** The server violated the protocol, for example with a response that cannot be decoded or a revision above 2^53. */
   | 'protocol'
-  /** A value that the codec cannot encode or decode. */
+  /** The codec cannot encode or decode a value. */
   | 'codec'
-  /** Others changed the same keys again and again; nothing was written. */
+  /** Other writers changed the same keys during every attempt. Nothing was written. */
   | 'conflict'
-  /** A lease could not be renewed in time, and may be anybody's by now. */
+  /** A lease could not be renewed in time, so it may have expired. */
   | 'leaseLost'
-  /** A snapshot that does not match its checksum, or ended early. */
+  /** A snapshot does not match its checksum, or is truncated. */
   | 'snapshotCorrupt'
   | ConnectionErrorCode
-  /** What was held is no longer: a lock, a lead, a place, or the lease under them. */
+  /** A lock, permit, leadership, job or position in a wait queue is no longer held. */
   | 'lost'
-  /** A bound of the client's own was reached: of a cache or a buffer. */
+  /** A limit on the client's side was reached, such as the size of a cache or the range of a counter. */
   | 'limit'
-  /** It has not been filled or won yet. */
+  /** A cache was read before it was ready. */
   | 'notReady'
-  /** A status that is in no table: look at `grpcCode` and `details`. */
+  /** The server's status is not in the error table. See `grpcCode` and `details`. */
   | 'unrecognized';
 
+/** Every value of `KvError.code`: the errors of the server, and those of the client. */
 export type KvErrorCode = WireErrorKey | ClientErrorCode;
 
 /**
- * Whether the request may have taken effect. `definite`: it did not. `unknown`: it may have, or may still.
+ * Whether a failed request may have taken effect. `definite` means that it did not. `unknown` means that it may have,
+ * or still may.
  */
 export type Outcome = 'definite' | 'unknown';
 
 /**
- * More exactly than the `code`, why: another code, such as that of the refusal that ended a watch or of the connection that a call waited for; or
- * - `busy`: the store answered, and what was waited for is somebody else's, or has not come;
- * - `noAnswer`: the request left, and no answer came in time;
- * - `noConnection`: it did not leave in time.
+ * A more specific cause than an error's `code`. It is either another error code, such as that of the refusal that ended
+ * a watch or of the connection failure behind a timeout, or one of these:
+ * - `busy`: the store responded, but another client holds what the caller waited for, or it has not arrived yet.
+ * - `noAnswer`: the request was sent, and no response arrived in time.
+ * - `noConnection`: the request could not be sent in time.
  */
 export type ErrorReason = KvErrorCode | 'busy' | 'noAnswer' | 'noConnection';
 
-/** A permission that a call needs, for `[key, rangeEnd)` as on the wire: no end means the one key, one zero byte all that follow. */
+/**
+ * A permission that a request needs for the keys in `[key, rangeEnd)`. As in etcd's API, an empty `rangeEnd` means the
+ * single key, and one zero byte means all keys from `key` on.
+ */
 export interface NeededPermission {
   readonly access: 'read' | 'write';
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
 }
 
-/** What the server refused for want of a permission. */
+/** The details of a request that the server refused for lack of a permission. */
 export interface Denied {
-  /** Undefined where only the server knows the name, from a certificate. */
+  /** The user's name. It is undefined if only the server knows it, as with a client certificate. */
   readonly user: string | undefined;
-  /** At least one of them is missing. None: the call is not about keys, and mostly needs the role `root`. */
+  /**
+   * The permissions that the request needs, of which at least one is missing. The list is empty if the request does not
+   * access keys; most such requests need the role `root`.
+   */
   readonly needs: readonly NeededPermission[];
 }
 
+/** Options of the `KvError` constructor. Each sets the error's property of the same name. */
 export interface KvErrorOptions extends ErrorOptions {
   readonly outcome: Outcome;
-  /** gRPC status, where the server (or the transport) gave one. */
+  /** The gRPC status code, if the server or the transport gave one. */
   readonly grpcCode?: number;
-  /** Text of that status, exactly. Default: the message. */
+  /** The exact text of that status. It defaults to the message. */
   readonly details?: string;
-  /** `/etcdserverpb.KV/Put`. */
+  /** The gRPC method, such as `/etcdserverpb.KV/Put`. */
   readonly methodPath?: string;
-  /** What to do about it, in a sentence. */
+  /** A sentence that says what to do about the error. */
   readonly remedy?: string;
   readonly denied?: Denied;
   readonly reason?: ErrorReason;
@@ -86,20 +98,44 @@ export interface KvErrorOptions extends ErrorOptions {
   readonly succeeded?: boolean;
 }
 
-/** Recognised across duplicate installs of this package. Match by `code`. */
+/**
+ * The error that the client throws when a request or a recipe fails. Distinguish cases by `code`, and check `outcome`
+ * before you repeat a write. `instanceof` also works across duplicate installs of this package.
+ *
+ * Where the documentation says that a method "rejects with `deadline`", it means a `KvError` with that code. An invalid
+ * argument causes a `TypeError` instead, and an aborted call rejects with the reason of its signal.
+ *
+ * @example
+ * ```ts
+ * try {
+ *   await client.kv.put('key', 'value');
+ * } catch (error) {
+ *   if (!(error instanceof KvError)) throw error;
+ *   console.error(error.code, error.outcome, error.remedy);
+ * }
+ * ```
+ */
 export class KvError extends CodedError<KvErrorCode> {
   static {
     brandError(this, '@kv/client.KvError');
   }
 
+  /** `definite` if the request had no effect, and `unknown` if it may have had one, or still may. */
   readonly outcome: Outcome;
+  /** The gRPC status code, if the server or the transport gave one. */
   readonly grpcCode: number | undefined;
+  /** The exact text of the gRPC status, or else the message. */
   readonly details: string;
+  /** The gRPC method that failed, such as `/etcdserverpb.KV/Put`, if there is one. */
   readonly methodPath: string | undefined;
+  /** A sentence that says what to do about the error, if that is known. */
   readonly remedy: string | undefined;
-  /** With `permissionDenied`, and with a watch that was refused for that reason. */
+  /**
+   * The user and the permissions needed. It is set for `permissionDenied`, and for a watch that was refused for that
+   * reason.
+   */
   readonly denied?: Denied | undefined;
-  /** Undefined where the code says it all. */
+  /** A more specific cause than `code`, if there is one. */
   readonly reason?: ErrorReason | undefined;
   /** For a watch that a compaction has ended: the oldest revision that the store still has. */
   declare readonly compactRevision?: number;
@@ -124,7 +160,7 @@ export class KvError extends CodedError<KvErrorCode> {
   }
 }
 
-/** The same error with another outcome; what is no `KvError` stays as it is. */
+/** Returns a copy of the error with another outcome. Anything other than a `KvError` is returned unchanged. */
 export function withOutcome(error: unknown, outcome: Outcome): unknown {
   if (!(error instanceof KvError) || error.outcome === outcome) return error;
   return changed(error, { outcome });
@@ -135,7 +171,7 @@ export function isUnknown(error: unknown): boolean {
   return error instanceof KvError && error.outcome === 'unknown';
 }
 
-/** The same error with something else to say. */
+/** Returns a copy of the error with some properties replaced. */
 export function changed(
   error: KvError,
   changes: Pick<Partial<KvErrorOptions>, 'outcome' | 'remedy' | 'denied'>,
@@ -154,7 +190,7 @@ export function changed(
   });
 }
 
-/** The error for a status of the wire. */
+/** Converts a gRPC status into a `KvError`. */
 export function fromStatus(error: StatusError, methodPath: string): KvError {
   const known = findWireErrorKey(error.message);
   const appliedRevision = appliedRevisionIn(error.message);

@@ -1,11 +1,14 @@
-/** What is still said to the cluster when a client closes: leases are given up, so that nobody waits for them to run out. */
+/**
+ * The last requests of a closing client. They revoke its leases, so that other clients need not wait for them to
+ * expire.
+ */
 import type { UnaryMethod } from '@kv/proto';
 import type { Clock, Timer } from './clock.js';
 
-/** Longest time that closing waits for the answers, milliseconds. */
+/** How long `close` waits for the responses. */
 const FAREWELL_MS_MAX = 1_000;
 
-/** A call that works while the client closes. */
+/** Sends a request although the client is closing. */
 export type LastCall = <Request, Response>(
   method: UnaryMethod<Request, Response>,
   request: Request,
@@ -20,7 +23,7 @@ export class Farewells {
     return this.#all.size === 0;
   }
 
-  /** Returns how to take it back. */
+  /** Registers a farewell, and returns a function that unregisters it. */
   add(farewell: Farewell): () => void {
     this.#all.add(farewell);
     return () => {
@@ -28,7 +31,10 @@ export class Farewells {
     };
   }
 
-  /** All at once. Never rejects. By the client's time, and no longer than that by the machine's: a test may let the former stand still. */
+  /**
+   * Runs all farewells concurrently, and never rejects. The time limit runs on both the client's clock and the real
+   * one, because a test may have stopped the client's.
+   */
   async say(call: LastCall, clock: Clock): Promise<void> {
     const timers: Timer[] = [];
     const limit = new Promise<void>((resolve) => {

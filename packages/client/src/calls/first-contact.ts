@@ -1,12 +1,15 @@
-/** A word for who waits without a limit on a client that never reached anybody: a wrong port looks like a store that has not started yet. */
+/**
+ * Warns a program that waits without a time limit on a client that has never connected. Without the warning, a wrong
+ * port would look like a store that has not started yet.
+ */
 import type { ConnectionInfo } from './hooks.js';
 import { platform } from './platform.js';
 
-/** How long the store may take to start before something is said, milliseconds. */
+/** How long connections may fail before the warning, which gives the store time to start. */
 const PATIENCE_MS = 10_000;
 
 export class FirstContact {
-  /** Told once. Left to its default by programs that print their own errors. */
+  /** Receives the warning, at most once. Programs that print their own errors keep the default. */
   onMissing: (text: string) => void = () => undefined;
   /** Whether the store was ever reached. */
   wasMade = false;
@@ -23,7 +26,7 @@ export class FirstContact {
     this.report(`${endpoint}: ${error?.message ?? 'no connection'}`);
   }
 
-  /** Says once why there has been no connection yet. */
+  /** Reports why there has been no connection yet, unless that was reported before. */
   report(why: string): void {
     if (this.#isOver) return;
     this.#isOver = true;

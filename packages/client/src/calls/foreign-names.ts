@@ -1,7 +1,7 @@
 /** Refuses the option names of other clients. JavaScript has no compiler to report them, so a lease, a user or TLS would be silently ignored. */
 import { KvError } from './errors.js';
 
-/** npm `etcd3`, Go's `clientv3.Config`, ioredis; each with what it is here. */
+/** The option names of npm `etcd3`, Go's `clientv3.Config` and ioredis, each with its name in this client. */
 const OF_CLIENTS: Readonly<Record<string, string>> = {
   hosts: 'endpoints',
   host: 'endpoints',
@@ -49,7 +49,7 @@ const OF_CALLS: Readonly<Record<string, string>> = {
   abortSignal: 'signal',
 };
 
-/** History from there on would be missed in silence. */
+/** If one of these were ignored, the watch would silently miss the history that the caller asked for. */
 const OF_WATCHES: Readonly<Record<string, string>> = {
   rev: 'startRevision',
   revision: 'startRevision',
@@ -58,7 +58,7 @@ const OF_WATCHES: Readonly<Record<string, string>> = {
   prevKV: 'prevKv',
 };
 
-/** A job that was meant to wait would run at once. */
+/** If one of these were ignored, a job that was meant to wait would run at once. */
 const OF_JOBS: Readonly<Record<string, string>> = {
   delay: 'delaySeconds',
   delayMs: 'delaySeconds',
@@ -79,7 +79,10 @@ const tables: Readonly<Record<Purpose, Readonly<Record<string, string>>>> = {
   'counter.add': { ttl: 'ttlSeconds' },
 };
 
-/** Throws `config` for a name that is called otherwise here. Names that nobody knows are passed over. `of`: what the options are for. */
+/**
+ * Throws `config` for an option that has another name in this client, and ignores unknown names. `of` says what the
+ * options are for.
+ */
 export function refuseForeignNames(options: object, of: Purpose): void {
   const table = tables[of];
   for (const name in options) {

@@ -6,7 +6,7 @@ import type { Channel } from '@kv/rpc/client';
 import type { Clock } from './clock.js';
 import { DeadlineReached } from './deadline.js';
 
-/** A second connection to an endpoint. `release` must follow, once. */
+/** A second connection to an endpoint. The borrower must call `release` exactly once. */
 export interface Spare {
   readonly channel: Channel;
   release(): void;

@@ -1,55 +1,70 @@
-/** What a program can hear of its client's work, for metrics and traces. */
+/** Hooks through which a program observes its client, for metrics and traces. */
 
-/** A call that begins. Streams count as one call, from opening to end; many watches share one. */
+/**
+ * A request that is about to be sent. A stream counts as one request from its opening to its end, and many watches
+ * share one stream.
+ */
 export interface RequestInfo {
-  /** `/etcdserverpb.KV/Put`. */
+  /** The gRPC method, such as `/etcdserverpb.KV/Put`. */
   readonly methodPath: string;
   readonly kind: 'unary' | 'stream';
-  /** Of the encoded message; 0 for streams. */
+  /** The size of the encoded request, or 0 for a stream. */
   readonly requestBytes: number;
-  /** Sends a header with the call, such as `traceparent`: lower-case name, ASCII value. */
+  /** Adds a header such as `traceparent` to the request. The name must be in lower case, and the value in ASCII. */
   readonly setHeader: (name: string, value: string) => void;
 }
 
+/** A request that has succeeded or finally failed, or a stream that has ended. */
 export interface ResponseInfo {
   readonly methodPath: string;
-  /** The one that answered last, if any did. */
+  /** The endpoint of the last attempt, or undefined if that attempt got no connection. */
   readonly endpoint: string | undefined;
+  /** The duration of the whole request, including its retries, in milliseconds. */
   readonly durationMs: number;
-  /** Of the encoded message; 0 for streams and failures. */
+  /** The size of the encoded response, or 0 for a stream or a failure. */
   readonly responseBytes: number;
-  /** How often the request was sent, or tried to be. */
+  /** The number of attempts, including those that got no connection. */
   readonly attempts: number;
-  /** What the caller gets; undefined where all went well. */
+  /** The error that the caller gets, or undefined after a success. */
   readonly error: unknown;
 }
 
-/** A call that failed and is sent again. */
+/** A request that has failed and is about to be retried. */
 export interface RetryInfo {
   readonly methodPath: string;
-  /** Of the attempt that failed; from 0. */
+  /** The number of the attempt that failed, counting from 0. */
   readonly attempt: number;
   readonly endpoint: string | undefined;
   readonly error: Error;
 }
 
+/** A change in the state of the connection to an endpoint. */
 export interface ConnectionInfo {
   readonly endpoint: string;
   readonly state: 'connected' | 'disconnected' | 'failed';
-  /** Why, unless it is connected. */
+  /** Why the connection was lost or has failed. It is undefined for `connected`. */
   readonly error: Error | undefined;
 }
 
-/** All are called in the midst of things: be quick. What a hook throws is dropped. */
+/**
+ * Callbacks for metrics and traces. The client calls them synchronously, so they must return quickly. It ignores errors
+ * that they throw.
+ */
 export interface ClientHooks<State = unknown> {
-  /** What it returns comes back with `onRetry` and `onResponse` of the same call. Called within the caller's own turn. */
+  /**
+   * Called when a request begins, synchronously within the caller's call. Its result is passed as `state` to `onRetry`
+   * and `onResponse` for the same request.
+   */
   onRequest?(request: RequestInfo): State;
+  /** Called before a failed request is retried. */
   onRetry?(retry: RetryInfo, state: State | undefined): void;
+  /** Called once when a request has succeeded or finally failed, or a stream has ended. */
   onResponse?(response: ResponseInfo, state: State | undefined): void;
+  /** Called when a connection is established or lost, or an attempt to connect fails. */
   onConnection?(connection: ConnectionInfo): void;
 }
 
-/** Calls hooks so that they can break nothing. */
+/** Calls the application's hooks, and keeps their errors from affecting the request. */
 export class Hooks {
   readonly #hooks: ClientHooks;
 
@@ -57,12 +72,12 @@ export class Hooks {
     this.#hooks = hooks;
   }
 
-  /** Whether anybody hears of the ends of calls. */
+  /** Whether the application has an `onResponse` hook. */
   get wantsResponses(): boolean {
     return this.#hooks.onResponse !== undefined;
   }
 
-  /** Begins a call. `headers` takes what the hook wants to send along. */
+  /** Reports the start of a call. Headers that the hook sets are appended to `headers`. */
   begin(
     methodPath: string,
     kind: RequestInfo['kind'],
@@ -93,6 +108,6 @@ function guarded<Result>(hook: () => Result): Result | undefined {
   try {
     return hook();
   } catch {
-    return undefined; // Watching must not change what is watched.
+    return undefined; // A failing hook must not change the outcome of the request.
   }
 }

@@ -1,14 +1,14 @@
-/** What a JSON Web Token says of itself. Read for convenience only: nothing here is verified, the server does that. */
+/** Reads the claims of a JSON Web Token. Nothing is verified here; the server does that. */
 import { fromBase64 } from './bytes.js';
 
 export interface TokenClaims {
   /** Seconds since 1970 (RFC 7519, `exp`). */
   readonly expiresAtSeconds: number | undefined;
-  /** etcd's name for the user that the token stands for. */
+  /** The user that the token stands for, from etcd's claim `username`. */
   readonly user: string | undefined;
 }
 
-/** Undefined for any other token, such as etcd's simple ones, which have two parts. */
+/** Returns undefined if the token is not a JWT. etcd's simple tokens, for example, have only two parts. */
 export function claimsOf(token: string): TokenClaims | undefined {
   const [, payload, signature] = token.split('.');
   if (payload === undefined || signature === undefined) return undefined;

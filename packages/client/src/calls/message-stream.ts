@@ -1,19 +1,27 @@
-/** An open stream of messages, over a transport's stream of bytes. */
+/** A stream of decoded messages on top of a transport's stream of encoded ones. */
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from '@kv/proto';
 import type { StreamCall } from '@kv/rpc/client';
 import { KvError } from './errors.js';
 
-/** Read it to its end or `cancel` it. */
+/**
+ * An open gRPC stream. Iterate over it to read the responses. Read it to its end or call `cancel`, or it stays open.
+ */
 export interface MessageStream<Request, Response> extends AsyncIterable<Response> {
+  /** Sends a request on the stream. */
   send(request: Request): void;
+  /** Tells the server that no more requests follow. Responses can still arrive. */
   finish(): void;
+  /** Ends the stream in both directions. */
   cancel(): void;
 }
 
 export interface StreamOwner {
-  /** What the reader sees of a failure. */
+  /** Converts a failure into the error that the reader gets. */
   explain(error: unknown): unknown;
-  /** The stream is over, with what the reader saw; may be told more than once, and the first counts. */
+  /**
+   * Called when the stream has ended, with the error that the reader got. It may be called more than once, and only the
+   * first call counts.
+   */
   ended(error: unknown): void;
 }
 
@@ -52,7 +60,7 @@ type Method<Request, Response> =
   | ServerStreamMethod<Request, Response>
   | BidiMethod<Request, Response>;
 
-/** A message of the server, or a `KvError` of code `protocol` that says whose it was. */
+/** Decodes a response. Throws a `KvError` with the code `protocol`, which names the method, if that fails. */
 export function decoded<Request, Response>(
   method: Method<Request, Response>,
   bytes: Uint8Array,

@@ -1,4 +1,4 @@
-/** Options of a client: checked once, defaults filled in, frozen. */
+/** The options of a client, their checks and their defaults. */
 import type { Endpoint, TlsOptions, Transport } from '@kv/rpc/client';
 import {
   checkFunction,
@@ -15,9 +15,13 @@ import type { ClientHooks } from './hooks.js';
 import { platform } from './platform.js';
 import type { ClientTlsOptions } from './tls-files.js';
 
+/** The credentials with which a client logs in. */
 export interface AuthOptions {
   readonly user: string;
-  /** A function is called each time that a token is needed, so that a password may change or be kept elsewhere. */
+  /**
+   * The password, or a function that returns it. The function is called each time that the client needs a token, so the
+   * password can change while the program runs.
+   */
   readonly password: string | (() => string | Promise<string>);
 }
 
@@ -26,46 +30,71 @@ const KEEP_ALIVE_MS_MIN = 10_000;
 
 const ignore = (): void => undefined;
 
-/** A call that failed and may be tried again. */
+/** An attempt that has failed. The request may still be retried. */
 export interface FailedAttempt {
   readonly methodPath: string;
-  /** From 0. */
+  /** The number of the attempt, counting from 0. */
   readonly attempt: number;
   readonly endpoint: Endpoint | undefined;
   readonly error: Error;
 }
 
+/** Options of `Client.open`. */
 export interface ClientOptions {
-  /** `host:port`, `https://host:port`, `unix:path`. At least one. A text instead of a list: URLs with commas between them, as from the environment. */
+  /**
+   * The client URLs of one or more members, each as `host:port`, `http://host:port`, `https://host:port` or
+   * `unix:path`. A single string holds URLs separated by commas, as an environment variable would; each then needs its
+   * scheme.
+   */
   readonly endpoints: readonly string[] | string;
-  /** With it, endpoints without a scheme use TLS; an `http://` endpoint is then a mistake. */
+  /** TLS settings. If they are given, endpoints without a scheme use TLS, and an `http://` endpoint is refused. */
   readonly tls?: ClientTlsOptions;
+  /** The user and password. The client fetches a token when it first needs one, and renews it automatically. */
   readonly auth?: AuthOptions;
-  /** A token made elsewhere (JWT); never renewed. Not together with `auth`. */
+  /**
+   * A token that was issued elsewhere, such as a JWT. The client never renews it. It cannot be combined with `auth`.
+   */
   readonly token?: string;
-  /** Time limit of a call that names none. Default 5 000; Infinity for none. */
+  /**
+   * The time limit of a call that does not set its own, in milliseconds, including retries. Default 5,000; Infinity for
+   * no limit.
+   */
   readonly timeoutMs?: number;
   /**
-   * How long `cache.ready` and `watch.created()` wait while the client has never been connected. They then reject with the reason, although
-   * the cache or watch keeps trying. Default 30 000, or `timeoutMs` if that is longer; Infinity for no limit.
+   * How long `cache.ready` and `watch.created()` wait, in milliseconds, while the client has never been connected. They
+   * then reject with the reason, although the cache or watch keeps trying. Default 30,000, or `timeoutMs` if that is
+   * longer; Infinity for no limit.
    */
   readonly firstConnectionTimeoutMs?: number;
-  /** Time limit of authentication. Default 2 000. */
+  /** The time limit of a login, in milliseconds. Default 2,000. */
   readonly dialTimeoutMs?: number;
   /**
-   * Silence after which a connection with open calls is pinged, and the wait for an answer (5 000). At least 10 000, which is the default:
-   * servers end connections that ping more often (`too_many_pings`; grpc-go has the same bound).
+   * How long a connection with open requests may be silent before the client pings it, in milliseconds. Default 10,000.
+   * Lower values are raised to that, as in grpc-go, because servers close connections that ping too often
+   * (`too_many_pings`).
    */
   readonly keepAliveMs?: number;
+  /**
+   * How long the client waits for the response to a ping before it closes the connection, in milliseconds. Default
+   * 5,000.
+   */
   readonly keepAliveTimeoutMs?: number;
-  /** Largest request, default 2 MiB, and largest response, default 2 147 483 647; bytes. */
+  /**
+   * The maximum size of a request, in bytes. A larger one rejects with `requestTooLarge`, and is not sent. Default 2
+   * MiB.
+   */
   readonly requestBytesMax?: number;
+  /** The maximum size of a response, in bytes. Default 2,147,483,647. */
   readonly responseBytesMax?: number;
-  /** Default: `wireTransport`. `proxyAwareTransport` of `@kv/client/raw` follows `HTTPS_PROXY` and `NO_PROXY`. */
+  /**
+   * The transport that carries requests. The default, `wireTransport`, connects directly. `proxyAwareTransport` from
+   * `@kv/client/raw` follows `HTTPS_PROXY` and `NO_PROXY`.
+   */
   readonly transport?: Transport;
   /**
-   * What a call does where connecting fails for a reason that only a change of settings can mend (an untrusted certificate, TLS against
-   * plaintext): false, the default, rejects at once with that reason; true waits until its time limit, and rejects with `deadline`.
+   * What a call does if connecting fails for a reason that needs a change of configuration, such as an untrusted
+   * certificate or TLS to a plaintext port. With false, the default, it rejects at once with that reason. With true, it
+   * waits until its time limit and then rejects with `deadline`.
    */
   readonly waitForReady?: boolean;
   /**
@@ -73,15 +102,18 @@ export interface ClientOptions {
    * With false, the client does not ask the members whether they take keys, and never sends a write twice.
    */
   readonly exactlyOnce?: boolean;
-  /** For metrics and traces. */
+  /** Callbacks that observe requests and connections, for metrics and traces. */
   readonly hooks?: ClientHooks;
-  /** How often to ask the cluster for its members and use their addresses as endpoints. Default: never; see `Client.sync`. */
+  /**
+   * How often the client updates its endpoints from the cluster's member list, in milliseconds. By default it never
+   * does. See `Client.sync`.
+   */
   readonly syncIntervalMs?: number;
-  /** Time, for tests that move it by hand. */
+  /** Replaces the system clock, for tests that control time. */
   readonly clock?: Clock;
-  /** Numbers from 0 to below 1, for pauses that should differ between clients. Default `Math.random`. */
+  /** Returns a number in [0, 1), which adds jitter to the delays between retries. Default `Math.random`. */
   readonly random?: () => number;
-  /** Told of each failed attempt, before it is repeated or reported. Must not throw. */
+  /** Called for each failed attempt, before it is retried or reported to the caller. It must not throw. */
   readonly onFailedAttempt?: (failure: FailedAttempt) => void;
 }
 

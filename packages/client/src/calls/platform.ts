@@ -8,7 +8,7 @@ import { withTlsFiles, type ClientTlsOptions } from './tls-files.js';
 export interface Platform {
   /** The transport of a client whose options name none. */
   readonly transport: Transport;
-  /** Milliseconds that only rise. */
+  /** Returns milliseconds on a clock that never goes back. */
   monotonicMs(): number;
   warn(text: string): void;
   /** Replaces the file names in `options` by the files' contents. */

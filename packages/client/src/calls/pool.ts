@@ -1,8 +1,9 @@
 /**
- * The connections of a client: round robin over those that are ready and well, waiting for the first one when none is.
+ * The connections of a client. Calls go round robin to those that are ready and healthy, and wait if none is ready.
  *
- * Well is an endpoint whose last call was answered. One that lost a call or let it run into its limit is passed over for a while, as long as
- * there is another: a member that hangs, or that has no majority, then costs one call and not every third.
+ * An endpoint is healthy if it responded to its last call. One that lost a call or let it time out is skipped for a
+ * while, as long as another is available. A member that hangs or has no quorum then fails one call instead of every
+ * third.
  */
 import type { Channel, ChannelOptions, ChannelState, Endpoint, Transport } from '@kv/rpc/client';
 import { ConnectionError, isLasting } from '@kv/rpc/port';
@@ -12,10 +13,10 @@ import type { Spare } from './hedge.js';
 import { OneCluster } from './one-cluster.js';
 import { unlessAborted } from './wait.js';
 
-/** How long an endpoint is passed over: doubling with each failure in a row, give or take a fifth; milliseconds. */
+/** How long an unhealthy endpoint is skipped. The time doubles with each consecutive failure, and has 20% jitter. */
 const AVOID_FIRST_MS = 1_000;
 const AVOID_LAST_MS = 30_000;
-/** Connections to endpoints that single calls have named; beyond them the one that was named first goes. */
+/** The limit on connections to endpoints that only single calls have named. Above it, the oldest is closed. */
 const EXTRA_SLOTS_MAX = 32;
 /** While a call with a deadline waits, the pause between attempts to connect is half of its remaining time, within these bounds; milliseconds. */
 const RECONNECT_MS_MIN = 50;
@@ -26,19 +27,19 @@ export interface PoolOptions {
   readonly channel: ChannelOptions;
   readonly clock: Clock;
   readonly random: () => number;
-  /** Whether a call waits for a connection also where only a change of settings can help. */
+  /** Whether a call keeps waiting for a connection even if only a change of configuration can help. */
   readonly waitForReady: boolean;
   readonly onConnection: (endpoint: Endpoint, state: ChannelState) => void;
   /** Called when a call begins to wait while no connection has ever been used. */
   readonly onFirstWait?: () => void;
 }
 
-/** A connection lent for one call; `release` must follow. */
+/** A connection that is lent for one call. The borrower must call `release`. */
 export interface Lent {
   readonly channel: Channel;
   /** A second connection to the endpoint, unless responses to other calls have shown that this one is alive. */
   spare(): Spare | undefined;
-  /** `lost`: without an answer. Idempotent. */
+  /** Returns the connection to the pool. `lost` means that no response arrived. Only the first call counts. */
   release(outcome: 'answered' | 'lost' | 'abandoned'): void;
 }
 
@@ -63,10 +64,10 @@ class Slot {
 export class Pool {
   readonly #options: PoolOptions;
   #slots: readonly Slot[] = [];
-  /** Of endpoints that single calls have named and that are not among the client's. */
+  /** The connections to endpoints that single calls have named, and that are not among the client's own. */
   readonly #extra = new Map<string, Slot>();
   readonly #lifetime = new AbortController();
-  /** Those who wait for a connection look again when something has changed. */
+  /** Callbacks that wake the callers who wait for a connection, so that they check again after a change. */
   readonly #waiting = new Set<() => void>();
   readonly #oneCluster: OneCluster;
   #hold: NodeJS.Timeout | undefined;
@@ -86,12 +87,12 @@ export class Pool {
     return this.#slots.map(({ channel }) => channel.endpoint);
   }
 
-  /** Whether any endpoint can be asked at once. */
+  /** Whether any connection is ready. */
   get isConnected(): boolean {
     return this.#slots.some(({ channel }) => channel.isReady);
   }
 
-  /** Whether somebody waits for a connection. */
+  /** Whether any caller is waiting for a connection. */
   get isAwaited(): boolean {
     return this.#waiting.size > 0;
   }
@@ -100,7 +101,7 @@ export class Pool {
     return this.#slots.length;
   }
 
-  /** Keeps the connections to endpoints that stay; those of others end with their last call. */
+  /** Keeps the connections to endpoints that remain. The others are closed when their last call ends. */
   setEndpoints(endpoints: readonly Endpoint[]): void {
     const before = new Map(this.#slots.map((slot) => [keyOf(slot.channel.endpoint), slot]));
     const after = new Map<string, Slot>();
@@ -131,7 +132,7 @@ export class Pool {
     if (slot.callCount === 0) slot.channel.close();
   }
 
-  /** Why there is no connection, endpoint by endpoint; for the text of a timeout. */
+  /** The reason why each endpoint is not connected, for the message of a timeout. */
   get problems(): readonly string[] {
     return this.#slots.flatMap(({ channel }) => {
       const problem = channel.lastError?.message ?? channel.delay;
@@ -139,7 +140,10 @@ export class Pool {
     });
   }
 
-  /** The error that says why there is no connection, where every endpoint has a reason and the first one's has a name. */
+  /**
+   * Returns an error that says why there is no connection, if every endpoint has failed and the first failure has a
+   * code.
+   */
   connectionProblem(named?: Endpoint): KvError | undefined {
     return this.#problemOf(named === undefined ? this.#slots : [this.#slotOf(named)]);
   }
@@ -160,8 +164,9 @@ export class Pool {
   }
 
   /**
-   * A ready connection. Rejects with the signal's reason when none becomes ready before it aborts, and at once with a `KvError` when only a
-   * change of settings can help (unless `waitForReady`). `remainingMs` is the time until the deadline of the call.
+   * Waits for a ready connection. Rejects with the signal's reason if it aborts first. Unless `waitForReady` is set, it
+   * rejects at once with a `KvError` if only a change of configuration can help. `remainingMs` is the time until the
+   * deadline of the call.
    */
   async acquire(
     signal: AbortSignal,
@@ -238,7 +243,7 @@ export class Pool {
     }
   }
 
-  /** A ready connection, if there is one now; connects where there is none. */
+  /** Returns a connection if one is ready now, and starts to connect to the endpoints that are not. */
   take(named?: Endpoint): Lent | undefined {
     const slots = named === undefined ? this.#slots : [this.#slotOf(named)];
     for (const slot of slots) this.#connect(slot);
@@ -275,7 +280,10 @@ export class Pool {
     return slot;
   }
 
-  /** Every endpoint is tried, not only until the first answers: the others are there when that one fails. */
+  /**
+   * The pool connects to every endpoint, not only the first that responds, so that the others are ready when that one
+   * fails.
+   */
   #connect(slot: Slot): void {
     if (slot.channel.isReady || slot.isConnecting) return;
     slot.isConnecting = true;
@@ -286,7 +294,7 @@ export class Pool {
     slot.channel.whenReady(this.#lifetime.signal).then(done, done);
   }
 
-  /** The next in turn that is ready and well; else the next that is ready. */
+  /** Chooses the next connection that is ready and healthy, or else the next that is ready. */
   #choose(slots: readonly Slot[]): Slot | undefined {
     const now = this.#options.clock.monotonicMs();
     let unwell: { readonly slot: Slot; readonly at: number } | undefined;
@@ -296,7 +304,7 @@ export class Pool {
       if (slot?.channel.isReady !== true) continue;
       if (slot.avoidUntilMs <= now) {
         this.#next = at + 1;
-        // One call tries whether it is well again; the others wait for how that ends.
+        // Only this call tests whether the endpoint has recovered. Other calls skip it until the result is known.
         if (slot.failureCount > 0) slot.avoidUntilMs = now + AVOID_FIRST_MS;
         return slot;
       }
@@ -359,7 +367,7 @@ export class Pool {
         resolve();
       };
       this.#waiting.add(wake);
-      // Connecting keeps no process alive: those who wait for it do.
+      // Connection attempts do not keep the process alive, but a caller that waits for one must.
       this.#hold ??= setInterval(() => undefined, DELAY_MS_MAX);
       signal.addEventListener('abort', wake, { once: true });
     });

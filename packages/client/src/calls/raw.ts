@@ -1,7 +1,8 @@
 /**
- * The client without conveniences: calls of any method by its descriptor, with the messages of the wire.
+ * The low-level client, which calls any method by its descriptor and with protobuf messages.
  *
- * Here live connections, deadlines, tokens, retries and the mapping of errors; `Client` adds words for what people do.
+ * It handles connections, deadlines, tokens, retries and the mapping of errors. `Client` builds its convenient methods
+ * on top of it.
  */
 import type { BidiMethod, ServerStreamMethod, UnaryMethod } from '@kv/proto';
 import type { AuthenticateRequest, AuthenticateResponse } from '@kv/proto/auth';
@@ -41,17 +42,21 @@ import { unlessAborted, WaitScope, type Unfulfilled } from './wait.js';
 export type { MessageStream } from './message-stream.js';
 export type { CallMetadata, CallSettings, StreamSettings } from './settings.js';
 
-/** What streams that are opened again and again need of a client. */
+/** The parts of a client that watches and lease renewals need in order to reopen their streams. */
 export type StreamClient = Pick<
   RawClient,
   'clock' | 'isClosed' | 'pause' | 'random' | 'renewAfter' | 'stream'
 >;
 
+/**
+ * The low-level client, which calls any method by its descriptor and with protobuf messages. It handles connections,
+ * deadlines, tokens and retries. Use `client.raw`, or `RawClient.open` from `@kv/client/raw`.
+ */
 export class RawClient implements AsyncDisposable {
   readonly #options: CheckedOptions;
   readonly #pool: Pool;
   readonly #closing = new AbortController();
-  /** Ends what is still said while the client closes. */
+  /** Aborts the last requests that are sent while the client closes. */
   readonly #ending = new AbortController();
   readonly #farewells = new Farewells();
   readonly #beginnings = new Beginnings();
@@ -62,10 +67,17 @@ export class RawClient implements AsyncDisposable {
   readonly #token: TokenSource;
   readonly #hooks: Hooks;
   readonly #caller: Caller;
-  /** The token with which each stream was opened: many may be refused for one that has been replaced since. */
+  /**
+   * The token with which each stream was opened. Many streams may be refused for the same old token, and one renewal
+   * must serve them all.
+   */
   readonly #streamTokens = new WeakMap<object, string | undefined>();
 
-  /** Checks options; connects to nothing yet. Throws `KvError` of code `config`. */
+  /**
+   * Checks the options and creates a client. The client does not connect until its first request.
+   *
+   * @throws `KvError` with the code `config` for an invalid option, or `TypeError` for a value of the wrong type.
+   */
   static open(options: ClientOptions): Promise<RawClient> {
     return new Promise((resolve) => {
       resolve(new RawClient(checkOptions(options)));
@@ -121,12 +133,12 @@ export class RawClient implements AsyncDisposable {
     });
   }
 
-  /** Time, as everything in this client reads it. */
+  /** The clock that every part of this client uses. */
   get clock(): Clock {
     return this.#options.clock;
   }
 
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1), from the option `random`. */
   random(): number {
     return this.#options.random();
   }
@@ -136,38 +148,42 @@ export class RawClient implements AsyncDisposable {
     return this.#options.hasTls;
   }
 
-  /** Of a call that names none; Infinity for none. */
+  /** The time limit of a call that does not set its own, in milliseconds. Infinity means no limit. */
   get timeoutMs(): number {
     return this.#options.timeoutMs;
   }
 
-  /** Infinity for never. */
+  /** The interval between updates of the endpoints, in milliseconds. Infinity means never. */
   get syncIntervalMs(): number {
     return this.#options.syncIntervalMs;
   }
 
-  /** See `Ambient.wasConnected`. */
+  /** Whether the client has ever been connected. */
   get wasConnected(): boolean {
     return this.firstContact.wasMade;
   }
 
+  /** Whether `close` has been called. */
   get isClosed(): boolean {
     return this.#closing.signal.aborted;
   }
 
-  /** Where the client looks for the cluster, as texts. */
+  /** The endpoints that the client currently uses. */
   get endpoints(): readonly string[] {
     return this.#pool.endpoints.map(({ text }) => text);
   }
 
-  /** Why nothing comes from the cluster, for the error of somebody who waits. */
+  /** The most likely reason why no response is arriving, for the error of a caller whose wait times out. */
   get problem(): { readonly reason: ErrorReason; readonly cause?: KvError } {
     const cause = this.#pool.connectionProblem();
     if (cause !== undefined) return { reason: cause.code, cause };
     return { reason: this.#pool.isConnected ? 'noAnswer' : 'noConnection' };
   }
 
-  /** Other endpoints from now on; calls under way finish where they are. Throws `KvError` of code `config`. */
+  /**
+   * Replaces the endpoints. Calls in flight finish on their current connections. Throws a `KvError` with the code
+   * `config` if the list is empty or an endpoint is invalid.
+   */
   setEndpoints(endpoints: readonly string[]): void {
     if (endpoints.length === 0) {
       throw new KvError('config', 'no available endpoints', { outcome: 'definite' });
@@ -179,7 +195,10 @@ export class RawClient implements AsyncDisposable {
     return parseEndpoint(text, this.#options.hasTls);
   }
 
-  /** Waits. Rejects with the signal's reason, or with `closed`. */
+  /**
+   * Waits for `delayMs` milliseconds on the client's clock. Rejects with the signal's reason, or with `closed` if the
+   * client closes.
+   */
   async pause(delayMs: number, signal?: AbortSignal): Promise<void> {
     if (delayMs <= 0) return;
     const scope = new CallScope(this.clock, Infinity, this.#closing.signal, signal);
@@ -192,7 +211,7 @@ export class RawClient implements AsyncDisposable {
     }
   }
 
-  /** Authenticates now instead of with the first call. Without a user it does nothing. */
+  /** Logs in now instead of with the first request. It does nothing without the option `auth`. */
   async authenticate(): Promise<void> {
     await this.#token.current();
   }
@@ -220,8 +239,8 @@ export class RawClient implements AsyncDisposable {
   }
 
   /**
-   * One call. Rejects with `KvError`, or with the reason of the caller's signal. Bytes in the answer are views of what was received: copy what is
-   * kept.
+   * Sends one unary request, and resolves with its response. The byte fields of the response are views of the receive
+   * buffer, so copy those that you keep. Rejects with a `KvError`, or with the reason of the caller's signal.
    */
   call<Request, Response>(
     method: UnaryMethod<Request, Response>,
@@ -278,7 +297,7 @@ export class RawClient implements AsyncDisposable {
       this.#ended(call, 0, explained);
       throw explained;
     } finally {
-      // Not `using`: what it compiles to costs a tenth of a call.
+      // This avoids `using`, whose compiled form adds a tenth to the cost of a call.
       scope[Symbol.dispose]();
     }
   }
@@ -304,7 +323,7 @@ export class RawClient implements AsyncDisposable {
     });
   }
 
-  /** What the caller sees of a failure. */
+  /** Converts a failure into the error that the caller gets. */
   #explain(
     error: unknown,
     methodPath: string,
@@ -330,8 +349,8 @@ export class RawClient implements AsyncDisposable {
   }
 
   /**
-   * The error of a call of `client` that was refused for want of one of these permissions, with the user's name and what to grant. Static, so that
-   * what stands in for a client need not have it.
+   * Adds the user's name and a remedy to the error of a request that was refused for lack of one of the permissions in
+   * `needs`. It is static, so that an object that stands in for a client need not implement it.
    */
   static async denied(
     client: object,
@@ -348,7 +367,9 @@ export class RawClient implements AsyncDisposable {
     return RawClient.denied(this, error, permissionsFor(error.methodPath, request));
   }
 
-  /** Opens a stream. It is not repeated when it breaks: what to ask for again is known above (`watch.ts`, `lease.ts`). */
+  /**
+   * Opens a stream. The client does not reopen it when it breaks, because only the caller knows what to request again.
+   */
   async stream<Request, Response>(
     method: BidiMethod<Request, Response> | ServerStreamMethod<Request, Response>,
     settings: StreamSettings = {},
@@ -409,8 +430,9 @@ export class RawClient implements AsyncDisposable {
   }
 
   /**
-   * Renews the token that `stream` was refused with, unless that has happened since; true when it makes sense to open the stream again. Without
-   * the stream it is taken to be the newest token.
+   * Renews the token if `error` says that the server rejected it, unless it has been renewed since `stream` was opened.
+   * Without `stream`, the newest token counts as the rejected one. Resolves with true if the stream is worth opening
+   * again.
    */
   async renewAfter(error: unknown, signal?: AbortSignal, stream?: object): Promise<boolean> {
     if (!(error instanceof KvError) || !this.#token.canRenew || !isRenewable(error.details))
@@ -425,7 +447,7 @@ export class RawClient implements AsyncDisposable {
   }
 
   /**
-   * Writes that are asked for from now on wait for it, because a watch that is to see them is being created. See `Beginnings.add`.
+   * Makes later writes wait for `begun`, because a watch that must see them is being created. See `Beginnings.add`.
    *
    * @internal
    */
@@ -434,8 +456,8 @@ export class RawClient implements AsyncDisposable {
   }
 
   /**
-   * Settles as `waiting` does, but rejects if the client has still never been connected after `firstConnectionTimeoutMs`. Static, so that
-   * what stands in for a client need not have it.
+   * Settles as `waiting` does, but rejects if the client has still never been connected after
+   * `firstConnectionTimeoutMs`. It is static, so that an object that stands in for a client need not implement it.
    *
    * @internal
    */
@@ -460,7 +482,8 @@ export class RawClient implements AsyncDisposable {
   }
 
   /**
-   * Has something said when the client closes, while its connections still stand. Returns how to take it back.
+   * Registers a callback that can send last requests when the client closes, while its connections are still open.
+   * Returns a function that unregisters it.
    *
    * @internal
    */
@@ -468,7 +491,10 @@ export class RawClient implements AsyncDisposable {
     return this.#farewells.add(farewell);
   }
 
-  /** Rejects calls in flight with `closed`, gives up leases that are held, for a second at most, and closes the connections. Idempotent. */
+  /**
+   * Closes the client. It rejects the calls in flight with `closed`, spends at most a second on revoking the leases of
+   * open sessions, and closes the connections. It is safe to call this again.
+   */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -502,7 +528,7 @@ function isDenied(error: unknown): error is KvError {
   return error instanceof KvError && error.code === 'permissionDenied';
 }
 
-/** A connection that broke, not a server that refused. */
+/** Whether the error is `UNAVAILABLE`, which counts against the endpoint, as opposed to a refusal of the request. */
 function isLost(error: unknown): boolean {
   return error instanceof KvError && error.grpcCode === RpcCode.unavailable;
 }

@@ -1,12 +1,12 @@
-/** Which calls may be sent again, and when (etcd client/v3/retry.go for the reads). */
+/** Decides which calls may be retried, and when. For reads, the rules follow etcd's client/v3/retry.go. */
 import { provesNoEffect } from '@kv/proto/errors';
 import { wroteNothing } from '@kv/proto/idempotency';
 import type { StatusError } from '@kv/rpc/client';
 import { RpcCode } from '@kv/rpc/port';
 
-/** Attempts of one call, the first included. */
+/** The maximum number of attempts of one call, including the first. */
 export const ATTEMPTS_MAX = 100;
-/** Pause after each round over a majority of the endpoints, give or take a tenth. */
+/** The delay after each round of attempts over a majority of the endpoints. It has 10% jitter. */
 const PAUSE_MS = 25;
 const PAUSE_FACTOR_MAX = 20;
 
@@ -22,7 +22,7 @@ const READS: ReadonlySet<string> = new Set([
   '/etcdserverpb.Maintenance/Status',
   '/etcdserverpb.Maintenance/Hash',
   '/etcdserverpb.Maintenance/HashKV',
-  // Makes a token and changes nothing that is stored: a second one does no harm.
+  // This issues a token and changes no stored data, so a second one does no harm.
   '/etcdserverpb.Auth/Authenticate',
   '/etcdserverpb.Auth/AuthStatus',
   '/etcdserverpb.Auth/UserGet',
@@ -78,7 +78,7 @@ export function pauseBeforeRetryMs(attempt: number, endpointCount: number, rando
   );
 }
 
-/** What is known of a request that failed with this status. */
+/** Returns whether a request that failed with this status may have taken effect. */
 export function outcomeOf(error: StatusError): 'definite' | 'unknown' {
   if (error.unprocessed || wroteNothing(error.message)) return 'definite';
   const status = { code: error.grpcCode, message: error.message };

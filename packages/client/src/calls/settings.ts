@@ -1,18 +1,23 @@
-/** What a caller may say about one call or stream. */
+/** The options of a single call or stream. */
 import type { LargeResponseListener } from '@kv/rpc/client';
 
-/** Options of one call. */
+/** The options that every call accepts. */
 export interface CallSettings {
-  /** Aborting rejects with the signal's reason, and cancels the call at the server. */
+  /**
+   * Cancels the call, which then rejects with the signal's reason. A write that was already sent may still take effect.
+   */
   readonly signal?: AbortSignal;
-  /** Overrides the client's; Infinity for none. */
+  /**
+   * The time limit in milliseconds, including retries. It defaults to the client's `timeoutMs`; Infinity for no limit.
+   */
   readonly timeoutMs?: number;
-  /** Ask this endpoint and no other. It need not be one of the client's. */
+  /** Sends the request only to this endpoint, which need not be one of the client's. */
   readonly endpoint?: string;
-  /** Sent along, as by a proxy that hands on the token of its caller. */
+  /** Additional gRPC metadata, such as the token that a proxy forwards for its caller. */
   readonly metadata?: CallMetadata;
   /**
-   * Lets a proxy take a large response in parts. Once it has, the call is not repeated, and it resolves with what an empty message decodes to.
+   * Lets a proxy receive a large response in parts. Once a part has been delivered, the call is not retried, and it
+   * resolves with an empty message.
    */
   readonly onLargeResponse?: LargeResponseListener;
 }
@@ -20,11 +25,12 @@ export interface CallSettings {
 /** Pairs of a name and an ASCII value. Names are sent in lower case. */
 export type CallMetadata = readonly (readonly [name: string, value: string])[];
 
+/** Options of `RawClient.stream`. */
 export interface StreamSettings {
   readonly signal?: AbortSignal;
-  /** Ask this endpoint and no other. It need not be one of the client's. */
+  /** Opens the stream only at this endpoint, which need not be one of the client's. */
   readonly endpoint?: string;
-  /** The server ends the stream when its member has no leader. */
+  /** If true, the server ends the stream when its member has no leader. Default false. */
   readonly requireLeader?: boolean;
   readonly metadata?: CallMetadata;
 }

@@ -1,13 +1,20 @@
-/** Certificates and keys in files: read again for each connection, so that they may be renewed under their names while the program runs. */
+/**
+ * Reads certificates and keys from files for each new connection, so that they can be renewed in place while the
+ * program runs.
+ */
 import { readFileSync } from 'node:fs';
 import type { TlsOptions } from '@kv/rpc/client';
 import { KvError } from './errors.js';
 
-/** `tls` of a client: PEM as text or bytes, or the files that have it. */
+/** The option `tls` of a client. Certificates and keys are given in PEM format, either directly or as file paths. */
 export interface ClientTlsOptions extends TlsOptions {
-  /** Paths of PEM files, each instead of the option without `File`. They are read again for each connection, so they may be renewed under their names. */
+  /**
+   * The path of a PEM file to use instead of `ca`. It is read again for each connection, so it can be renewed in place.
+   */
   readonly caFile?: string;
+  /** The path of a PEM file to use instead of `cert`. It is read again for each connection. */
   readonly certFile?: string;
+  /** The path of a PEM file to use instead of `key`. It is read again for each connection. */
   readonly keyFile?: string;
 }
 
@@ -17,7 +24,7 @@ const NAMES = ['ca', 'cert', 'key'] as const;
 export function withTlsFiles(options: ClientTlsOptions): TlsOptions {
   const { caFile, certFile, keyFile, ...texts } = options;
   const paths = { ca: caFile, cert: certFile, key: keyFile };
-  // The caller's own object without files: its properties may change, too.
+  // Without files, the caller's own object is returned, so that later changes to its properties take effect.
   if (NAMES.every((name) => paths[name] === undefined)) return options;
   const tls: TlsOptions = texts;
   for (const name of NAMES) {
@@ -30,7 +37,10 @@ export function withTlsFiles(options: ClientTlsOptions): TlsOptions {
   return tls;
 }
 
-/** While a file is away, in the middle of a renewal, what it had before stays in use. */
+/**
+ * Returns a getter for the file's contents. While the file is missing during a renewal, the getter returns its previous
+ * contents.
+ */
 function lastContents(name: string, path: string): () => Uint8Array {
   let contents: Uint8Array;
   try {
@@ -42,7 +52,7 @@ function lastContents(name: string, path: string): () => Uint8Array {
     try {
       contents = readFileSync(path);
     } catch {
-      // As above.
+      // The previous contents stay in use.
     }
     return contents;
   };

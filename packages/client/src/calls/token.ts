@@ -1,12 +1,18 @@
-/** The token of an authenticated client: fetched when first needed, renewed before it expires or when refused; one request at a time. */
+/**
+ * The token of an authenticated client. It is fetched when first needed, and renewed before it expires or when the
+ * server rejects it. Only one login is in flight at a time.
+ */
 import type { Clock } from './clock.js';
 import { claimsOf } from './jwt.js';
 import type { AuthOptions } from './options.js';
 
-/** Asks the server for a token; undefined when authentication is off there. */
+/** Requests a token from the server. Resolves with undefined if authentication is disabled. */
 export type Authenticate = (auth: AuthOptions, signal: AbortSignal) => Promise<string | undefined>;
 
-/** With these the server refuses a token that a new one can replace. The last is what a member says of itself, before it is put into etcd's words. */
+/**
+ * The errors with which the server rejects a token that a renewal can replace. The last one is the auth store's own
+ * text, which a member may send without translating it to the `etcdserver:` form.
+ */
 const RENEWABLE: ReadonlySet<string> = new Set([
   'etcdserver: invalid auth token',
   'etcdserver: revision of auth store is old',
@@ -18,7 +24,7 @@ export function isRenewable(details: string): boolean {
   return RENEWABLE.has(details);
 }
 
-/** A token is renewed when this part of its life is left, and at most so many milliseconds before its end. */
+/** A token is renewed when this fraction of its lifetime is left, but at most `RENEWAL_MS_MAX` before it expires. */
 const RENEWAL_PART = 0.1;
 const RENEWAL_MS_MAX = 30_000;
 
@@ -30,11 +36,11 @@ export class TokenSource {
   #token: string | undefined;
   #isFetched: boolean;
   #inFlight: Promise<string | undefined> | undefined;
-  /** By the monotonic clock; Infinity where the token does not say when it ends. */
+  /** These times are on the monotonic clock. They are Infinity if the token has no known expiry. */
   #renewAtMs = Infinity;
   #endsAtMs = Infinity;
 
-  /** `fixed` is a token that is used as it is; `signal` ends everything. */
+  /** `fixed` is a token that is never renewed. `signal` aborts every login. */
   constructor(
     auth: AuthOptions | undefined,
     fixed: string | undefined,
@@ -55,20 +61,20 @@ export class TokenSource {
     return this.#auth !== undefined;
   }
 
-  /** The name for which the server takes the caller; undefined where only the server knows it, from a certificate. */
+  /** The name of the user. It is undefined if only the server knows it, as with a client certificate. */
   get user(): string | undefined {
     if (this.#auth !== undefined) return this.#auth.user;
     return this.#token === undefined ? undefined : claimsOf(this.#token)?.user;
   }
 
-  /** The one that was fetched last, whether it is still good or not. */
+  /** The token that was fetched last, even if it has expired. */
   get newest(): string | undefined {
     return this.#token;
   }
 
   /**
-   * The token to send, undefined where none is needed; a promise where it must be fetched first, which rejects as authentication does. One that
-   * ends soon is still used while it is renewed.
+   * Returns the token to send, or undefined if none is needed. If a token must be fetched first, it returns a promise,
+   * which rejects if the login fails. A token that is about to expire stays in use while it is renewed.
    */
   current(): Promise<string | undefined> | string | undefined {
     if (!this.#isFetched) return this.renew(undefined);
@@ -78,13 +84,16 @@ export class TokenSource {
     const renewal = this.renew(this.#token);
     if (nowMs >= this.#endsAtMs) return renewal;
     renewal.catch(() => {
-      // No caller depends on it yet. At the token's end the next one asks again, and gets the reason.
+      // No caller depends on this renewal yet. When the token expires, the next call tries again and gets the error.
       this.#renewAtMs = this.#endsAtMs;
     });
     return this.#token;
   }
 
-  /** A new token instead of `refused`, or the one that has replaced it already. A caller that stops waiting leaves the request to the others. */
+  /**
+   * Resolves with a replacement for the token `refused`, fetching one unless that has already happened. Callers share
+   * the login, so it continues if one of them stops waiting.
+   */
   async renew(refused: string | undefined): Promise<string | undefined> {
     if (this.#auth === undefined || (this.#isFetched && this.#token !== refused))
       return this.#token;
@@ -102,7 +111,10 @@ export class TokenSource {
     return token;
   }
 
-  /** Where the clocks of both machines differ by more than the token's life, its end says nothing: then it is used until it is refused. */
+  /**
+   * Schedules the renewal. If the token seems to have expired already, the clocks of client and server disagree, so it
+   * is used until the server rejects it.
+   */
   #noteEnd(token: string | undefined): void {
     this.#renewAtMs = Infinity;
     this.#endsAtMs = Infinity;

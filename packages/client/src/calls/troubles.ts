@@ -1,9 +1,9 @@
-/** Which troubles pass by themselves: the one place that decides whether somebody who may ask again should. */
+/** Decides which errors are transient. Every loop that may repeat its request uses these functions. */
 import type { WireErrorKey } from '@kv/proto/errors';
 import { RpcCode, isLasting } from '@kv/rpc/port';
 import { KvError, type ClientErrorCode } from './errors.js';
 
-/** The cluster, the way to it, or a limit of time; an answer that has to be asked for anew. */
+/** Errors of the cluster, the network or a time limit, and errors after which a read has to start again. */
 const PASSING_CODES: ReadonlySet<string> = new Set<WireErrorKey | ClientErrorCode>([
   'deadline',
   'deadlineExceeded',
@@ -31,13 +31,13 @@ const PASSING_CODES: ReadonlySet<string> = new Set<WireErrorKey | ClientErrorCod
   'unhealthy',
   'tooManyRequests',
   'noSpace',
-  // While a cluster forms or is upgraded.
+  // This occurs while a cluster forms or is upgraded.
   'notCapable',
-  // Somebody changes users or roles at this moment.
+  // Users or roles were changed during the request.
   'authOldRevision',
 ]);
 
-/** Of statuses that are in no table, from proxies mostly. */
+/** The transient status codes of errors that are not in the error table. Most of those come from proxies. */
 const PASSING_STATUSES: ReadonlySet<number | undefined> = new Set([
   RpcCode.cancelled,
   RpcCode.deadlineExceeded,
@@ -47,24 +47,27 @@ const PASSING_STATUSES: ReadonlySet<number | undefined> = new Set([
   RpcCode.unavailable,
 ]);
 
-/** Whether asking again may do better: after a lost connection, a call that ran into its limit, a change of leader; not with a wrong certificate. */
+/**
+ * Returns whether a retry may succeed, as after a lost connection, a timeout or a change of leader. A wrong certificate
+ * is not transient.
+ */
 export function isPassing(error: unknown): boolean {
   if (!(error instanceof KvError)) return false;
   if (PASSING_CODES.has(error.code)) return true;
   if (error.code !== 'unrecognized') return false;
-  // A message beyond a bound is as long the next time.
+  // A message that exceeds a size limit would exceed it again.
   return PASSING_STATUSES.has(error.grpcCode) && !error.details.includes('larger than max');
 }
 
 /**
- * The same for who waits on a client: after it was connected once, a certificate that nobody trusts is one that is being renewed, and the authorities
- * will follow.
+ * Like `isPassing`, for long waits. Once the client has been connected, a configuration error also counts as transient:
+ * a certificate may be in the middle of a renewal, with its CA still to follow.
  */
 export function mayPass(error: unknown, client: { readonly wasConnected?: boolean }): boolean {
   return isPassing(error) || (client.wasConnected === true && isMistakenSetting(error));
 }
 
-/** Whether there is no connection for a reason that waiting does not mend; who has been connected before may wait all the same. */
+/** Returns whether connecting has failed for a reason that needs a change of configuration. */
 export function isMistakenSetting(error: unknown): boolean {
   return error instanceof KvError && isLasting(error.code);
 }

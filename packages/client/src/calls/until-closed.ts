@@ -1,8 +1,11 @@
-/** Loops that last as long as their client: its closing is their end, not an error. */
+/** Loops that run as long as their client, and end without an error when it closes. */
 import { KvError } from './errors.js';
 import type { Ambient } from './wait.js';
 
-/** The loop, over when the client closes. One that begins on a closed client is a mistake, and throws `closed`: it would end at once, again and again. */
+/**
+ * Runs the loop, and ends it without an error when the client closes. A loop that starts on a closed client throws
+ * `closed` instead, because a caller that restarts it would otherwise spin.
+ */
 export async function* untilClosed<T>(
   ambient: Ambient,
   loop: () => AsyncGenerator<T, void, undefined>,
@@ -15,7 +18,7 @@ export async function* untilClosed<T>(
   }
 }
 
-/** Whether the error is what the closing of the client did to somebody's work. */
+/** Returns whether the error can be put down to the closing of the client. */
 export function isEndOf(ambient: Ambient, error: unknown): boolean {
   return ambient.isClosed === true && error instanceof KvError;
 }

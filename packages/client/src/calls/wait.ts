@@ -1,35 +1,42 @@
-/** Waiting with an end, and trying again what passes by itself. */
+/** Waits with time limits, and retries after transient errors. */
 import { pause, type Clock, type Timer } from './clock.js';
 import { KvError, type ErrorReason } from './errors.js';
 import { checkTimeout } from './options.js';
 import { mayPass } from './troubles.js';
 
-/** What waiting needs of the world; a `RawClient` has it. */
+/** The clock, randomness and client state that waits and retries use. A `RawClient` implements it. */
 export interface Ambient {
   readonly clock: Clock;
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   random(): number;
   /** Whether the client was closed. */
   readonly isClosed?: boolean;
-  /** Whether the store was ever reached: settings were right then, and somebody may mend what is wrong now. */
+  /** Whether the client has ever been connected. If so, a configuration error may be temporary, and is retried. */
   readonly wasConnected?: boolean;
-  /** See `RawClient.beginning`. */
+  /**
+   * Makes the client's later writes wait until `begun` has settled, so that a watch that is being created sees them.
+   */
   beginning?(begun: Promise<unknown>): void;
-  /** Told why an attempt failed that is made again, and (undefined) when one has succeeded. */
+  /** Called with the error of each attempt that will be retried, and with undefined when an attempt succeeds. */
   onTrouble?(trouble: KvError | undefined): void;
 }
 
+/** Options that limit a wait. */
 export interface WaitLimits {
+  /** Ends the wait, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** Longest wait; Infinity for none. */
+  /**
+   * The time limit in milliseconds, after which the wait rejects with `deadline`; Infinity for no limit. Each method
+   * states its default.
+   */
   readonly timeoutMs?: number;
 }
 
-/** Pauses after failures: doubling from the first to the last, give or take a fifth; milliseconds. */
+/** The delay after a failure doubles from the first value to the last, and has 20% jitter. */
 const FIRST_MS = 50;
 const LAST_MS = 5_000;
 
-/** Waits before attempt number `failures` (from 0: at once). Rejects with the signal's reason. */
+/** Waits before the next attempt, or returns at once if `failures` is 0. Rejects with the signal's reason. */
 export async function backoff(
   failures: number,
   signal: AbortSignal,
@@ -41,7 +48,10 @@ export async function backoff(
   await pause(pauseMs * (0.8 + 0.4 * ambient.random()), signal, ambient.clock);
 }
 
-/** Does it until it succeeds, fails for good, or the signal aborts (then rejects with its reason). Only for what may be done twice. */
+/**
+ * Retries `act` until it succeeds or fails with a permanent error. Rejects with the signal's reason if it aborts. `act`
+ * must be safe to repeat.
+ */
 export async function patiently<T>(
   act: () => Promise<T>,
   signal: AbortSignal,
@@ -61,10 +71,10 @@ export async function patiently<T>(
   }
 }
 
-/** How long somebody whose attempt has failed is kept waiting while what it leaves behind is cleared away, milliseconds. */
+/** How long a caller waits for the cleanup after a failed attempt. The cleanup then continues in the background. */
 export const GIVE_UP_MS_MAX = 1_000;
 
-/** Waits for the promise, but no longer than that; it goes on by itself, and its failure is looked after. */
+/** Waits for the promise for at most `limitMs`. The work continues after that, and its rejection is ignored. */
 export async function atMost(
   limitMs: number,
   promise: Promise<unknown>,
@@ -78,20 +88,26 @@ export async function atMost(
   timer?.cancel();
 }
 
-/** What a time limit says: the beginning of its message, and what is known of the reason. */
+/** Describes a wait that has timed out: the beginning of the error message, and the reason if it is known. */
 export interface Unfulfilled {
   readonly what: string;
   readonly reason?: ErrorReason;
   readonly cause?: unknown;
 }
 
-/** One signal out of several and a time limit. `dispose` must follow, else timer and listeners stay. */
+/**
+ * Combines several signals and a time limit into one signal. Dispose of the scope afterwards, or its timer and
+ * listeners leak.
+ */
 export class WaitScope implements Disposable {
   readonly #controller = new AbortController();
   readonly #undo: (() => void)[] = [];
   #timer: Timer | undefined;
 
-  /** At the limit the signal's reason is a `KvError` of code `deadline`; `what`, asked then, begins its message. */
+  /**
+   * At the time limit, the signal aborts with a `KvError` with the code `deadline`. `what` is called then, and gives
+   * the beginning of its message.
+   */
   constructor(
     clock: Clock,
     timeoutMs: number,
@@ -121,7 +137,7 @@ export class WaitScope implements Disposable {
     const endsAtMs = clock.monotonicMs() + timeoutMs;
     const wait = (): void => {
       const remainingMs = endsAtMs - clock.monotonicMs();
-      // A timer may end early: it has a longest delay.
+      // A timer's delay is capped, so it may fire before the deadline.
       if (remainingMs > 0) {
         this.#timer = clock.after(remainingMs, wait);
         return;
@@ -140,7 +156,10 @@ export class WaitScope implements Disposable {
   }
 }
 
-/** The result of `promise`, or the signal's reason as soon as it aborts; the promise goes on, and its failure is looked after. */
+/**
+ * Settles as `promise` does, or rejects with the signal's reason as soon as it aborts. The work continues after that,
+ * and its rejection is ignored.
+ */
 export async function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   let stop: (() => void) | undefined;
   const aborted = new Promise<never>((_resolve, reject) => {

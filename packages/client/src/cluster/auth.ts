@@ -1,4 +1,4 @@
-/** Who may do what: users, roles and their permissions, and the switch that makes them count. */
+/** Manages users, roles and their permissions, and enables or disables authentication. */
 import {
   AuthRoleAddRequest,
   AuthRoleDeleteRequest,
@@ -25,16 +25,19 @@ import {
   type KeySelector,
 } from '../data/data.js';
 
+/** What a permission allows. */
 export type Access = 'read' | 'write' | 'readwrite';
 
+/** Access to a key or a range of keys. */
 export interface Permission {
   readonly keys: KeySelector;
   readonly access: Access;
 }
 
+/** The result of `AuthClient.status`. */
 export interface AuthState {
   readonly isEnabled: boolean;
-  /** Rises with each change of users and roles. */
+  /** The revision of the auth store, which increases with each change to users or roles. */
   readonly revision: number;
 }
 
@@ -44,7 +47,10 @@ const ACCESS_TO_WIRE = {
   readwrite: Permission_Type.READWRITE,
 } as const;
 
-/** All but `status` and `users.get` of oneself need the role `root` once authentication is on. */
+/**
+ * Manages authentication; available as `client.auth`. Once authentication is enabled, these methods need the role
+ * `root`, except for `status` and for reading one's own user and roles.
+ */
 export class AuthClient {
   readonly users: UserClient;
   readonly roles: RoleClient;
@@ -56,22 +62,27 @@ export class AuthClient {
     this.roles = new RoleClient(raw);
   }
 
+  /** Returns whether authentication is enabled. */
   async status(settings: CallSettings = {}): Promise<AuthState> {
     const answer = await this.#raw.call(authService.authStatus, {}, checked(settings, 'call'));
     const revision = counterFromWire('auth revision', answer.authRevision);
     return { isEnabled: answer.enabled, revision };
   }
 
-  /** Needs a user `root` with the role `root`. From now on every call needs a user. */
+  /**
+   * Enables authentication, after which every client must log in. The user `root` must exist and have the role `root`.
+   */
   async enable(settings: CallSettings = {}): Promise<void> {
     await this.#raw.call(authService.authEnable, {}, checked(settings, 'call'));
   }
 
+  /** Disables authentication. Users and roles are kept. */
   async disable(settings: CallSettings = {}): Promise<void> {
     await this.#raw.call(authService.authDisable, {}, checked(settings, 'call'));
   }
 }
 
+/** Manages users; available as `client.auth.users`. */
 export class UserClient {
   readonly #raw: RawClient;
 
@@ -79,7 +90,9 @@ export class UserClient {
     this.#raw = raw;
   }
 
-  /** Without a password the user can only come with a certificate whose common name is `name`. */
+  /**
+   * Creates a user. Without a password, the user can only log in with a client certificate whose common name is `name`.
+   */
   async add(name: string, password?: string, settings: CallSettings = {}): Promise<void> {
     const options = { noPassword: password === undefined };
     const request = AuthUserAddRequest.create({
@@ -90,22 +103,24 @@ export class UserClient {
     await this.#raw.call(authService.userAdd, request, checked(settings, 'call'));
   }
 
-  /** The names of the user's roles, ascending. */
+  /** Returns the names of the user's roles, in ascending order. */
   async get(name: string, settings: CallSettings = {}): Promise<readonly string[]> {
     const request = AuthUserGetRequest.create({ name: checkString('name', name) });
     return (await this.#raw.call(authService.userGet, request, checked(settings, 'call'))).roles;
   }
 
-  /** Names, ascending. */
+  /** Returns the names of all users, in ascending order. */
   async list(settings: CallSettings = {}): Promise<readonly string[]> {
     return (await this.#raw.call(authService.userList, {}, checked(settings, 'call'))).users;
   }
 
+  /** Deletes a user. */
   async delete(name: string, settings: CallSettings = {}): Promise<void> {
     const request = AuthUserDeleteRequest.create({ name: checkString('name', name) });
     await this.#raw.call(authService.userDelete, request, checked(settings, 'call'));
   }
 
+  /** Sets a user's password. */
   async changePassword(name: string, password: string, settings: CallSettings = {}): Promise<void> {
     const request = AuthUserChangePasswordRequest.create({
       name: checkString('name', name),
@@ -114,6 +129,7 @@ export class UserClient {
     await this.#raw.call(authService.userChangePassword, request, checked(settings, 'call'));
   }
 
+  /** Gives a role to a user. */
   async grantRole(user: string, role: string, settings: CallSettings = {}): Promise<void> {
     const request = AuthUserGrantRoleRequest.create({
       user: checkString('user', user),
@@ -122,6 +138,7 @@ export class UserClient {
     await this.#raw.call(authService.userGrantRole, request, checked(settings, 'call'));
   }
 
+  /** Takes a role away from a user. */
   async revokeRole(name: string, role: string, settings: CallSettings = {}): Promise<void> {
     const request = AuthUserRevokeRoleRequest.create({
       name: checkString('name', name),
@@ -131,6 +148,7 @@ export class UserClient {
   }
 }
 
+/** Manages roles and their permissions; available as `client.auth.roles`. */
 export class RoleClient {
   readonly #raw: RawClient;
 
@@ -138,6 +156,7 @@ export class RoleClient {
     this.#raw = raw;
   }
 
+  /** Creates a role without permissions. */
   async add(name: string, settings: CallSettings = {}): Promise<void> {
     await this.#raw.call(
       authService.roleAdd,
@@ -146,7 +165,7 @@ export class RoleClient {
     );
   }
 
-  /** What the role may do, ascending by key. */
+  /** Returns the role's permissions, in ascending order of their keys. */
   async get(role: string, settings: CallSettings = {}): Promise<readonly Permission[]> {
     const request = AuthRoleGetRequest.create({ role: checkString('role', role) });
     const { perm } = await this.#raw.call(authService.roleGet, request, checked(settings, 'call'));
@@ -156,11 +175,12 @@ export class RoleClient {
     }));
   }
 
-  /** Names, ascending. */
+  /** Returns the names of all roles, in ascending order. */
   async list(settings: CallSettings = {}): Promise<readonly string[]> {
     return (await this.#raw.call(authService.roleList, {}, checked(settings, 'call'))).roles;
   }
 
+  /** Deletes a role, and takes it away from all users. */
   async delete(role: string, settings: CallSettings = {}): Promise<void> {
     await this.#raw.call(
       authService.roleDelete,
@@ -169,7 +189,7 @@ export class RoleClient {
     );
   }
 
-  /** Replaces what the role was allowed for exactly these keys. */
+  /** Grants a permission to a role. It replaces an existing permission for exactly the same keys. */
   async grantPermission(
     name: string,
     { keys, access }: Permission,
@@ -185,7 +205,7 @@ export class RoleClient {
     await this.#raw.call(authService.roleGrantPermission, request, checked(settings, 'call'));
   }
 
-  /** Takes back what was granted for exactly these keys. */
+  /** Revokes the permission that was granted for exactly these keys. */
   async revokePermission(
     role: string,
     keys: KeySelector,
@@ -199,7 +219,7 @@ export class RoleClient {
   }
 }
 
-/** Kinds that only a newer server knows give no access that we could name. */
+/** A permission type that this client does not know is reported as `read`. */
 function accessFromWire(type: number): Access {
   if (type === Permission_Type.WRITE) return 'write';
   return type === Permission_Type.READWRITE ? 'readwrite' : 'read';

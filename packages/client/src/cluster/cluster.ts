@@ -1,4 +1,4 @@
-/** The members of the cluster. */
+/** Lists and changes the members of the cluster. */
 import {
   MemberAddRequest,
   MemberListRequest,
@@ -15,6 +15,7 @@ import type { CallSettings, RawClient } from '../calls/raw.js';
 import { memberIdToWire } from '../data/data.js';
 import { withJson } from '../data/to-json.js';
 
+/** One server of the cluster. */
 export interface Member {
   readonly id: bigint;
   /** Empty until the member has started. */
@@ -24,6 +25,7 @@ export interface Member {
   readonly isLearner: boolean;
 }
 
+/** Lists and changes the members of the cluster; available as `client.cluster`. */
 export class ClusterClient {
   readonly #raw: RawClient;
 
@@ -31,6 +33,7 @@ export class ClusterClient {
     this.#raw = raw;
   }
 
+  /** Lists the members. With `serializable`, the result needs no quorum, but may be stale. */
   async members(
     options: CallSettings & { readonly serializable?: boolean } = {},
   ): Promise<readonly Member[]> {
@@ -40,7 +43,10 @@ export class ClusterClient {
     return answer.members.map(memberFromWire);
   }
 
-  /** Announces a member that is to be started then. A learner takes part without a vote until it is promoted. */
+  /**
+   * Adds a member to the cluster's configuration. Start that member afterwards. With `learner`, it copies the log but
+   * does not vote until it is promoted.
+   */
   async add(
     peerUrls: readonly string[],
     options: CallSettings & { readonly learner?: boolean } = {},
@@ -53,13 +59,13 @@ export class ClusterClient {
     throw new KvError('protocol', message, { outcome: 'unknown' });
   }
 
-  /** Makes a learner a voter. Fails with `learnerNotReady` until it has caught up. */
+  /** Promotes a learner to a voter. Rejects with `learnerNotReady` until the learner has caught up with the leader. */
   async promote(id: bigint, settings: CallSettings = {}): Promise<void> {
     const request = MemberPromoteRequest.create({ ID: memberIdToWire(id) });
     await this.#raw.call(clusterService.memberPromote, request, checked(settings, 'call'));
   }
 
-  /** Other peer addresses for a member. */
+  /** Replaces the peer URLs of a member. */
   async update(
     id: bigint,
     peerUrls: readonly string[],
@@ -72,7 +78,7 @@ export class ClusterClient {
     await this.#raw.call(clusterService.memberUpdate, request, checked(settings, 'call'));
   }
 
-  /** For good: its identifier never comes back. */
+  /** Removes a member permanently. Its ID can never be used again. */
   async remove(id: bigint, settings: CallSettings = {}): Promise<void> {
     const request = MemberRemoveRequest.create({ ID: memberIdToWire(id) });
     await this.#raw.call(clusterService.memberRemove, request, checked(settings, 'call'));

@@ -1,4 +1,4 @@
-/** How a member is, and what keeps it in order. Each call asks one member: the one of `endpoint`, or whose turn it is. */
+/** The status of members, and maintenance operations on them. */
 import {
   AlarmRequest,
   AlarmRequest_AlarmAction,
@@ -21,32 +21,46 @@ import {
   type SnapshotOptions,
 } from './snapshot.js';
 
+/** The result of `MaintenanceClient.status`. */
 export interface MemberStatus {
   readonly memberId: bigint;
   readonly version: string;
+  /** The leader that this member knows of, or `0n` if it has none. */
   readonly leaderId: bigint;
   readonly isLearner: boolean;
+  /** The size of the member's store on disk, in bytes. */
   readonly dbBytes: number;
+  /** The part of `dbBytes` that is not free space. */
   readonly dbBytesInUse: number;
   readonly raftTerm: number;
   readonly raftIndex: number;
   readonly raftAppliedIndex: number;
+  /** The problems that the member reports, such as active alarms or a missing leader. */
   readonly errors: readonly string[];
 }
 
+/** An active alarm, and the member that it concerns. */
 export interface Alarm {
   readonly memberId: bigint;
   readonly type: 'nospace' | 'corrupt' | 'unknown';
 }
 
+/** The result of `MaintenanceClient.hashKeys`. */
 export interface KeysHash {
   readonly hash: number;
-  /** Up to which revision was hashed. */
+  /** The revision up to which the history was hashed. */
   readonly revision: number;
-  /** What was compacted then; -1 for nothing. Hashes compare only where it is the same. */
+  /**
+   * The member's compaction revision, or -1 if it has never compacted. Two hashes can only be compared if this is
+   * equal.
+   */
   readonly compactRevision: number;
 }
 
+/**
+ * Maintenance operations; available as `client.maintenance`. Each call goes to one member: the one at the option
+ * `endpoint`, or else any of the client's endpoints.
+ */
 export class MaintenanceClient {
   readonly #raw: RawClient;
 
@@ -54,6 +68,7 @@ export class MaintenanceClient {
     this.#raw = raw;
   }
 
+  /** Returns the status of one member. */
   async status(settings: CallSettings = {}): Promise<MemberStatus> {
     const answer = await this.#raw.call(maintenanceService.status, {}, checked(settings, 'call'));
     return withJson({
@@ -70,6 +85,7 @@ export class MaintenanceClient {
     });
   }
 
+  /** Lists the active alarms of the cluster. */
   async alarms(settings: CallSettings = {}): Promise<readonly Alarm[]> {
     const request = AlarmRequest.create({
       action: AlarmRequest_AlarmAction.GET,
@@ -85,7 +101,7 @@ export class MaintenanceClient {
     );
   }
 
-  /** Ends an alarm, once its reason is gone. */
+  /** Clears an alarm that `alarms` has returned. Remove its cause first. */
   async disarm({ memberId, type }: Alarm, settings: CallSettings = {}): Promise<void> {
     checkChoice('the type of an alarm', type, ['nospace', 'corrupt', 'unknown']);
     const request = AlarmRequest.create({
@@ -96,12 +112,18 @@ export class MaintenanceClient {
     await this.#raw.call(maintenanceService.alarm, request, checked(settings, 'call'));
   }
 
-  /** Gives free space of the member's file back. Other requests to it wait meanwhile. */
+  /**
+   * Returns the free space in one member's store to the file system. Other requests to that member may have to wait
+   * meanwhile.
+   */
   async defragment(settings: CallSettings = {}): Promise<void> {
     await this.#raw.call(maintenanceService.defragment, {}, checked(settings, 'call'));
   }
 
-  /** A hash of keys and history up to `revision` (0: the newest), equal on all members. */
+  /**
+   * Hashes the keys and their history up to `revision`, or up to the current revision for 0. Healthy members return the
+   * same hash.
+   */
   async hashKeys(revision = 0, settings: CallSettings = {}): Promise<KeysHash> {
     const request = HashKVRequest.create({ revision: revisionToWire('revision', revision) });
     const answer = await this.#raw.call(
@@ -116,13 +138,13 @@ export class MaintenanceClient {
     };
   }
 
-  /** Hands leadership over. Only the leader can: name its endpoint. */
+  /** Transfers leadership to another member. Only the leader accepts this request, so pass its URL as `endpoint`. */
   async moveLeader(memberId: bigint, settings: CallSettings = {}): Promise<void> {
     const request = MoveLeaderRequest.create({ targetID: memberIdToWire(memberId) });
     await this.#raw.call(maintenanceService.moveLeader, request, checked(settings, 'call'));
   }
 
-  /** Checks, begins or calls off a downgrade of the cluster to `version`, as `3.6`. */
+  /** Validates, enables or cancels a downgrade of the cluster to `version`, such as `3.6`. */
   async downgrade(
     action: 'validate' | 'enable' | 'cancel',
     version: string,
@@ -139,14 +161,22 @@ export class MaintenanceClient {
   }
 
   /**
-   * The parts of a snapshot file, checked against the server's checksum: the image, then its SHA-256. Rejects with `snapshotCorrupt`. Leaving the
-   * loop ends the transfer.
+   * Streams a snapshot file in chunks: first the database, then its SHA-256 checksum. Leaving the loop cancels the
+   * transfer.
+   *
+   * @throws `KvError` with the code `snapshotCorrupt` at the end if the checksum is wrong or missing. Discard the
+   * chunks then.
    */
   snapshot(options: SnapshotOptions = {}): AsyncGenerator<Uint8Array, void, undefined> {
     return snapshotParts(this.#raw, checked(options, 'snapshot'));
   }
 
-  /** Saves a snapshot to a file, which appears only when it is whole, checked and on disk. */
+  /**
+   * Saves a snapshot to a file. It writes to `<path>.part`, and renames that file only when it is complete, verified
+   * and synced. An existing file at `path` is replaced.
+   *
+   * @throws `KvError`, for example with the code `snapshotCorrupt`, or an error of the file system.
+   */
   async saveSnapshot(path: string, options: SnapshotOptions = {}): Promise<SavedSnapshot> {
     return saveSnapshot(this.#raw, checkString('path', path), checked(options, 'snapshot'));
   }

@@ -1,4 +1,4 @@
-/** Snapshots of a member: streamed, checked against the server's checksum, and never left half on disk. */
+/** Streams a member's snapshot, verifies its checksum, and saves it atomically. */
 import { createHash, type Hash } from 'node:crypto';
 import { open, rename, unlink, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -7,36 +7,45 @@ import { syncDirectoryWith } from '@kv/wire/disk';
 import { KvError } from '../calls/errors.js';
 import type { RawClient } from '../calls/raw.js';
 
+/**
+ * Options of `MaintenanceClient.snapshot` and `saveSnapshot`. A snapshot has no time limit; use `signal` to cancel it.
+ */
 export interface SnapshotOptions {
   readonly signal?: AbortSignal;
-  /** Of which member. Default: whose turn it is. */
+  /** The member from which to take the snapshot. Default: any of the client's endpoints. */
   readonly endpoint?: string;
-  /** Told after each part. Must not throw. */
+  /** Called after each chunk. It must not throw. */
   readonly onProgress?: (progress: SnapshotProgress) => void;
 }
 
+/** The progress of a snapshot transfer. */
 export interface SnapshotProgress {
   readonly receivedBytes: number;
-  /** Of the whole, as far as the server has said. */
+  /** The size of the snapshot without its checksum, according to the server. */
   readonly totalBytes: number;
 }
 
+/** The result of `MaintenanceClient.saveSnapshot`. */
 export interface SavedSnapshot {
-  /** Of the file: the image and its checksum. */
+  /** The size of the file, including the checksum. */
   readonly bytes: number;
-  /** Of the storage, `3.7.0`; empty from servers before 3.6. */
+  /** The storage version, such as `3.7.0`. It is empty for servers before etcd 3.6. */
   readonly version: string;
-  /** Hexadecimal, of the image. */
+  /** The SHA-256 of the snapshot without its checksum, in hexadecimal. */
   readonly sha256: string;
 }
 
 const CHECKSUM_BYTES = 32;
-/** Bytes that wait for the disk at most: written all at once, they would hold up the syncs of a member on the same one. */
+/**
+ * The file is synced after this many bytes. One large sync at the end would delay the syncs of a member that uses the
+ * same disk.
+ */
 const UNSYNCED_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * The parts of a snapshot file: those of the image, then its SHA-256, as `etcdctl snapshot save` writes them. Rejects with `snapshotCorrupt` before
- * the last part when they do not match. Nothing is read ahead of the loop but what the transport's window holds.
+ * Yields the chunks of a snapshot file as `etcdctl snapshot save` writes it: the database, then its SHA-256. If the
+ * checksum does not match, it rejects with `snapshotCorrupt` before the last chunk. It reads no further ahead of the
+ * loop than the transport's flow-control window.
  */
 export async function* snapshotParts(
   raw: RawClient,
@@ -93,8 +102,8 @@ function corrupt(problem: string): KvError {
 }
 
 /**
- * Saves a snapshot to a file: written beside it as `<path>.part`, checked, synced, then renamed. So the path holds the whole of it, or what it
- * held before. Rejects with `KvError`, or as the file system does.
+ * Writes a snapshot to `<path>.part`, verifies and syncs it, and then renames it. `path` therefore holds either the
+ * complete snapshot or its previous contents. Rejects with a `KvError` or an error of the file system.
  */
 export async function saveSnapshot(
   raw: RawClient,
@@ -126,7 +135,7 @@ export async function saveSnapshot(
     }
     await rename(partial, path);
   } catch (error) {
-    await unlink(partial).catch(() => undefined); // The first failure is the one to tell.
+    await unlink(partial).catch(() => undefined); // The caller needs to see the original error.
     throw withPath(error, partial);
   }
   await syncDirectoryWith(open, dirname(path));
@@ -139,7 +148,7 @@ function withPath(error: unknown, path: string): unknown {
   return Object.assign(error, { path, message: `${error.message} '${path}'` });
 }
 
-/** A write may take a part only. */
+/** A single write may be partial. */
 async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
   for (let at = 0; at < bytes.length;) {
     const { bytesWritten } = await file.write(bytes, at, bytes.length - at);

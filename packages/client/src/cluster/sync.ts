@@ -1,4 +1,7 @@
-/** Keeps the endpoints of a client those of the cluster's members, without giving up an endpoint that works for one that does not. */
+/**
+ * Updates a client's endpoints from the cluster's member list, without replacing an endpoint that works by one that
+ * does not.
+ */
 import { clusterService, MemberListRequest, type MemberListResponse } from '@kv/proto/cluster';
 import { checked } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
@@ -47,7 +50,7 @@ export async function syncEndpoints(
   return raw.endpoints;
 }
 
-/** The header with which the endpoint answers, which names its cluster and member; undefined if it does not answer. */
+/** Returns the endpoint's response header, which names its cluster and member, or undefined if it does not respond. */
 async function probe(
   raw: RawClient,
   endpoint: string,
@@ -66,7 +69,7 @@ async function probe(
   }
 }
 
-/** Syncs again and again until the client closes. After a failure it waits for the next interval. */
+/** Syncs periodically until the client closes. After a failure it waits for the next interval. */
 export async function syncForEver(raw: RawClient, intervalMs: number): Promise<void> {
   while (!raw.isClosed) {
     try {

@@ -1,15 +1,18 @@
-/** How values look to the application, and their bytes in the store. */
+/** Codecs, which convert between an application's values and the bytes in the store. */
 import { checkFunction } from '../calls/arguments.js';
 import { KvError } from '../calls/errors.js';
 import type { Bytes } from './data.js';
 import { strictJson } from './strict-json.js';
 
-/** `encode` and `decode` undo each other. Either may throw: a bad value is then refused, or reported where it is read. */
+/**
+ * Converts between an application's values and the stored bytes. Reads return a `Value`, and writes take an `Input`. If
+ * `encode` throws, the write rejects with `codec`. If `decode` throws, reading the pair's `value` throws `codec`.
+ */
 export interface Codec<Value, Input = Value> {
-  /** For messages: `json`, `Config`. */
+  /** The name in error messages, such as `json` or `Config`. */
   readonly name: string;
   encode(value: Input): Bytes;
-  /** `bytes` is the caller's own copy. */
+  /** `bytes` is a copy, so the result may keep a reference to it. */
   decode(bytes: Uint8Array): Value;
 }
 
@@ -20,7 +23,7 @@ export function checkCodec<Value, Input>(codec: Codec<Value, Input>): Codec<Valu
   return codec;
 }
 
-/** Any value that JSON can say. */
+/** Any value that JSON can represent. */
 export type Json =
   | null
   | boolean
@@ -29,7 +32,7 @@ export type Json =
   | readonly Json[]
   | { readonly [name: string]: Json | undefined };
 
-/** Bytes as they are; text goes in as its UTF-8 bytes. */
+/** The default codec. Reads return bytes, and writes take bytes or a string, which is stored as UTF-8. */
 export const bytes: Codec<Uint8Array, Bytes> = {
   name: 'bytes',
   encode: (value) => value,
@@ -38,21 +41,26 @@ export const bytes: Codec<Uint8Array, Bytes> = {
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Text as UTF-8. Bytes that are no UTF-8 are refused, never replaced. */
+/** The codec for UTF-8 text. It refuses to decode invalid UTF-8 instead of inserting replacement characters. */
 export const text: Codec<string> = {
   name: 'text',
   encode: (value) => value,
   decode: (value) => utf8.decode(value),
 };
 
+/** The type of `json`, which is a codec itself, and can be called to get a codec for one type. */
 export interface JsonCodec extends Codec<Json> {
   /**
-   * JSON of one type. `check` turns what was parsed into a `Value` or throws (a schema's `parse` fits); without it the type is only claimed.
+   * Returns a JSON codec for one type. `check` converts the parsed JSON to a `Value` or throws, so a schema's `parse`
+   * function fits. Without `check`, the type is not verified at run time.
    */
   <Value>(check?: (parsed: unknown) => Value): Codec<Value>;
 }
 
-/** JSON: `withCodec(json)`, or `withCodec(json<Config>())`, or `withCodec(json(Config.parse))`. It refuses what JSON would lose, such as a `Map` or `NaN`. */
+/**
+ * The JSON codec. Use it as `withCodec(json)`, as `withCodec(json<Config>())` for a type, or as
+ * `withCodec(json(Config.parse))` with validation. It refuses values that JSON would lose, such as a `Map` or `NaN`.
+ */
 export const json: JsonCodec = Object.defineProperty(
   Object.assign(
     <Value>(check?: (parsed: unknown) => Value): Codec<Value> =>
@@ -80,7 +88,7 @@ export function codecError(
   isEmpty = false,
 ): KvError {
   const why = cause instanceof Error ? cause.message : String(cause);
-  // JSON.parse quotes what it could not read; values are not for logs.
+  // The message of `JSON.parse` quotes its input, and values must not end up in logs.
   const detail = isEmpty ? 'it is empty' : cause instanceof SyntaxError ? 'it is malformed' : why;
   return new KvError(
     'codec',

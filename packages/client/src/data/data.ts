@@ -1,13 +1,15 @@
-/** What the friendly calls take and give, and the conversions to and from messages of the wire. */
+/**
+ * Keys, selectors and identifiers as the client's methods take them, and their conversion to and from protobuf fields.
+ */
 import { describe, wrongArgument } from '../calls/arguments.js';
 import { KvError } from '../calls/errors.js';
 
-/** Text means its UTF-8 bytes. */
+/** Bytes, or a string that stands for its UTF-8 encoding. */
 export type Bytes = string | Uint8Array;
 
 /**
- * Which keys: one, those that begin with `prefix`, `[from, end)`, those not below `from`, or all. An object must have exactly one of these forms;
- * anything else is a `TypeError`.
+ * Selects keys: a single key, those that begin with `prefix`, those in `[from, end)`, those from `from` on, or all.
+ * `prefix`, `range`, `fromKey` and `allKeys` create selectors. An object of any other form causes a `TypeError`.
  */
 export type KeySelector =
   | Bytes
@@ -15,26 +17,27 @@ export type KeySelector =
   | { readonly from: Bytes; readonly end?: Bytes }
   | { readonly all: true };
 
-/** The keys that begin with `start`; all keys when it is empty. */
+/** Selects the keys that begin with `start`. An empty prefix selects all keys. */
 export function prefix(start: Bytes): KeySelector {
   return { prefix: start };
 }
 
-/** The keys of `[from, end)`, in byte order. */
+/** Selects the keys from `from` up to but not including `end`, in byte order. */
 export function range(from: Bytes, end: Bytes): KeySelector {
   // A missing end would select every key after `from`.
   bytesOf('end', end);
   return { from, end };
 }
 
-/** The keys that are not below `from`. */
+/** Selects `from` and all keys after it, in byte order. */
 export function fromKey(from: Bytes): KeySelector {
   return { from };
 }
 
+/** Selects all keys, or all keys of the namespace in which it is used. */
 export const allKeys: KeySelector = { all: true };
 
-/** A lease by its identifier, or anything that carries one. */
+/** The ID of a lease, or an object that has one, such as a `Lease` or a `LeaseSession`. */
 export type LeaseReference = bigint | { readonly id: bigint };
 
 export interface WireRange {
@@ -45,7 +48,7 @@ export interface WireRange {
 const encoder = new TextEncoder();
 const zero = new Uint8Array([0]);
 
-/** Throws `TypeError` that names the parameter, before anything is sent. */
+/** Converts an argument to bytes. Throws a `TypeError` that names the parameter if that is not possible. */
 export function bytesOf(name: string, value: unknown): Uint8Array {
   if (typeof value === 'string') {
     if (/\p{Surrogate}/u.test(value))
@@ -97,7 +100,7 @@ export function refuseUndefinedEnd(selector: KeySelector): void {
   }
 }
 
-/** The selector of a range of the wire: the shortest that says it. */
+/** Returns the simplest selector for a range in etcd's form. */
 export function selectorOf(key: Uint8Array, rangeEnd: Uint8Array): KeySelector {
   if (rangeEnd.length === 0) return copyOf(key);
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
@@ -128,7 +131,7 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   for (let i = prefix.length - 1; i >= 0; i--) {
     const byte = prefix[i] ?? 0xff;
     if (byte === 0xff) continue;
-    // Not `slice`: of a Buffer it is a view, and the caller's prefix would change.
+    // `slice` of a Buffer is a view, so the next line would modify the caller's prefix.
     const end = copyOf(prefix.subarray(0, i + 1));
     end[i] = byte + 1;
     return end;
@@ -136,7 +139,7 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   return zero;
 }
 
-/** Bytes of its own, of the plain class: what transports give may be a Buffer, or a view of a whole message. */
+/** Copies bytes into a plain `Uint8Array`. A transport may return a Buffer, or a view of a whole message. */
 export function copyOf(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
@@ -153,13 +156,13 @@ export function startsWith(key: Uint8Array, start: Uint8Array): boolean {
   return key.length >= start.length && start.every((byte, at) => key[at] === byte);
 }
 
-/** A revision for the wire; refuses fractions, negatives and what a double cannot hold. */
+/** Converts a revision for a request. Throws `TypeError` unless it is a safe integer and not negative. */
 export function revisionToWire(name: string, value: unknown): bigint {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return BigInt(value);
   throw new TypeError(`${name} must be a whole number from 0 to 2^53-1, is ${describe(value)}`);
 }
 
-/** A counter from the wire. Throws `KvError` of code `protocol` rather than round. */
+/** Converts a 64-bit number from a response. Throws a `KvError` with the code `protocol` instead of rounding it. */
 export function counterFromWire(name: string, value: bigint): number {
   const counter = Number(value);
   if (Number.isSafeInteger(counter)) return counter;
@@ -173,14 +176,14 @@ function parsedIdentifier(value: unknown): unknown {
   return typeof value === 'string' && /^(0|-?[1-9]\d{0,19})$/.test(value) ? BigInt(value) : value;
 }
 
-/** An identifier for the wire: 64 bits, signed as leases are. */
+/** Converts a lease ID, which is a signed 64-bit integer, for a request. */
 export function identifierToWire(name: string, value: unknown): bigint {
   const id = parsedIdentifier(value);
   if (typeof id === 'bigint' && BigInt.asIntN(64, id) === id) return id;
   throw wrongArgument(name, 'a bigint of 64 bits or its decimal string', value);
 }
 
-/** The identifier of a member for the wire: 64 bits, unsigned. */
+/** Converts a member ID, which is an unsigned 64-bit integer, for a request. */
 export function memberIdToWire(value: unknown): bigint {
   const id = parsedIdentifier(value);
   if (typeof id === 'bigint' && BigInt.asUintN(64, id) === id) return id;

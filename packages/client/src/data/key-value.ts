@@ -1,31 +1,37 @@
-/** A pair of the store as the application sees it. */
+/** Key-value pairs as the application sees them. */
 import type { KeyValue as WireKeyValue } from '@kv/proto/kv';
 import { isUtf8, toBase64 } from '../calls/bytes.js';
 import { codecError, type Codec } from './codec.js';
 import { copyOf, counterFromWire } from './data.js';
 
-/** A pair as it was at one revision. Its bytes are the caller's own copies. It can be printed, spread and written as JSON. */
+/**
+ * A key and its value at one revision. Its bytes are copies that belong to the caller. It can be printed, spread and
+ * passed to `JSON.stringify`.
+ */
 export interface KeyValue<Value = Uint8Array> {
-  /** Without the prefix of the namespace. */
+  /** The key, without the prefix of the namespace. */
   readonly key: Uint8Array;
   /**
-   * As the codec makes it. A value that the codec refuses throws `KvError` of code `codec` here, where it is read, so that one bad value ends
-   * neither a range nor a watch. Empty in reads of keys only, and for deleted keys.
+   * The value, decoded by the codec. If the codec refuses it, reading this property throws a `KvError` with the code
+   * `codec`, so one bad value does not end a range or a watch. The stored bytes are empty in a read with `keysOnly` and
+   * in a delete event.
    */
   readonly value: Value;
+  /** The revision at which the key was created. */
   readonly createRevision: number;
+  /** The revision at which the key was last changed. Pass it to `replace` or `remove` for a conditional write. */
   readonly modRevision: number;
   /** Number of puts since the key was created. */
   readonly version: number;
-  /** 0n without a lease. */
+  /** The ID of the key's lease, or `0n` if it has none. */
   readonly lease: bigint;
-  /** The value as it is in the store. */
+  /** The value as it is stored, before the codec decodes it. */
   readonly bytes: Uint8Array;
-  /** The key as UTF-8 text; what is no UTF-8 shows as U+FFFD. */
+  /** Returns the key as UTF-8 text, with U+FFFD in place of invalid bytes. */
   keyText(): string;
-  /** The value as UTF-8 text; what is no UTF-8 shows as U+FFFD. */
+  /** Returns the value as UTF-8 text, with U+FFFD in place of invalid bytes. */
   text(): string;
-  /** The value parsed as JSON. Throws `SyntaxError`. */
+  /** Parses the value as JSON. Throws `SyntaxError` if it is not JSON. */
   json(): unknown;
 }
 
@@ -42,7 +48,7 @@ class StoredKeyValue<Value> implements KeyValue<Value> {
   #decoded: { readonly value: Value } | undefined;
 
   constructor(kv: WireKeyValue, prefixBytes: number, codec: Codec<Value, never>) {
-    // Copied: a view would keep the whole message alive, and may be a Buffer.
+    // The bytes are copied, because a view would keep the whole message alive, and may be a Buffer.
     this.key = copyOf(kv.key.subarray(prefixBytes));
     this.bytes = copyOf(kv.value);
     this.createRevision = counterFromWire('create revision', kv.createRevision);
@@ -131,7 +137,7 @@ function readable(value: unknown): unknown {
   return value instanceof Uint8Array && isUtf8(value) ? utf8.decode(value) : value;
 }
 
-/** `prefixBytes` are cut from the key. */
+/** Removes the first `prefixBytes` bytes of the key. */
 export function keyValueFromWire<Value>(
   kv: WireKeyValue,
   prefixBytes: number,

@@ -1,4 +1,4 @@
-/** A part of the key space as one application sees it: keys below a prefix, values through a codec. */
+/** The prefix and the codec of a namespace, which convert its keys and values to and from those of the store. */
 import type { KeyValue as WireKeyValue } from '@kv/proto/kv';
 import { KvError } from '../calls/errors.js';
 import { codecError, type Codec } from './codec.js';

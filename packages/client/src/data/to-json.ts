@@ -1,6 +1,11 @@
-/** Results as JSON: identifiers of 64 bits, which `JSON.stringify` refuses, as decimal text, as the JSON of the server has them. */
+/**
+ * Lets results be written as JSON. `JSON.stringify` refuses a `bigint`, so 64-bit identifiers become decimal strings,
+ * as in the server's JSON.
+ */
 
-/** Gives an object `toJSON`, which does not show when it is copied, compared or printed. */
+/**
+ * Adds a `toJSON` method that is not enumerable, so it does not show when the object is copied, compared or printed.
+ */
 export function withJson<T extends object>(value: T): T {
   return Object.defineProperty(value, 'toJSON', { value: plain, enumerable: false });
 }

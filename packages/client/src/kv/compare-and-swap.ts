@@ -1,4 +1,4 @@
-/** Changes that depend on what is there: create, replace, remove, and update by a function. */
+/** Conditional writes: `create`, `replace`, `remove` and `update`. */
 import { callSettings } from '../calls/call-options.js';
 import { KvError } from '../calls/errors.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
@@ -16,27 +16,32 @@ import {
   type WriteOptions,
 } from '../operations/operation.js';
 
+/**
+ * The result of `create`, `replace` or `remove`. If `succeeded` is false, the condition did not hold and nothing was
+ * written.
+ */
 export type SwapResult<Value = Uint8Array> =
   | {
       readonly succeeded: true;
-      /** At which the change took effect. */
+      /** The revision at which the write took effect. */
       readonly revision: number;
     }
   | {
       readonly succeeded: false;
       readonly revision: number;
-      /** What was there instead. */
+      /** The key's current pair, or undefined if the key does not exist. */
       readonly current: KeyValue<Value> | undefined;
     };
 
+/** Options of `KvClient.update`. */
 export interface UpdateOptions extends PutOptions {
-  /** Default 100. */
+  /** The number of attempts after which the update rejects with `conflict`. Default 100. */
   readonly attemptsMax?: number;
 }
 
-/** Attempts of updates and of software transactions that name no bound. */
+/** The default of `attemptsMax` for `update` and `stm`. */
 export const ATTEMPTS_MAX_DEFAULT = 100;
-/** Random pause after a collision: up to the first, doubling up to the last; milliseconds. */
+/** The delay after a conflict is random, below a ceiling that doubles with each attempt up to the last value. */
 const PAUSE_FIRST_MS = 4;
 const PAUSE_LAST_MS = 500;
 
@@ -116,7 +121,7 @@ export function conflict(attempts: number): KvError {
   });
 }
 
-/** Lets the others finish first: a random pause that grows. `attempt` counts from 1. */
+/** Backs off after a conflict, so that competing writers can finish. `attempt` counts from 1. */
 export function pauseAfterConflict(
   raw: RawClient,
   attempt: number,

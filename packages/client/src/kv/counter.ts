@@ -16,7 +16,9 @@ import { put, when } from '../operations/operation.js';
 import { pauseAfterConflict } from './compare-and-swap.js';
 import { KvClient } from './kv.js';
 
-/** `timeoutMs` limits the whole addition, including its retries. It defaults to the client's. */
+/**
+ * Options of `Counter.add`. `timeoutMs` limits the whole addition, including its retries, and defaults to the client's.
+ */
 export interface CounterAddOptions extends WaitLimits {
   /** If this addition creates the key, the key is deleted this many seconds later. Later additions do not extend that time. */
   readonly ttlSeconds?: number;

@@ -10,10 +10,11 @@ import { find, type ReadOptions } from '../operations/operation.js';
 import { pauseAfterConflict } from './compare-and-swap.js';
 import type { KvClient } from './kv.js';
 
-/** `timeoutMs` limits the whole read, however many requests it takes. */
+/** Options of `getMany`. `timeoutMs` limits the whole read, however many requests it takes. */
 export interface GetManyOptions
   extends Pick<ReadOptions, 'revision' | 'serializable' | 'keysOnly'>, CallSettings {}
 
+/** The result of `getMany`. */
 export interface GetManyResult<Value = Uint8Array> {
   /** The revision at which all keys were read. */
   readonly revision: number;

@@ -20,12 +20,18 @@ export class KeySpace<Value = Uint8Array, Input = Bytes> extends KvClient<Value,
     this.#scope = scope;
   }
 
-  /** The keys that begin with `prefix`. The prefix is added to every key that goes in, and removed from every key that comes out. */
+  /**
+   * Returns a view of the keys that begin with `prefix`. The prefix is added to the keys that you pass, and removed
+   * from the keys that you get.
+   */
   override namespace(prefix: Bytes): KeySpace<Value, Input> {
     return new KeySpace(this.#raw, this.#scope.below(bytesOf('prefix', prefix)));
   }
 
-  /** The same keys with values of another type: `withCodec(text)`, `withCodec(json<Config>())`. */
+  /**
+   * Returns a view of the same keys whose values pass through `codec`, as in `withCodec(text)` or
+   * `withCodec(json<Config>())`.
+   */
   override withCodec<NewValue, NewInput = NewValue>(
     codec: Codec<NewValue, NewInput>,
   ): KeySpace<NewValue, NewInput> {

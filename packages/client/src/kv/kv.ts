@@ -1,4 +1,4 @@
-/** Keys and values: put, get, delete, transactions, compaction; below a prefix and through a codec where asked. */
+/** Reads, writes, transactions, watches and compaction, optionally below a prefix and through a codec. */
 import { CompactionRequest, kvService } from '@kv/proto/kv';
 import { checkFunction } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
@@ -55,14 +55,20 @@ import { KeyLeases, writesOf, type ExpiryOptions } from './expiring.js';
 import { runStm, type Stm, type StmOptions, type StmResult } from './stm.js';
 import { Txn } from './txn.js';
 
+/** Options of `get`, `find` and `count`. */
 export interface GetOptions extends ReadOptions, CallSettings {}
+/** Options of `put`, `create` and `replace`. */
 export interface PutOptions extends WriteOptions, ExpiryOptions, CallSettings {}
+/** Options of `delete` and `remove`. */
 export interface DeleteOptions extends RemoveOptions, CallSettings {}
 
-/** Most puts name no options: those are not looked at. */
+/** The default options of a put. Most puts have none, and skip the check of options. */
 const none: PutOptions = {};
 
-/** Keys and values of the whole store, or of a namespace. `Value` comes out, `Input` goes in. */
+/**
+ * Reads and writes the keys of the whole store or of a namespace; available as `client.kv`. Reads return values of type
+ * `Value`, and writes take values of type `Input`.
+ */
 export class KvClient<Value = Uint8Array, Input = Bytes> {
   readonly #raw: RawClient;
   readonly #scope: Scope<Value, Input>;
@@ -86,7 +92,8 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
   }
 
   /**
-   * For the guarded puts of recipes: see `KeyLeases.withExpiry`. Static, so that it is no part of the client's interface.
+   * For the guarded puts of recipes: see `KeyLeases.withExpiry`. It is static, so that it is not part of the client's
+   * interface.
    *
    * @internal
    */
@@ -98,32 +105,41 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     return kv.#leases.withExpiry(options, write);
   }
 
-  /** The keys that begin with `prefix`. The prefix is added to every key that goes in, and removed from every key that comes out. */
+  /**
+   * Returns a view of the keys that begin with `prefix`. The prefix is added to the keys that you pass, and removed
+   * from the keys that you get.
+   */
   namespace(prefix: Bytes): KvClient<Value, Input> {
     return new KvClient(this.#raw, this.#scope.below(bytesOf('prefix', prefix)));
   }
 
-  /** The same keys with values of another kind: `withCodec(text)`, `withCodec(json<Config>())`. */
+  /**
+   * Returns a view of the same keys whose values pass through `codec`, as in `withCodec(text)` or
+   * `withCodec(json<Config>())`.
+   */
   withCodec<NewValue, NewInput = NewValue>(
     codec: Codec<NewValue, NewInput>,
   ): KvClient<NewValue, NewInput> {
     return new KvClient(this.#raw, this.#scope.with(checkCodec(codec)));
   }
 
-  /** Reads keys in byte order, all at once; `range` reads many in parts. */
+  /**
+   * Reads the selected keys with one request, by default in byte order and linearizably. Use `find` for a single key,
+   * and `range` for a range that may be large.
+   */
   async get(keys: KeySelector, options: GetOptions = {}): Promise<GetResult<Value>> {
     const request = rangeRequest(this.#scope, keys, checked(options, 'get', keys));
     const answer = await this.#raw.call(kvService.range, request, options);
     return getResult(this.#scope, answer, revisionOf(answer));
   }
 
-  /** The pair of one key, or undefined. */
+  /** Reads one key. Resolves with its key-value pair, or with undefined if it does not exist. */
   async find(key: Bytes, options: GetOptions = {}): Promise<KeyValue<Value> | undefined> {
     const { kvs } = await this.get(bytesOf('key', key), options);
     return kvs[0];
   }
 
-  /** How many keys there are. */
+  /** Counts the selected keys without transferring them. */
   async count(keys: KeySelector, options: GetOptions = {}): Promise<number> {
     const request = {
       ...rangeRequest(this.#scope, keys, checked(options, 'get', keys)),
@@ -134,15 +150,28 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
   }
 
   /**
-   * The pairs of a range one after the other, all as they were at one revision, read in parts of bounded size: `for await (const kv of
-   * kv.range(prefix('a/')))`. Leaving the loop frees everything.
+   * Iterates over the selected keys, which are all read at one revision, in pages of bounded size. Leaving the loop
+   * ends the read.
+   *
+   * @example
+   * ```ts
+   * for await (const pair of client.kv.range(prefix('users/'))) console.log(pair.keyText());
+   * ```
    */
   range(keys: KeySelector, options: RangeOptions = {}): Range<Value> {
     rangeOf(keys);
     return new Range(this.#raw, this.#scope, keys, checked(options, 'range', keys));
   }
 
-  /** Sets the value and the lease of a key: without `lease`, `ttlSeconds` or `ignoreLease` the key has no lease afterwards. */
+  /**
+   * Sets the value and the lease of a key, and creates the key if it does not exist. Without `lease`, `ttlSeconds` or
+   * `ignoreLease`, the key has no lease afterwards.
+   *
+   * @example
+   * ```ts
+   * const { revision } = await client.kv.put('session/1', 'alice', { ttlSeconds: 60 });
+   * ```
+   */
   async put(key: Bytes, value: Input, options: PutOptions = none): Promise<PutResult<Value>> {
     if (options !== none && (checked(options, 'put').ttlSeconds ?? options.ttl) !== undefined) {
       return this.#leases.withExpiry(options, (own) => this.put(key, value, own));
@@ -154,6 +183,7 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     return putResult(this.#scope, answer, revision);
   }
 
+  /** Deletes the selected keys atomically. It also succeeds if there are none; the result has their number. */
   async delete(keys: KeySelector, options: DeleteOptions = {}): Promise<DeleteResult<Value>> {
     const request = deleteRequest(this.#scope, keys, checked(options, 'delete', keys));
     const answer = await this.#raw.call(kvService.deleteRange, request, options);
@@ -162,12 +192,15 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     return deleteResult(this.#scope, answer, revision);
   }
 
-  /** Puts a key that must not exist yet. */
+  /** Puts a key only if it does not exist. Otherwise the result has `succeeded: false` and the current pair. */
   create(key: Bytes, value: Input, options: PutOptions = {}): Promise<SwapResult<Value>> {
     return this.replace(key, 0, value, options);
   }
 
-  /** Puts a key that must be as it was put at `modRevision` (of a pair that was read). It keeps its lease unless the options name one. */
+  /**
+   * Puts a key only if its `modRevision` is still the given one. Otherwise the result has `succeeded: false` and the
+   * current pair. The key keeps its lease unless the options name one.
+   */
   async replace(
     key: Bytes,
     modRevision: number,
@@ -179,7 +212,10 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     );
   }
 
-  /** Deletes a key that must be as it was put at `modRevision`. */
+  /**
+   * Deletes a key only if its `modRevision` is still the given one. Otherwise the result has `succeeded: false` and the
+   * current pair.
+   */
   async remove(
     key: Bytes,
     modRevision: number,
@@ -189,9 +225,9 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
   }
 
   /**
-   * Changes a value with a function of the current value, which is undefined if the key does not exist. The function is called again after a
-   * conflict. If it returns undefined, nothing is written. The key keeps its lease unless the options name one (`0n` for none). Rejects with
-   * `conflict` after `attemptsMax` conflicts.
+   * Changes a value with a function of the current value, which is undefined if the key does not exist. The function is
+   * called again after a conflict. If it returns undefined, nothing is written. The key keeps its lease unless the
+   * options name one (`0n` for none). Rejects with `conflict` after `attemptsMax` conflicts (default 100).
    */
   async update(
     key: Bytes,
@@ -208,8 +244,17 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
   }
 
   /**
-   * Software transactional memory: reads and writes of `body` take effect together or not at all. `body` runs again when something that it
-   * read has changed meanwhile, so it must do nothing else. Rejects with `conflict` after `attemptsMax` collisions.
+   * Runs `body` with software transactional memory: its writes take effect together or not at all. `body` runs again
+   * after a conflict, so it must have no other side effects. Rejects with `conflict` after `attemptsMax` conflicts
+   * (default 100).
+   *
+   * @example
+   * ```ts
+   * await client.withCodec(json<number>()).stm(async (stm) => {
+   *   stm.put('from', ((await stm.get('from')) ?? 0) - 10);
+   *   stm.put('to', ((await stm.get('to')) ?? 0) + 10);
+   * });
+   * ```
    */
   async stm<Result>(
     body: (stm: Stm<Value, Input>) => Promise<Result>,
@@ -219,7 +264,15 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     return runStm(this, this.#scope, this.#raw, body, checked(options, 'stm'));
   }
 
-  /** Compares and acts atomically, at one revision: the transaction as data. */
+  /**
+   * Runs a transaction atomically: the operations of `then` if all conditions of `if` hold, and otherwise those of
+   * `else`. `txn` builds the same request step by step.
+   *
+   * @example
+   * ```ts
+   * const { succeeded } = await client.kv.transact({ if: [when.missing('owner')], then: [put('owner', 'me')] });
+   * ```
+   */
   async transact<
     const Then extends Operations<Input> = readonly [],
     const Else extends Operations<Input> = readonly [],
@@ -233,19 +286,32 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     if (this.#leases.isInUse)
       await this.#leases.applied(writesOf(request, answer), revision, settings);
     const results = txnResults(this.#scope, transaction, answer, revision);
-    // What the operations were, the types know; that the results follow them, `txnResults` has checked.
+    // The cast is safe, because `txnResults` has checked that each result matches its operation.
     const { succeeded } = answer;
     return { revision, succeeded, results } as unknown as TransactionResult<Then, Else, Value>;
   }
 
   /**
-   * Changes of keys as they happen, each once and in order, across lost connections. Leave the loop (or `close` the watch, or abort the
-   * signal) to end it at the server. Ends with `KvError` `compacted` when the history that it needs is gone, after a compaction or a restore, unless `onCompacted` says `relist`.
+   * Watches the selected keys like the overload below. If the history that the watch needs is gone, after a compaction
+   * or a restore, it yields a `ListBatch` with the current pairs and continues from there.
    */
   watch(
     keys: KeySelector,
     options: WatchOptions & { readonly onCompacted: 'relist' },
   ): Watch<WatchBatch<Value> | ListBatch<Value>>;
+  /**
+   * Watches the selected keys. The watch yields each change once and in order, and resumes after a lost connection. To
+   * end it, leave the loop, call `close` or abort the signal.
+   *
+   * @throws `KvError` with the code `compacted`, from the loop, if a compaction or a restore has removed the history
+   * that the watch needs. With `onCompacted: 'relist'`, it lists the keys again instead.
+   * @example
+   * ```ts
+   * for await (const { events } of client.kv.watch(prefix('config/'))) {
+   *   for (const { type, kv } of events) console.log(type, kv.keyText());
+   * }
+   * ```
+   */
   watch(keys: KeySelector, options?: WatchOptions): Watch<WatchBatch<Value>>;
   watch(
     keys: KeySelector,
@@ -254,7 +320,10 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     return Watch.events(this.#raw, this.#scope, keys, options);
   }
 
-  /** First all pairs at one revision, then every change after it: nothing in between is lost. */
+  /**
+   * Yields all selected pairs at one revision as a `ListBatch`, and then every later change, without a gap between the
+   * two. By default it lists again after a compaction or a restore.
+   */
   listThenWatch(
     keys: KeySelector,
     options: ListThenWatchOptions = {},
@@ -262,7 +331,10 @@ export class KvClient<Value = Uint8Array, Input = Bytes> {
     return Watch.listThenEvents(this.#raw, this.#scope, keys, options);
   }
 
-  /** Discards the history below `revision`, in the whole store. With `physical`, it resolves only when the history is gone from the disk too. */
+  /**
+   * Discards the history before `revision` in the whole store, even if it is called on a namespace. With `physical`, it
+   * resolves only when that history has also been removed from the disk.
+   */
   async compact(
     revision: number,
     options: CallSettings & { readonly physical?: boolean } = {},

@@ -1,6 +1,7 @@
 /**
- * Software transactional memory over compare-and-act: reads are remembered with their revisions, writes are kept back, and one transaction
- * checks the former and does the latter (the isolation levels of etcd client/v3/concurrency/stm.go).
+ * Software transactional memory. An attempt records the revision of each read and buffers its writes. One transaction
+ * then checks those revisions and applies the writes. The isolation levels are those of etcd's
+ * client/v3/concurrency/stm.go.
  */
 import { latin1 } from '../calls/bytes.js';
 import { callSettings, checked } from '../calls/call-options.js';
@@ -27,40 +28,56 @@ import {
 } from '../operations/operation.js';
 
 /**
- * What a transaction may see of others.
- * - `serializableSnapshot`: all reads from one revision; fails when what it read or *writes* has changed since.
- * - `serializable`: all reads from one revision; fails when what it read has changed since.
- * - `repeatableReads`: each key is read once, at its own time; fails when what it read has changed since.
- * - `readCommitted`: as that, but fails only if a key whose lease it keeps has been deleted since.
+ * The isolation level of `stm`, which decides when its body runs again.
+ * - `serializableSnapshot`: all reads see one revision. It retries if a key that it read or *writes* has changed since.
+ * - `serializable`: all reads see one revision. It retries if a key that it read has changed since.
+ * - `repeatableReads`: each key is read once, at the revision that is current then. It retries if a key that it read
+ *   has changed since.
+ * - `readCommitted`: reads work as in `repeatableReads`. It retries only if a key whose lease it keeps has been deleted
+ *   since.
+ *
+ * These checks are part of the commit, so they do not apply to a body that writes nothing.
  */
 export type Isolation =
   'serializableSnapshot' | 'serializable' | 'repeatableReads' | 'readCommitted';
 
+/** Options of `KvClient.stm`. `timeoutMs` applies to each request, not to the whole transaction. */
 export interface StmOptions extends CallSettings {
   /** Default `serializableSnapshot`. */
   readonly isolation?: Isolation;
-  /** Keys that the body will read: fetched together beforehand. */
+  /** Keys that the body will read. They are fetched with one request before it runs. */
   readonly prefetch?: readonly Bytes[];
-  /** Default 100. */
+  /** The number of attempts after which `stm` rejects with `conflict`. Default 100. */
   readonly attemptsMax?: number;
 }
 
+/** The result of `KvClient.stm`. */
 export interface StmResult<Result> {
   /** What the body returned. */
   readonly value: Result;
-  /** Of the commit; without writes, of the reads. */
+  /** The revision of the commit or, if the body wrote nothing, of its first read. */
   readonly revision: number;
+  /** How often the body has run. */
   readonly attempts: number;
 }
 
-/** One attempt. The keys read and written together are bounded by the server's `max-txn-ops` (128). */
+/**
+ * The reads and writes of one attempt of `stm`. The server's `--max-txn-ops` (default 128) limits the number of keys
+ * that it reads and writes.
+ */
 export interface Stm<Value = Uint8Array, Input = Bytes> {
-  /** The value, with the writes of this attempt. Undefined when there is none. */
+  /**
+   * Reads a value, taking this attempt's own writes into account. Resolves with undefined if the key does not exist.
+   */
   get(key: Bytes): Promise<Value | undefined>;
-  /** The pair as it is in the store, without the writes of this attempt. */
+  /** Reads a key-value pair as it is in the store, ignoring this attempt's own writes. */
   find(key: Bytes): Promise<KeyValue<Value> | undefined>;
-  /** A key that this attempt has read keeps its lease, unless `options` name one (`0n` for none). */
+  /**
+   * Buffers a put until the commit. A key that this attempt has read keeps its lease, unless `options` name one (`0n`
+   * for none).
+   */
   put(key: Bytes, value: Input, options?: WriteOptions): void;
+  /** Buffers a delete until the commit. */
   delete(key: Bytes): void;
 }
 
@@ -83,7 +100,7 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
   readonly writes = new Map<string, Write<Input>>();
   readonly #deleted = new Set<string>();
   readonly #prefetched: ReadonlyMap<string, Read<Value>>;
-  /** At which the first read was made; 0 before it. */
+  /** The revision of the first read, or 0 before it. */
   revision: number;
 
   constructor(
@@ -125,7 +142,7 @@ class Attempt<Value, Input> implements Stm<Value, Input> {
     });
     if (this.revision === 0) this.revision = answer.revision;
     const read = { key, kv: answer.kvs[0] };
-    // Two reads of one key at the same time: the first to arrive is what the transaction has seen.
+    // If two reads of one key run concurrently, the transaction uses the result that arrives first.
     if (!this.reads.has(name)) this.reads.set(name, read);
     return this.reads.get(name)?.kv;
   }
@@ -215,7 +232,7 @@ async function tryOnce<Value, Input, Result>(
     if (!isGone) throw error;
     return { succeeded: false, reads: new Map(), revision: 0 };
   }
-  // What only reads has read consistently already, each level in its way.
+  // An attempt without writes has nothing to commit, so its reads are not checked again.
   if (attempt.writes.size === 0) return { succeeded: true, value, revision: attempt.revision };
   const reads = [...attempt.reads.values()];
   const outcome = await kv.transact(
@@ -227,7 +244,7 @@ async function tryOnce<Value, Input, Result>(
     callSettings(options),
   );
   if (outcome.succeeded) return { succeeded: true, value, revision: outcome.revision };
-  // The conflict itself brings what the next attempt will want to read: all at one revision.
+  // The `else` branch has read the same keys again at one revision, which saves the next attempt those reads.
   const fresh = outcome.results.map((current, at) => ({ key: reads[at]?.key ?? '', kv: current }));
   return {
     succeeded: false,

@@ -19,10 +19,17 @@ export type TransactionSender<Value, Input> = <
 ) => Promise<TransactionResult<Then, Else, Value>>;
 
 /**
- * A transaction under construction. Each step gives a new one and leaves the old as it was. The result's type follows the branches:
- * `succeeded` tells which was taken, and `results` is the tuple of its operations' results.
+ * A builder for a transaction. Each method returns a new builder and leaves this one unchanged. In the result,
+ * `succeeded` says which branch was taken, and `results` is a tuple with the results of that branch's operations.
  *
- * It is no promise, although it has a `then`: `await` on it is a mistake that rejects with a `TypeError`. Call `commit`.
+ * The builder has a `then` method but is not a promise, and awaiting it rejects with a `TypeError`. Await `commit()`
+ * instead.
+ *
+ * @example
+ * ```ts
+ * const result = await client.txn.if(when.missing('owner')).then(put('owner', 'me')).else(find('owner')).commit();
+ * if (!result.succeeded) console.log(result.results[0]?.text());
+ * ```
  */
 export class Txn<
   Value = Uint8Array,
@@ -47,13 +54,13 @@ export class Txn<
     this.#else = otherwise;
   }
 
-  /** More conditions; all must hold. */
+  /** Adds conditions. The `then` branch runs only if all of them hold. */
   if(...conditions: readonly Condition<Input>[]): Txn<Value, Input, Then, Else> {
     const all = [...this.#conditions, ...conditions];
     return new Txn(this.#send, all, this.#then, this.#else);
   }
 
-  /** What happens, in this order, when all conditions hold. Replaces what was there. */
+  /** Sets the operations that run, in this order, if all conditions hold. It replaces those of an earlier call. */
   then<const Ops extends Operations<Input>>(...operations: Ops): Txn<Value, Input, Ops, Else> {
     const [first, second]: readonly unknown[] = operations;
     if (typeof first === 'function') {
@@ -64,17 +71,17 @@ export class Txn<
     return new Txn(this.#send, this.#conditions, operations, this.#else);
   }
 
-  /** What happens, in this order, when a condition does not hold. Replaces what was there. */
+  /** Sets the operations that run, in this order, if any condition fails. It replaces those of an earlier call. */
   else<const Ops extends Operations<Input>>(...operations: Ops): Txn<Value, Input, Then, Ops> {
     return new Txn(this.#send, this.#conditions, this.#then, operations);
   }
 
-  /** This transaction as an operation of another. */
+  /** Returns this transaction as an operation for another transaction. */
   nested(): NestedOperation<Input, Then, Else> {
     return { type: 'txn', if: this.#conditions, then: this.#then, else: this.#else };
   }
 
-  /** Sends the transaction, which compares and acts at one revision. It is applied at most once. */
+  /** Sends the transaction, which the server evaluates and applies atomically. It is applied at most once. */
   commit(settings: CallSettings = {}): Promise<TransactionResult<Then, Else, Value>> {
     const transaction = { if: this.#conditions, then: this.#then, else: this.#else };
     return this.#send<Then, Else>(transaction, settings);

@@ -1,4 +1,4 @@
-/** Leases: time-limited ownership of keys, kept alive as long as somebody iterates. */
+/** Leases: timers in the store that delete their keys unless a client renews them. */
 import {
   LeaseGrantRequest,
   LeaseRevokeRequest,
@@ -15,20 +15,26 @@ import { withJson } from '../data/to-json.js';
 import { keepAliveMessages, renewOnce } from './messages.js';
 import { LeaseSession, checkMargin, type LeaseSessionOptions } from './session.js';
 
+/** A lease that was granted or renewed. Pass it as the option `lease` of a put. */
 export interface Lease {
   readonly id: bigint;
-  /** Seconds, as the server decided. */
+  /** The time to live that the server granted, in seconds. */
   readonly ttlSeconds: number;
 }
 
+/** The result of `LeaseClient.find`. */
 export interface LeaseState {
   readonly id: bigint;
   readonly remainingSeconds: number;
   readonly grantedSeconds: number;
-  /** Empty unless asked for. */
+  /** The keys that are attached to the lease. It is empty unless `find` was called with `keys: true`. */
   readonly keys: readonly Uint8Array[];
 }
 
+/**
+ * Grants, renews and revokes leases; available as `client.lease`. When a lease expires or is revoked, its keys are
+ * deleted.
+ */
 export class LeaseClient {
   readonly #raw: RawClient;
 
@@ -36,7 +42,13 @@ export class LeaseClient {
     this.#raw = raw;
   }
 
-  /** Makes a lease; the server may lengthen a short time. An `id` of 0n lets the server choose. */
+  /**
+   * Grants a lease that expires after `ttlSeconds` unless it is renewed. The server may raise a short TTL to its
+   * minimum. By default, or with an `id` of `0n`, the server chooses the ID. Use `session` for a lease that renews
+   * itself.
+   *
+   * @throws `TypeError` unless `ttlSeconds` is a positive integer.
+   */
   async grant(
     ttlSeconds: number,
     options: CallSettings & { readonly id?: bigint } = {},
@@ -52,8 +64,15 @@ export class LeaseClient {
   }
 
   /**
-   * A lease that keeps itself alive until it is closed, and tells of its loss before the server can end it: `await using session = await
-   * client.lease.session(10)`.
+   * Grants a lease that renews itself until it is closed. If renewals fail, the session reports the loss before the
+   * server expires the lease.
+   *
+   * @example
+   * ```ts
+   * await using session = await client.lease.session(10);
+   * await client.kv.put('workers/1', 'alive', { lease: session });
+   * await work(session.signal);
+   * ```
    */
   async session(ttlSeconds: number, options: LeaseSessionOptions = {}): Promise<LeaseSession> {
     checkTtl(ttlSeconds);
@@ -64,13 +83,16 @@ export class LeaseClient {
     return new LeaseSession(this.#raw, { ...granted, sentAtMs }, options);
   }
 
-  /** Ends the lease and deletes its keys. */
+  /** Revokes the lease and deletes its keys. Rejects with `leaseNotFound` if it does not exist. */
   async revoke(id: bigint, settings: CallSettings = {}): Promise<void> {
     const request = LeaseRevokeRequest.create({ ID: identifierToWire('id', id) });
     await this.#raw.call(leaseService.leaseRevoke, request, checked(settings, 'call'));
   }
 
-  /** Undefined when there is no such lease. */
+  /**
+   * Returns the remaining time of a lease and, with `keys: true`, its keys. Resolves with undefined if the lease does
+   * not exist.
+   */
   async find(
     id: bigint,
     options: CallSettings & { readonly keys?: boolean } = {},
@@ -90,12 +112,13 @@ export class LeaseClient {
     });
   }
 
+  /** Returns the IDs of all leases. */
   async list(settings: CallSettings = {}): Promise<readonly bigint[]> {
     const answer = await this.#raw.call(leaseService.leaseLeases, {}, checked(settings, 'call'));
     return answer.leases.map(({ ID }) => ID);
   }
 
-  /** Renews once. Rejects with `leaseNotFound` when the lease is gone. */
+  /** Renews the lease once. Rejects with `leaseNotFound` if it has expired or was revoked. */
   async renew(
     id: bigint,
     settings: Pick<CallSettings, 'signal' | 'timeoutMs'> = {},
@@ -108,14 +131,17 @@ export class LeaseClient {
       const answer = await renewOnce(this.#raw, wireId, { signal: scope.signal });
       return withJson({ id: answer.ID, ttlSeconds: counterFromWire('ttl', answer.TTL) });
     } catch (error) {
-      // It may have been renewed all the same.
+      // The renewal may have reached the server even though the wait has ended.
       throw error === scope.signal.reason ? withOutcome(error, 'unknown') : error;
     } finally {
       scope[Symbol.dispose]();
     }
   }
 
-  /** Renews now and then every third of the time, yielding each renewal; ends when the lease is gone or the client closed. */
+  /**
+   * Renews the lease at once and then after each third of its TTL, and yields each renewal. It renews only while you
+   * iterate. The loop ends when the lease is gone or could not be renewed in time, or when the client closes.
+   */
   keepAlive(
     id: bigint,
     settings: { readonly signal?: AbortSignal } = {},

@@ -1,4 +1,4 @@
-/** Renewals of leases as messages of the wire, over as many streams as it takes. */
+/** Renews leases with protobuf messages, and reopens the stream when it breaks. */
 import { LeaseKeepAliveRequest, leaseService, type LeaseKeepAliveResponse } from '@kv/proto/lease';
 import { KvError } from '../calls/errors.js';
 import type { MessageStream, StreamClient } from '../calls/raw.js';
@@ -7,12 +7,15 @@ import { isMistakenSetting, isPassing } from '../calls/troubles.js';
 const REOPEN_FIRST_MS = 25;
 const REOPEN_LAST_MS = 500;
 
-/** Pause before a broken stream of renewals is opened again. Short at first: a lease of two seconds has only one left by then. */
+/**
+ * The delay before a broken stream of renewals is reopened. It is short at first, because a lease of two seconds may
+ * have only one second left.
+ */
 function reopenMs(failuresBefore: number): number {
   return Math.min(REOPEN_LAST_MS, REOPEN_FIRST_MS * 2 ** failuresBefore);
 }
 
-/** One renewal, by as many attempts as it takes until the signal aborts. Rejects with `KvError` of code `leaseNotFound` when the lease is gone. */
+/** Renews a lease once, retrying until the signal aborts. Rejects with `leaseNotFound` if the lease is gone. */
 export async function renewOnce(
   raw: StreamClient,
   id: bigint,
@@ -32,7 +35,7 @@ export async function renewOnce(
       throw new KvError('protocol', 'the server did not answer a renewal', { outcome: 'unknown' });
     } catch (error) {
       if (!isPassing(error) && !(await raw.renewAfter(error, settings.signal, stream))) throw error;
-      // A renewal may be repeated: it sets the same time again.
+      // A renewal is safe to repeat, because it only resets the TTL.
       await raw.pause(reopenMs(failures), settings.signal);
     } finally {
       stream.cancel();
@@ -40,7 +43,7 @@ export async function renewOnce(
   }
 }
 
-/** Renewals until the lease is gone. A lost connection is made again as long as the lease can still be alive. */
+/** Yields renewals until the lease is gone. It reconnects for as long as the lease can still be alive. */
 export async function* keepAliveMessages(
   raw: StreamClient,
   id: bigint,
@@ -64,7 +67,8 @@ export async function* keepAliveMessages(
         stream.send(LeaseKeepAliveRequest.create({ ID: id }));
       }
     } catch (error) {
-      // At the start a mistake is told, as calls do; later somebody may mend it while the lease lives.
+      // Before the first renewal, a configuration error is reported as for any call. Later, an operator may fix it
+      // before the lease expires.
       const mayBeMended = aliveUntilMs !== Infinity && isMistakenSetting(error);
       const mayGoOn =
         mayBeMended ||

@@ -1,9 +1,9 @@
 /**
- * A lease that keeps itself alive, and tells that it is lost before the server can have given it to somebody else.
+ * A lease that renews itself, and reports its loss before the server can have expired it.
  *
- * The server counts the time to live from when it handles a renewal, which is not before we sent it. So `sent + TTL` by our own
- * monotonic clock is never later than the server's end; a margin for clocks of different speed comes off, and at that moment
- * the lease counts as lost, whatever the network does.
+ * The server counts the TTL from when it handles a renewal, which is not before the client sent it. So `sent + TTL` on
+ * the client's monotonic clock is never later than the expiry at the server. The session subtracts a margin for clock
+ * drift, and from that time on the lease counts as lost, whatever the network does.
  */
 import type { Timer } from '../calls/clock.js';
 import { KvError } from '../calls/errors.js';
@@ -12,29 +12,40 @@ import type { RawClient } from '../calls/raw.js';
 import { withJson } from '../data/to-json.js';
 import { renewOnce } from './messages.js';
 
+/** Options of `LeaseClient.session`. */
 export interface LeaseSessionOptions {
-  /** Default 0n: the server chooses. */
+  /** The ID of the lease. By default the server chooses it. */
   readonly id?: bigint;
-  /** How long before the server's end the lease counts as lost, milliseconds, less than its time to live. Default: a tenth of that, at most 1 000. */
+  /**
+   * How long before its earliest possible expiry the lease counts as lost, in milliseconds. It allows for clock drift,
+   * and must be less than the TTL. Default: a tenth of the TTL, at most 1,000.
+   */
   readonly marginMs?: number;
+  /** Cancels the request that grants the lease. It does not close the session later. */
   readonly signal?: AbortSignal;
+  /** The time limit of the request that grants the lease, in milliseconds. It defaults to the client's. */
   readonly timeoutMs?: number;
 }
 
-/** How a session begins: what was granted, and when the request for it was sent. */
+/** The granted lease, and the time at which the request for it was sent. */
 export interface GrantedLease {
   readonly id: bigint;
   readonly ttlSeconds: number;
   readonly sentAtMs: number;
 }
 
-/** A renewal that is not answered within this part of the time to live is tried again, on another connection where there is one. */
+/** A renewal without a response after this fraction of the TTL is retried, on another connection if there is one. */
 const ATTEMPT_PART = 1 / 6;
 const ATTEMPT_MS_MIN = 250;
 const RETRY_MS = 200;
 
+/**
+ * A lease that renews itself three times per TTL, and reports its loss before the server can have expired it. Create it
+ * with `client.lease.session`. Close it, or declare it with `await using`.
+ */
 export class LeaseSession implements AsyncDisposable {
   readonly id: bigint;
+  /** The time to live that the server granted, in seconds. */
   readonly ttlSeconds: number;
   readonly #raw: RawClient;
   readonly #marginMs: number;
@@ -47,7 +58,7 @@ export class LeaseSession implements AsyncDisposable {
   readonly #renewing: Promise<void>;
   #lastFailure: unknown;
   #closing: Promise<void> | undefined;
-  /** The client gives the lease up when it closes. */
+  /** Unregisters the callback that revokes the lease when the client closes. */
   readonly #stay: () => void;
 
   /** See `LeaseClient.session`. */
@@ -69,37 +80,40 @@ export class LeaseSession implements AsyncDisposable {
     });
   }
 
-  /** Aborts when the lease is lost (`KvError` `leaseLost` or `leaseNotFound`), or the session closed (`closed`): stop what depends on it. */
+  /**
+   * Aborts when the lease is lost or the session is closed. Pass it to the work that depends on the lease. Its reason
+   * is a `KvError` with the code `leaseLost`, `leaseNotFound` or `closed`.
+   */
   get signal(): AbortSignal {
     this.#look();
     return this.#controller.signal;
   }
 
-  /** Resolves with the reason when the lease is lost; never rejects, and stays pending after an orderly close. */
+  /** Resolves with the reason when the lease is lost. It never rejects, and stays pending after `close`. */
   get lost(): Promise<KvError> {
     return this.#lost;
   }
 
   /**
-   * Whether the lease certainly still stands. Looks at the clock each time, so a process that was stopped knows before any timer has run: ask before
-   * each act that depends on the lease.
+   * Whether the lease cannot have expired yet. It reads the clock each time, so a process that was paused sees the loss
+   * before any timer has run. Check it before each action that depends on the lease.
    */
   get isAlive(): boolean {
     return !this.#controller.signal.aborted && this.remainingMs > 0;
   }
 
-  /** Milliseconds until it counts as lost unless it is renewed before; never negative. */
+  /** The milliseconds until the lease counts as lost unless it is renewed, or 0 if it is lost or closed. */
   get remainingMs(): number {
     if (this.#controller.signal.aborted) return 0;
     return Math.max(0, this.#endsAtMs - this.#raw.clock.monotonicMs());
   }
 
-  /** Throws the reason when the lease does not certainly stand any more. */
+  /** Throws the reason of `signal` if the lease may have expired or the session is closed. */
   assertAlive(): void {
     this.signal.throwIfAborted();
   }
 
-  /** A process that stood still sees here that its time is up, before any timer has run. */
+  /** Checks the clock, so that a process that was paused notices the loss before any timer has run. */
   #look(): void {
     if (!this.#controller.signal.aborted && this.remainingMs <= 0) this.#lose(this.#ranOut());
   }
@@ -113,7 +127,7 @@ export class LeaseSession implements AsyncDisposable {
     return this.#closing;
   }
 
-  /** Stops renewing and leaves the lease to run out by itself, or to somebody else to renew. */
+  /** Stops renewing without revoking the lease. It then expires, unless another client renews it. */
   release(): Promise<void> {
     this.#closing ??= this.#close(false);
     return this.#closing;
@@ -139,7 +153,7 @@ export class LeaseSession implements AsyncDisposable {
       await this.#revoke((method, request) => this.#raw.call(method, request, { timeoutMs }));
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
-      // Closing cut the request off: the farewell repeats it.
+      // The closing client has cancelled the request, and its callback revokes the lease again.
       if (error.code === 'closed') return;
     }
     this.#stay();
@@ -172,7 +186,7 @@ export class LeaseSession implements AsyncDisposable {
         await this.#raw.pause(delayMs, this.#stop.signal);
         const sentAtMs = clock.monotonicMs();
         await this.#renew();
-        // Once its end has passed it stays lost: somebody may have looked.
+        // A late response must not revive the lease, because the application may already have seen `isAlive` as false.
         if (this.remainingMs <= 0) this.#lose(this.#ranOut());
         this.#endsAtMs = Math.max(this.#endsAtMs, this.#endAfter(sentAtMs));
         this.#armEnd();
@@ -186,7 +200,7 @@ export class LeaseSession implements AsyncDisposable {
     }
   }
 
-  /** One renewal, given up in time for another. */
+  /** Renews once, and gives up early enough to leave time for another attempt. */
   async #renew(): Promise<void> {
     const attempt = new AbortController();
     const onStop = (): void => {
@@ -226,7 +240,7 @@ export class LeaseSession implements AsyncDisposable {
   }
 }
 
-/** With these, asking again soon mends nothing, and a wrong password costs the server a slow hash each time. */
+/** A quick retry does not help with these errors, and a wrong password costs the server a slow hash each time. */
 const REFUSALS: ReadonlySet<string> = new Set([
   'authFailed',
   'userEmpty',
@@ -238,7 +252,10 @@ function isRefused(error: unknown): boolean {
   return error instanceof KvError && REFUSALS.has(error.code);
 }
 
-/** A negative margin would tell the loss after the server's end (C6), and too long a one at once. Throws `TypeError`. */
+/**
+ * Throws `TypeError` for an invalid margin. A negative one would report the loss after the expiry (invariant C6 in
+ * DESIGN.md), and one as long as the TTL would report it at once.
+ */
 export function checkMargin(ttlSeconds: number, marginMs = 0): void {
   if (marginMs >= 0 && marginMs < ttlSeconds * 1_000) return;
   const text = `marginMs must be from 0 to below the ${ttlSeconds} s of the lease, is ${marginMs}`;

@@ -1,4 +1,4 @@
-/** Requests and results of keys and values, to and from the messages of the wire. */
+/** Converts the requests and results of the KV service to and from protobuf messages. */
 import {
   Compare,
   Compare_CompareResult,
@@ -78,7 +78,7 @@ export function rangeRequest(
   });
 }
 
-/** Ascending by key is what the server does anyway, and cheaper when not asked for. */
+/** The server returns keys in ascending order anyway, and is faster if the request does not ask for sorting. */
 function sortOrder({ order, sortBy }: ReadOptions): RangeRequest_SortOrder {
   if (order === 'descending') return RangeRequest_SortOrder.DESCEND;
   return (sortBy ?? 'key') === 'key' ? RangeRequest_SortOrder.NONE : RangeRequest_SortOrder.ASCEND;
@@ -90,7 +90,7 @@ export function putRequest<Input>(
   value: Input,
   options: WriteOptions,
 ): PutRequest {
-  // A key that was to go would stay for ever.
+  // If a TTL were ignored here, a key that was meant to expire would stay forever.
   const { ttlSeconds, ttl } = options as { readonly ttlSeconds?: unknown; readonly ttl?: unknown };
   if (ttlSeconds === null || ttl === null)
     throw new TypeError('ttlSeconds must be a whole number above 0, is null');

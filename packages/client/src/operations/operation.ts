@@ -1,92 +1,126 @@
-/** What transactions consist of: conditions and operations as plain data, and the types of their results. */
+/** The conditions and operations of transactions as plain data, and the types of their results. */
 import type { Bytes, KeySelector, LeaseReference } from '../data/data.js';
 import type { KeyValue } from '../data/key-value.js';
 
+/** Options of a read. */
 export interface ReadOptions {
-  /** Read at this revision instead of the newest. */
+  /**
+   * Reads at this revision instead of the current one. The read rejects with `compacted` or `futureRevision` if the
+   * store does not have it.
+   */
   readonly revision?: number;
-  /** At most so many pairs. */
+  /** The maximum number of pairs to return. Default 0, which means no limit. */
   readonly limit?: number;
-  /** Answer from the member at hand, which may be behind. Default false: linearizable. */
+  /**
+   * If true, the member responds from its own store. That needs no quorum, but may be stale. Default false, for a
+   * linearizable read.
+   */
   readonly serializable?: boolean;
+  /** If true, the pairs have empty values. Default false. */
   readonly keysOnly?: boolean;
-  /** Default: ascending by key. */
+  /** The direction of the sort order. Default `ascending`. */
   readonly order?: 'ascending' | 'descending';
+  /** The field to sort by. Default `key`. */
   readonly sortBy?: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value';
-  /** Bounds of revisions, inclusive; pairs outside are left out (but counted). */
+  /**
+   * Omits pairs that were last changed before this revision. Pairs that a revision filter omits are still included in
+   * `count`.
+   */
   readonly minModRevision?: number;
+  /** Omits pairs that were last changed after this revision. */
   readonly maxModRevision?: number;
+  /** Omits pairs that were created before this revision. */
   readonly minCreateRevision?: number;
+  /** Omits pairs that were created after this revision. */
   readonly maxCreateRevision?: number;
 }
 
+/** Options of a put, also within a transaction. */
 export interface WriteOptions {
   /** The lease of the key; `0n` for none. The decimal string that JSON makes of an id is accepted too. */
   readonly lease?: LeaseReference;
+  /** If true, the result has the pair that the put replaced. Default false. */
   readonly prevKv?: boolean;
-  /** Keep the key's value, or its lease; the key must exist. With `ignoreValue` the given value is not looked at. */
+  /** If true, the key keeps its current value, and the given value is ignored. The key must exist. */
   readonly ignoreValue?: boolean;
+  /** If true, the key keeps its current lease. The key must exist. */
   readonly ignoreLease?: boolean;
 }
 
+/** Options of a delete, also within a transaction. */
 export interface RemoveOptions {
+  /** If true, the result has the deleted pairs. Default false. */
   readonly prevKv?: boolean;
 }
 
+/** The result of a read. */
 export interface GetResult<Value = Uint8Array> {
-  /** Of the store when it was read. */
+  /** The store's current revision at the time of the read. */
   readonly revision: number;
   readonly kvs: readonly KeyValue<Value>[];
-  /** Keys in the range, also beyond `limit`. */
+  /** The number of keys in the range, including those beyond `limit`. */
   readonly count: number;
-  /** Whether `limit` left pairs out. */
+  /** Whether more pairs exist beyond `limit`. */
   readonly more: boolean;
 }
 
+/** The result of a put. */
 export interface PutResult<Value = Uint8Array> {
-  /** At which the put took effect. */
+  /** The revision at which the put took effect. */
   readonly revision: number;
+  /** The pair that the put replaced, if the key existed and the option `prevKv` was set. */
   readonly prevKv: KeyValue<Value> | undefined;
 }
 
+/** The result of a delete. */
 export interface DeleteResult<Value = Uint8Array> {
   readonly revision: number;
+  /** The number of keys that were deleted. */
   readonly deleted: number;
+  /** The deleted pairs. It is empty unless the option `prevKv` was set. */
   readonly prevKvs: readonly KeyValue<Value>[];
 }
 
-/** A condition of a transaction. For several keys: each must fulfil it. A key that does not exist has 0 for everything, and no value. */
+/**
+ * A condition of a transaction; create it with `when`. If it selects several keys, each must satisfy it. For a key that
+ * does not exist, the version, revisions and lease are 0, and a comparison of the value fails.
+ */
 export interface Condition<Input = Bytes> {
   readonly key: KeySelector;
   readonly target: 'version' | 'createRevision' | 'modRevision' | 'value' | 'lease';
   readonly op: Relation;
-  /** A revision or version, a value, or a lease, as the target says. */
+  /** The version, revision, value or lease to compare with, depending on `target`. */
   readonly operand: number | Input | LeaseReference;
 }
+/** The comparison operator of a condition. */
 export type Relation = '=' | '!=' | '<' | '>';
 
+/** A put within a transaction; create it with `put`. */
 export interface PutOperation<Input = Bytes> {
   readonly type: 'put';
   readonly key: Bytes;
   readonly value: Input;
   readonly options?: WriteOptions;
 }
+/** A read of selected keys within a transaction; create it with `get`. */
 export interface GetOperation {
   readonly type: 'get';
   readonly keys: KeySelector;
   readonly options?: ReadOptions;
 }
+/** A read of one key within a transaction; create it with `find`. */
 export interface FindOperation {
   readonly type: 'find';
   readonly key: Bytes;
   readonly options?: ReadOptions;
 }
+/** A delete within a transaction; create it with `del`. */
 export interface DeleteOperation {
   readonly type: 'delete';
   readonly keys: KeySelector;
   readonly options?: RemoveOptions;
 }
-/** A transaction in a transaction. Its conditions look at the state before the outermost one. */
+/** A transaction within a transaction. Its conditions see the state from before the outermost transaction. */
 export interface NestedOperation<
   Input = Bytes,
   Then extends Operations<Input> = Operations<Input>,
@@ -95,16 +129,19 @@ export interface NestedOperation<
   readonly type: 'txn';
 }
 
+/** One step of a transaction's branch. */
 export type Operation<Input = Bytes> =
   PutOperation<Input> | GetOperation | FindOperation | DeleteOperation | NestedOperation<Input>;
+/** The steps of a transaction's branch, in the order in which they run. */
 export type Operations<Input = Bytes> = readonly Operation<Input>[];
 
+/** A transaction as plain data, for `KvClient.transact`. */
 export interface Transaction<
   Input = Bytes,
   Then extends readonly unknown[] = Operations<Input>,
   Else extends readonly unknown[] = Operations<Input>,
 > {
-  /** All must hold for `then`; otherwise `else`. */
+  /** The conditions. If all of them hold, the operations of `then` run, and otherwise those of `else`. */
   readonly if?: readonly Condition<Input>[];
   readonly then?: Then;
   readonly else?: Else;
@@ -123,7 +160,7 @@ export type ResultOf<Op, Value> = Op extends { readonly type: 'put' }
           ? { readonly type: 'txn' } & Outcomes<Then, Else, Value>
           : never;
 
-/** The results of a list of operations: a tuple where the list is one. */
+/** The results of a list of operations. If the list is a tuple, so are the results. */
 export type ResultsOf<Ops extends readonly unknown[], Value> = {
   readonly [At in keyof Ops]: ResultOf<Ops[At], Value>;
 };
@@ -133,39 +170,48 @@ export type Outcomes<Then extends readonly unknown[], Else extends readonly unkn
   | { readonly succeeded: true; readonly results: ResultsOf<Then, Value> }
   | { readonly succeeded: false; readonly results: ResultsOf<Else, Value> };
 
+/** The result of a transaction: the store's revision after it, the branch that was taken, and that branch's results. */
 export type TransactionResult<
   Then extends readonly unknown[] = Operations,
   Else extends readonly unknown[] = Operations,
   Value = Uint8Array,
 > = { readonly revision: number } & Outcomes<Then, Else, Value>;
 
+/** Returns an operation for a transaction that reads the selected keys. */
 export function get(keys: KeySelector, options?: ReadOptions): GetOperation {
   return { type: 'get', keys, ...(options === undefined ? {} : { options }) };
 }
 
-/** The pair of one key, or undefined, as the result. */
+/** Returns an operation for a transaction that reads one key. Its result is the key-value pair, or undefined. */
 export function find(key: Bytes, options?: ReadOptions): FindOperation {
   return { type: 'find', key, ...(options === undefined ? {} : { options }) };
 }
 
+/** Returns an operation for a transaction that puts a key. */
 export function put<Input>(key: Bytes, value: Input, options?: WriteOptions): PutOperation<Input> {
   return { type: 'put', key, value, ...(options === undefined ? {} : { options }) };
 }
 
+/** Returns an operation for a transaction that deletes the selected keys. */
 export function del(keys: KeySelector, options?: RemoveOptions): DeleteOperation {
   return { type: 'delete', keys, ...(options === undefined ? {} : { options }) };
 }
 
-/** Conditions: `when.missing('a')`, `when.modRevision('a', '=', 7)`. */
+/** Creates the conditions of a transaction, such as `when.missing('a')` or `when.modRevision('a', '=', 7)`. */
 export const when: {
+  /** Holds if the key exists. */
   exists(key: Bytes): Condition<never>;
+  /** Holds if the key does not exist. */
   missing(key: Bytes): Condition<never>;
-  /** Fails for a key that does not exist, whatever the relation. */
+  /** Compares the encoded value byte by byte. It fails for a key that does not exist, whatever the operator. */
   value<Input>(key: KeySelector, op: Relation, value: Input): Condition<Input>;
-  /** Puts since the key was created. */
+  /** Compares the number of puts since the key was created, which is 0 if it does not exist. */
   version(key: KeySelector, op: Relation, version: number): Condition<never>;
+  /** Compares the revision at which the key was created, which is 0 if it does not exist. */
   createRevision(key: KeySelector, op: Relation, revision: number): Condition<never>;
+  /** Compares the revision at which the key was last changed, which is 0 if it does not exist. */
   modRevision(key: KeySelector, op: Relation, revision: number): Condition<never>;
+  /** Compares the ID of the key's lease, which is `0n` if it has none. */
   lease(key: KeySelector, op: Relation, lease: LeaseReference): Condition<never>;
 } = {
   exists: (key) => ({ key, target: 'createRevision', op: '>', operand: 0 }),

@@ -1,4 +1,4 @@
-/** A range read in parts, all at one revision: what memory holds is one page, whatever the range holds. */
+/** Reads a range in pages, all at one revision. Only one page is in memory at a time, however large the range is. */
 import { kvService, type RangeRequest, type RangeResponse } from '@kv/proto/kv';
 import { KvError } from '../calls/errors.js';
 import type { CallSettings, RawClient } from '../calls/raw.js';
@@ -8,45 +8,55 @@ import type { Scope } from '../data/scope.js';
 import { rangeRequest, revisionOf } from './kv-wire.js';
 import type { ReadOptions } from './operation.js';
 
-/** `timeoutMs` is of each page, not of the whole. */
+/** Options of `KvClient.range`. `timeoutMs` applies to each request for a page, not to the whole range. */
 export interface RangeOptions extends ReadOptions, CallSettings {
-  /** Most pairs of one page. Default 10 000. */
+  /** The maximum number of pairs that the client requests for one page. Default 10,000. */
   readonly pageCountMax?: number;
-  /** Pages grow and shrink towards this many bytes. Default 1 MiB. */
+  /** The target size of a page, in bytes. The client adapts the number of pairs per page to it. Default 1 MiB. */
   readonly pageBytes?: number;
-  /** False: pages by Range alone, also where the server has RangeStream. Default true. */
+  /**
+   * Whether to use the server's RangeStream after the first page, where possible. With false, each page is a Range
+   * request. Default true.
+   */
   readonly stream?: boolean;
 }
 
-/** Pairs that follow one another in the range. */
+/** Consecutive pairs of a range. */
 export interface RangePage<Value = Uint8Array> {
-  /** At which all pages are read. */
+  /** The revision at which all pages are read. */
   readonly revision: number;
   readonly kvs: readonly KeyValue<Value>[];
 }
 
-/** Pairs of the first page: with the largest values that etcd takes (1.5 MiB) they are 24 MiB. */
+/**
+ * The number of pairs in the first page. With the largest values that etcd accepts by default (1.5 MiB), that is 24
+ * MiB.
+ */
 const FIRST_PAGE_COUNT = 16;
-/** A page is at most so many times as long as the one before. */
+/** The factor by which the number of pairs may grow from one page to the next. */
 const GROWTH_MAX = 8;
-/** Streams that broke before we do without, in one range. */
+/** After this many broken streams, the rest of the range is read with Range requests. */
 const BROKEN_STREAMS_MAX = 3;
-/** What a pair takes beside key and value, about. */
+/** The approximate size of a pair in addition to its key and value. */
 const PAIR_BYTES = 40;
 
-/** Clients whose server has said that it has no RangeStream (etcd before 3.7). */
+/** The clients whose server has no RangeStream, such as etcd before 3.7. */
 const withoutStream = new WeakSet<RawClient>();
 
-/** What is still to be read. */
+/** The part of the range that is still to be read. */
 interface Cursor {
   request: RangeRequest;
   /** Pairs that the caller still wants; Infinity without a limit. */
   wanted: number;
-  /** 0 until the first page has told it. */
+  /** The revision of the read, or 0 until the first page has fixed it. */
   revision: number;
   isDone: boolean;
 }
 
+/**
+ * A range of keys that is read in pages, all at one revision. Create it with `KvClient.range`. Nothing is read until
+ * you iterate over it.
+ */
 export class Range<Value = Uint8Array> implements AsyncIterable<KeyValue<Value>> {
   readonly #raw: RawClient;
   readonly #scope: Scope<Value, never>;
@@ -65,12 +75,15 @@ export class Range<Value = Uint8Array> implements AsyncIterable<KeyValue<Value>>
     this.#options = options;
   }
 
-  /** Each iteration reads anew. Throws `compacted` when history at the revision is gone before the end is reached. */
+  /**
+   * Yields the pairs one by one. Each loop reads the range again. Throws `compacted` if the revision of the read is
+   * compacted before the end.
+   */
   async *[Symbol.asyncIterator](): AsyncGenerator<KeyValue<Value>, void, undefined> {
     for await (const { kvs } of this.pages()) yield* kvs;
   }
 
-  /** All pairs in memory. */
+  /** Reads all pairs into an array. */
   async toArray(): Promise<KeyValue<Value>[]> {
     const all: KeyValue<Value>[] = [];
     for await (const { kvs } of this.pages()) for (const kv of kvs) all.push(kv);
@@ -109,7 +122,7 @@ export class Range<Value = Uint8Array> implements AsyncIterable<KeyValue<Value>>
     return { request, wanted, revision: this.#options.revision ?? 0, isDone: false };
   }
 
-  /** One page by Range. */
+  /** Reads one page with a Range request. */
   async #page(cursor: Cursor, countMax: number): Promise<RangePage<Value>> {
     const limit = Math.min(countMax, cursor.wanted);
     const request: RangeRequest = {
@@ -123,7 +136,7 @@ export class Range<Value = Uint8Array> implements AsyncIterable<KeyValue<Value>>
     return this.#take(cursor, answer);
   }
 
-  /** Moves the cursor behind the pairs of this answer. */
+  /** Moves the cursor past the pairs of this response. */
   #take(cursor: Cursor, answer: RangeResponse): RangePage<Value> {
     const last = answer.kvs[answer.kvs.length - 1];
     if (last !== undefined) {
@@ -156,8 +169,9 @@ export class Range<Value = Uint8Array> implements AsyncIterable<KeyValue<Value>>
   }
 
   /**
-   * The rest by RangeStream (true: to the end), at the revision that the first page has fixed. Where the stream fails, the cursor stands behind what was yielded, and
-   * a page by Range either goes on from there or tells what is wrong.
+   * Reads the rest with RangeStream, at the revision that the first page has fixed, and returns true if it reached the
+   * end. If the stream fails, the cursor is just past the last pair that was yielded. A Range request then continues
+   * from there, or reports the error.
    */
   async *#streamed(cursor: Cursor): AsyncGenerator<RangePage<Value>, boolean, undefined> {
     const { signal } = this.#options;

@@ -29,7 +29,10 @@ export class Barrier {
     this.key = key;
   }
 
-  /** Holds the barrier. False if it was held already. With a `lease`, the barrier is released when that lease ends. */
+  /**
+   * Holds the barrier, and resolves with false if it was already held. With a `lease`, the barrier is released when
+   * that lease ends.
+   */
   async hold(settings: CallSettings & { readonly lease?: HeldLease } = {}): Promise<boolean> {
     const { lease, ...call } = checked(settings, 'barrier.hold');
     const operation = put(this.key, '', lease === undefined ? {} : { lease });

@@ -12,7 +12,7 @@ import type { QueuePosition } from './owner-key.js';
 import { readWaiters, untilChanged, waitInLine } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
 
-/** `timeoutMs` is the longest wait to be elected, by default Infinity. */
+/** Options of `Election.campaign`. `timeoutMs` limits the wait to be elected, and defaults to Infinity. */
 export interface CampaignOptions extends LeaseOptions, WaitLimits {}
 
 /** The current leader of an election. */
@@ -41,11 +41,22 @@ export class Leadership extends Held {
     await this.put(this.key, value, { ...checked(settings, 'call'), lease: this.#lease });
   }
 
+  /** Gives up the leadership. It is the same as `release`. */
   resign(): Promise<void> {
     return this.release();
   }
 }
 
+/**
+ * An election, in which the candidates become the leader one after another, in order of arrival. Create it with
+ * `client.election`.
+ *
+ * @example
+ * ```ts
+ * await using leadership = await client.election('scheduler').campaign('host-1');
+ * await work(leadership.signal);
+ * ```
+ */
 export class Election {
   readonly #client: RecipeClient;
   readonly name: string;
@@ -55,7 +66,13 @@ export class Election {
     this.name = checkName('the name of an election', name);
   }
 
-  /** Waits until elected, proclaiming `value`. Rejects with `deadline`, the signal's reason, or `lost` when its lease was lost in the wait. */
+  /**
+   * Waits until this candidate is the leader, and publishes `value` to the observers. There is no time limit by
+   * default.
+   *
+   * @throws `KvError` with the code `deadline` after `timeoutMs`, or the signal's reason. With the option `lease`, it
+   * also rejects if that lease is lost.
+   */
   async campaign(value: Bytes, options: CampaignOptions = {}): Promise<Leadership> {
     bytesOf('value', value);
     checked(options, 'acquire');
@@ -133,7 +150,10 @@ export class Election {
   }
 }
 
-/** The revision alone does not tell: a restored store gives it to another write. */
+/**
+ * The revision alone does not identify the leader's value, because a restored store gives that revision to another
+ * write.
+ */
 function isSameLeader(a: Leader | undefined, b: Leader | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
   return a.key === b.key && a.revision === b.revision && Buffer.compare(a.value, b.value) === 0;

@@ -19,10 +19,14 @@ import type { QueuePosition } from './owner-key.js';
 import { abandonQueue, leaveQueue, lost, stillThere, untilChanged } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
 
+/**
+ * Ownership of a lock, a permit, a leadership or a job. Ownership can be lost at any time, so use `signal` to stop
+ * work, `put`, `transact` or `guard` to protect writes to the store, and `token` to protect other systems.
+ */
 export class Held implements AsyncDisposable {
   readonly #client: RecipeClient;
   readonly #position: QueuePosition;
-  /** Whether the lease is for this alone, and ends with it. */
+  /** Whether the lease belongs to this object alone, and is revoked when it is released. */
   readonly #ownsLease: boolean;
   readonly #loss = new AbortController();
   readonly #watching = new AbortController();
@@ -59,21 +63,24 @@ export class Held implements AsyncDisposable {
   }
 
   /**
-   * Aborts when ownership is lost, because the key was deleted or the lease could not be renewed. The lease counts as lost by this machine's
-   * monotonic clock, before the server expires it. A process that was paused learns of the loss when it reads `isHeld` or this property. It
-   * may be paused again between that check and its next action, so only guarded writes and tokens are safe.
+   * Aborts when ownership is lost, because the key was deleted or the lease could not be renewed, and when it is
+   * released. The lease counts as lost by this machine's monotonic clock, before the server expires it. A process that
+   * was paused learns of the loss when it reads `isHeld` or this property. It may be paused again between that check
+   * and its next action, so only guarded writes and tokens are safe.
    */
   get signal(): AbortSignal {
-    // The lease looks at the clock when it is asked, and tells its loss in this very turn.
+    // Reading the lease's signal makes it check the clock, and report a loss synchronously.
     const { signal } = this.#loss;
     if (!signal.aborted && this.#position.lease.signal.aborted) {
       this.#lose(this.#position.lease.signal.reason);
-      // Who asked in order to listen would wait for ever: told once more, after this turn.
+      // A caller that reads the signal in order to add a listener would miss that abort event, so it is dispatched once
+      // more in a microtask.
       queueMicrotask(() => signal.dispatchEvent(new Event('abort')));
     }
     return signal;
   }
 
+  /** False once this has been released or is known to be lost. See `signal` for what that guarantees. */
   get isHeld(): boolean {
     return this.#released === undefined && !this.signal.aborted;
   }
@@ -152,7 +159,7 @@ export class Held implements AsyncDisposable {
     return lost(`${this.key}, which was released,`);
   }
 
-  /** What follows deletes the key on purpose. */
+  /** Stops watching the key. Call it before deleting the key on purpose. */
   protected stopWatching(): void {
     this.#watching.abort();
   }
@@ -169,12 +176,12 @@ export class Held implements AsyncDisposable {
     }
     const { lease } = this.#position;
     if (this.#ownsLease) await lease.close();
-    // Of a lease that is lost the place is gone, or soon will be.
+    // If the lease is lost, the key is gone or soon will be.
     else if (lease.signal.aborted) await abandonQueue(this.#client, this.#position);
     else await this.#leave(lease.signal);
   }
 
-  /** As long as the lease lives: others wait for it. */
+  /** Keeps trying to delete the key for as long as the lease lives, because other callers are waiting for it. */
   async #leave(signal: AbortSignal): Promise<void> {
     try {
       await leaveQueue(this.#client, this.#position, signal);
@@ -183,7 +190,7 @@ export class Held implements AsyncDisposable {
     }
   }
 
-  /** Never rejects: when the key cannot be watched, the lease still tells. */
+  /** Never rejects. If the key cannot be watched, the lease still reports a loss. */
   async #watchKey(): Promise<void> {
     const { signal } = this.#watching;
     const { key, createRevision } = this.#position;
@@ -197,7 +204,7 @@ export class Held implements AsyncDisposable {
       }
       this.#lose(undefined);
     } catch {
-      // Released, closed, or refused.
+      // It was released, the client was closed, or the server refused the watch.
     }
   }
 

@@ -1,4 +1,7 @@
-/** Waiting for something under a lease: the caller's, or one of its own, which is taken anew when an outage has outlasted it. */
+/**
+ * Runs the wait of a recipe under a lease. That is the caller's lease, or one of the recipe's own, which is replaced if
+ * it expires during an outage.
+ */
 import { isUnknown, KvError, withOutcome } from '../calls/errors.js';
 import { mayPass } from '../calls/troubles.js';
 import {
@@ -13,6 +16,7 @@ import {
 import type { Attempt } from './owner-key.js';
 import type { HeldLease, RecipeClient } from './recipe-client.js';
 
+/** Options for the lease under which a lock, a permit, a leadership or a job is held. */
 export interface LeaseOptions {
   /**
    * The number of seconds after which other callers take over if this process dies or loses its connection. Default 10. The lease is renewed
@@ -21,16 +25,21 @@ export interface LeaseOptions {
   readonly ttlSeconds?: number;
   /** Another name for `ttlSeconds`. */
   readonly ttl?: number;
-  /** A lease session to share instead of one of its own; it is left open. Callers that share it still exclude each other. */
+  /**
+   * A lease session to use instead of a new lease. It stays open after the release. Callers that share it still exclude
+   * each other.
+   */
   readonly lease?: HeldLease;
 }
 
 const TTL_SECONDS_DEFAULT = 10;
 
 /**
- * `act` under the lease. It waits as long as its caller lets it: a lease of its own that is lost meanwhile, with its place, is replaced by another.
- * One that the caller shares is the caller's business. `what` begins the message of a deadline. A lease of its own is closed when `act` fails;
- * otherwise what it returned owns it. `once`: for what is no wait; the first trouble ends it.
+ * Runs `act` under a lease, within the caller's time limit. `what` begins the message of a timeout.
+ *
+ * Unless the caller shares a lease, this opens one. If that lease is lost during the wait, `act` starts again with a
+ * new one. The lease is closed if `act` fails, and otherwise belongs to its result. The loss of a shared lease is
+ * reported to the caller. With `once`, the first error ends the call, which suits operations that do not wait.
  */
 export async function underLease<T>(
   client: RecipeClient,
@@ -66,12 +75,12 @@ export async function underLease<T>(
   }
 }
 
-/** The lease ran out, or the place under it is gone: another may do. */
+/** Whether the lease has expired or the caller's key is gone, so that an attempt with a new lease may succeed. */
 function isLoss(error: unknown): boolean {
   return error instanceof KvError && ['leaseLost', 'leaseNotFound', 'lost'].includes(error.code);
 }
 
-/** Remembers the last trouble of a client's waiting calls. */
+/** Wraps a client, and records the last transient error of its retried calls. */
 class Listening {
   readonly client: RecipeClient;
   #trouble: KvError | undefined;
@@ -93,7 +102,10 @@ class Listening {
     this.client = { kv, lease, raw: ambient };
   }
 
-  /** Of a deadline: the store's silence, or somebody else's patience. */
+  /**
+   * Explains a timeout: either the store could not be reached, or it responded and what the caller waited for did not
+   * happen.
+   */
   explain(what: string): Unfulfilled {
     const trouble = this.#trouble;
     if (trouble !== undefined)

@@ -1,4 +1,7 @@
-/** Locks: one owner at a time, in order of arrival, with what keeps a paused owner from doing harm (`held.ts`). */
+/**
+ * Locks, which have one owner at a time, in order of arrival. `held.ts` has the protection against an owner that was
+ * paused.
+ */
 import { checkName } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
 import type { Bytes } from '../data/data.js';
@@ -9,7 +12,7 @@ import type { Attempt } from './owner-key.js';
 import { joinEmptyQueue, waitInLine } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
 
-/** `timeoutMs` is the longest wait for the lock, by default Infinity. */
+/** Options for acquiring a lock. `timeoutMs` limits the wait, and defaults to Infinity. */
 export interface LockOptions extends LeaseOptions, WaitLimits {
   /** A value that is stored with the lock, so that an operator can see who holds it. */
   readonly value?: Bytes;
@@ -18,7 +21,7 @@ export interface LockOptions extends LeaseOptions, WaitLimits {
 /** A lock that is held. `release` it, or declare it with `await using`. */
 export class Lock extends Held {}
 
-/** See `Client.lock`. */
+/** Waits for the lock with this name. `Client.lock` is the shorter form, and describes it. */
 export async function acquireLock(
   client: RecipeClient,
   name: string,
@@ -33,7 +36,10 @@ export async function acquireLock(
   });
 }
 
-/** See `Client.tryLock`. */
+/**
+ * Acquires the lock if no other caller holds it or waits for it, and otherwise resolves with undefined.
+ * `Client.tryLock` is the shorter form.
+ */
 export async function tryAcquireLock(
   client: RecipeClient,
   name: string,

@@ -38,62 +38,68 @@ export class Namespace<Value = Uint8Array, Input = Bytes> extends KeySpace<Value
     this.#lease = lease;
   }
 
-  /** The keys that begin with `prefix`. The prefix is added to every key and name that goes in, and removed from every key that comes out. */
+  /**
+   * Returns a view of the keys and recipes below `prefix`. The prefix is added to the keys and names that you pass, and
+   * removed from the keys that you get.
+   */
   override namespace(prefix: Bytes): Namespace<Value, Input> {
     return new Namespace(this.#raw, this.#scope.below(bytesOf('prefix', prefix)), this.#lease);
   }
 
-  /** The same keys with values of another type: `withCodec(text)`, `withCodec(json<Config>())`. */
+  /**
+   * Returns a view of the same keys whose values pass through `codec`, as in `withCodec(text)` or
+   * `withCodec(json<Config>())`.
+   */
   override withCodec<NewValue, NewInput = NewValue>(
     codec: Codec<NewValue, NewInput>,
   ): Namespace<NewValue, NewInput> {
     return new Namespace(this.#raw, this.#scope.with(checkCodec(codec)), this.#lease);
   }
 
-  /** See `Client.cache`. */
+  /** Creates an in-memory copy of the selected keys of this namespace. See `Client.cache`. */
   cache(keys: KeySelector, options: CacheOptions = {}): Cache<Value> {
     return cacheOf<Value, Input>({ kv: this, raw: this.#raw }, keys, options);
   }
 
-  /** See `Client.lock`. */
+  /** Waits for a lock in this namespace. See `Client.lock`. */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return acquireLock(this.#forRecipes(), name, options);
   }
 
-  /** See `Client.tryLock`. */
+  /** Acquires a lock in this namespace if it is free. See `Client.tryLock`. */
   tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
     return tryAcquireLock(this.#forRecipes(), name, options);
   }
 
-  /** See `Client.readWriteLock`. */
+  /** Returns a read-write lock in this namespace. See `Client.readWriteLock`. */
   readWriteLock(name: string): ReadWriteLock;
   readWriteLock(name: string, surplus?: unknown): ReadWriteLock {
     warnOfOptions('readWriteLock', surplus);
     return new ReadWriteLock(this.#forRecipes(), name);
   }
 
-  /** See `Client.election`. */
+  /** Returns an election in this namespace. See `Client.election`. */
   election(name: string): Election;
   election(name: string, surplus?: unknown): Election {
     warnOfOptions('election', surplus);
     return new Election(this.#forRecipes(), name);
   }
 
-  /** See `Client.semaphore`. */
+  /** Returns a counting semaphore in this namespace. See `Client.semaphore`. */
   semaphore(name: string, permits: number): Semaphore;
   semaphore(name: string, permits: number, surplus?: unknown): Semaphore {
     warnOfOptions('semaphore', surplus);
     return new Semaphore(this.#forRecipes(), name, permits);
   }
 
-  /** See `Client.barrier`. */
+  /** Returns a barrier in this namespace. See `Client.barrier`. */
   barrier(key: Bytes): Barrier;
   barrier(key: Bytes, surplus?: unknown): Barrier {
     warnOfOptions('barrier', surplus);
     return new Barrier(this.#forRecipes(), key);
   }
 
-  /** See `Client.doubleBarrier`. */
+  /** Returns one participant of a double barrier in this namespace. See `Client.doubleBarrier`. */
   doubleBarrier(name: string, count: number, lease: HeldLease): DoubleBarrier;
   doubleBarrier(name: string, count: number, lease: HeldLease, surplus?: unknown): DoubleBarrier {
     warnOfOptions('doubleBarrier', surplus);
@@ -107,7 +113,7 @@ export class Namespace<Value = Uint8Array, Input = Bytes> extends KeySpace<Value
     return new Queue(this.#forRecipes(), name, this.#scope.codec);
   }
 
-  /** See `Client.service`. */
+  /** Returns a service in this namespace. See `Client.service`. */
   service(name: string): Service;
   service(name: string, surplus?: unknown): Service {
     warnOfOptions('service', surplus);

@@ -43,7 +43,10 @@ export interface CreationOptions {
   readonly once?: boolean;
   /** Takes back what the transaction writes beside the key. It runs together with the deletion of the key. */
   readonly undo?: Operations;
-  /** Makes the conditions of the transaction false for good. It is sent before the cleanup if a request may still be on its way. */
+  /**
+   * Makes the conditions of the transaction false permanently. It is sent before the cleanup if a request may still be
+   * on its way.
+   */
   readonly fence?: Transaction;
 }
 
@@ -76,7 +79,7 @@ export async function createOwnerKey(
   { once = false, undo = [], fence }: CreationOptions = {},
 ): Promise<QueuePosition | Creation> {
   const unreserve = reserve(lease, key);
-  // A lease of its own is revoked, which deletes the key but nothing else.
+  // Revoking the attempt's own lease deletes the key, but does not undo the other writes.
   const needsCleanup = !ownsLease || undo.length > 0;
   const sent = {
     mayExist: false,

@@ -21,7 +21,10 @@ import {
 } from './owner-key.js';
 import type { RecipeClient } from './recipe-client.js';
 
-/** Holds as long as the place does: a transaction with this condition does nothing once somebody else may have taken over. */
+/**
+ * Returns a condition that holds while the position's key exists. A transaction with it does nothing once another
+ * caller may have taken over.
+ */
 export function stillThere({ key, createRevision }: QueuePosition): Condition<never> {
   return when.createRevision(key, '=', createRevision);
 }
@@ -131,7 +134,7 @@ export async function waitInLine(
     await waitForTurn(client, blockers, position, signal);
     return position;
   } catch (error) {
-    // A lease of its own takes the place with it.
+    // If the attempt owns its lease, revoking that lease deletes the key.
     if (!ownsLease) await abandonQueue(client, position);
     throw error;
   }
@@ -198,8 +201,8 @@ export async function untilChanged(
 }
 
 /**
- * Leaves the line, if the place is still there. May be sent again after an unknown outcome: it deletes this place or nothing. Rejects with the
- * signal's reason when it aborts before.
+ * Deletes the position's key if it still exists. The request is safe to repeat after an unknown outcome, because it
+ * deletes this position or nothing. Rejects with the signal's reason if it aborts first.
  */
 export async function leaveQueue(
   client: RecipeClient,
@@ -211,10 +214,13 @@ export async function leaveQueue(
   position.unreserve?.();
 }
 
-/** How long a place is looked after whose lease is no longer ours, milliseconds. */
+/** How long the client keeps trying to delete a position whose lease is lost. */
 const ORPHAN_MS_MAX = 5_000;
 
-/** Leaves the line after a failure, which is what to tell: others wait for the place as long as its lease lives, so it goes on in the background. */
+/**
+ * Leaves the wait queue after a failure, and never rejects, so that the caller can report the original error. Other
+ * callers wait for the position as long as its lease lives, so the deletion continues in the background if it is slow.
+ */
 export async function abandonQueue(client: RecipeClient, position: QueuePosition): Promise<void> {
   const { signal } = position.lease;
   const leaving = async (): Promise<void> => {
@@ -226,7 +232,7 @@ export async function abandonQueue(client: RecipeClient, position: QueuePosition
   await atMost(GIVE_UP_MS_MAX, leaving(), client.raw);
 }
 
-/** `what` is no longer ours. */
+/** Returns the error that says that `what` is no longer held. */
 export function lost(what: string, cause?: unknown): KvError {
   return new KvError('lost', `${what} is no longer held`, { outcome: 'definite', cause });
 }

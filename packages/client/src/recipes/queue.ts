@@ -38,18 +38,19 @@ import { untilChanged } from './queue-position.js';
 import { QueueSchedule, type ScheduledJob } from './queue-schedule.js';
 import type { RecipeClient } from './recipe-client.js';
 
-/** Items ahead of others have smaller numbers. */
+/** Items with smaller priority numbers are taken first. */
 const PRIORITY_MAX = 99_999;
 const PRIORITY_DEFAULT = 50_000;
-/** Items looked at beyond those that are claimed: others may be quicker with the first ones. */
+/** How many unclaimed items a consumer reads, because other consumers may claim the first ones before it does. */
 const SPARE_ITEMS = 16;
 const ATTEMPTS_MAX_DEFAULT = 10;
 const RETRY_DELAY_SECONDS_DEFAULT = 2;
 /** A consumer that waits for a delayed job reads the wall clock at least this often, because that clock can jump. */
 const CLOCK_CHECK_MS = 60_000;
 
+/** Options of `Queue.add`. */
 export interface AddOptions extends CallSettings {
-  /** 0 (first) to 99 999 (last), default 50 000. */
+  /** The priority, from 0 (taken first) to 99,999 (taken last). Default 50,000. */
   readonly priority?: number;
   /** Identifies the item among those of its priority. An item whose id exists is not added again, so with an id a failed `add` can be repeated. */
   readonly id?: string;
@@ -59,7 +60,7 @@ export interface AddOptions extends CallSettings {
   readonly runAt?: Date;
 }
 
-/** `timeoutMs` is the longest wait for an item, by default Infinity. */
+/** Options of `Queue.take` and `consume`. `timeoutMs` limits the wait for an item, and defaults to Infinity. */
 export interface TakeOptions extends LeaseOptions, WaitLimits {
   /** An item that has been taken this often without `done` is set aside; see `Queue.failed`. Default 10; Infinity for never. */
   readonly attemptsMax?: number;
@@ -112,7 +113,21 @@ interface QueueState {
   readonly nextDueMs: number;
 }
 
-/** A work queue with priorities, retries and delayed jobs. `Value` comes out, and `Input` goes in. */
+/**
+ * A work queue with priorities, retries and delayed jobs. Create it with `client.queue`. Producers add values of type
+ * `Input`, and consumers get values of type `Value`. An item returns to the queue if its consumer dies, so the work
+ * must be safe to repeat.
+ *
+ * @example
+ * ```ts
+ * const queue = client.queue('mails').withCodec(text);
+ * await queue.add('alice@example.com');
+ * for await (const job of queue.consume()) {
+ *   await send(job.value);
+ *   await job.done();
+ * }
+ * ```
+ */
 export class Queue<Value = Uint8Array, Input = Bytes> {
   readonly #client: RecipeClient;
   readonly #codec: Codec<Value, Input>;
@@ -139,7 +154,10 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
     return new Queue(this.#client, this.name, checkCodec(codec));
   }
 
-  /** Adds an item behind those of its priority, now or after a delay. False if one with this `id` and priority is in the queue or delayed already. */
+  /**
+   * Adds an item after the others of its priority, now or after a delay. Resolves with false if an item with this `id`
+   * and priority is already queued or delayed.
+   */
   async add(value: Input, options: AddOptions = {}): Promise<boolean> {
     const { transaction, itemOnly } = this.#adding(value, options);
     const settings = callSettings(options);
@@ -324,7 +342,8 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
       if (candidates.length === 0) {
         await patiently(() => this.#untilChangedOrDue(state, signal), signal, raw);
       } else if (reservedCount === candidates.length) {
-        // Other callers with this lease are claiming or releasing all of them. If they fail, no event will tell.
+        // Other callers with this lease are claiming or releasing all of them. If they fail, no event reports that, so
+        // poll.
         await backoff(idleRounds++, signal, raw);
       }
     }
@@ -403,7 +422,7 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
         return busy.has(job) ? [] : [this.#candidate(job, item, counters.get(job))];
       });
       if (candidates.length > 0) return { candidates, revision, scheduled };
-      // "0" follows "/": behind all items of this priority.
+      // "0" is the character after "/", so this skips all items of this priority.
       from = `${prefix.slice(0, -1)}0`;
     }
   }
@@ -419,7 +438,10 @@ export class Queue<Value = Uint8Array, Input = Bytes> {
     return { job, item, attemptsBefore: isCurrent ? Number(counter.text()) || 0 : 0, untouched };
   }
 
-  /** Undefined when another consumer was quicker. The claim itself counts the attempt, so that a crash is counted too. */
+  /**
+   * Resolves with undefined if another consumer has claimed the item first. The claim itself counts the attempt, so
+   * that a crash is counted too.
+   */
   async #claim(
     { job, attemptsBefore, untouched }: Candidate,
     attempt: Attempt,

@@ -16,12 +16,16 @@ import {
 } from './queue-position.js';
 import type { RecipeClient } from './recipe-client.js';
 
-/** `timeoutMs` is the longest wait for a permit, by default Infinity. */
+/** Options of `Semaphore.acquire`. `timeoutMs` limits the wait for a permit, and defaults to Infinity. */
 export interface PermitOptions extends LeaseOptions, WaitLimits {}
 
 /** A permit that is held. `release` it, or declare it with `await using`. */
 export class Permit extends Held {}
 
+/**
+ * A counting semaphore, which has at most `permits` owners at a time, in order of arrival. Create it with
+ * `client.semaphore`.
+ */
 export class Semaphore {
   readonly #client: RecipeClient;
   readonly name: string;
@@ -38,8 +42,11 @@ export class Semaphore {
   }
 
   /**
-   * Waits for a permit. Rejects with `deadline`, the signal's reason, `lost` if the lease was lost while waiting, or `config` if another
-   * caller uses the semaphore with a different number of permits.
+   * Waits for a permit, by default without a time limit.
+   *
+   * @throws `KvError` with the code `deadline` after `timeoutMs`, or `config` if another caller uses the semaphore with
+   * a different number of permits, or the signal's reason. With the option `lease`, it also rejects if that lease is
+   * lost.
    */
   async acquire(options: PermitOptions = {}): Promise<Permit> {
     const what = `a permit of "${this.name}" was not acquired`;
@@ -56,7 +63,10 @@ export class Semaphore {
     });
   }
 
-  /** Looks at those ahead; when they are too many, waits until one of the line leaves, and gives false. */
+  /**
+   * Returns true if the position is among the first `permits`. Otherwise it waits until a caller leaves the queue, and
+   * returns false.
+   */
   async #isAmongFirst(position: QueuePosition, signal: AbortSignal): Promise<boolean> {
     const keys = { prefix: `${this.name}/` };
     const { waiters, revision } = await readWaiters(this.#client, this.name, Infinity, {

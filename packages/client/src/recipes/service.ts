@@ -27,15 +27,17 @@ import type { HeldLease, RecipeClient } from './recipe-client.js';
 export interface ServiceEndpoint {
   /** Unique among the instances of the service. */
   readonly id: string;
-  /** Where it listens: `host:port`. */
+  /** The address at which the instance listens, such as `host:port`. */
   readonly address: string;
   readonly metadata: Json;
 }
 
+/** Options of `Service.register`. */
 export interface RegisterOptions {
   readonly address: string;
-  /** Default: the address. Registering an id again replaces what is there. */
+  /** The ID of the instance, by default its address. Registering the same ID again replaces the earlier entry. */
   readonly id?: string;
+  /** Any JSON value to publish with the address. Default null. */
   readonly metadata?: Json;
   /** The number of seconds after which the instance disappears if this process dies. Default 10. */
   readonly ttlSeconds?: number;
@@ -45,6 +47,16 @@ export interface RegisterOptions {
   readonly signal?: AbortSignal;
 }
 
+/**
+ * A service whose instances register themselves, and that clients discover. Create it with `client.service`.
+ *
+ * @example
+ * ```ts
+ * const service = client.service('payments');
+ * await using registration = await service.register({ address: '10.0.0.5:8080' });
+ * const instances = await service.resolve();
+ * ```
+ */
 export class Service {
   readonly #client: RecipeClient;
   readonly name: string;
@@ -54,7 +66,10 @@ export class Service {
     this.name = checkName('the name of a service', name);
   }
 
-  /** Resolves when the instance can be found; it stays so, also if its lease is lost or its key deleted, until the registration is closed. */
+  /**
+   * Registers an instance, and resolves once it can be discovered. Until it is closed, the registration renews its
+   * lease, and registers again if the lease is lost or its key is deleted.
+   */
   async register(options: RegisterOptions): Promise<Registration> {
     const registration = new Registration(this.#client, this.name, options);
     try {
@@ -66,7 +81,7 @@ export class Service {
     }
   }
 
-  /** The instances that are there now, in order of their ids. */
+  /** Returns the instances that are currently registered, in order of their IDs. */
   async resolve(settings: CallSettings = {}): Promise<readonly ServiceEndpoint[]> {
     const { kvs } = await this.#client.kv.get(
       { prefix: `${this.name}/` },
@@ -108,9 +123,11 @@ export class Registration implements AsyncDisposable {
   readonly #ttlSeconds: number | undefined;
   readonly #lifetime = new AbortController();
   readonly #running: Promise<void>;
-  /** Resolves when it was registered for the first time. */
+  /** Resolves when the instance has been registered for the first time. */
   readonly registered: Promise<void>;
-  /** Resolves with the reason when the store refuses the registration after that, so that it is over; stays pending otherwise. */
+  /**
+   * Resolves with the reason if the store later refuses the registration, which ends it. Otherwise it stays pending.
+   */
   readonly refused: Promise<unknown>;
   readonly key: string;
   #value: string;
@@ -165,7 +182,7 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  /** Withdraws it at once. Idempotent. */
+  /** Removes the instance and stops renewing its lease. It is safe to call this again. */
   async close(): Promise<void> {
     this.#lifetime.abort();
     await this.#running;
@@ -175,7 +192,10 @@ export class Registration implements AsyncDisposable {
     return this.close();
   }
 
-  /** A lease and the key under it, again and again, until closed or refused. */
+  /**
+   * Opens a lease and holds the key under it, and starts again when the lease is lost, until the registration is closed
+   * or refused.
+   */
   async #run(onRegistered: () => void): Promise<void> {
     const { signal } = this.#lifetime;
     for (let failures = 0; ; failures++) {
@@ -268,7 +288,7 @@ function valueOf(service: string, address: string, metadata: Json): string {
   return strictJson({ Op: 0, Addr: address, Metadata: metadata, ...nested });
 }
 
-/** What is no endpoint is passed over, as etcd's client does. */
+/** Skips values that are not endpoints, as etcd's client does. */
 function endpointsOf(service: string, kvs: Iterable<KeyValue>): readonly ServiceEndpoint[] {
   const endpoints: ServiceEndpoint[] = [];
   for (const kv of kvs) {

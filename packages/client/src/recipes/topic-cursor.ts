@@ -68,7 +68,7 @@ export class TopicCursor {
     await this.moveBehind(messageRevision);
   }
 
-  /** Goes on after `revision`, whatever was stored. */
+  /** Stores the position after `revision`, regardless of the current one. */
   async moveBehind(revision: number): Promise<void> {
     const { kv, raw } = this.#client;
     const signal = this.#signal;

@@ -1,9 +1,9 @@
 /**
- * Publish and subscribe, out of the history of one key: each message is a put of it, and a subscription is a watch.
+ * Publish and subscribe, built on the history of one key: each message is a put, and a subscription is a watch.
  *
- * Messages come in order, each at least once, to every subscriber that is not further behind than the store's history: compaction is what bounds
- * retention. The store is no message broker: every message is agreed on by a majority and kept until compaction. For settings, signals and
- * invalidations, not for streams of data.
+ * Each subscriber gets the messages in order and at least once, unless it falls behind a compaction, which is what
+ * limits retention. The store is not a message broker: every message is replicated to a majority and kept until it is
+ * compacted. Topics suit settings, signals and invalidations, but not streams of bulk data.
  */
 import { checkName } from '../calls/arguments.js';
 import { checked } from '../calls/call-options.js';
@@ -27,9 +27,11 @@ export interface TopicMessage<Value = Uint8Array> {
   readonly value: Value;
   /** The position of the message. Subscribe from `revision + 1` to continue after it. */
   readonly revision: number;
+  /** Returns the message as UTF-8 text. */
   text(): string;
 }
 
+/** Options of `Topic.subscribe`. */
 export interface SubscribeOptions {
   /**
    * The first revision to deliver. By default the subscription starts with the next message. It rejects with `compacted` if messages since
@@ -42,7 +44,10 @@ export interface SubscribeOptions {
    * a time, so hold a lock.
    */
   readonly subscriber?: string;
-  /** When a compaction or a restore has removed messages: reject with `compacted` (default), or go on with the newest message. */
+  /**
+   * What happens if a compaction or a restore has removed messages. `throw`, the default, rejects with `compacted`, and
+   * `skip` continues with the newest message.
+   */
   readonly onGap?: 'throw' | 'skip';
   readonly signal?: AbortSignal;
 }
@@ -53,7 +58,10 @@ interface Opened {
   readonly afterRevision: number;
 }
 
-/** Delivers each published message to all subscribers. `Value` comes out, and `Input` goes in. */
+/**
+ * Delivers each published message to all subscribers, in order. Create it with `client.topic`. Publishers pass values
+ * of type `Input`, and subscribers get values of type `Value`. Messages are kept until the store is compacted.
+ */
 export class Topic<Value = Uint8Array, Input = Bytes> {
   readonly #client: RecipeClient;
   readonly #codec: Codec<Value, Input>;
@@ -83,7 +91,10 @@ export class Topic<Value = Uint8Array, Input = Bytes> {
     return revision;
   }
 
-  /** The messages in order, from this call on, until the signal aborts, the loop is left or the client closed. */
+  /**
+   * Yields the messages in order, by default those that are published from this call on. It runs until the signal
+   * aborts, the loop is left or the client is closed.
+   */
   subscribe(options: SubscribeOptions = {}): AsyncGenerator<TopicMessage<Value>, void, undefined> {
     const { subscriber, fromRevision = 0, onGap } = checked(options, 'subscribe');
     const stop = new AbortController();
@@ -99,7 +110,7 @@ export class Topic<Value = Uint8Array, Input = Bytes> {
     const messages = untilClosed(raw, () =>
       this.#messages(opening, cursor, onGap === 'skip', signal),
     );
-    // A generator that nobody has begun to read does not hear that it is over.
+    // `return` on a generator that has not started runs none of its code, so the watch has to be stopped here.
     const end = messages.return.bind(messages);
     messages.return = async (value) => {
       stop.abort();

@@ -1,4 +1,7 @@
-/** @grpc/grpc-js as a transport, one of its clients for each endpoint: for proxies, and to compare with. */
+/**
+ * A transport that uses @grpc/grpc-js, with one grpc-js client per endpoint. It serves for grpc-js's proxy support, and
+ * for comparisons.
+ */
 import * as grpc from '@grpc/grpc-js';
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
@@ -17,13 +20,20 @@ import {
 } from '@kv/rpc/client';
 import { DELAY_MS_MAX } from '../calls/clock.js';
 
-/** How long one wait for readiness lasts before it is renewed; grpc-js cannot be told to stop waiting. */
+/** A wait for readiness is renewed after this time, because grpc-js cannot cancel one. */
 const READINESS_SLICE_MS = 1_000;
 /** grpc-js stops reading when this many messages wait to be read. */
 const UNREAD_MESSAGES_MAX = 16;
-/** The signal ends a call in time; grpc-js's own limit, told to the server, must not be quicker. */
+/**
+ * The signal enforces the deadline. The deadline that grpc-js sends to the server is this much later, so that it does
+ * not fire first.
+ */
 const DEADLINE_GRACE_MS = 200;
 
+/**
+ * A transport that uses @grpc/grpc-js instead of the built-in HTTP/2 client. Pass it as the option `transport` of
+ * `Client.open`.
+ */
 export const grpcJsTransport: Transport = {
   channel: (endpoint, options) => new GrpcJsChannel(endpoint, options),
 };
@@ -35,7 +45,7 @@ const parse = (bytes: Buffer): Uint8Array => bytes;
 class GrpcJsChannel implements Channel {
   readonly endpoint: Endpoint;
   #client: grpc.Client;
-  /** What the client was made with: grpc-js reads them once. */
+  /** The certificates and key with which the client was created. grpc-js reads them only once. */
   #pems: readonly (Buffer | null)[];
   readonly #calls = new Set<grpc.Call>();
   readonly #options: ChannelOptions;
@@ -56,7 +66,7 @@ class GrpcJsChannel implements Channel {
     const { endpoint } = this;
     const options = this.#options;
     return new grpc.Client(target(endpoint), credentials(endpoint, options.tls, this.#pems), {
-      // For TCP grpc-js takes it from the address, and with it the name that a certificate must have.
+      // For TCP, grpc-js derives the authority from the address, and with it the name that the certificate must have.
       ...(endpoint.address.kind === 'unix' ? { 'grpc.default_authority': endpoint.authority } : {}),
       ...sniOption(endpoint, options.tls),
       'grpc.keepalive_time_ms': Math.min(DELAY_MS_MAX, options.keepAliveMs),
@@ -70,7 +80,9 @@ class GrpcJsChannel implements Channel {
     });
   }
 
-  /** Another client where certificates in files were renewed: it connects with what is there now. */
+  /**
+   * Replaces the grpc-js client if the certificate files have changed, so that the next connection uses the new ones.
+   */
   #renew(): void {
     if (!this.endpoint.secure) return;
     const pems = pemsOf(this.#options.tls);
@@ -135,7 +147,7 @@ class GrpcJsChannel implements Channel {
     });
   }
 
-  /** Tells of changes, as far as somebody looks: grpc-js keeps its reasons to itself. */
+  /** Reports changes of state to `onState`. They are only seen while a caller waits for the connection. */
   #observe(state: grpc.connectivityState): void {
     if (state === this.#lastState) return;
     const wasReady = this.#lastState === grpc.connectivityState.READY;
@@ -152,7 +164,10 @@ class GrpcJsChannel implements Channel {
     if (state === grpc.connectivityState.TRANSIENT_FAILURE) this.#explain();
   }
 
-  /** A call would tell the reason, but a call may leave: so we look ourselves. */
+  /**
+   * grpc-js gives the reason for a failed connection only to a call, which might be sent after all. So a separate
+   * socket probes the endpoint.
+   */
   #explain(): void {
     if (this.#isProbing) return;
     this.#isProbing = true;
@@ -241,13 +256,16 @@ class GrpcJsChannel implements Channel {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    // `Client.close` waits for calls to end; ours end now.
+    // `Client.close` of grpc-js would wait for the calls to end, so they are cancelled first.
     for (const call of this.#calls) call.cancel();
     this.#client.close();
   }
 }
 
-/** grpc-js forgets a cancellation that comes in the turn in which the call began, and sends it all the same: so once more in the next. */
+/**
+ * grpc-js ignores a cancellation in the event-loop iteration in which the call began, and sends the call anyway. So
+ * this cancels again in the next iteration.
+ */
 function cancel(call: { cancel(): void }): void {
   call.cancel();
   setImmediate(() => {
@@ -279,15 +297,15 @@ function hostOf({ address }: Endpoint): string {
 }
 
 /**
- * grpc-js 1.14 puts the host into SNI also when it is an address, which RFC 6066 §3 forbids and Node 26 refuses. Then we have it send a name that
- * exists nowhere; what the certificate must carry is checked against the address all the same.
+ * grpc-js 1.14 sends the host as SNI even if it is an IP address, which RFC 6066 §3 forbids and Node 26 refuses. In
+ * that case this makes it send a name that cannot exist. The certificate is still checked against the address.
  */
 function sniOption(endpoint: Endpoint, tls: TlsOptions): grpc.ChannelOptions {
   const name = tls.serverName ?? hostOf(endpoint);
   return { 'grpc.ssl_target_name_override': isIP(name) === 0 ? name : 'address.invalid' };
 }
 
-/** Authorities, key and certificate, as they are now. */
+/** Returns the current CA certificates, key and certificate. */
 function pemsOf({ ca, key, cert }: TlsOptions): readonly (Buffer | null)[] {
   return [ca, key, cert].map(bufferOf);
 }
@@ -312,7 +330,10 @@ function callOptions(options: CallOptions): grpc.CallOptions {
     : { deadline: Date.now() + options.timeoutMs + DEADLINE_GRACE_MS };
 }
 
-/** Texts of grpc-js for codes that it makes up itself: an answer that is too long, a stream that was reset, a proxy's page. */
+/**
+ * The texts of statuses that grpc-js creates itself, for example for a response that is too large, a reset stream or a
+ * proxy's error page.
+ */
 const MADE_HERE =
   /^(Received message larger than max|Received RST_STREAM|Received HTTP status code|Bandwidth exhausted or memory limit|Protocol not secure enough)/;
 
@@ -321,7 +342,8 @@ function statusError(error: Error): StatusError {
   if (typeof code !== 'number')
     return new StatusError(RpcCode.unknown, error.message, { cause: error });
   const text = details ?? error.message;
-  // Broken at our end (a frame that makes no sense, a session that is gone): a lost connection, not the server's word.
+  // An error within grpc-js, such as an invalid frame or a closed session, is a lost connection and not a status from
+  // the server.
   const isLost =
     code === grpc.status.INTERNAL && text.includes('triggered by internal client error');
   const isLocal = isLost || MADE_HERE.test(text);

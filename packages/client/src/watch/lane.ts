@@ -1,23 +1,24 @@
 /**
- * One watch on a stream that carries many: what has come for it and was not read yet.
+ * The buffer of one watch on a shared stream, which holds the responses that its reader has not taken yet.
  *
- * While its reader stands still the stream goes on for the others. A lane that holds too much leaves it, and gets a stream of its own at once, from the
- * revision after the last that it holds: there the server waits for the reader, and compactions do not overtake what it has been promised.
+ * The stream continues for the other watches while one reader stalls. A watch whose buffer is full therefore moves to a
+ * stream of its own at once, starting after the last buffered revision. On that stream, flow control makes the server
+ * wait for the reader, and a compaction does not remove the events that the server has already queued.
  */
 import type { WatchCreateRequest, WatchResponse } from '@kv/proto/watch';
 import type { LinkSettings, WatchLink } from './link.js';
 import { Fragments, nextRevision } from './position.js';
 
-/** Most that waits for the reader, or one answer; bytes. */
+/** The limit on buffered bytes. A single response may exceed it. */
 const UNREAD_BYTES_MAX = 256 * 1024;
-/** Of an event, beside key and value. */
+/** The estimated size of an event in addition to its key and value. */
 const EVENT_BYTES = 100;
 
-/** The stream that a lane is on. */
+/** The shared stream that carries the watch. */
 export interface LaneOwner {
   readonly call: object | undefined;
   requestProgress(lane: Lane): void;
-  /** Its reader wants nothing more. */
+  /** Removes the watch from the stream. */
   leave(lane: Lane): void;
 }
 
@@ -25,13 +26,19 @@ export class Lane implements WatchLink {
   readonly request: WatchCreateRequest;
   readonly settings: LinkSettings;
   readonly #owner: LaneOwner;
-  /** At the server. */
+  /** The ID of the watch at the server. */
   watchId = 0n;
-  /** The first revision that it lacks; 0 before it was created, for those to come. */
+  /**
+   * The first revision that has not been received. For a watch from the current revision, it is 0 until the watch is
+   * created.
+   */
   next: bigint;
   /** The first revision that the server was asked for. */
   askedFrom = 0n;
-  /** When the server had made the watch, by our clock and by its revision; undefined until then. */
+  /**
+   * When the server confirmed the watch, by the client's clock and by the server's revision. It is undefined until
+   * then.
+   */
   made: { readonly atMs: number; readonly revision: bigint } | undefined;
   readonly #fragments = new Fragments();
   readonly #unread: WatchResponse[] = [];
@@ -61,7 +68,7 @@ export class Lane implements WatchLink {
     return this.#end !== undefined;
   }
 
-  /** Too much waits for the reader. */
+  /** Whether the buffer exceeds its limit. */
   get isFull(): boolean {
     return this.#unread.length > 1 && this.#unreadBytes > UNREAD_BYTES_MAX;
   }
@@ -77,7 +84,10 @@ export class Lane implements WatchLink {
     this.#wakeUp();
   }
 
-  /** Nothing more comes, but what waits is still read. Without an error the watch goes on elsewhere. */
+  /**
+   * Accepts no more responses; the reader still gets those that are buffered. Without an error, the watch resumes on
+   * another stream.
+   */
   end(error?: unknown): void {
     if (this.#end !== undefined) return;
     this.#end = { error };
@@ -85,7 +95,7 @@ export class Lane implements WatchLink {
     this.#wakeUp();
   }
 
-  /** What follows comes from there. */
+  /** Continues with the responses of `further` after the buffered ones. */
   goOn(further: Promise<WatchLink>): void {
     if (this.#end !== undefined) return;
     this.#further = further;
@@ -93,7 +103,7 @@ export class Lane implements WatchLink {
       (link) => {
         this.#furtherLink = link;
       },
-      () => undefined, // Seen by the reader.
+      () => undefined, // The reader gets this error.
     );
     this.end();
   }
@@ -142,7 +152,7 @@ export class Lane implements WatchLink {
   }
 }
 
-/** The answer without events from before `next`; undefined where they were all. */
+/** Returns the response without the events before `next`, or undefined if that removes all of them. */
 function newsSince(next: bigint, answer: WatchResponse): WatchResponse | undefined {
   const isOld = (event: WatchResponse['events'][number] | undefined): boolean =>
     event?.kv !== undefined && event.kv.modRevision < next;

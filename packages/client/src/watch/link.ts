@@ -1,4 +1,7 @@
-/** What one watch sees of a stream: answers from its creation on, until the stream breaks or the server ends the watch. */
+/**
+ * One watch's view of a stream: its responses from its creation until the stream breaks or the server cancels the
+ * watch.
+ */
 import {
   WatchRequest,
   watchService,
@@ -10,7 +13,10 @@ import { turnstileOf } from './turnstile.js';
 
 /** Read it to its end or `cancel` it. */
 export interface WatchLink extends AsyncIterable<WatchResponse> {
-  /** The call that carries it: its token may be refused. Undefined where there was none yet. */
+  /**
+   * The call that carries the watch, which identifies the token to renew after a refusal. It is undefined until the
+   * call is open.
+   */
   readonly call: object | undefined;
   requestProgress(): void;
   cancel(): void;
@@ -26,7 +32,7 @@ export type OpenLink = (
   settings: LinkSettings,
 ) => WatchLink | Promise<WatchLink>;
 
-/** A stream for this watch alone. */
+/** Opens a stream for this watch alone. */
 export async function openLink(
   raw: StreamClient,
   value: WatchCreateRequest,

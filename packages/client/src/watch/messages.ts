@@ -1,6 +1,4 @@
-/**
- * Watches as messages of the wire, each on streams of its own.
- */
+/** Watches that yield protobuf messages, each on a stream of its own. */
 import type { WatchCreateRequest, WatchResponse } from '@kv/proto/watch';
 import { findWireErrorKey } from '@kv/proto/errors';
 import { KvError } from '../calls/errors.js';
@@ -17,8 +15,9 @@ export { Fragments } from './position.js';
 export type { MessageWatch, MessageWatchSettings } from './resumed.js';
 
 /**
- * The answers to one watch, without those to the creation, over as many streams as it takes. Fragments (asked for by `fragment`) come put together.
- * The last answer has `canceled` when the server ended the watch. Rejects with `KvError` when a stream ended in a way that resuming cannot mend.
+ * Yields the responses of one watch, except those that confirm its creation, and resumes on a new stream when one
+ * breaks. If the request has `fragment`, fragments are reassembled into complete revisions. The last response has
+ * `canceled` if the server ended the watch. Rejects with a `KvError` if resuming cannot help.
  */
 export function watchMessages(
   raw: StreamClient,
@@ -29,7 +28,10 @@ export function watchMessages(
   return resumedWatch(raw, open, request, settings);
 }
 
-/** Why the server ended the watch, as a call would have failed for that reason; undefined where it gave none that is known. */
+/**
+ * Returns the reason why the server cancelled the watch, as the error that a call would get. Returns undefined if the
+ * reason is not a known error.
+ */
 export async function causeOfCancel(
   raw: StreamClient,
   { key, rangeEnd }: WatchCreateRequest,

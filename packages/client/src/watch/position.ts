@@ -1,12 +1,13 @@
-/** How far a watch is: whole revisions out of the answers of the server, and where to go on after each. */
+/** Tracks the position of a watch: it assembles complete revisions from the responses, and computes where to resume. */
 import type { WatchResponse } from '@kv/proto/watch';
 
-/** Where to go on if the stream broke after this answer. */
+/** Returns the revision at which to resume if the stream breaks after this response. */
 export function nextRevision(before: bigint, answer: WatchResponse): bigint {
   const last = answer.events[answer.events.length - 1];
   if (last?.kv !== undefined) return last.kv.modRevision + 1n;
   const reached = answer.header?.revision ?? 0n;
-  // Created without a start revision: what follows is newer than the header. Progress: everything up to it was sent.
+  // A watch without a start revision begins after the header's revision. A progress notification means that all events
+  // up to that revision were sent.
   if (answer.created ? before === 0n : !answer.canceled) {
     return reached + 1n > before ? reached + 1n : before;
   }
@@ -15,11 +16,16 @@ export function nextRevision(before: bigint, answer: WatchResponse): bigint {
 
 type Events = WatchResponse['events'];
 
-/** Holds the events of the one revision that may go on in the next fragment; that bounds it by the largest transaction. */
+/**
+ * Holds back the events of the one revision that may continue in the next fragment. The largest transaction therefore
+ * bounds its memory.
+ */
 export class Fragments {
   #held: Events = [];
 
-  /** What can be handed out after this answer of the server; undefined while its only revision may go on. */
+  /**
+   * Returns the complete revisions after this response, or undefined if the only revision so far may still continue.
+   */
   take(answer: WatchResponse): WatchResponse | undefined {
     const events = this.#held.length === 0 ? answer.events : [...this.#held, ...answer.events];
     if (!answer.fragment) {

@@ -1,4 +1,4 @@
-/** The request that creates a watch, and the error for one that the server ended. */
+/** Builds the request that creates a watch, and the error for a watch that the server has cancelled. */
 import {
   WatchCreateRequest,
   WatchCreateRequest_FilterType,
@@ -35,7 +35,7 @@ function filters(only: WatchOptions['only']): WatchCreateRequest_FilterType[] {
   }
 }
 
-/** Why the server ended the watch; `cause` where that is an error of calls, too. */
+/** Returns the error for a watch that the server has cancelled. `cause` is the result of `causeOfCancel`. */
 export function cancelled(answer: WatchResponse, cause: KvError | undefined): KvError {
   if (answer.compactRevision > 0n) {
     const message = `the watched revision is gone: history begins at ${answer.compactRevision}`;

@@ -1,4 +1,7 @@
-/** One watch over as many streams as it takes: every event once, in order of revision, none lost (invariant C3). */
+/**
+ * Resumes a watch on new streams, so that it yields every event once and in order of revision (invariant C3 in
+ * DESIGN.md).
+ */
 import type { WatchCreateRequest, WatchResponse } from '@kv/proto/watch';
 import { KvError } from '../calls/errors.js';
 import type { RawClient, StreamClient } from '../calls/raw.js';
@@ -7,10 +10,10 @@ import type { OpenLink, WatchLink } from './link.js';
 import { Fragments, nextRevision } from './position.js';
 import { confirmRevision, isRestored } from './restored.js';
 
-/** Pauses between attempts to open the stream again: doubling from the first to the last, each by a random part shorter; milliseconds. */
+/** The delay before a stream is reopened doubles from the first value to the last. Jitter shortens it by up to half. */
 const RESUME_FIRST_MS = 25;
 const RESUME_LAST_MS = 2_000;
-/** Tokens that a watch asks for in a row. */
+/** The limit on consecutive token renewals of one watch. */
 const RENEWALS_MAX = 3;
 
 export interface MessageWatchSettings {
@@ -20,16 +23,19 @@ export interface MessageWatchSettings {
   readonly seenRevision?: bigint;
   /** Awaited each time that the watch has resumed on a new stream. What it throws ends the watch. */
   readonly onResumed?: () => void | Promise<void>;
-  /** Told each time that the server has made the watch, with its revision at that moment. */
+  /** Called each time that the server has created the watch, with the server's current revision. */
   readonly onCreated?: (revision: bigint) => void;
 }
 
-/** Watches as messages; `requestProgress` asks the server to tell how far the watch is. */
+/** A watch that yields protobuf messages. `requestProgress` asks the server for a progress notification. */
 export interface MessageWatch extends AsyncIterable<WatchResponse> {
   requestProgress(): void;
 }
 
-/** The answers to one watch; `open` gives it a stream, or a part of one, as often as it needs another. */
+/**
+ * Yields the responses of one watch. It calls `open` for a link to a stream at the start, and again whenever the link
+ * breaks.
+ */
 export function resumedWatch(
   raw: StreamClient,
   open: OpenLink,
@@ -55,7 +61,7 @@ class ResumedWatch {
   #seenRevision: bigint;
   readonly #open: OpenLink;
   #link: WatchLink | undefined;
-  /** The call of the last link, also when it is over. */
+  /** The call of the last link, which is kept after that link has ended. */
   #call: object | undefined;
   #pauseMs = 0;
   #renewals = 0;
@@ -94,7 +100,7 @@ class ResumedWatch {
     }
   }
 
-  /** True when the server ended the watch; otherwise another stream is to go on. */
+  /** Returns true if the server has cancelled the watch, and false if it must resume on another stream. */
   async *#answersOfOneLink(): AsyncGenerator<WatchResponse, boolean, undefined> {
     this.#call = undefined;
     const request = { ...this.#request, startRevision: this.#startRevision };
@@ -143,12 +149,16 @@ class ResumedWatch {
     await confirmRevision({ call }, this.#request.key, needed, this.#settings.signal);
   }
 
-  /** Another stream may do better: not when the caller stopped, nor when the server refuses or has no leader (etcd client/v3/watch.go). */
+  /**
+   * Returns whether to resume. As in etcd's client/v3/watch.go, the watch ends if the caller has stopped it, or the
+   * server refuses it or has no leader.
+   */
   async #mayResume(error: unknown): Promise<boolean> {
     if (this.#raw.isClosed || !(error instanceof KvError) || error.code === 'noLeader')
       return false;
     if (this.#isInCallback || isRestored(error)) return false;
-    // At the start a mistake is told, as calls do; later somebody may mend it while we wait.
+    // Before the watch is created, a configuration error is reported as for any call. Later, an operator may fix it
+    // while the watch waits.
     if (isMistakenSetting(error)) return this.#wasCreated;
     if (isPassing(error)) return true;
     if (this.#renewals >= RENEWALS_MAX) return false;
@@ -157,7 +167,10 @@ class ResumedWatch {
   }
 }
 
-/** Why the server did not make the watch, as the error that a call would have ended with: `rpc error: code = … desc = …`. */
+/**
+ * Returns the reason why the server refused to create the watch. The server sends it in the form
+ * `rpc error: code = … desc = …`.
+ */
 export function refusalOf(answer: WatchResponse): KvError {
   const details = / desc = (.*)$/s.exec(answer.cancelReason)?.[1] ?? answer.cancelReason;
   return new KvError('watchCanceled', details, { outcome: 'definite', details });

@@ -1,25 +1,28 @@
-/** The streams on which a client's watches are: a few, at different members where there are several. */
+/** Spreads a client's watches over a few shared streams, which go to different members if there are several. */
 import type { WatchCreateRequest } from '@kv/proto/watch';
 import type { RawClient } from '../calls/raw.js';
 import { openLink, type LinkSettings, type OpenLink, type WatchLink } from './link.js';
 import { SharedStream } from './shared-stream.js';
 
-/** On one stream. */
+/** The maximum number of watches on one stream. */
 const WATCHES_MAX = 1_000;
-/** So many streams are opened before any gets a second watch, if there are as many endpoints. */
+/** This many streams are opened before any gets a second watch, if there are that many endpoints. */
 const SPREAD_MAX = 3;
-/** Longest waits for the answer to a creation: doubling from the first to the last while none comes, milliseconds. */
+/**
+ * The time limit for the response to a create request. It doubles from the first value to the last while no response
+ * arrives.
+ */
 const PATIENCE_FIRST_MS = 1_000;
 const PATIENCE_LAST_MS = 16_000;
 
 class SharedLinks {
   readonly #raw: RawClient;
-  /** With and without the wish for a leader. */
+  /** The streams with and without `requireLeader`. */
   readonly #streams = new Map<boolean, Set<SharedStream>>([
     [true, new Set()],
     [false, new Set()],
   ]);
-  /** Whether the server can tell watches on one stream apart. */
+  /** Whether the server accepts watch IDs that the client chooses, which sharing a stream requires. */
   #isPossible = true;
   #patienceMs = PATIENCE_FIRST_MS;
 
@@ -62,7 +65,7 @@ class SharedLinks {
 
 const linksOf = new WeakMap<RawClient, SharedLinks>();
 
-/** How watches of this client get their parts of its streams. */
+/** Returns the function that places a watch on one of this client's shared streams. */
 export function sharedLinks(raw: RawClient): OpenLink {
   const links = linksOf.get(raw) ?? new SharedLinks(raw);
   linksOf.set(raw, links);

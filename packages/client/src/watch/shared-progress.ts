@@ -1,12 +1,13 @@
 /**
- * Progress on a stream that carries many watches. The server answers for the whole stream, and only while each watch on it has everything and has begun:
- * otherwise it says nothing, so we ask until those who want to know have been told.
+ * Progress notifications on a stream that carries many watches. The server sends one for the whole stream, and only if
+ * every watch on it has started and caught up. Otherwise it ignores the request, so the client repeats it until each
+ * watch that asked has been notified.
  */
 import type { WatchResponse } from '@kv/proto/watch';
 import type { Clock, Timer } from '../calls/clock.js';
 import type { Lane } from './lane.js';
 
-/** Before asking again; doubling from the first to the last, milliseconds. */
+/** The delay before a request is repeated doubles from the first value to the last. */
 const ASK_AGAIN_FIRST_MS = 100;
 const ASK_AGAIN_LAST_MS = 1_000;
 
@@ -14,7 +15,7 @@ export class SharedProgress {
   readonly #clock: Clock;
   readonly #ask: () => void;
   readonly #wanting = new Set<Lane>();
-  /** When each request was sent for which an answer may still come. */
+  /** The send times of the requests that may still get a response. */
   #askedAtMs: number[] = [];
   #timer: Timer | undefined;
   #pauseMs = ASK_AGAIN_FIRST_MS;
@@ -44,7 +45,7 @@ export class SharedProgress {
 
   #askNow(): void {
     const nowMs = this.#clock.monotonicMs();
-    // The server was silent to older ones.
+    // The server has ignored the older requests.
     this.#askedAtMs = this.#askedAtMs.filter((atMs) => nowMs - atMs < 2 * ASK_AGAIN_LAST_MS);
     this.#askedAtMs.push(nowMs);
     this.#ask();
@@ -55,14 +56,15 @@ export class SharedProgress {
     });
   }
 
-  /** The server has told this stream everything up to the revision of the answer. */
+  /** Handles a progress notification, which means that the stream has received all events up to its revision. */
   answered(answer: WatchResponse): void {
     const revision = answer.header?.revision ?? 0n;
     const askedAtMs = this.#askedAtMs.shift() ?? -Infinity;
     for (const lane of this.#wanting) {
       const { made, askedFrom } = lane;
       if (made === undefined) continue;
-      // The answer may be older than the watch: etcd may let the one to the creation overtake it. Then it says nothing of the watch's history.
+      // The notification may be older than the watch, because etcd can send the creation response ahead of it. It then
+      // says nothing about the history that this watch still has to receive.
       const isOwed = askedFrom > 0n && askedFrom <= made.revision;
       if (isOwed && revision <= made.revision && askedAtMs < made.atMs) continue;
       this.#wanting.delete(lane);

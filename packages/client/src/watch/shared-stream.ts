@@ -1,8 +1,9 @@
 /**
- * One `Watch` call with many watches of a client.
+ * One `Watch` stream that carries many watches of a client.
  *
- * They are told apart by identifiers that we choose. A server that gives others (etcd before 3.4, its grpc-proxy) says in no order whose each is: so the
- * first watch is made alone, and where its identifier is not ours it keeps the stream for itself, while the others go elsewhere.
+ * The client chooses the watch IDs. A server that assigns its own (etcd before 3.4, and its grpc-proxy) may confirm
+ * watches in any order, so its IDs cannot be matched to the requests. The first watch is therefore created alone. If it
+ * gets another ID than it asked for, it keeps the stream for itself, and the other watches move to other streams.
  */
 import {
   WatchRequest,
@@ -18,44 +19,47 @@ import { progressRequest, type LinkSettings, type OpenLink } from './link.js';
 import { refusalOf } from './resumed.js';
 import { SharedProgress } from './shared-progress.js';
 
-/** Above what servers count from by themselves. */
+/** This is above the first IDs that a server assigns itself, so the two cannot be confused. */
 const FIRST_WATCH_ID = 1_000n;
-/** For the whole stream. */
+/** The watch ID of a response that applies to the whole stream. */
 const STREAM_WIDE = -1n;
 
 export interface SharedStreamOptions {
   readonly raw: StreamClient;
   readonly requireLeader: boolean;
-  /** A stream for one watch alone. */
+  /** Opens a stream for one watch alone. */
   readonly openLink: OpenLink;
-  /** The server gives identifiers of its own. */
+  /** Called if the server assigns its own watch IDs. */
   readonly onOwnIds: () => void;
-  /** How long to wait for the answer to a creation; told whether it came in time. */
+  /** The time limit for the response to a create request. `onPatience` is told whether the response came in time. */
   readonly patienceMs: () => number;
   readonly onPatience: (wasAnswered: boolean) => void;
-  /** Takes no watches any more. */
+  /** Called when the stream accepts no more watches. */
   readonly onClosed: (stream: SharedStream) => void;
 }
 
 export class SharedStream implements LaneOwner {
   readonly #options: SharedStreamOptions;
   readonly #lanes = new Set<Lane>();
-  /** Asked for at the server, by identifier; and in order, as it answers, those that it has not answered. */
+  /**
+   * The watches that were requested from the server, by ID. `#unanswered` has those that it has not confirmed yet, in
+   * order of their requests.
+   */
   readonly #byId = new Map<bigint, Lane>();
   readonly #unanswered: Lane[] = [];
-  /** Those that wait until the first was made. */
+  /** The watches that wait until the first one has been created. */
   #waiting: Lane[] = [];
   readonly #abort = new AbortController();
   readonly #progress: SharedProgress;
   call: MessageStream<WatchRequest, WatchResponse> | undefined;
   #takesIds = false;
   #isClosed = false;
-  /** Runs while a creation is not answered. */
+  /** Runs while a create request has no response. */
   #silence: Timer | undefined;
-  /** A watch that is only made for the answer to its creation. */
+  /** A watch that is created only to learn the current revision from the response. */
   #scout: Lane | undefined;
   #lastId = FIRST_WATCH_ID;
-  /** The newest that an answer has named. */
+  /** The highest revision in any response so far. */
   #revision = 0n;
 
   constructor(options: SharedStreamOptions) {
@@ -83,7 +87,7 @@ export class SharedStream implements LaneOwner {
     return lane;
   }
 
-  /** Ends with the call; never rejects. */
+  /** Reads the stream until it ends. Never rejects. */
   async #run(): Promise<void> {
     const { raw, requireLeader } = this.#options;
     let reason: unknown;
@@ -132,7 +136,10 @@ export class SharedStream implements LaneOwner {
     });
   }
 
-  /** The connection may be dead, or its member hang. New watches, and those that were never made, do better elsewhere. */
+  /**
+   * The connection may be dead, or its member may hang. New watches, and those that were never created, move to another
+   * stream.
+   */
   #giveWay(): void {
     this.#options.onPatience(false);
     this.#close();
@@ -182,19 +189,20 @@ export class SharedStream implements LaneOwner {
       this.#unmake(lane);
       if (lane === this.#scout) this.#beginAll();
     } else if (answer.canceled) {
-      // The token with which the stream was opened is no longer good for new watches.
+      // The token with which the stream was opened is no longer valid for new watches.
       if (isRenewable(refusalOf(answer).details)) this.#close();
       this.#ended(lane, answer);
     } else {
       lane.made = { atMs: this.#options.raw.clock.monotonicMs(), revision };
       lane.push(answer);
-      // One that begins in the future would keep the server from telling any progress.
+      // A watch that starts at a future revision would keep the server from sending progress notifications on this
+      // stream.
       if (at >= 0 && lane.next > revision + 1n) this.#moveOut(lane);
     }
     this.#makeWaiting();
   }
 
-  /** The server has other identifiers: one watch is all that this stream can carry. */
+  /** The server assigns its own IDs, so this stream can carry only this one watch. */
   #keepFor(lane: Lane, watchId: bigint): void {
     this.#byId.delete(lane.watchId);
     lane.watchId = watchId;
@@ -216,7 +224,7 @@ export class SharedStream implements LaneOwner {
     this.leave(lane);
   }
 
-  /** To a stream of its own. */
+  /** Moves the watch to a stream of its own. */
   #moveOut(lane: Lane): void {
     const request = { ...lane.request, startRevision: lane.next };
     lane.goOn(Promise.resolve(this.#options.openLink(request, lane.settings)));
@@ -232,7 +240,7 @@ export class SharedStream implements LaneOwner {
     this.#end();
   }
 
-  /** Nobody watches any more. */
+  /** Ends the stream after its last watch has left. */
   #end(): void {
     this.#close();
     if (this.call === undefined) this.#abort.abort(new Error('the watch is over'));
@@ -244,8 +252,9 @@ export class SharedStream implements LaneOwner {
   }
 
   /**
-   * A watch from the revision after the newest, as after a list, begins with the next write, and until then the server tells no progress. Whether there are
-   * such shows the answer to a creation: it names the newest revision.
+   * A watch from the revision after the current one, as after a listing, starts only with the next write. Until then
+   * the server sends no progress notifications. To find such watches, this creates a throwaway watch, whose response
+   * has the current revision.
    */
   #lookForLateOnes(): void {
     if (this.#scout !== undefined || !this.#takesIds || !this.#mayBeLate().next().value) return;
@@ -261,7 +270,7 @@ export class SharedStream implements LaneOwner {
     }
   }
 
-  /** Makes them again from one revision earlier; what they have had already is left out. */
+  /** Recreates those watches one revision earlier. Their buffers drop the events that they have already seen. */
   #beginAll(): void {
     this.#scout = undefined;
     for (const lane of this.#mayBeLate()) {
@@ -271,7 +280,10 @@ export class SharedStream implements LaneOwner {
   }
 }
 
-/** Whether history begins behind what was asked for, and not behind what the reader lacks. */
+/**
+ * Whether the compaction has removed only the extra revision that `#beginAll` requested, and nothing that the reader
+ * still needs.
+ */
 function isAhead({ askedFrom, next }: Lane, { compactRevision }: WatchResponse): boolean {
   return askedFrom < next && compactRevision <= next;
 }

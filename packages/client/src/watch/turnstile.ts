@@ -1,19 +1,22 @@
 /**
- * Lets only so many watches of a client open their streams at a time. After a restart of a proxy all come back at once, and a proxy that makes a
- * connection for each would keep every other call waiting behind them.
+ * Limits how many watches of a client open their streams at the same time. After a proxy restarts, all of them
+ * reconnect at once. A proxy that opens a connection for each would keep every other call waiting behind them.
  */
 import type { Clock } from '../calls/clock.js';
 
-/** Streams that have been opened and not answered yet. */
+/** The limit on streams that are open but have had no response yet. */
 const OPENING_MAX = 64;
-/** One that is not answered for so long makes room for others: its member may hang. Milliseconds. */
+/** A stream without a response after this time no longer counts, because its member may hang. */
 const ANSWER_MS_MAX = 1_000;
 
 class Turnstile {
   #inside = 0;
   readonly #waiting: (() => void)[] = [];
 
-  /** Resolves with what must be called when the stream is answered, or over; more often does no harm. */
+  /**
+   * Waits for a free slot. Call the returned function when the stream has had a response or has ended. Further calls do
+   * nothing.
+   */
   async enter(clock: Clock): Promise<() => void> {
     if (this.#inside < OPENING_MAX) this.#inside += 1;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
@@ -33,7 +36,7 @@ class Turnstile {
 
 const turnstiles = new WeakMap<object, Turnstile>();
 
-/** The one of a client. */
+/** Returns the client's turnstile. */
 export function turnstileOf(client: object): Turnstile {
   const known = turnstiles.get(client);
   if (known !== undefined) return known;

@@ -1,4 +1,7 @@
-/** Watches for people: events in batches of whole revisions, on top of `resumed.ts`, which does the resuming. */
+/**
+ * The watches that applications use. They yield batches of complete revisions, and rely on `resumed.ts` to survive
+ * broken streams.
+ */
 import { kvService, RangeRequest, type RangeResponse } from '@kv/proto/kv';
 import { Event_EventType, type WatchResponse } from '@kv/proto/watch';
 import { checked } from '../calls/call-options.js';
@@ -21,17 +24,25 @@ import { cancelled, watchRequest } from './request.js';
 import { resumedWatch, type MessageWatch } from './resumed.js';
 import { sharedLinks } from './shared-links.js';
 
+/** Options of `listThenWatch`, which also apply to `watch`. */
 export interface ListThenWatchOptions {
+  /** If true, each event has the key's previous pair. Default false. */
   readonly prevKv?: boolean;
-  /** Only puts, or only deletes. */
+  /** Yields only put events, or only delete events. By default it yields both. */
   readonly only?: 'put' | 'delete';
-  /** Also yield batches without events, now and then, that tell how far the watch is. */
+  /**
+   * If true, an idle watch periodically yields a batch without events, which reports its current revision. Default
+   * false.
+   */
   readonly progressNotify?: boolean;
-  /** The watch ends with `noLeader` when its member loses the cluster. */
+  /**
+   * If true, the watch fails with `noLeader` when its member has no leader, instead of waiting silently. Default false.
+   */
   readonly requireLeader?: boolean;
   /**
-   * When the history that the watch needs is gone, after a compaction or a restore: `throw` ends it with `compacted`; `relist` yields all pairs as they are now (a batch of
-   * type `list`) and goes on from there. Default: `throw` for `watch`, `relist` for `listThenWatch`.
+   * What happens if a compaction or a restore has removed the history that the watch needs. With `throw`, the watch
+   * fails with `compacted`. With `relist`, it yields the current pairs as a batch of type `list`, and continues from
+   * there. The default is `throw` for `watch`, and `relist` for `listThenWatch`.
    */
   readonly onCompacted?: 'throw' | 'relist';
   /**
@@ -39,11 +50,13 @@ export interface ListThenWatchOptions {
    * already passed the revision of the watch looks like any other, so this is the place to compare what was read with the store.
    */
   readonly onResumed?: () => void | Promise<void>;
+  /** Ends the watch, whose loop then throws the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
+/** Options of `watch`. */
 export interface WatchOptions extends ListThenWatchOptions {
-  /** First revision of interest; default: what comes after the watch was created. */
+  /** The first revision whose events the watch yields. By default it yields the changes after its creation. */
   readonly startRevision?: number;
   /**
    * Resumes after a revision that the caller has seen, such as that of a read or of the last batch. It is `startRevision - 1`, except that the watch
@@ -52,25 +65,30 @@ export interface WatchOptions extends ListThenWatchOptions {
   readonly afterRevision?: number;
 }
 
+/** One change of one key. */
 export interface WatchEvent<Value = Uint8Array> {
   readonly type: 'put' | 'delete';
-  /** Whether the put made a new key. */
+  /** Whether this is a put that created the key. */
   readonly isCreate: boolean;
-  /** Of a deleted key: the key and the revision of the deletion. */
+  /**
+   * The pair after the change. In a delete event, it has only the key and, as `modRevision`, the revision of the
+   * deletion.
+   */
   readonly kv: KeyValue<Value>;
+  /** The pair before the change, if the key existed and the watch has the option `prevKv`. */
   readonly prevKv: KeyValue<Value> | undefined;
 }
 
-/** Whole revisions: no revision is spread over two batches. */
+/** The events of one or more complete revisions. A revision is never split over two batches. */
 export interface WatchBatch<Value = Uint8Array> {
   readonly type: 'events';
-  /** Everything up to here has been yielded. */
+  /** The watch has yielded all events up to this revision. Pass it as `afterRevision` to continue in a new watch. */
   readonly revision: number;
-  /** In order. None: the batch only tells how far the watch is. */
+  /** The events in order. A batch without events is a progress notification. */
   readonly events: readonly WatchEvent<Value>[];
 }
 
-/** All pairs at a revision: what was known before is to be forgotten. */
+/** All selected pairs at one revision. They replace everything that the watch has yielded before. */
 export interface ListBatch<Value = Uint8Array> {
   readonly type: 'list';
   readonly revision: number;
@@ -78,20 +96,23 @@ export interface ListBatch<Value = Uint8Array> {
 }
 
 interface Start {
-  /** Whether the pairs are to be read first. */
+  /** Whether the watch lists the pairs first. */
   readonly list: boolean;
   readonly onCompacted: 'throw' | 'relist';
 }
 
-/** Why `next` ends when the watch was closed by `close`. */
+/** The abort reason of a watch that was ended by `close`. */
 class WatchClosed extends Error {
   override readonly name: string = 'WatchClosed';
 }
 
 /**
- * A running watch. It begins when it is made: what this client writes afterwards it will see. What the reader does not take the server keeps:
- * nothing is read ahead but some 256 KiB and what the transport's window holds. When the client closes, a loop over the watch is over, and a `next` that
- * was called by hand rejects with `closed`.
+ * A running watch; iterate over it with `for await`. It starts when it is created, not when the loop begins, so it sees
+ * every later write of this client.
+ *
+ * A slow reader causes backpressure: the client buffers about 256 KiB in addition to the transport's flow-control
+ * window, and the server holds back the rest. When the client closes, a loop over the watch ends, whereas a direct call
+ * of `next` rejects with `closed`.
  */
 export class Watch<Batch>
   implements AsyncIterableIterator<Batch, void, undefined>, AsyncDisposable
@@ -100,10 +121,10 @@ export class Watch<Batch>
   readonly #stop: AbortController;
   readonly #source: WatchSource<unknown>;
   readonly #raw: RawClient;
-  /** Asked for before a reader came. */
+  /** The first batch, which is requested before the reader asks for it. */
   #early: Promise<IteratorResult<Batch, void>> | undefined;
   #isOver = false;
-  /** Whether closing the client ends it in peace: not one that was made afterwards. */
+  /** Whether the watch was created on a closed client. Its loop then throws `closed` instead of ending quietly. */
   readonly #isMistake: boolean;
   #isLoop = false;
 
@@ -171,7 +192,7 @@ export class Watch<Batch>
     this.#early.catch(() => undefined); // Reported by `next` and `created`.
   }
 
-  /** The next batch. Calls may overlap; they are answered in order. */
+  /** Resolves with the next batch. Concurrent calls are resolved in order. */
   async next(): Promise<IteratorResult<Batch, void>> {
     const early = this.#early;
     this.#early = undefined;
@@ -197,9 +218,12 @@ export class Watch<Batch>
   }
 
   /**
-   * Resolves when the server has made the watch (or answered the first list), with the revision at which it begins: every later change will be yielded. Rejects
-   * with what ended the watch before, or at the limits; the watch goes on then. Without `timeoutMs`, the only limit is the client's
-   * `firstConnectionTimeoutMs`, which applies while it has never been connected.
+   * Resolves when the server has created the watch, or when the first listing has arrived. The result is the store's
+   * revision at that moment.
+   *
+   * It rejects if the watch ends first. It also rejects if `limits` end the wait, and the watch then keeps running.
+   * Without `timeoutMs`, the only limit is the client's `firstConnectionTimeoutMs`, which applies while it has never
+   * been connected.
    */
   async created(limits: WaitLimits = {}): Promise<number> {
     const { signal, timeoutMs = Infinity } = checked(limits, 'wait');
@@ -215,12 +239,12 @@ export class Watch<Batch>
     }
   }
 
-  /** Asks the server to tell how far the watch is: a batch without events follows, if the watch is up to date. */
+  /** Asks the server for a progress notification. If the watch is up to date, a batch without events follows. */
   requestProgress(): void {
     this.#source.requestProgress();
   }
 
-  /** Ends the watch at the server; a `next` under way ends with `done`. Idempotent. */
+  /** Cancels the watch at the server. A pending `next` resolves with `done`. It is safe to call this again. */
   async close(): Promise<void> {
     this.#stop.abort(new WatchClosed('the watch is closed'));
     this.#early = undefined;
@@ -248,7 +272,7 @@ export class Watch<Batch>
   }
 }
 
-/** Where batches come from: lists and events in turn. */
+/** Produces the batches of a watch, by listing and by watching. */
 class WatchSource<Value> {
   readonly #raw: RawClient;
   readonly #scope: Scope<Value, never>;
@@ -281,7 +305,7 @@ class WatchSource<Value> {
       this.#tellCreated = resolve;
       this.#failCreated = reject;
     });
-    this.created.catch(() => undefined); // Who never asked need not hear.
+    this.created.catch(() => undefined); // A caller that never awaits `created` must not get an unhandled rejection.
   }
 
   end(reason: unknown): void {
@@ -356,7 +380,8 @@ class WatchSource<Value> {
       }
       return { type: 'list', revision, kvs };
     };
-    // Again when it was compacted while it was read, or the connections are down: a watch would wait, too.
+    // The listing is retried after a compaction or a lost connection, because a watch would also wait through an
+    // outage.
     return patiently(attempt, signal, this.#raw);
   }
 
@@ -408,7 +433,8 @@ class WatchSource<Value> {
         prevKv: prevKv === undefined ? undefined : this.#scope.kvFromWire(prevKv),
       };
     });
-    // The header of events may be ahead of them; that of progress is not.
+    // The header of a response with events may be ahead of them. Only in a progress notification is it the position of
+    // the watch.
     const last = events[events.length - 1]?.kv.modRevision;
     const revision = last ?? counterFromWire('revision', answer.header?.revision ?? 0n);
     return { type: 'events', revision, events };
