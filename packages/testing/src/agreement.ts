@@ -1,8 +1,11 @@
-/** Whom a majority of a test cluster takes for its leader, and what stands in the way when there is nobody. */
+/** Finds the leader of a test cluster, and describes the members for the error if there is none. */
 import type { TestNetwork } from './network/test-network.js';
 import type { TestMember } from './test-member.js';
 
-/** The member that all members of a majority that reach each other call their leader; undefined while there is none. */
+/**
+ * Returns the member that reaches a majority, and that all members it reaches regard as their leader, or undefined if
+ * there is none.
+ */
 export function findLeader(
   members: readonly TestMember[],
   network: TestNetwork,
@@ -15,7 +18,7 @@ export function findLeader(
   });
 }
 
-/** `m1 is down, m2 runs, m3 is paused; cut off: m2 from m3`. */
+/** Returns a text such as `m1 is down, m2 runs, m3 is paused; cut off: m2 from m3`. */
 export function describeMembers(members: readonly TestMember[], network: TestNetwork): string {
   const states = members.map(({ name, state }) =>
     state === 'running' ? `${name} runs` : `${name} is ${state}`,
@@ -31,7 +34,7 @@ export function describeMembers(members: readonly TestMember[], network: TestNet
   );
 }
 
-/** The members that run and that this one reaches, with itself; nobody when it does not run. */
+/** Returns the running members that `from` can reach, including itself. The list is empty if `from` is not running. */
 function reachedFrom(
   from: TestMember,
   members: readonly TestMember[],

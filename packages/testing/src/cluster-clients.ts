@@ -1,4 +1,4 @@
-/** The clients of a test cluster: each is a process of its own, with its clock, and is closed with the cluster. */
+/** The clients of a test cluster. Each is a simulated process with its own clock, and is closed with the cluster. */
 import { Client, type ClientOptions } from '@kv/client';
 import type { VirtualClock } from './clock/virtual-clock.js';
 import { TestClusterError } from './errors.js';
@@ -6,15 +6,16 @@ import type { MemberName } from './options.js';
 import type { TestMember } from './test-member.js';
 import { ClientSite } from './transport/client-site.js';
 
+/** Options of `TestCluster.client`: those of `Client.open`, except for the ones that the cluster supplies. */
 export interface TestClientOptions extends Omit<
   ClientOptions,
   'endpoints' | 'transport' | 'clock' | 'tls'
 > {
-  /** The members that this client knows. Default: all. */
+  /** The members that the client uses as endpoints. Default: all. */
   readonly members?: readonly MemberName[];
 }
 
-/** Where a client finds the cluster: for programs that open their clients themselves. */
+/** The options that connect a `Client.open` of your own to a test cluster. See `TestCluster.connection`. */
 export type Connection = Required<Pick<ClientOptions, 'transport' | 'clock'>> & {
   readonly endpoints: readonly string[];
 };
@@ -22,7 +23,7 @@ export type Connection = Required<Pick<ClientOptions, 'transport' | 'clock'>> & 
 export class ClusterClients {
   readonly #clock: VirtualClock;
   readonly #members: readonly TestMember[];
-  /** Whether time passes for calls by itself. */
+  /** Whether time advances automatically for pending calls. */
   readonly #drives: boolean;
   readonly #sites = new Map<Client, ClientSite>();
   readonly #undrive = new Map<ClientSite, () => void>();
@@ -58,7 +59,10 @@ export class ClusterClients {
     return client;
   }
 
-  /** A test for each of a thousand clients must not ask each of them whether time should pass. */
+  /**
+   * Drops closed clients. Otherwise a suite with a thousand tests would ask a thousand clients at each step whether
+   * time should advance.
+   */
   #forgetClosed(): void {
     for (const [client, site] of this.#sites) {
       if (!client.raw.isClosed) continue;
@@ -72,7 +76,7 @@ export class ClusterClients {
     return this.#members.filter((member) => member.name === name).map((m) => m.inProcess.endpoint);
   }
 
-  /** Throws for a client that is not of this cluster. */
+  /** Throws if the client does not belong to this cluster. */
   siteOf(client: Client): ClientSite {
     const site = this.#sites.get(client);
     if (site !== undefined) return site;

@@ -2,10 +2,13 @@
 import type { MemberName } from './options.js';
 import type { MemberImage } from './test-member.js';
 
-/** What the disks of all members held. For the cluster that it was taken from, or for another one with as many members. */
+/**
+ * The contents of all members' disks, from `TestCluster.snapshot`. It can be restored into the same cluster, or into
+ * another with the same number of members.
+ */
 export class ClusterSnapshot {
   readonly members: readonly MemberName[];
-  /** By member, in their order. */
+  /** The disk contents of each member, in the order of `members`. */
   readonly images: readonly MemberImage[];
 
   constructor(members: readonly MemberName[], images: readonly MemberImage[]) {

@@ -1,7 +1,10 @@
-/** Lengths of time as people write them: `'10m'`, `'1h30m'`, `'250ms'`, or a number of milliseconds. */
+/** Parses durations such as `'10m'`, `'1h30m'` and `'250ms'`. */
 import { TestClusterError } from './errors.js';
 
-/** Text of numbers with units (`ms`, `s`, `m`, `h`, `d`), the larger first; or milliseconds. */
+/**
+ * A number of milliseconds, or a text such as `'250ms'`, `'10m'` or `'1h30m'`. The units are `d`, `h`, `m`, `s` and
+ * `ms`, and larger units come first.
+ */
 export type Duration = number | string;
 
 const UNIT_MS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const;
@@ -10,7 +13,10 @@ const ORDER: readonly Unit[] = ['d', 'h', 'm', 's', 'ms'];
 
 const PART = /(\d+(?:\.\d+)?)(ms|[dhms])/y;
 
-/** Whole milliseconds, rounded up; not negative. Throws `TestClusterError` of code `invalidDuration`. */
+/**
+ * Converts a duration to milliseconds, rounded up. Throws a `TestClusterError` with the code `invalidDuration` if it is
+ * negative or malformed.
+ */
 export function millisecondsOf(duration: Duration): number {
   const ms = typeof duration === 'number' ? duration : parse(duration);
   if (Number.isFinite(ms) && ms >= 0 && ms <= Number.MAX_SAFE_INTEGER) return Math.ceil(ms);

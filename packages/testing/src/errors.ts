@@ -1,36 +1,42 @@
-/** What goes wrong in the use of a test cluster: one class, each with what to do about it. */
+/** The errors of a test cluster. Each has a remedy. */
 import { brandError, CodedError } from '@kv/wire';
 
+/** Every value of `TestClusterError.code`. */
 export type TestClusterErrorCode =
-  /** An option makes no sense. */
+  /** An option is invalid. */
   | 'invalidOption'
-  /** A duration is no such thing. */
+  /** A duration is negative or malformed. */
   | 'invalidDuration'
-  /** No member has this name, or no client of this cluster is this one. */
+  /** No member has this name, or the client does not belong to this cluster. */
   | 'unknown'
-  /** The member runs, or does not run, against what the step needs. */
+  /** The operation needs a running member and this one is down, or the other way round. */
   | 'wrongState'
   /** No majority agreed on a leader within the time given. */
   | 'noLeader'
-  /** What was waited for did not come within the (virtual) time given. */
+  /** The awaited promise did not settle within the given virtual time. */
   | 'timeout'
-  /** A snapshot of a cluster with other members. */
+  /** The snapshot is from a cluster with another number of members. */
   | 'foreignSnapshot'
-  /** A member stopped by itself: a bug in the store, or a disk that a test broke. */
+  /** A member has exited unexpectedly, because of a bug in the store or a disk that the test has damaged. */
   | 'memberFailed'
   /** The cluster was closed. */
   | 'closed';
 
+/** Options of the `TestClusterError` constructor. */
 export interface TestClusterErrorOptions extends ErrorOptions {
   readonly remedy: string;
 }
 
-/** Recognised across duplicate installs of this package. Match by `code`; the message ends with the remedy. */
+/**
+ * The error that a `TestCluster` throws. Distinguish cases by `code`. The message ends with the remedy. `instanceof`
+ * also works across duplicate installs of this package.
+ */
 export class TestClusterError extends CodedError<TestClusterErrorCode> {
   static {
     brandError(this, '@kv/testing.TestClusterError');
   }
 
+  /** What to do about the error. */
   readonly remedy: string;
 
   constructor(code: TestClusterErrorCode, problem: string, options: TestClusterErrorOptions) {

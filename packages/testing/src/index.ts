@@ -1,4 +1,4 @@
-/** A real cluster inside the test process: in memory, on a clock that the test turns. */
+/** A real cluster inside the test process. It runs in memory, on a virtual clock that the test controls. */
 export { createTestCluster, TestCluster } from './test-cluster.js';
 export { ClusterSnapshot } from './cluster-snapshot.js';
 export { TestClusterError } from './errors.js';

@@ -1,4 +1,7 @@
-/** A member on a real socket of this machine, for clients in other languages and other processes. Nothing here keeps the process alive. */
+/**
+ * Serves a member on a real loopback socket, for clients in other processes and languages. It does not keep the process
+ * alive.
+ */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { Http2Transport, RpcCode, RpcError } from '@kv/rpc';
 import type { Method, Service, TransportLimits, UnaryCall } from '@kv/rpc';
@@ -12,7 +15,7 @@ import {
 } from './transport/in-process-endpoint.js';
 
 const LIMITS: TransportLimits = Object.freeze({
-  // What is too long is refused by the member's own setting, which is smaller.
+  // The member's own limit is lower, and refuses requests that are too large.
   receiveMessageBytesMax: 64 * 1024 * 1024,
   concurrentStreamsMax: 1000,
   bufferedBytesPerCallMax: 64 * 1024,
@@ -30,7 +33,10 @@ export class Loopback {
   readonly #expectations: Expectations;
   #paused = false;
 
-  /** Takes a free port of 127.0.0.1. `inside`: the member as it is now; it may be restarted later. */
+  /**
+   * Listens on a free port of 127.0.0.1. `inside` is the running member, and supplies the list of services. The member
+   * may be restarted later.
+   */
   static async open(
     inProcess: InProcessEndpoint,
     inside: Inside,
@@ -52,7 +58,7 @@ export class Loopback {
     this.#transport = new Http2Transport({
       services: inside.services.map((service) => this.#delegate(service)),
       limits: LIMITS,
-      // The caller was told; a handler that throws is a bug, and shows in the test.
+      // The caller has already received the error, so the test sees it.
       onHandlerError: () => undefined,
     });
     this.#server = createServer({ noDelay: true }, (socket) => {
@@ -60,7 +66,7 @@ export class Loopback {
     });
   }
 
-  /** `127.0.0.1:41234`. */
+  /** The address, such as `127.0.0.1:41234`. */
   get address(): string {
     const { port } = this.#server.address() as AddressInfo;
     return `127.0.0.1:${port}`;
@@ -70,13 +76,13 @@ export class Loopback {
     return !this.#paused && this.#expectations.wantsTime();
   }
 
-  /** The member is gone: so are the connections to it. */
+  /** Closes all connections, because the member has stopped. */
   cut(): void {
     this.#paused = false;
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** The member hears nothing for now; the system keeps what clients send. */
+  /** Stops reading from the connections. The operating system buffers what clients send meanwhile. */
   pause(): void {
     this.#paused = true;
     for (const socket of this.#sockets) socket.pause();
@@ -106,7 +112,7 @@ export class Loopback {
     if (this.#paused) socket.pause();
   }
 
-  /** The same service of whichever start of the member runs when a call comes. */
+  /** Returns a service that forwards each call to the current incarnation of the member. */
   #delegate({ name, methods }: Service): Service {
     const delegates: Record<string, Method> = {};
     for (const [short, method] of Object.entries(methods)) {
@@ -149,7 +155,7 @@ export class Loopback {
   }
 }
 
-/** A call whose answer is expected: time may pass for it. */
+/** A call whose response is expected, so that virtual time may advance for it. */
 class ExpectedCall implements UnaryCall {
   readonly #inner: UnaryCall;
   readonly #answered: () => void;

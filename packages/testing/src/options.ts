@@ -1,32 +1,39 @@
-/** Options of a test cluster: checked once, defaults filled in, and made into what each member is told. */
+/** Checks the options of a test cluster, and derives the configuration of each member. */
 import { defaultMemberConfig, type Logger, type MemberConfig } from '@kv/server';
 import { TestClusterError } from './errors.js';
 
+/** The name of a member. A cluster of three has the members `m1`, `m2` and `m3`. */
 export type MemberName = 'm1' | 'm2' | 'm3' | 'm4' | 'm5';
+/** The number of members of a test cluster. */
 export type MemberCount = 1 | 2 | 3 | 4 | 5;
 
 const NAMES: readonly MemberName[] = ['m1', 'm2', 'm3', 'm4', 'm5'];
 
+/** Options of `createTestCluster`. */
 export interface TestClusterOptions {
-  /** Default 1. */
+  /** The number of members, from 1 to 5. Default 1. */
   readonly members?: MemberCount;
-  /** Of all chance in the members: the same seed and the same steps give the same elections and ids. A whole number, default 1. */
+  /**
+   * An integer that seeds all randomness in the members. The same seed and the same steps give the same elections and
+   * IDs. Default 1.
+   */
   readonly seed?: number;
   /**
-   * - `onDemand` (default): time stands still until `advance`, or until a call waits for what only time can bring, such as an
-   *   election, its retry or its own time limit; then it passes as far as that takes.
-   * - `manual`: only `advance`, `waitFor` and `leader` let time pass.
+   * When virtual time advances.
+   * - `onDemand` (default): time also advances by itself, as far as needed, while a client's call waits for a timer,
+   *   such as an election, a retry or its own time limit.
+   * - `manual`: a client's call never advances time. Use `advance`, `waitFor` or `leader`.
    */
   readonly time?: 'onDemand' | 'manual';
-  /** Settings of every member, by the names of etcd's flags; the paths are those of a disk of memory. */
+  /** Settings for every member, named after etcd's flags. Paths refer to the member's in-memory disk. */
   readonly config?: Partial<MemberConfig>;
-  /** Told what the members have to say. Default: nobody. */
+  /** Returns the logger for a member. By default the members log nothing. */
   readonly logger?: (member: MemberName) => Logger;
 }
 
 export interface MemberPlan {
   readonly name: MemberName;
-  /** `m1:2379`. */
+  /** The endpoint, such as `m1:2379`. */
   readonly endpoint: string;
   readonly config: MemberConfig;
   readonly seed: number;
@@ -60,7 +67,8 @@ export function planOf(options: TestClusterOptions): ClusterPlan {
       config: {
         ...defaultMemberConfig,
         heartbeatIntervalMs: HEARTBEAT_MS,
-        // Time stands still here until somebody waits for it: watchers would wait for ever.
+        // Watch delivery must not be throttled by a timer: virtual time stands still here, so the watchers would wait
+        // forever.
         watchRestMsMax: 0,
         name,
         dataDir: '/data',
@@ -73,7 +81,10 @@ export function planOf(options: TestClusterOptions): ClusterPlan {
   };
 }
 
-/** Twice the daemon's, with the same election timeout: half as many steps for the same time. */
+/**
+ * This is twice the daemon's interval, so advancing the clock takes half as many steps. The election timeout is the
+ * same.
+ */
 const HEARTBEAT_MS = 200;
 
 const peerUrl = (name: MemberName): string => `http://${name}:2380`;

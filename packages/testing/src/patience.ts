@@ -1,9 +1,11 @@
-/** Waiting in virtual time: time passes as long as somebody waits, and not longer than he said. */
+/** Waits in virtual time. Time advances while the caller waits, up to the caller's limit. */
 import { Actor, type EventTimer } from '@kv/member/testing';
 import type { VirtualClock } from './clock/virtual-clock.js';
 import { TestClusterError } from './errors.js';
 
-/** Lets time pass until the promise settles. Rejects with `TestClusterError` of code `timeout` after `withinMs`. */
+/**
+ * Advances time until the promise settles. Rejects with a `TestClusterError` with the code `timeout` after `withinMs`.
+ */
 export async function waitInTime<T>(
   clock: VirtualClock,
   promise: Promise<T>,
@@ -30,7 +32,10 @@ export async function waitInTime<T>(
   }
 }
 
-/** Lets time pass, step by step, until there is an answer; undefined when there is none within `withinMs`. */
+/**
+ * Advances time in steps of `stepMs` until `look` returns a value. Resolves with undefined if it has none after
+ * `withinMs`.
+ */
 export async function pollInTime<T>(
   clock: VirtualClock,
   look: () => T | undefined,

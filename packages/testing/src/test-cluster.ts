@@ -1,4 +1,4 @@
-/** A cluster of real members inside of this process, and everything that a test does to it. */
+/** A cluster of real members inside this process, with control over its time, its faults and its state. */
 import type { Client } from '@kv/client';
 import { StatusError } from '@kv/client/transport';
 import { RpcCode } from '@kv/rpc';
@@ -17,8 +17,12 @@ import { pollInTime, waitInTime } from './patience.js';
 import { TestMember, memberFailed } from './test-member.js';
 
 /**
- * What a crash leaves of writes that were not synced. After a power cut nothing (`lost`) or some sectors of them (`torn`), and other
- * members miss it after an election timeout; when only the process dies, all (`kept`), and they notice at once.
+ * The kind of a crash, named for what happens to the writes that the member had not synced.
+ * - `lost`: a power failure that loses all of them.
+ * - `torn`: a power failure that leaves some of their sectors on the disk.
+ * - `kept`: only the process dies, so the operating system keeps them.
+ *
+ * The other members notice a dead process at once, and a power failure only after an election timeout.
  */
 export type Unsynced = 'lost' | 'torn' | 'kept';
 
@@ -28,19 +32,39 @@ const POLICIES: Readonly<Record<Unsynced, CrashPolicy>> = {
   kept: 'all',
 };
 
-/** Longer than several elections, each of which failed. */
+/** The default limit of a wait, which is long enough for several failed elections. */
 const PATIENCE_MS = 60_000;
-/** How often it is looked whether there is a leader. */
+/** The interval at which the cluster is checked for a leader. */
 const LOOK_MS = 50;
 
-/** Starts a cluster and waits until every member is ready. Throws `TestClusterError` of code `invalidOption`. */
+/**
+ * Starts a cluster in memory, and resolves when every member is ready. Close it, or declare it with `await using`.
+ *
+ * @throws `TestClusterError` with the code `invalidOption` if an option is invalid.
+ * @example
+ * ```ts
+ * await using cluster = await createTestCluster({ members: 3 });
+ * const client = await cluster.client();
+ * await client.kv.put('session', 'here', { ttlSeconds: 30 });
+ * await cluster.advance('31s');
+ * console.log(await client.kv.find('session')); // undefined
+ * ```
+ */
 export function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   return TestCluster.open(planOf(options));
 }
 
+/**
+ * A cluster of real members that runs in memory and on virtual time. Create it with `createTestCluster`. Its methods
+ * throw a `TestClusterError`, for example with the code `closed` after `close`.
+ */
 export class TestCluster implements AsyncDisposable {
+  /** The names of the members: `m1`, `m2` and so on. */
   readonly members: readonly MemberName[];
-  /** Of the members, for clients inside of this process; `listen` is for others. */
+  /**
+   * The endpoints of the members, which only work together with the transport of `connection`. Use `listen` for real
+   * sockets.
+   */
   readonly endpoints: readonly string[];
   readonly #plan: ClusterPlan;
   readonly #clock = new VirtualClock();
@@ -71,33 +95,40 @@ export class TestCluster implements AsyncDisposable {
     this.#clients = new ClusterClients(this.#clock, this.#members, plan.time === 'onDemand');
   }
 
-  /** Milliseconds of virtual time since the cluster was made. */
+  /** The milliseconds of virtual time since the cluster was created. */
   get nowMs(): number {
     return this.#clock.nowMs;
   }
 
   // Clients.
 
-  /** A client of its own process; closed with the cluster, if not before. Its time limits and renewals run on virtual time. */
+  /**
+   * Opens a client for this cluster. Its time limits and lease renewals run on virtual time. It counts as a process of
+   * its own, so it can be paused, and it is closed with the cluster.
+   */
   async client(options: TestClientOptions = {}): Promise<Client> {
     this.#assertOpen();
     for (const name of options.members ?? []) this.#find(name);
     return this.#clients.open(options);
   }
 
-  /** For programs that open their clients themselves: `Client.open({ ...cluster.connection(), ...own })`. */
+  /**
+   * Returns the options for a program that opens its client itself: `Client.open({ ...cluster.connection(), ...own })`.
+   * The caller must close that client.
+   */
   connection(): Connection {
     this.#assertOpen();
     return this.#clients.connect().connection;
   }
 
   /**
-   * Also takes connections on free ports of 127.0.0.1; resolves with the addresses, in the order of the members. Time limits of
-   * such clients are those of real time.
+   * Makes the members also listen on free ports of 127.0.0.1, for clients in other processes or languages. Resolves
+   * with the addresses, in the order of `members`. The time limits of such clients run on real time. Rejects with
+   * `wrongState` if a member that does not listen yet is down.
    */
   listen(): Promise<readonly string[]> {
     if (this.#closed !== undefined) return Promise.reject(closedError());
-    // One after the other: who asks a second time gets the same addresses.
+    // Calls run one after the other, so that a second call gets the same addresses.
     const listening = this.#listening.then(() => this.#listen());
     this.#listening = listening.then(
       () => undefined,
@@ -108,27 +139,37 @@ export class TestCluster implements AsyncDisposable {
 
   // Time.
 
-  /** Lets so much time pass, with everything that comes with it: elections, renewals, leases that end. `'10m'`, or milliseconds. */
+  /**
+   * Advances virtual time by `duration`, such as `'10m'` or a number of milliseconds. All timers that fall due run,
+   * including those of elections, lease renewals and lease expiry. Rejects with `memberFailed` if a member has exited
+   * unexpectedly.
+   */
   async advance(duration: Duration): Promise<void> {
     this.#assertOpen();
     await this.#clock.advance(millisecondsOf(duration));
     this.#assertHealthy();
   }
 
-  /** Lets everything come to rest that is under way, without letting time pass. */
+  /** Waits until the members and clients have finished all pending work, without advancing time. */
   async settle(): Promise<void> {
     this.#assertOpen();
     await this.#clock.settle();
     this.#assertHealthy();
   }
 
-  /** Lets time pass until the promise settles, but not longer than `within` (default one minute). */
+  /**
+   * Advances virtual time until the promise settles, and settles as it does. Use it for waits that are not a single
+   * request, such as for a lock that another client holds. Rejects with `timeout` after `within` (default one minute).
+   */
   waitFor<T>(promise: Promise<T>, within: Duration = PATIENCE_MS): Promise<T> {
     this.#assertOpen();
     return waitInTime(this.#clock, promise, millisecondsOf(within), 'what was waited for');
   }
 
-  /** The leader, by the word of a majority; lets time pass until there is one. Rejects with code `noLeader`. */
+  /**
+   * Resolves with the leader that a majority agrees on, and advances virtual time until there is one. Rejects with
+   * `noLeader` after `within` (default one minute).
+   */
   async leader(within: Duration = PATIENCE_MS): Promise<MemberName> {
     this.#assertOpen();
     const withinMs = millisecondsOf(within);
@@ -144,7 +185,10 @@ export class TestCluster implements AsyncDisposable {
 
   // Faults.
 
-  /** Freezes a process, a member or a client: it does nothing and hears nothing, while time goes on for the others. */
+  /**
+   * Freezes a member or a client, as a suspended process would be. It runs no timers and receives nothing, while time
+   * continues for the others.
+   */
   pause(process: MemberName | Client): void {
     if (typeof process !== 'string') {
       this.#clients.siteOf(process).process.actor.pause();
@@ -155,7 +199,7 @@ export class TestCluster implements AsyncDisposable {
     this.#loopbacks.get(member)?.pause();
   }
 
-  /** It goes on, and finds that time has passed. */
+  /** Resumes a paused member or client, which then sees the time that has passed. */
   resume(process: MemberName | Client): void {
     if (typeof process !== 'string') {
       this.#clients.siteOf(process).process.actor.resume();
@@ -167,8 +211,9 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Members of different groups do not reach each other any more; clients still reach all of them. Members that are in no group form
-   * one of their own. Replaces what was cut before.
+   * Partitions the network, so that members in different groups cannot reach each other:
+   * `cluster.partition(['m1'], ['m2', 'm3'])`. Members that are not named form one more group. Clients still reach all
+   * members. It replaces any earlier partition.
    */
   partition(...groups: readonly (readonly MemberName[])[]): void {
     this.#assertOpen();
@@ -182,15 +227,16 @@ export class TestCluster implements AsyncDisposable {
     this.#network.partition(groups);
   }
 
-  /** Everybody reaches everybody. */
+  /** Removes the partition, so that all members can reach each other again. */
   heal(): void {
     this.#assertOpen();
     this.#network.heal();
   }
 
   /**
-   * The member's power fails in this very turn, or its process dies (`kept`): calls inside of it break, and what it had not synced
-   * is lost, or is not.
+   * Crashes a member immediately, which breaks the calls that it was serving. `unsynced` says what happens to the
+   * writes that it had not synced; by default they are lost, as in a power failure. Throws `wrongState` if the member
+   * is already down.
    */
   crash(name: MemberName, unsynced: Unsynced = 'lost'): void {
     const member = this.#find(name);
@@ -198,7 +244,10 @@ export class TestCluster implements AsyncDisposable {
     this.#loopbacks.get(member)?.cut();
   }
 
-  /** Starts a member that has crashed; one that runs is stopped in good order before. Resolves when it takes calls. */
+  /**
+   * Starts a member that has crashed, or stops a running one gracefully and starts it again. Resolves when it accepts
+   * requests, which may be before there is a leader.
+   */
   async restart(name: MemberName): Promise<void> {
     const member = this.#find(name);
     if (member.state !== 'down') await member.stop();
@@ -209,7 +258,7 @@ export class TestCluster implements AsyncDisposable {
 
   // State.
 
-  /** What the disks of all members hold now. */
+  /** Copies the current disk contents of all members, for `restore`. */
   async snapshot(): Promise<ClusterSnapshot> {
     await this.settle();
     const images = [];
@@ -218,8 +267,9 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Puts every disk back to what it held then, starts every member, and heals the network. Time does not go back; leases begin anew, as
-   * after any change of leader. Connections break: watches and other streams that were open end with an error that says so.
+   * Restores every member's disk from the snapshot, restarts all members and removes any partition. Time does not go
+   * back, and leases start their TTL again, as after any change of leader. Open watches and other streams end with an
+   * error that names the restore. Rejects with `foreignSnapshot` if the snapshot has another number of members.
    */
   async restore(snapshot: ClusterSnapshot): Promise<void> {
     this.#assertOpen();
@@ -241,12 +291,15 @@ export class TestCluster implements AsyncDisposable {
     await this.#startAll();
   }
 
-  /** As just made: no keys, no leases, every member up. For between two tests. */
+  /**
+   * Restores the state that the cluster had when it was created: no keys, no leases, and every member running. Call it
+   * between tests.
+   */
   async reset(): Promise<void> {
     if (this.#founded !== undefined) await this.restore(this.#founded);
   }
 
-  /** Closes the clients of the cluster and stops the members; afterwards nothing of it is left. Idempotent. */
+  /** Closes the clients that `client` has opened, and stops the members. It is safe to call this again. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -306,7 +359,10 @@ export class TestCluster implements AsyncDisposable {
   }
 }
 
-/** Not one that a client takes for a broken connection: a watch must not go on from a revision of another history. */
+/**
+ * The client must not take this error for a broken connection, or a watch would resume at a revision of another
+ * history.
+ */
 function restoredError(): StatusError {
   const text = 'the test cluster was put back to an earlier state while this call was open';
   return new StatusError(RpcCode.failedPrecondition, text);

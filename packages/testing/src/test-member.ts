@@ -1,6 +1,6 @@
 /**
- * One member of a test cluster: the server as it is in production, on a disk of memory, a network of memory and virtual time. It can
- * lose power at any moment, and comes back with what its disks had promised.
+ * One member of a test cluster: the production code on an in-memory disk, an in-memory network and virtual time. It can
+ * lose power at any moment, and restarts with what it had synced.
  */
 import { MemoryBackend } from '@kv/mvcc/testing';
 import {
@@ -19,7 +19,7 @@ import { TestClusterError } from './errors.js';
 import type { MemberProcess, TestNetwork } from './network/test-network.js';
 import { InProcessEndpoint, connectionLost } from './transport/in-process-endpoint.js';
 
-/** Small, so that a member weighs little and its log is cut now and then. */
+/** Segments are small, so that a member needs little memory and its WAL is regularly cut. */
 const WAL_SEGMENT_BYTES: number = 64 * 1024;
 
 export interface TestMemberOptions {
@@ -32,7 +32,7 @@ export interface TestMemberOptions {
   readonly logger: Logger | undefined;
 }
 
-/** What a member's disks hold. */
+/** The contents of a member's disk and store, as part of a `ClusterSnapshot`. */
 export interface MemberImage {
   readonly disk: FaultyDisk;
   readonly store: Uint8Array;
@@ -50,7 +50,7 @@ export class TestMember {
   #disk: FaultyDisk;
   #store: MemoryBackend;
   #running: Running | undefined;
-  /** Changes of the store and its checkpoints, so that the clock sees that something is under way. */
+  /** Counts the store's writes and checkpoints, so that the clock can see that the member is active. */
   #storeOperations = 0;
   #failure: Error | undefined;
 
@@ -68,7 +68,7 @@ export class TestMember {
     return this.#running.process.actor.isPaused ? 'paused' : 'running';
   }
 
-  /** Why the member ended by itself; undefined while it did not. */
+  /** The error with which the member has exited unexpectedly, if it has. */
   get failure(): Error | undefined {
     return this.#failure;
   }
@@ -77,7 +77,10 @@ export class TestMember {
     return this.#process('look at it').member.view();
   }
 
-  /** Opens what is on the disks, or founds the cluster. Resolves when it is open, which may be before there is a leader. */
+  /**
+   * Starts the member from its disk, or founds the cluster. Resolves when it is open, which may be before there is a
+   * leader.
+   */
   async start(): Promise<void> {
     if (this.#running !== undefined) throw this.#wrongState('runs already', 'crash it first');
     const { clock, network, config, random, logger } = this.#options;
@@ -110,7 +113,7 @@ export class TestMember {
     return this.#process('wait for it').member.ready;
   }
 
-  /** Stops as a process does that is asked to. */
+  /** Stops the member gracefully. */
   async stop(): Promise<void> {
     const { member, process } = this.#process('stop it');
     process.actor.resume();
@@ -123,7 +126,7 @@ export class TestMember {
     this.#store = this.#store.crash(this.#store.unsyncedCommits, this.#storeOptions());
   }
 
-  /** Power fails in this very turn; with policy `all` only the process dies. `error` is what clients hear whose calls are inside. */
+  /** Cuts the power immediately. With the policy `all`, only the process dies. Calls in progress fail with `error`. */
   cutPower(policy: CrashPolicy, error: StatusError = connectionLost(this.name)): void {
     const { member, process } = this.#process('crash it');
     this.#running = undefined;
@@ -133,7 +136,8 @@ export class TestMember {
     this.#disk.reboot(policy);
     this.#store = this.#store.crash(0, this.#storeOptions());
     this.inProcess.close('it has crashed', error);
-    // Frees what the dead process holds. Its disks are not those of its successor, so it does no harm; nobody waits for it.
+    // This frees the resources of the dead process. It cannot affect the disk of the next incarnation, so nothing waits
+    // for it.
     member.close().catch(() => undefined);
   }
 
@@ -145,9 +149,9 @@ export class TestMember {
     this.#process('resume it').process.actor.resume();
   }
 
-  /** What the disks hold, with everything that was written. At rest only. */
+  /** Copies the disk and the store, including writes that are not synced. Call it only while the member is idle. */
   async image(): Promise<MemberImage> {
-    // What is committed: a commit may be open, and what belongs to it the log brings back.
+    // Only committed transactions are copied. If one is still open, the WAL restores its contents.
     const committed = this.#store.crash(this.#store.unsyncedCommits, {});
     const exported = await committed.exportImage();
     const parts: Uint8Array[] = [];
@@ -156,7 +160,7 @@ export class TestMember {
     return { disk: this.#disk.copy(this.#options.random), store: Buffer.concat(parts) };
   }
 
-  /** Replaces what the disks hold. The member is down. */
+  /** Replaces the contents of the disk and the store. The member must be down. */
   load({ disk, store }: MemberImage): void {
     this.#disk = disk.copy(this.#options.random);
     this.#store = MemoryBackend.fromImage(store, this.#storeOptions());

@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import type { ClientOptions } from '@kv/client';
 import type { StoreSettings } from '../shared/protocol.js';
 
+/** Options of `openEmbedded`. */
 export interface EmbeddedOptions {
   /** The data directory. It is created if it does not exist. The daemon runs on it with `--data-dir`. */
   readonly dataDir: string;

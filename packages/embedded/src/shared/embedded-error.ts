@@ -1,6 +1,7 @@
 /** The error for a store that cannot open, or cannot continue. Errors of single requests are the client's `KvError`. */
 import { brandError, CodedError } from '@kv/wire';
 
+/** Every value of `EmbeddedError.code`. */
 export type EmbeddedErrorCode =
   /** An option or a flag is invalid, or the package has been bundled or is incomplete. */
   | 'config'
@@ -25,7 +26,10 @@ export type EmbeddedErrorCode =
   /** A defect in the store, or a failure that has no code of its own. */
   | 'internal';
 
-/** Distinguish cases by `code`. The message says what happened and, where that is known, what to do. */
+/**
+ * The error for an embedded store that cannot open or cannot continue. Distinguish cases by `code`. The message says
+ * what happened and, where that is known, what to do. Errors of single requests are the client's `KvError`.
+ */
 export class EmbeddedError extends CodedError<EmbeddedErrorCode> {
   static {
     brandError(this, '@kv/embedded.EmbeddedError');

@@ -1,7 +1,7 @@
-/** The answers that somebody waits for, for whose sake time passes by itself. */
+/** Tracks the responses that callers are waiting for. Virtual time advances automatically while there are any. */
 import type { VirtualClock } from './virtual-clock.js';
 
-/** Nothing that a call waits for takes longer; so a call without a time limit does not let time pass for ever. */
+/** Time advances for at most this long for one call, so that a call without a time limit cannot make it run forever. */
 const EXPECTED_MS_MAX = 60_000;
 
 export class Expectations {
@@ -12,7 +12,7 @@ export class Expectations {
     this.#clock = clock;
   }
 
-  /** An answer is expected, until the returned function is called. */
+  /** Records that a response is expected, until the returned function is called. */
   expect(): () => void {
     const expectation = { untilMs: this.#clock.nowMs + EXPECTED_MS_MAX };
     this.#open.add(expectation);

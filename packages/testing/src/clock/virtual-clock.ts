@@ -1,23 +1,27 @@
 /**
- * Time inside of the process: it stands still until somebody wants it to pass, and then jumps from timer to timer.
+ * Virtual time. It stands still until it is asked to advance, and then jumps from timer to timer.
  *
- * Two things want it to pass: `advance`, and a driver (a call that waits for what only time can bring). Before each
- * step everything that is under way comes to rest, so that what a timer started is over before the next one fires.
+ * Time advances for `advance`, and for a driver, which is a call that cannot complete until a timer fires. Before each
+ * step the clock waits until the process is idle, so the work that one timer starts is complete before the next one
+ * fires.
  *
- * - V1. `nowMs` never falls, and rises only at rest.
- * - V2. Timers run in the order in which they are due; those due together in the order in which they were made.
- * - V3. What `soon` was given runs in order, in a later turn of the real loop than the one that gave it.
- * - V4. At rest no turn of the real loop is taken: nothing here keeps a process alive.
+ * - V1. `nowMs` never decreases, and increases only while the process is idle.
+ * - V2. Timers run in order of their due time. Those that are due together run in order of their creation.
+ * - V3. Callbacks passed to `soon` run in order, in a later iteration of the real event loop.
+ * - V4. An idle clock schedules nothing on the real event loop, so it does not keep the process alive.
  */
 import { setImmediate } from 'node:timers';
 import { Actor, EventQueue, MachineClock, ProcessClock, realTurn } from '@kv/member/testing';
 
-/** Turns in which nothing happened, after which everything is at rest: promises that wait on promises have had their say. */
+/**
+ * The process counts as idle after this many event-loop iterations without activity. By then all chains of promises
+ * have run.
+ */
 const QUIET_TURNS = 2;
-/** Callbacks and timers that run in one turn of the real loop at most: others want to live, too. */
+/** The limit on callbacks and timers in one iteration of the real event loop, so that other work is not starved. */
 const CALLBACKS_PER_TURN_MAX = 1000;
 
-/** 2026-01-01T00:00:00Z: wall time begins there, so that what depends on it repeats. */
+/** The wall clock starts at 2026-01-01T00:00:00Z, so that tests that depend on it are repeatable. */
 const WALL_START_MS = 1_767_225_600_000;
 
 interface Goal {
@@ -33,7 +37,7 @@ export class VirtualClock extends EventQueue {
   readonly #drivers = new Set<() => boolean>();
   #running = false;
 
-  /** The clock of a new process. */
+  /** Returns the clock for a new simulated process. */
   process(name: string): ProcessClock {
     return new ProcessClock(this, new Actor(name), this.#machine);
   }
@@ -43,12 +47,15 @@ export class VirtualClock extends EventQueue {
     this.#start();
   }
 
-  /** A number that rises like `activity`, of a part that can be asked for it. */
+  /** Adds a counter that increases whenever some part is active, as `activity` does. */
   observe(source: () => number): void {
     this.#sources.push(source);
   }
 
-  /** While `wants` says so, time passes. It is asked at rest; whoever begins to want something calls `wake`. */
+  /**
+   * Advances time while `wants` returns true, and returns a function that removes it. The clock calls `wants` only when
+   * it is idle, so call `wake` when the result changes to true.
+   */
   drive(wants: () => boolean): () => void {
     this.#drivers.add(wants);
     this.#start();
@@ -61,7 +68,7 @@ export class VirtualClock extends EventQueue {
     this.#start();
   }
 
-  /** Lets time pass. Resolves when everything that it brought has come to rest. */
+  /** Advances time, and resolves when all the work that this has started is complete. */
   advance(ms: number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#goals.add({ atMs: this.nowMs + ms, reached: resolve, failed: reject });
@@ -69,12 +76,12 @@ export class VirtualClock extends EventQueue {
     });
   }
 
-  /** Lets everything come to rest that is under way. */
+  /** Waits until the process is idle, without advancing time. */
   settle(): Promise<void> {
     return this.advance(0);
   }
 
-  /** Ends everything: whoever waits for time to pass is told `reason`, and nothing runs any more. */
+  /** Drops all timers and drivers, and rejects every pending `advance` with `reason`. */
   stop(reason: Error): void {
     this.#drivers.clear();
     this.clear();
@@ -86,7 +93,8 @@ export class VirtualClock extends EventQueue {
     this.#running = true;
     this.#run().catch((error: unknown) => {
       this.#running = false;
-      // A callback threw: a bug. If nobody waits who could be told, the process is.
+      // A callback has thrown, which is a bug. If no `advance` is pending that could report it, it becomes an uncaught
+      // exception.
       if (this.#fail(error)) return;
       setImmediate(() => {
         throw error;
@@ -109,7 +117,7 @@ export class VirtualClock extends EventQueue {
     this.#running = false;
   }
 
-  /** Everything is at rest: time moves. False when nobody wants it to. */
+  /** Advances time while the process is idle. Returns false if there was no reason to. */
   #step(): boolean {
     const before = this.#activitySum();
     for (let n = 0; n < CALLBACKS_PER_TURN_MAX; n++) {
@@ -125,7 +133,8 @@ export class VirtualClock extends EventQueue {
       if (next === undefined) return n > 0;
       this.runNext();
       this.#runSoon();
-      // A heartbeat that changes nothing costs no turn; whatever else began is waited for.
+      // A heartbeat that changes nothing needs no event-loop iteration. Any other work has to finish before the next
+      // timer.
       if (this.hasTurns || this.#activitySum() !== before) return true;
     }
     return true;
@@ -157,7 +166,7 @@ export class VirtualClock extends EventQueue {
     return sum;
   }
 
-  /** Tells everybody who waits for time to pass that it will not. False when nobody does. */
+  /** Rejects every pending `advance`. Returns false if there was none. */
   #fail(error: unknown): boolean {
     const goals = [...this.#goals];
     this.#goals.clear();

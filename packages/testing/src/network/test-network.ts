@@ -1,20 +1,25 @@
-/** The network between the members of a test cluster: calm, but for the groups that the test has cut off from each other. */
+/**
+ * The network between the members of a test cluster. It is reliable, except for the partitions that the test creates.
+ */
 import { MemberNetwork, type Host, type ProcessClock, type Site } from '@kv/member/testing';
 import type { PeerTransport } from '@kv/server';
 import type { VirtualClock } from '../clock/virtual-clock.js';
 
-/** One start of a member. */
+/** One incarnation of a member. */
 export interface MemberProcess extends Host {
   readonly name: string;
   readonly clock: ProcessClock;
-  /** Set once it has opened: it answers other members from then on. */
+  /** Set once the member has opened. It responds to other members from then on. */
   member: Host['member'];
 }
 
 export class TestNetwork {
   readonly #clock: VirtualClock;
   readonly #members: MemberNetwork<MemberProcess>;
-  /** The side on which a member is; those on different sides do not reach each other. Empty: everybody does. */
+  /**
+   * The side of the partition that each member is on. Members on different sides cannot reach each other. The map is
+   * empty without a partition.
+   */
   #sides: ReadonlyMap<string, number> = new Map();
   #changedMs = 0;
 
@@ -26,7 +31,7 @@ export class TestNetwork {
     });
   }
 
-  /** Members of different groups do not reach each other any more; replaces what was cut before. */
+  /** Separates the groups from each other, replacing any earlier partition. */
   partition(groups: readonly (readonly string[])[]): void {
     this.#sides = new Map(groups.flatMap((names, side) => names.map((name) => [name, side])));
     this.#changedMs = this.#clock.nowMs;
@@ -36,7 +41,7 @@ export class TestNetwork {
     this.partition([]);
   }
 
-  /** Whether messages pass between two members that run. */
+  /** Whether messages can pass between two running members. */
   connects(a: string, b: string): boolean {
     return this.#sides.get(a) === this.#sides.get(b);
   }
@@ -52,14 +57,17 @@ export class TestNetwork {
     };
   }
 
-  /** The member's power is cut: it is not reached any more, and nothing is told to it. */
+  /** Simulates a power failure: the member becomes unreachable, and its peers are not notified. */
   remove(name: string): void {
     for (const site of this.#members.sites) {
       if (site.host.name === name) this.#members.remove(site);
     }
   }
 
-  /** The member's process is gone, its machine is not: connections break and new ones are refused, which its peers notice. */
+  /**
+   * Simulates the exit of the member's process on a machine that stays up. Its peers notice at once, because
+   * connections break and new ones are refused.
+   */
   refuse(name: string): void {
     this.#refuse(({ host }) => host.name === name);
   }

@@ -1,4 +1,4 @@
-/** The client's end: one connection to one member, without a socket. Keeps the contract of `@kv/client/transport`. */
+/** The client's end of an in-process connection to one member. It implements the contract of `@kv/client/transport`. */
 import {
   StatusError,
   type CallOptions,
@@ -20,7 +20,7 @@ export class InProcessChannel implements Channel {
   readonly #site: ClientSite;
   readonly #inProcess: InProcessEndpoint | undefined;
   readonly #options: ChannelOptions;
-  /** Ends a call, or a wait for readiness, with the channel. */
+  /** Callbacks that end the open calls and waits for readiness when the channel closes. */
   readonly #open = new Set<CutListener>();
   #closed = false;
 
@@ -136,7 +136,7 @@ export class InProcessChannel implements Channel {
   }
 }
 
-/** As a server reads them: the first value of a name counts. */
+/** Converts metadata as a server reads it: the first value of each name counts. */
 function metadataOf(entries: CallOptions['metadata']): Metadata {
   const values = new Map<string, string>();
   for (const [name, value] of entries) if (!values.has(name)) values.set(name, value);

@@ -1,4 +1,4 @@
-/** One client process as the cluster sees it: its clock, its calls, and whether time should pass for them. */
+/** One simulated client process: its clock, its calls, and whether virtual time should advance for them. */
 import type { Channel, ChannelOptions, Endpoint, Transport } from '@kv/client/transport';
 import type { ProcessClock } from '@kv/member/testing';
 import { Expectations } from '../clock/expectations.js';
@@ -38,7 +38,10 @@ export class ClientSite implements Transport {
     return this.#inProcess.map((inProcess) => inProcess.endpoint).join(', ');
   }
 
-  /** Whether somebody waits for what time will bring: an answer, or any member at all, before the time of the call is up. */
+  /**
+   * Whether time must advance, because a call waits for a response, or waits with a time limit for any member to come
+   * up.
+   */
   wantsTime(): boolean {
     if (this.process.actor.isPaused) return false;
     if (this.#answers.wantsTime()) return true;
@@ -46,12 +49,12 @@ export class ClientSite implements Transport {
     return ![...this.#channels].some((channel) => channel.isReady);
   }
 
-  /** Somebody waits for an answer. Returns what ends that. */
+  /** Records that a response is expected, until the returned function is called. */
   expect(): () => void {
     return this.#answers.expect();
   }
 
-  /** Somebody waits for a connection. Returns what ends that. */
+  /** Records that a connection is expected, until the returned function is called. */
   expectConnection(): () => void {
     return this.#connections.expect();
   }

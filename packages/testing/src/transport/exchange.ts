@@ -1,4 +1,7 @@
-/** What every call between a client and a member has in common: how bytes travel, and that it ends once, however that comes. */
+/**
+ * What unary calls and streams have in common: the delivery of messages in both directions, and that a call ends
+ * exactly once.
+ */
 import type { StatusError } from '@kv/client/transport';
 import type { ClientSite } from './client-site.js';
 import type { CutListener, InProcessEndpoint, Inside } from './in-process-endpoint.js';
@@ -8,7 +11,7 @@ export interface ExchangeParts {
   readonly inProcess: InProcessEndpoint;
   readonly inside: Inside;
   readonly signal: AbortSignal;
-  /** The calls of the channel, to be ended with it. */
+  /** The channel's open calls, which end when it closes. */
   readonly open: Set<CutListener>;
 }
 
@@ -18,7 +21,9 @@ export class Exchange {
   #expected: (() => void) | undefined;
   #over = false;
 
-  /** `failed`: the member, the channel or the caller's signal ended the call. Not told after `end`. */
+  /**
+   * `failed` is called if the member, the channel or the caller's signal ends the call. It is not called after `end`.
+   */
   constructor(parts: ExchangeParts, failed: (reason: Error) => void) {
     const { site, inProcess, signal, open } = parts;
     this.#parts = parts;
@@ -44,7 +49,7 @@ export class Exchange {
     ];
   }
 
-  /** The call is over for the client. False when it was already. */
+  /** Ends the call for the client. Returns false if it had already ended. */
   end(): boolean {
     if (this.#over) return false;
     this.#over = true;
@@ -54,7 +59,7 @@ export class Exchange {
     return true;
   }
 
-  /** An answer is waited for: time may pass for it. */
+  /** Records that a response is expected, so that virtual time may advance for it. */
   expectAnswer(): void {
     this.#expected ??= this.#parts.site.expect();
   }
@@ -64,7 +69,10 @@ export class Exchange {
     this.#expected = undefined;
   }
 
-  /** From the client to the member, in order. A paused process neither sends nor receives; a dead one never will. */
+  /**
+   * Delivers from the client to the member, in order. A paused process sends and receives only after it resumes, and a
+   * dead one never does.
+   */
   toMember(arrive: () => void): void {
     const { site, inside } = this.#parts;
     site.process.soon(() => {
@@ -72,7 +80,7 @@ export class Exchange {
     });
   }
 
-  /** From the member to the client, in order. What comes after the end is dropped. */
+  /** Delivers from the member to the client, in order. Anything that arrives after the end of the call is dropped. */
   toClient(arrive: () => void): void {
     this.#parts.site.process.soon(() => {
       if (this.#over) return;

@@ -1,9 +1,12 @@
-/** Where clients reach one member: open while it runs. Whoever is inside when it closes is told so. */
+/**
+ * The endpoint at which clients reach one member. It is open while the member runs, and fails the calls in progress
+ * when it closes.
+ */
 import { RpcCode, RpcError, type Method, type Service } from '@kv/rpc';
 import { StatusError } from '@kv/client/transport';
 import type { ProcessClock } from '@kv/member/testing';
 
-/** gRPC's share of a message beside the request in it, as the daemon allows it. */
+/** The allowance for gRPC's overhead on top of the request size limit, as in the daemon. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
 
 /** A running member, as its clients see it. */
@@ -14,7 +17,7 @@ export interface Inside {
   readonly maxRequestBytes: number;
 }
 
-/** Called back when the member behind a call is gone. */
+/** Called when the member that serves a call has stopped. */
 export type CutListener = (error: StatusError) => void;
 
 export class InProcessEndpoint {
@@ -35,12 +38,12 @@ export class InProcessEndpoint {
     return this.#inside;
   }
 
-  /** Why nobody gets in. */
+  /** The reason why connections are refused. */
   get closedBecause(): string {
     return `connection refused by ${this.endpoint}: ${this.#why}`;
   }
 
-  /** Calls that are inside. */
+  /** The number of calls in progress. */
   get callCount(): number {
     return this.#calls.size;
   }
@@ -50,7 +53,7 @@ export class InProcessEndpoint {
     for (const watcher of [...this.#watchers]) watcher();
   }
 
-  /** Every call inside hears `error`. */
+  /** Fails every call in progress with `error`. */
   close(why: string, error: StatusError): void {
     this.#inside = undefined;
     this.#why = why;
@@ -59,7 +62,7 @@ export class InProcessEndpoint {
     for (const cut of calls) cut(error);
   }
 
-  /** Returns what takes the call out again. */
+  /** Registers a call, and returns a function that unregisters it. */
   enter(call: CutListener): () => void {
     this.#calls.add(call);
     return () => {
@@ -67,7 +70,7 @@ export class InProcessEndpoint {
     };
   }
 
-  /** Calls back each time the member opens. Returns what ends that. */
+  /** Calls `opened` each time that the member opens. Returns a function that unregisters it. */
   watch(opened: () => void): () => void {
     this.#watchers.add(opened);
     return () => {
@@ -84,7 +87,10 @@ export function connectionLost(name: string): StatusError {
   );
 }
 
-/** The method of a path (`/etcdserverpb.KV/Put`), or how a server refuses it that has none. */
+/**
+ * Returns the method for a path such as `/etcdserverpb.KV/Put`, or the error with which a server refuses an unknown
+ * one.
+ */
 export function findMethod(services: readonly Service[], path: string): Method | RpcError {
   const [, serviceName = '', name = ''] = path.split('/');
   const service = services.find((candidate) => candidate.name === serviceName);
@@ -97,7 +103,7 @@ export function findMethod(services: readonly Service[], path: string): Method |
   return new RpcError(RpcCode.unimplemented, text);
 }
 
-/** How a server refuses a request of this length; undefined when it takes it. */
+/** Returns the error with which a server refuses a request of this size, or undefined if it accepts it. */
 export function refusalOfSize(inside: Inside, bytes: number): RpcError | undefined {
   const bytesMax = inside.maxRequestBytes + GRPC_OVERHEAD_BYTES;
   if (bytes <= bytesMax) return undefined;
@@ -105,7 +111,7 @@ export function refusalOfSize(inside: Inside, bytes: number): RpcError | undefin
   return new RpcError(RpcCode.resourceExhausted, text);
 }
 
-/** Runs a handler as a transport does: what it throws is an answer. */
+/** Runs a handler as a transport does, and turns an exception into an INTERNAL status. */
 export function runHandler(handle: () => void, fail: (error: RpcError) => void): void {
   try {
     handle();

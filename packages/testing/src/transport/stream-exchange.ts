@@ -1,4 +1,4 @@
-/** A stream from the client's side: messages both ways, each in a turn of who receives it. */
+/** The client's side of a stream. Each message is delivered as a task of the process that receives it. */
 import { PulledStream, StatusError, type StreamCall } from '@kv/client/transport';
 import { RpcError, type Method } from '@kv/rpc';
 import { findMethod, refusalOfSize, runHandler, type Inside } from './in-process-endpoint.js';
@@ -10,11 +10,11 @@ export interface StreamRequest {
   /** `/etcdserverpb.Watch/Watch`. */
   readonly method: string;
   readonly start: CallStart;
-  /** How the client refuses a message. */
+  /** Returns the error if the client refuses this response. */
   readonly refusal: (message: Uint8Array) => StatusError | undefined;
 }
 
-/** Its answers are waited for, though both sides send: time may pass for them. */
+/** This stream is bidirectional, but each request gets a response, so virtual time may advance for it. */
 const KEEP_ALIVE = '/etcdserverpb.Lease/LeaseKeepAlive';
 
 export function exchangeStream(parts: ExchangeParts, request: StreamRequest): StreamCall {
@@ -28,7 +28,7 @@ class StreamExchange {
   readonly #call: InProcessStream;
   readonly #server: StreamStart;
   readonly #refusal: StreamRequest['refusal'];
-  /** Each message that the client sends is answered by one. */
+  /** Whether the client expects a response after each message that it sends. */
   readonly #isAnswered: boolean;
 
   constructor(parts: ExchangeParts, { method, start, refusal }: StreamRequest) {
@@ -111,8 +111,8 @@ class StreamExchange {
 }
 
 /**
- * When a handler starts (rule 6 of `@kv/rpc`'s handlers): with the call where clients send many messages; else once the one message
- * *and* the end of the client's side have come.
+ * Starts the handler when rule 6 of `@kv/rpc`'s handlers says so. If the client streams its requests, that is at the
+ * start of the call. Otherwise it is once both the single request and the client's half-close have arrived.
  */
 class StreamStart {
   readonly #inside: Inside;
@@ -128,7 +128,7 @@ class StreamStart {
     this.#method = isUnary ? new RpcError(12, `${path} is unary`) : method;
   }
 
-  /** One request, any number of answers. */
+  /** Whether the method has one request and any number of responses. */
   get isServerStream(): boolean {
     const method = this.#method;
     return !(method instanceof RpcError) && method.type === 'stream' && !method.requestStream;

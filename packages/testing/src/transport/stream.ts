@@ -3,13 +3,13 @@ import { StreamBuffer } from '@kv/rpc';
 import type { Metadata, Peer, RpcError, StreamCall } from '@kv/rpc';
 import type { CallStart } from './unary.js';
 
-/** What the client's end hears, in order; `ended` once, last. */
+/** Receives what the member sends, in order. `ended` is called once, at the end. */
 export interface StreamListener {
   message(bytes: Uint8Array): void;
   ended(error: RpcError | undefined): void;
 }
 
-/** Bytes that the client has not read before `write` says to stop. */
+/** `write` signals backpressure once the client has this many unread bytes. */
 const UNREAD_BYTES_MAX = 64 * 1024;
 
 export class InProcessStream implements StreamCall {
@@ -21,7 +21,7 @@ export class InProcessStream implements StreamCall {
   readonly #buffer: StreamBuffer;
   #onCancel: () => void = () => undefined;
 
-  /** `later` runs a callback in a turn of the member. */
+  /** `later` runs a callback as a task of the member's process. */
   constructor(start: CallStart, listener: StreamListener, later: (callback: () => void) => void) {
     this.metadata = start.metadata;
     this.peer = start.peer;
@@ -43,26 +43,26 @@ export class InProcessStream implements StreamCall {
     throw error;
   }
 
-  // From the client, in turns of the member.
+  // The client's side calls these, as tasks of the member's process.
 
   receive(message: Uint8Array | 'halfClose'): void {
     if (message === 'halfClose') this.#buffer.receiveEnd();
     else this.#buffer.receive(message);
   }
 
-  /** The client gives up, or is gone. */
+  /** The client has cancelled the call or has gone away. */
   cancel(): void {
     if (this.#finish() === undefined) return;
     this.cancelled = true;
     this.#onCancel();
   }
 
-  /** The client has read so many bytes. */
+  /** Records that the client has read this many bytes. */
   consumed(bytes: number): void {
     this.#buffer.taken(this.bufferedBytes - bytes);
   }
 
-  // From the handler.
+  // The handler calls these.
 
   onMessage(callback: (message: Uint8Array) => void): void {
     this.#buffer.onMessage = callback;
@@ -89,7 +89,7 @@ export class InProcessStream implements StreamCall {
   }
 
   write(message: Uint8Array): boolean {
-    // As on a socket: a handler that writes as long as it may stops when nobody is there.
+    // As on a socket, this returns false after the end, so a handler that writes until it gets backpressure stops.
     if (this.#listener === undefined) return false;
     const takesMore = this.#buffer.wrote(this.bufferedBytes + message.length);
     this.#listener.message(message.slice());

@@ -10,11 +10,11 @@ export interface UnaryRequest {
   readonly method: string;
   readonly bytes: Uint8Array;
   readonly start: CallStart;
-  /** How the client refuses an answer. */
+  /** Returns the error if the client refuses this response. */
   readonly refusal: (answer: Uint8Array) => StatusError | undefined;
 }
 
-/** Resolves with the answer; rejects with a `StatusError`, or with the reason of the signal. */
+/** Resolves with the response. Rejects with a `StatusError`, or with the reason of the signal. */
 export function exchangeUnary(parts: ExchangeParts, request: UnaryRequest): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const exchange = new Exchange(parts, (reason) => {

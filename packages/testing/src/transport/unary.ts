@@ -1,7 +1,7 @@
-/** One request and its answer between a client and a member of the same process. Bytes are copied: neither sees the other's memory. */
+/** A unary call between a client and a member of the same process. Bytes are copied, so the two share no memory. */
 import type { Metadata, Peer, RpcError, UnaryCall } from '@kv/rpc';
 
-/** What becomes of the call, told once. */
+/** Receives the outcome of the call, once. */
 export interface UnaryListener {
   answered(response: Uint8Array): void;
   failed(error: RpcError): void;
@@ -31,7 +31,7 @@ export class InProcessUnary implements UnaryCall {
     this.#listener = listener;
   }
 
-  /** The client gives up, or is gone. */
+  /** The client has cancelled the call or has gone away. */
   cancel(): void {
     if (this.#end() === undefined) return;
     this.cancelled = true;
