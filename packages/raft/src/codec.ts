@@ -1,8 +1,9 @@
 /**
- * Bytes of what is stored and sent: raftpb of etcd-io/raft v3.7, wire-compatible with all releases of etcd 3.
+ * Encodes and decodes the messages of etcd-io/raft v3.7 (raftpb), which are wire-compatible with all releases of etcd
+ * 3.
  *
- * Decoding borrows: the result refers to the bytes given. Unknown fields are skipped. Whatever is not the message it
- * should be, or holds a number outside its range, is a `RaftError('malformed')`.
+ * A decoded value refers to the bytes that it was decoded from, without copying them. Unknown fields are skipped. Bytes
+ * that are not the expected message, or that hold a number outside its range, cause `RaftError('malformed')`.
  */
 export {
   decodeEntry,

@@ -39,7 +39,7 @@ export const LEAVE_JOINT: ConfChangeV2 = Object.freeze({
   context: new Uint8Array(0),
 });
 
-/** The same change in the newer form. */
+/** Converts a change to the v2 form. */
 export function toConfChangeV2(change: ConfChange | ConfChangeV2): ConfChangeV2 {
   if ('changes' in change) return change;
   return {
@@ -49,7 +49,7 @@ export function toConfChangeV2(change: ConfChange | ConfChangeV2): ConfChangeV2 
   };
 }
 
-/** Whether the change leaves a joint configuration: it is empty but for its context. */
+/** Whether the change leaves a joint configuration, which is the case if it is empty except for its context. */
 export function leavesJoint(change: ConfChangeV2): boolean {
   return change.transition === 'auto' && change.changes.length === 0;
 }

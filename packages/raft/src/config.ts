@@ -1,72 +1,85 @@
-/** The settings of a node: units, defaults, bounds and reasons. */
+/** The settings of a node, with their defaults and checks. */
 import { RaftError } from './errors.js';
 import type { Observer } from './events.js';
 import { NONE, toIndex, type LogIndex, type NodeId } from './types.js';
 
 /**
- * - `safe`: the leader confirms each read index with a quorum (thesis §6.4).
- * - `leaseBased`: the leader trusts that it leads until its check-quorum period ends. Wrong when clocks drift apart
- *   without bound; never the default.
+ * How the leader confirms a read index.
+ * - `safe`: it confirms each one with a quorum (thesis §6.4).
+ * - `leaseBased`: it assumes that it is the leader until its check-quorum period ends. That is unsafe if clocks can
+ *   drift without bound, so it is not the default.
  */
 export type ReadIndexMode = 'safe' | 'leaseBased';
 
-/** Returns a uniformly chosen whole number from 0 to `bound` - 1. The node's only source of chance. */
+/** Returns a uniformly distributed integer from 0 to `bound` - 1. It is the node's only source of randomness. */
 export type Random = (bound: number) => number;
 
 export interface RaftConfig {
-  /** This member. Not 0n, and not one of the two highest numbers, which name the storage workers. */
+  /**
+   * The ID of this member. It must not be 0n or one of the two highest 64-bit values, which etcd uses for its storage
+   * workers.
+   */
   readonly id: NodeId;
 
   /**
-   * Ticks without a leader before an election, which follows after one to two times as many (Raft §5.2). Also the
-   * period of the leader's check quorum. Default 10; more than `heartbeatTicks`.
+   * The election timeout in ticks. A follower campaigns after one to two times as many ticks without a leader (Raft
+   * §5.2). It is also the leader's check-quorum period, and must be greater than `heartbeatTicks`. Default 10.
    */
   readonly electionTicks?: number;
   /** Ticks between heartbeats. Default 1. */
   readonly heartbeatTicks?: number;
 
-  /** Index up to which the application has applied already: nothing up to it is handed out again. Default 0. */
+  /** The index up to which the application has already applied entries. They are not handed out again. Default 0. */
   readonly applied?: LogIndex;
 
-  /** Encoded bytes of entries in one append message; at least one entry goes out regardless. Default 1 MiB. */
+  /**
+   * The limit on the encoded size of the entries in one append message. At least one entry is sent regardless. Default
+   * 1 MiB.
+   */
   readonly messageBytesMax?: number;
-  /** Encoded bytes of committed entries handed out and not yet applied. Default: as `messageBytesMax`. */
+  /**
+   * The limit on the encoded size of committed entries that were handed out and are not yet applied. Default:
+   * `messageBytesMax`.
+   */
   readonly applyingBytesMax?: number;
   /**
-   * Payload bytes that the leader accepts without having them committed. A proposal that would exceed it is dropped,
-   * unless nothing is uncommitted. Default: no limit (etcd's).
+   * The limit on the payload bytes that the leader has accepted but not yet applied. A proposal that would exceed it is
+   * dropped, unless there are none. Default: no limit, as in etcd.
    */
   readonly uncommittedBytesMax?: number;
-  /** Append messages under way to one follower. Default 512 (etcd's). */
+  /** The limit on append messages in flight to one follower. Default 512, as in etcd. */
   readonly inflightMessagesMax?: number;
-  /** Bytes of entries under way to one follower, exceeded by at most one message. Default: no limit. */
+  /** The limit on the bytes of entries in flight to one follower. One message may exceed it. Default: no limit. */
   readonly inflightBytesMax?: number;
 
-  /** The leader steps down when no quorum answers for `electionTicks`, and voters protect it as long. Default true. */
+  /**
+   * If true, the leader steps down when no quorum has responded for `electionTicks`, and voters ignore vote requests
+   * for that long after a message from the leader. Default true.
+   */
   readonly checkQuorum?: boolean;
-  /** Ask whether an election could be won before starting one (thesis §9.6). Default true. */
+  /** If true, a member checks that it could win an election before it starts one (thesis §9.6). Default true. */
   readonly preVote?: boolean;
   /** Default `safe`. `leaseBased` needs `checkQuorum`. */
   readonly readIndexMode?: ReadIndexMode;
 
-  /** Followers pass proposals on to the leader. Default true. */
+  /** If true, followers forward proposals to the leader. Default true. */
   readonly proposalForwarding?: boolean;
   /**
    * The leader replaces a configuration change by an empty entry when another may be pending, or when it does not fit
    * the active configuration. Default true; false only for an application that serialises and checks changes itself.
    */
   readonly confChangeValidation?: boolean;
-  /** A leader that is removed or demoted stops leading when it applies that. Default false (etcd's). */
+  /** If true, a leader steps down when it applies its own removal or demotion. Default false, as in etcd. */
   readonly stepDownOnRemoval?: boolean;
 
-  /** Hand out storage work that may overlap, instead of waiting for `advance`. See `Ready`. Default false. */
+  /** If true, storage work may overlap instead of waiting for `advance`. See `Ready`. Default false. */
   readonly asyncStorageWrites?: boolean;
 
-  /** Hears what happens: for logs, metrics and tests. Must not call back into the node. */
+  /** Receives the node's events, for logs, metrics and tests. It must not call back into the node. */
   readonly observer?: Observer;
 }
 
-/** A config with nothing left open. */
+/** A config with all defaults filled in. */
 export type ResolvedConfig = Required<RaftConfig>;
 
 const ignore: Observer = () => undefined;
@@ -116,7 +129,7 @@ export const LOCAL_APPEND: NodeId = 0xffff_ffff_ffff_ffffn as NodeId;
 /** Names the state machine in etcd's messages. No member may have this identifier. */
 export const LOCAL_APPLY: NodeId = 0xffff_ffff_ffff_fffen as NodeId;
 
-/** All that is wrong with a config; empty when it can be used. */
+/** Returns all problems of a config. The list is empty if it is valid. */
 export function validateConfig(config: RaftConfig): Problem[] {
   const problems: Problem[] = [];
   const check = (holds: boolean, field: keyof RaftConfig, message: string): void => {

@@ -1,8 +1,9 @@
 /**
- * The state of one member (Raft figure 2), and the two outboxes. The protocols are functions over it, one file each.
+ * The state of one member (Raft figure 2), and its two queues of outgoing messages. Each protocol is a file of
+ * functions over this state.
  *
- * R1: terms never fall, and within a term a vote is never changed. R5: what promises durable state goes to the second
- * outbox, which leaves the node only once that state is on disk.
+ * R1: the term never decreases, and a vote never changes within a term. R5: votes and acknowledgements go to the second
+ * queue, whose messages leave the node only once the state that they report is durable.
  */
 import type { Configuration } from './confchange/configuration.js';
 import type { Random, ResolvedConfig } from './config.js';
@@ -26,18 +27,21 @@ export class Core {
 
   #term: Term;
   #vote: NodeId;
-  /** Written by `roles.ts` only, but for a follower that learns of its leader, or forgets it. */
+  /** Only `roles.ts` changes these two, except that a follower may learn of its leader or forget it. */
   role: Role = 'follower';
   leader: NodeId = NONE;
 
-  /** Ticks since the leader was heard of, the election began, or (on the leader) the check-quorum period began. */
+  /**
+   * Ticks since the last message from the leader or the start of the election. On the leader: ticks since the
+   * check-quorum period began.
+   */
   electionElapsed = 0;
   /** On the leader: ticks since the last heartbeat. */
   heartbeatElapsed = 0;
   /** Drawn when first needed after a change of role (Raft §5.2). */
   #electionTimeout: number | undefined;
 
-  /** On the leader: who is to take over; 0n when nobody is (thesis §3.10). */
+  /** On the leader: the target of a leadership transfer, or 0n if there is none (thesis §3.10). */
   transferee: NodeId = NONE;
   /**
    * On the leader: no configuration change is accepted before this index is applied (R7). At least the index of the
@@ -48,14 +52,17 @@ export class Core {
   uncommittedBytes = 0;
   readonly reads: ReadQueue = new ReadQueue();
   /**
-   * The configuration of a snapshot that waits for entries of before, which are being applied: they may change the
-   * configuration that was active until then. Takes effect when the snapshot is installed.
+   * The configuration of a snapshot that has to wait while earlier entries are being applied, because those entries may
+   * still change the previous configuration. It takes effect when the snapshot is installed.
    */
   deferredConfig: Configuration | undefined;
 
-  /** To be sent at any time. */
+  /** Messages that may be sent at once. */
   messages: Message[] = [];
-  /** To be sent, or (when addressed to this member) stepped, when all that is unstable now is durable. */
+  /**
+   * Messages that must wait until everything that is unstable now is durable. Those addressed to this member are then
+   * stepped instead of sent.
+   */
   messagesAfterAppend: Message[] = [];
   readStates: ReadState[] = [];
 
@@ -82,7 +89,7 @@ export class Core {
     return { term: this.#term, vote: this.#vote, commit: this.log.committed };
   }
 
-  /** Enters a later term, in which nobody has been voted for. */
+  /** Enters a later term, in which this member has not voted yet. */
   enterTerm(term: Term): void {
     if (term === this.#term) return;
     invariant(term > this.#term, 'R1: terms never fall', { from: this.#term, to: term });
@@ -90,7 +97,7 @@ export class Core {
     this.#vote = NONE;
   }
 
-  /** Records the vote of this term. It is durable before anybody hears of it, by R5. */
+  /** Records the vote of this term. By R5, it is durable before any other member learns of it. */
   recordVote(candidate: NodeId): void {
     invariant(
       this.#vote === NONE || this.#vote === candidate,
@@ -100,14 +107,14 @@ export class Core {
     this.#vote = candidate;
   }
 
-  /** Ticks until an election: from `electionTicks` to twice as many minus one. */
+  /** Returns the randomized election timeout, from `electionTicks` to `2 * electionTicks - 1`. */
   electionTimeout(): number {
     const { electionTicks } = this.config;
     this.#electionTimeout ??= electionTicks + this.#random(electionTicks);
     return this.#electionTimeout;
   }
 
-  /** Split votes are resolved by chance: the next election takes another timeout. */
+  /** Makes the next election draw a new timeout, which is how split votes are resolved. */
   forgetElectionTimeout(): void {
     this.#electionTimeout = undefined;
   }
@@ -118,7 +125,7 @@ export class Core {
     return progress !== undefined && !progress.learner && this.log.unstable.snapshot === undefined;
   }
 
-  /** Whether an entry of this term is committed: before that, a leader does not know all that is (R6). */
+  /** Whether an entry of this term is committed. Until then, a leader may not know of all committed entries (R6). */
   hasCommittedInTerm(): boolean {
     return this.log.term(this.log.committed) === this.#term;
   }
@@ -129,7 +136,7 @@ export class Core {
     return unstable.entryCount > 0 || unstable.snapshot !== undefined;
   }
 
-  /** Queues a message for where it belongs. */
+  /** Adds a message to the queue that R5 requires. */
   send(message: Message): void {
     if (this.#promisesDurableState(message)) {
       this.messagesAfterAppend.push(message);
@@ -148,8 +155,8 @@ export class Core {
       case 'MsgPreVoteResp':
         return true;
       case 'MsgVote':
-        // It attests the end of our log. If that were lost in a crash, a vote given for it could still arrive and elect
-        // us in the same term with the shorter log that we came back with.
+        // A vote request states the end of our log. If a crash lost that end, a vote for it could still arrive, and
+        // elect us in the same term with the shorter log that we restarted with.
         return this.logIsUnstable;
       case 'MsgPreVote':
       case 'MsgProp':

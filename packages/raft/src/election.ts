@@ -1,4 +1,4 @@
-/** Elections: who may start one, who gets a vote, who wins (Raft §5.2, §5.4.1; thesis §9.6 for the pre-vote). */
+/** Starts elections, grants votes and counts them (Raft §5.2 and §5.4.1; thesis §9.6 for the pre-vote). */
 import type { Core } from './core.js';
 import type { MsgVote, MsgVoteResp } from './message.js';
 import { allVoters } from './quorum/joint.js';
@@ -7,9 +7,10 @@ import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } fro
 import { NONE, toIndex, toTerm, type EntryId, type Term } from './types.js';
 
 /**
- * - `preElection`: ask first whether an election could be won.
- * - `election`: the real one.
- * - `transfer`: the real one, at the leader's own wish; voters do not protect the leader from it.
+ * The kind of a campaign.
+ * - `preElection`: a pre-vote, which checks whether an election could be won.
+ * - `election`: a real election.
+ * - `transfer`: a real election that the leader has requested, so voters do not ignore it in favour of that leader.
  */
 export type CampaignType = 'preElection' | 'election' | 'transfer';
 
@@ -23,7 +24,7 @@ export function startElection(core: Core, type: CampaignType): void {
   } else if (!core.promotable) {
     skip('unpromotable');
   } else if (hasUnappliedConfChange(core)) {
-    // It would elect by a configuration that is known to be outdated.
+    // The election would use a configuration that is known to be outdated.
     skip('pendingConfChange');
   } else {
     core.observe({ type: 'electionStarted', at: core.id, term: core.term });
@@ -31,7 +32,7 @@ export function startElection(core: Core, type: CampaignType): void {
   }
 }
 
-/** Looks through what is committed and not applied, in pages. */
+/** Scans the entries that are committed but not applied, in pages. */
 function hasUnappliedConfChange(core: Core): boolean {
   const { log, config } = core;
   const end = toIndex(log.committed + 1);
@@ -80,8 +81,9 @@ function requestVote(
 }
 
 /**
- * Whether a request of a later term is to be ignored, term and all: a leader was heard of within the election timeout,
- * so whoever asks was merely cut off (thesis §4.2.3). The leader's own wish is not ignored.
+ * Whether to ignore a vote request of a later term, without even adopting that term. If the leader has sent a message
+ * within the election timeout, the candidate was merely partitioned (thesis §4.2.3). A request that is part of a
+ * leadership transfer is never ignored.
  */
 export function isProtectedFrom(core: Core, request: MsgVote): boolean {
   const leaseTicks = core.config.electionTicks - core.electionElapsed;
@@ -92,8 +94,8 @@ export function isProtectedFrom(core: Core, request: MsgVote): boolean {
 }
 
 /**
- * Grants the vote to the first who asks with a log at least as good as ours. A learner votes too: it may have been
- * promoted without knowing it yet, and then its vote can be needed to elect the leader that will tell it.
+ * Grants the vote to the first candidate whose log is at least as up to date as ours. A learner votes too: it may have
+ * been promoted without knowing it yet, and its vote may be needed to elect the leader that will tell it.
  */
 export function handleVoteRequest(core: Core, request: MsgVote): void {
   const pre = request.type === 'MsgPreVote';
@@ -108,7 +110,8 @@ export function handleVoteRequest(core: Core, request: MsgVote): void {
     return;
   }
   core.observe({ type: 'voteGranted', ...voteSubject(core, request) });
-  // With the request's term: our own may be an earlier one if it is a pre-vote, and would be ignored as outdated.
+  // The response carries the request's term. In a pre-vote our own term may be earlier, and the candidate would ignore
+  // that as stale.
   respond(core, request, request.term, false);
   if (pre) return;
   core.electionElapsed = 0;
@@ -116,8 +119,8 @@ export function handleVoteRequest(core: Core, request: MsgVote): void {
 }
 
 /**
- * Refuses a pre-vote of an earlier term, so that the candidate learns of ours. To ignore it could leave a member with a
- * later term and a shorter log, from before pre-votes were switched on, unable to elect or be elected.
+ * Rejects a pre-vote of an earlier term, so that the candidate learns our term. Ignoring it could block all elections
+ * if a member has a later term but a shorter log, from before pre-vote was enabled.
  */
 export function refuseEarlierPreVote(core: Core, request: MsgVote): void {
   core.observe({ type: 'voteRejected', ...voteSubject(core, request) });
@@ -141,7 +144,7 @@ function voteSubject(core: Core, request: MsgVote) {
   } as const;
 }
 
-/** Counts a vote in the election of the kind that is under way; answers to the other kind are outdated. */
+/** Counts a vote in the current pre-vote or election. Responses to the other kind are stale. */
 export function handleVoteResponse(core: Core, response: MsgVoteResp): void {
   const awaited = core.role === 'preCandidate' ? 'MsgPreVoteResp' : 'MsgVoteResp';
   if (response.type !== awaited) return;
@@ -163,7 +166,7 @@ export function handleVoteResponse(core: Core, response: MsgVoteResp): void {
     case 'pending':
       return;
     case 'lost':
-      // The answer to a pre-vote has a term that we never entered: stay in ours.
+      // A pre-vote response may carry a term that we never entered, so stay in ours.
       becomeFollower(core, core.term, NONE);
       return;
     case 'won':

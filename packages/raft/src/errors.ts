@@ -2,14 +2,15 @@
 import { brandError, CodedError } from '@kv/wire';
 
 /**
- * - `malformed`: bytes that are not the protobuf message they should be, or hold a number outside its range.
- * - `invalidConfig`: a {@link RaftConfig} with problems; the message lists them all.
- * - `invalidMessage`: a message that no correct member sends (entries out of order, a term above the message's own).
- *   Nothing was changed by it. Count it and close the connection.
- * - `commitBeyondLog`: the leader knows that this member acknowledged entries which its log does not have: its data
- *   was lost or is an old copy. Nothing was changed. The member must be removed and added again.
- * - `invalidConfChange`: a committed configuration change that does not fit the active configuration.
- * - `storage`: the storage port broke its contract or failed; `cause` has the failure. The node must not be used again.
+ * The kind of a `RaftError`.
+ * - `malformed`: bytes are not the expected protobuf message, or hold a number outside its range.
+ * - `invalidConfig`: a {@link RaftConfig} has problems, which the message lists.
+ * - `invalidMessage`: no correct member would send this message, for example because its entries are out of order.
+ *   Nothing was changed. Count the error and close the connection.
+ * - `commitBeyondLog`: this member has acknowledged entries that its log does not have, so its data was lost or is an
+ *   old copy. Nothing was changed. The member must be removed and added again.
+ * - `invalidConfChange`: a committed configuration change does not fit the active configuration.
+ * - `storage`: the storage has failed or broken its contract; see `cause`. The node must not be used again.
  */
 export type RaftErrorCode =
   | 'malformed'
@@ -19,7 +20,10 @@ export type RaftErrorCode =
   | 'invalidConfChange'
   | 'storage';
 
-/** An operating error of Raft. Recognised across duplicate installs of this package; match on `code`. */
+/**
+ * An operational error of Raft. Distinguish cases by `code`. `instanceof` also works across duplicate installs of this
+ * package.
+ */
 export class RaftError extends CodedError<RaftErrorCode> {
   static {
     brandError(this, '@kv/raft.RaftError');

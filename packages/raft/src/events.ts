@@ -1,7 +1,7 @@
 /**
- * What a node tells its observer: one typed event for everything that etcd-io/raft writes to its log.
+ * The events that a node reports to its observer. There is one typed event for each line that etcd-io/raft logs.
  *
- * Events are rare: nothing is told per entry or per append. `at` names the member that speaks.
+ * Events are rare: there is none per entry or per append. `at` is the member that reports the event.
  */
 import type { ConfChangeV2 } from './conf-change.js';
 import type { MessageType } from './message.js';
@@ -72,7 +72,7 @@ export type ElectionEvent =
       readonly campaigns: boolean;
     };
 
-/** Events of messages and proposals that take an unusual way. */
+/** Events of messages and proposals that are ignored, dropped or otherwise handled unusually. */
 export type MessageEvent =
   | {
       readonly type: 'higherTermReceived' | 'lowerTermIgnored';
@@ -103,16 +103,16 @@ export type MessageEvent =
       readonly step: TransferStep;
     };
 
-/** How far a leadership transfer is, or why it does not begin. */
+/** The progress of a leadership transfer, or the reason why it does not start. */
 export type TransferStep =
   | 'started'
   | 'alreadyUnderWay'
-  /** Another target was named; this one is given up. */
+  /** A transfer to another target has replaced this one. */
   | 'replaced'
   | 'toSelf'
   | 'toLearner'
   | 'noLeader'
-  /** The target had everything when the transfer began. */
+  /** The target was already up to date when the transfer began. */
   | 'timeoutNowSent'
   /** The target has caught up. */
   | 'timeoutNowSentLater';
@@ -125,10 +125,10 @@ export type ConfChangeRefusal =
   | 'joint'
   /** There is no joint configuration to leave. */
   | 'notJoint'
-  /** It could not be applied: it would remove all voters, say. */
+  /** It cannot be applied, for example because it would remove all voters. */
   | 'unfit';
 
-/** Why a proposal was not taken. */
+/** Why a proposal was dropped. */
 export type DropReason =
   /** No leader is known; an election may be under way. */
   | 'noLeader'
@@ -246,5 +246,5 @@ export type LogEvent =
 
 export type RaftEvent = ElectionEvent | MessageEvent | LogEvent;
 
-/** Hears events as they happen. Must not call back into the node. */
+/** Receives events as they happen. It must not call back into the node. */
 export type Observer = (event: RaftEvent) => void;

@@ -1,4 +1,7 @@
-/** The follower's side of replication: append what matches, refuse what does not, install snapshots (Raft §5.3, §7). */
+/**
+ * The follower's side of replication: it appends entries that continue its log, rejects those that do not, and installs
+ * snapshots (Raft §5.3, §7).
+ */
 import type { Core } from './core.js';
 import { fromConfState } from './confchange/configuration.js';
 import { invariant } from './invariant.js';
@@ -14,7 +17,10 @@ import {
   type Snapshot,
 } from './types.js';
 
-/** Appends entries, and acknowledges when they are durable. What is committed already is only acknowledged. */
+/**
+ * Appends entries, and acknowledges them once they are durable. A message that starts below the commit index is only
+ * acknowledged.
+ */
 export function handleAppend(core: Core, message: MsgApp): void {
   const { log } = core;
   if (message.index < log.committed) {
@@ -42,9 +48,9 @@ function acknowledge(core: Core, to: NodeId, index: LogIndex): void {
 }
 
 /**
- * Hints at the last entry that may match: up to the leader's index, the last whose term is not above the leader's there.
- * All of ours above it are of later terms than anything that the leader has up to there. See `handleRejection` for the
- * leader's half of the search.
+ * Rejects an append, with a hint of the last entry that may match. That is our last entry up to the probed index whose
+ * term is not above the leader's term at that index. Our later entries cannot match, because the leader has no entry of
+ * such a term up to there. See `handleRejection` for the leader's half of the search.
  */
 function reject(core: Core, message: MsgApp): void {
   const { log } = core;
@@ -71,14 +77,14 @@ function reject(core: Core, message: MsgApp): void {
   });
 }
 
-/** Commits what the leader says, which is never more than what we acknowledged to it. */
+/** Adopts the leader's commit index, which is never beyond what we have acknowledged to it. */
 export function handleHeartbeat(core: Core, message: MsgHeartbeat): void {
   core.log.commitTo(message.commit);
   const { from: to, context } = message;
   core.send({ type: 'MsgHeartbeatResp', from: core.id, to, term: core.term, context });
 }
 
-/** Installs a snapshot, unless the log has everything already. Acknowledges what is there in either case. */
+/** Installs a snapshot, unless the log already covers it. In both cases it acknowledges what the log has. */
 export function handleSnapshot(core: Core, message: MsgSnap): void {
   const { index, term } = message.snapshot.meta;
   const restored = restore(core, message.snapshot);
@@ -131,7 +137,7 @@ function restore(core: Core, snapshot: Snapshot): boolean {
   return true;
 }
 
-/** Staged learners are outgoing voters, so they need no look of their own. */
+/** The members of `learnersNext` are also outgoing voters, so they need no check of their own. */
 function mentions(state: ConfState, id: NodeId): boolean {
   return (
     state.voters.includes(id) || state.learners.includes(id) || state.votersOutgoing.includes(id)

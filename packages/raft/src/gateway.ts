@@ -1,7 +1,8 @@
 /**
- * What comes from outside, checked before it changes anything: past here, messages are what a correct member sends.
+ * Validates incoming messages before they change any state. The rest of the package may assume that a correct member
+ * sent them.
  *
- * Everything refused here is a `RaftError` and leaves the node as it was.
+ * A rejected message causes a `RaftError`, and leaves the node unchanged.
  */
 import { fromConfState } from './confchange/configuration.js';
 import type { Core } from './core.js';
@@ -50,7 +51,7 @@ export function checkMessage(core: Core, message: Message): void {
   }
 }
 
-/** Without a term it would escape every check of terms. */
+/** A message without a term would bypass every check of terms. */
 function checkTerm(message: Message): void {
   if (message.term === 0) throw refuse(message, 'it has no term');
 }
@@ -70,7 +71,7 @@ function checkAppend(message: MsgApp): void {
   if (flaw !== undefined) throw refuse(message, flaw);
 }
 
-/** Nobody has entries of our term that we never sent. */
+/** No member can have entries of our term that we never sent. */
 function checkAppendResponse(core: Core, message: MsgAppResp): void {
   if (core.role !== 'leader' || message.term !== core.term || message.reject) return;
   const last = core.log.lastIndex();

@@ -1,4 +1,6 @@
-/** Facts that hold or else the program has a bug. Always on; never used on what a peer, a disk or a client sent. */
+/**
+ * Assertions, whose failure means a bug. They are always on, and never check what a peer, a disk or a client has sent.
+ */
 import { brandError, brokenFact, InvariantError } from '@kv/wire';
 
 /** Thrown when an invariant does not hold: the process should log it and exit. */

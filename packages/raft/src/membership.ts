@@ -25,7 +25,7 @@ export function applyConfChange(core: Core, change: ConfChange | ConfChangeV2): 
   return toConfState(result);
 }
 
-/** Makes a configuration the active one, and draws the conclusions. */
+/** Activates a configuration. A leader then steps down or continues replication, as the new membership requires. */
 export function switchConfiguration(core: Core, config: Configuration): void {
   core.tracker.switchTo(config, core.log.lastIndex());
   core.observe({ type: 'configurationSwitched', at: core.id, config: toConfState(config) });
@@ -33,7 +33,8 @@ export function switchConfiguration(core: Core, config: Configuration): void {
 
   const self = core.tracker.get(core.id);
   if (self === undefined || self.learner) {
-    // Removed or demoted. A leader may go on leading a group that it is not part of (thesis §4.2.2), until it stops.
+    // The leader was removed or demoted. Unless it steps down, it keeps leading a group that it is not part of (thesis
+    // §4.2.2).
     if (core.config.stepDownOnRemoval) becomeFollower(core, core.term, NONE);
     return;
   }
@@ -41,7 +42,7 @@ export function switchConfiguration(core: Core, config: Configuration): void {
   if (core.transferee !== NONE && !isVoter(config, core.transferee)) core.transferee = NONE;
 }
 
-/** Fewer voters may have committed more; new members need not wait for the next heartbeat. */
+/** A smaller quorum may already have more entries, and new members need not wait for the next heartbeat. */
 function replicateToNewQuorum(core: Core): void {
   if (advanceCommit(core)) {
     readsAfterCommit(core);

@@ -24,8 +24,8 @@ const emptySnapshot: Snapshot = {
 };
 
 /**
- * Keeps entries by reference: what is appended must not change. Arrays that it returns are copies of references.
- * Releasing entries costs their number, amortised: the array is cut when half of it is released.
+ * Stores entries by reference, so they must not change after `append`. The arrays that it returns are shallow copies.
+ * Releasing entries takes amortized linear time, because the array is only cut once half of it has been released.
  */
 export class MemoryStorage implements LogStorage {
   #hardState: HardState = EMPTY_HARD_STATE;
@@ -117,7 +117,10 @@ export class MemoryStorage implements LogStorage {
     return this.#snapshot;
   }
 
-  /** Forgets all entries up to `index` (inclusive), but for the term of the last. Does nothing when they are gone. */
+  /**
+   * Drops all entries up to `index` (inclusive), keeping only the term of the last. It does nothing if they are already
+   * gone.
+   */
   releaseUpTo(index: LogIndex): void {
     if (index <= this.#before.index) return;
     const term = this.term(index);

@@ -1,8 +1,9 @@
 /**
- * What members say to one another: raftpb.Message as a union by `type`, each variant with the fields it means.
+ * The messages between members: raftpb.Message as a union by `type`, in which each variant has only the fields that it
+ * uses.
  *
- * A `term` of 0 marks the messages that hold in any term (a forwarded proposal, read or transfer). Bytes inside are
- * borrowed: a decoded message refers to the buffer it was decoded from, and so do the entries that come out of it.
+ * A `term` of 0 marks a message that is valid in any term, such as a forwarded proposal or read. A decoded message
+ * refers to the buffer that it was decoded from, and so do its entries.
  */
 import type { Entry, LogIndex, NodeId, Snapshot, Term } from './types.js';
 
@@ -28,8 +29,8 @@ export interface MsgApp extends Addressed {
 }
 
 /**
- * The answer to an append or a snapshot. Accepted: the log matches the leader's up to `index`. Rejected: it does not
- * match at `index`, and (`rejectHint`, `logTerm`) is the last entry at which it might.
+ * The response to an append or a snapshot. If it is accepted, the log matches the leader's up to `index`. If it is
+ * rejected, the log does not match at `index`, and (`rejectHint`, `logTerm`) is the last entry at which it might.
  */
 export interface MsgAppResp extends Addressed {
   readonly type: 'MsgAppResp';
@@ -39,12 +40,12 @@ export interface MsgAppResp extends Addressed {
   readonly logTerm: Term;
 }
 
-/** RequestVote (Raft §5.2, §5.4.1), or its rehearsal (thesis §9.6). The candidate's log ends with (`logTerm`, `index`). */
+/** RequestVote (Raft §5.2, §5.4.1), or a pre-vote (thesis §9.6). The candidate's log ends with (`logTerm`, `index`). */
 export interface MsgVote extends Addressed {
   readonly type: 'MsgVote' | 'MsgPreVote';
   readonly index: LogIndex;
   readonly logTerm: Term;
-  /** The leader asked for this election (thesis §3.10): voters do not protect the leader from it. */
+  /** The leader has requested this election (thesis §3.10), so voters do not ignore it in favour of that leader. */
   readonly transfer: boolean;
 }
 
@@ -64,8 +65,8 @@ export interface MsgHeartbeat extends Addressed {
   readonly type: 'MsgHeartbeat';
   readonly commit: LogIndex;
   /**
-   * The sender's word that its term, and its log up to this index, are durable. The application may add it; Raft neither sets nor reads
-   * it. It travels in the field `index`, which etcd-io/raft leaves 0 and ignores in a heartbeat.
+   * The sender's assurance that its term, and its log up to this index, are durable. The application may add it; Raft
+   * neither sets nor reads it. It travels in the field `index`, which etcd-io/raft leaves 0 and ignores in a heartbeat.
    */
   readonly durableIndex?: LogIndex;
   readonly context: Uint8Array;
@@ -114,7 +115,7 @@ export type Message =
 
 export type MessageType = Message['type'];
 
-/** Whether the message answers one of ours, and therefore means nothing from a node outside of the configuration. */
+/** Whether the message is a response. Responses from a node outside the configuration are ignored. */
 export function isResponse(type: MessageType): boolean {
   switch (type) {
     case 'MsgAppResp':

@@ -1,4 +1,4 @@
-/** Proposals: the leader appends them, a follower passes them on, and some are dropped with a reason. */
+/** Proposals. The leader appends them, a follower forwards them, and either may drop them with a reason. */
 import { decodeConfChange, decodeConfChangeV2 } from './codec/conf.js';
 import { toConfChangeV2, type ConfChangeV2 } from './conf-change.js';
 import { toConfState } from './confchange/configuration.js';
@@ -17,14 +17,14 @@ import {
   type Term,
 } from './types.js';
 
-/** What became of a proposal. Also what was appended or forwarded may be lost when the leader changes. */
+/** The outcome of a proposal. One that was appended or forwarded can still be lost when the leader changes. */
 export type ProposeResult =
   /** In the leader's log, at `firstIndex` and following, in `term`. */
   | { readonly outcome: 'appended'; readonly term: Term; readonly firstIndex: LogIndex }
   | { readonly outcome: 'forwarded'; readonly to: NodeId }
   | { readonly outcome: 'dropped'; readonly reason: DropReason };
 
-/** Proposes a batch, of which all or nothing is taken. `from` is who proposed it first. */
+/** Proposes a batch, which is accepted or dropped as a whole. `from` is the member that originally proposed it. */
 export function propose(core: Core, from: NodeId, drafts: readonly Draft[]): ProposeResult {
   switch (core.role) {
     case 'leader':
@@ -66,7 +66,10 @@ function drop(core: Core, reason: DropReason): ProposeResult {
   return { outcome: 'dropped', reason };
 }
 
-/** Replaces a change that is refused by an empty entry, so that the rest of the batch keeps its places. */
+/**
+ * Replaces a refused configuration change with an empty entry, so that the other entries of the batch keep their
+ * indexes.
+ */
 function checkConfChanges(core: Core, drafts: readonly Draft[]): readonly Draft[] {
   const first = core.log.lastIndex() + 1;
   return drafts.map((draft, at) => {
@@ -90,7 +93,7 @@ function checkConfChanges(core: Core, drafts: readonly Draft[]): readonly Draft[
   });
 }
 
-/** The change in an entry; undefined when it is no change. Throws `RaftError('malformed')`. */
+/** Returns the configuration change in an entry, or undefined for a normal entry. Throws `RaftError('malformed')`. */
 export function decodeChange(draft: Draft): ConfChangeV2 | undefined {
   switch (draft.type) {
     case 'normal':

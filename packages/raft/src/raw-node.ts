@@ -35,20 +35,21 @@ import {
   type Term,
 } from './types.js';
 
-/** What became of a message. `unknownPeer`: an answer from outside of the configuration; ignored. */
+/** The outcome of `step`. `unknownPeer` means that a response came from outside the configuration, and was ignored. */
 export type StepResult = 'stepped' | 'unknownPeer';
 
-/** A first member of a new group. `context` goes into the log with it. */
+/** An initial member of a new group. `context` is stored in the log entry that adds it. */
 export interface BootstrapPeer {
   readonly id: NodeId;
   readonly context: Uint8Array;
 }
 
 /**
- * A pure state machine: every method runs to completion, and what is to be done about it comes out of {@link ready}.
+ * One member of a Raft group, as a pure state machine. Every method runs to completion, and {@link ready} returns the
+ * work that results: what to persist, send and apply.
  *
- * Not to be used after `RaftError('storage')`, `RaftError('invalidConfChange')` or an `InvariantViolation`; all other
- * errors leave it as it was.
+ * Do not use the node after `RaftError('storage')`, `RaftError('invalidConfChange')` or an `InvariantViolation`. All
+ * other errors leave it unchanged.
  */
 export class RawNode {
   readonly #core: Core;
@@ -96,7 +97,7 @@ export class RawNode {
     return this.#core.term;
   }
 
-  /** 0n while none is known. */
+  /** The current leader, or 0n if none is known. */
   get leader(): NodeId {
     return this.#core.leader;
   }
@@ -136,26 +137,29 @@ export class RawNode {
     });
     core.log.append(entries);
     core.log.commitTo(toIndex(entries.length));
-    // In force at once, so that an election can be held. The application applies them again when they come out of
-    // ready(), which changes nothing.
+    // The changes take effect at once, so that an election can be held. The application applies them again when `ready`
+    // returns them, which changes nothing.
     for (const { id } of peers) {
       applyConfChange(core, { id: 0n, type: 'addNode', nodeId: id, context: new Uint8Array(0) });
     }
   }
 
-  /** One tick passes. */
+  /** Advances the node's logical clock by one tick. */
   tick(): void {
     tick(this.#core);
   }
 
-  /** Starts an election now, with a pre-vote if so configured. Does nothing on a leader, or where it may not. */
+  /**
+   * Starts an election now, with a pre-vote if that is configured. It does nothing on a leader, or on a member that may
+   * not campaign.
+   */
   campaign(): void {
     startElection(this.#core, this.#core.config.preVote ? 'preElection' : 'election');
   }
 
   /**
-   * Proposes a batch of entries, of which all or nothing is taken. The bytes are owned by the log from now on.
-   * Batching is what makes a busy leader fast: one call, one append message per follower.
+   * Proposes a batch of entries, which is accepted or dropped as a whole. The log owns the bytes from now on. Batching
+   * is what makes a busy leader fast, because one call sends one append message per follower.
    */
   propose(batch: readonly Uint8Array[]): ProposeResult {
     invariant(batch.length > 0, 'a proposal has entries');
@@ -177,17 +181,18 @@ export class RawNode {
   }
 
   /**
-   * To be called when a committed change is applied, with what is decoded from its entry. An application that refuses
-   * it calls this with its `nodeId`s set to 0n. Returns the configuration that is active from now on, to be stored
-   * with the applied index.
+   * Applies a committed configuration change, as decoded from its entry. To refuse the change, call this with its
+   * `nodeId`s set to 0n. Returns the configuration that is now active, which the application must store with the
+   * applied index.
    */
   applyConfChange(change: ConfChange | ConfChangeV2): ConfState {
     return applyConfChange(this.#core, change);
   }
 
   /**
-   * Takes a message of another member, or a response of storage work. Entries and contexts in it are borrowed for as
-   * long as they are in the log. Throws `RaftError` with `invalidMessage` or `commitBeyondLog`, having changed nothing.
+   * Handles a message from another member, or a response from storage. The entries and contexts in it must not change
+   * for as long as they are in the log. Throws `RaftError` with `invalidMessage` or `commitBeyondLog` without changing
+   * anything.
    */
   step(message: Message | StorageResponse): StepResult {
     const core = this.#core;
@@ -208,15 +213,18 @@ export class RawNode {
   }
 
   /**
-   * Asks at which index a linearizable read may be served. The answer is in `Ready.readStates`, with this `context`;
-   * or there is none, when no leader is known or a message is lost: ask again with another context. A context must not
-   * be used twice.
+   * Requests the index at which a linearizable read may be served. The result appears in `Ready.readStates` with this
+   * `context`. There is no result if no leader is known or a message is lost, so the caller must retry. Never use a
+   * context twice.
    */
   readIndex(context: Uint8Array): void {
     handleReadIndex(this.#core, { from: this.#core.id, context });
   }
 
-  /** Asks the leader (or tells it, when called there) to hand over to `to`, a voter. Given up after an election timeout. */
+  /**
+   * Asks the leader to transfer leadership to the voter `to`. The leader abandons the transfer after an election
+   * timeout.
+   */
   transferLeader(to: NodeId): void {
     handleTransfer(this.#core, to);
   }
@@ -237,17 +245,20 @@ export class RawNode {
     }
   }
 
-  /** The last message to `id` could not be sent. The leader goes back to probing it. */
+  /** Reports that the last message to `id` could not be sent. The leader returns to probing that member. */
   reportUnreachable(id: NodeId): void {
     handleUnreachable(this.#core, id);
   }
 
-  /** The snapshot for `id` was sent, or could not be. Without a report the leader would wait for its answer for ever. */
+  /**
+   * Reports whether the snapshot for `id` was sent. Without this report, the leader could wait forever for the member's
+   * response.
+   */
   reportSnapshot(id: NodeId, outcome: 'finished' | 'failed'): void {
     handleSnapshotStatus(this.#core, id, outcome === 'finished');
   }
 
-  /** Whether {@link ready} has anything to say. */
+  /** Whether {@link ready} has any work to return. */
   hasReady(): boolean {
     return this.#ready.hasNext();
   }
@@ -257,12 +268,12 @@ export class RawNode {
     return this.#ready.next();
   }
 
-  /** All that the last {@link ready} asked for is done. Not with `asyncStorageWrites`. */
+  /** Reports that all the work of the last {@link ready} is done. Do not call it with `asyncStorageWrites`. */
   advance(): void {
     for (const response of this.#ready.takeResponses()) this.step(response);
   }
 
-  /** A copy of what is known. Costs the number of members. */
+  /** Returns a copy of the node's state. Its cost is linear in the number of members. */
   status(): Status {
     const core = this.#core;
     const leads = core.role === 'leader';
@@ -284,7 +295,10 @@ export class RawNode {
   }
 }
 
-/** What was applied was committed, also if the hard state on disk does not say so: it lags behind without a sync. */
+/**
+ * An applied entry was committed even if the stored hard state does not say so, because the commit index is not synced
+ * on its own.
+ */
 function loadApplied(core: Core, applied: LogIndex): void {
   const last = core.log.lastIndex();
   if (applied < core.log.applied || applied > last) {

@@ -1,11 +1,14 @@
-/** Linearizable reads without the log (thesis §6.4): at which index may a read be served? */
+/** Determines the index at which a linearizable read may be served, without writing to the log (thesis §6.4). */
 import type { Core } from './core.js';
 import { broadcastHeartbeat } from './heartbeat.js';
 import type { MsgHeartbeatResp } from './message.js';
 import type { PendingRead, ReadRequest } from './read-queue.js';
 import { NONE, NO_TERM } from './types.js';
 
-/** A request of our application, or of a follower's. Dropped when no leader is known: whoever asked asks again. */
+/**
+ * Handles a read request from this member's application or from a follower. If no leader is known, it is dropped, and
+ * the requester has to retry.
+ */
 export function handleReadIndex(core: Core, request: ReadRequest): void {
   if (core.role === 'leader') {
     if (handleAsLeader(core, request)) broadcastHeartbeat(core);
@@ -17,14 +20,14 @@ export function handleReadIndex(core: Core, request: ReadRequest): void {
   }
 }
 
-/** Returns whether the request waits for a heartbeat to be answered, which the caller sends. */
+/** Returns whether the request waits for the responses to a heartbeat, which the caller must send. */
 function handleAsLeader(core: Core, request: ReadRequest): boolean {
   if (core.reads.full) {
     core.observe({ type: 'readIndexDropped', at: core.id, term: core.term });
     return false;
   }
-  // R6: before it has committed an entry of its term, a leader does not know what is committed. That holds for a
-  // single voter as well: the commit index that it came back with may lag behind what it acknowledged.
+  // R6: a leader does not know the commit index until it has committed an entry of its own term. That also holds for a
+  // single voter, whose commit index after a restart may lag behind what it has acknowledged.
   if (!core.hasCommittedInTerm()) {
     core.reads.postpone(request);
     return false;
@@ -39,7 +42,10 @@ function handleAsLeader(core: Core, request: ReadRequest): boolean {
   return true;
 }
 
-/** The leader has committed something; if it is of its term, the reads that waited for it go on, all by one heartbeat. */
+/**
+ * Called when the commit index advances. Once an entry of this term is committed, the postponed reads proceed, and
+ * share one heartbeat.
+ */
 export function readsAfterCommit(core: Core): void {
   let waits = false;
   for (const request of core.reads.takePostponed()) {
@@ -48,7 +54,7 @@ export function readsAfterCommit(core: Core): void {
   if (waits) broadcastHeartbeat(core);
 }
 
-/** A member confirmed that we led when it answered. */
+/** A heartbeat response confirms that the member regarded us as the leader when it responded. */
 export function confirmReads(core: Core, message: MsgHeartbeatResp): void {
   if (!core.reads.hasPending || message.context.length === 0) return;
   core.reads.confirm(message.from, message.context);

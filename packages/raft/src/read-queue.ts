@@ -1,14 +1,14 @@
 /**
- * The reads that a leader has not confirmed yet, in the order in which they came (thesis §6.4).
+ * The reads that a leader has not confirmed yet, in order of arrival (thesis §6.4).
  *
- * Each gets a position; heartbeats carry the position of the last one, and whoever answers such a heartbeat confirms
- * all up to it. Positions never repeat within a leadership, and answers of earlier terms are ignored: so no old answer
- * can confirm a newer read.
+ * Each read gets a position, and a heartbeat carries the position of the last one. A member that responds to that
+ * heartbeat confirms all reads up to it. Positions never repeat within a term, and responses from earlier terms are
+ * ignored, so an old response cannot confirm a newer read.
  */
 import { jointCommitted, type JointVoters } from './quorum/joint.js';
 import { NO_DATA, toIndex, type LogIndex, type NodeId } from './types.js';
 
-/** Reads that wait at most; later ones are dropped, and asked for again by whoever still wants them. */
+/** The limit on waiting reads. Further ones are dropped, and their requesters retry. */
 export const READS_WAITING_MAX = 65_536;
 
 /** One request. `from` is the member that asked: ourselves, or a follower on behalf of its application. */
@@ -17,7 +17,7 @@ export interface ReadRequest {
   readonly context: Uint8Array;
 }
 
-/** A request and the commit index when it came: once confirmed, the answer. */
+/** A request, and the commit index at its arrival. Once the read is confirmed, that is its read index. */
 export interface PendingRead extends ReadRequest {
   readonly index: LogIndex;
 }
@@ -27,7 +27,7 @@ export class ReadQueue {
   /** Position of the last confirmed read; that of `#pending[i]` is `#confirmed + 1 + i`. */
   #confirmed = 0;
   readonly #acked = new Map<NodeId, LogIndex>();
-  /** Came before the leader had committed an entry of its term (R6). */
+  /** The reads that arrived before the leader had committed an entry of its term (R6). */
   #postponed: ReadRequest[] = [];
 
   get full(): boolean {
@@ -39,7 +39,7 @@ export class ReadQueue {
     return this.#pending.length > 0;
   }
 
-  /** Queues a read that is good once a quorum confirms that we lead. */
+  /** Queues a read until a quorum confirms that we are the leader. */
   add(request: ReadRequest, committed: LogIndex): void {
     this.#pending.push({ ...request, index: committed });
   }
@@ -55,7 +55,10 @@ export class ReadQueue {
     return taken;
   }
 
-  /** What a heartbeat carries: the last position, little-endian in eight bytes; nothing when no read waits. */
+  /**
+   * Returns the context for a heartbeat: the last position as eight little-endian bytes, or no bytes if no read is
+   * waiting.
+   */
   context(): Uint8Array {
     if (this.#pending.length === 0) return NO_DATA;
     const bytes = new Uint8Array(8);
@@ -63,12 +66,12 @@ export class ReadQueue {
     return bytes;
   }
 
-  /** We confirm our own leadership, for all that waits. */
+  /** Counts the leader's own confirmation for all waiting reads. */
   confirmSelf(id: NodeId): void {
     this.#acked.set(id, toIndex(this.#lastPosition()));
   }
 
-  /** A member answered a heartbeat that carried `context`. What we never sent is ignored. */
+  /** Records a member's response to a heartbeat that carried `context`. A context that we never sent is ignored. */
   confirm(from: NodeId, context: Uint8Array): void {
     if (context.length !== 8) return;
     const { buffer, byteOffset } = context;
@@ -86,7 +89,7 @@ export class ReadQueue {
     return this.#pending.splice(0, count);
   }
 
-  /** A new role or term: whoever still waits asks again. */
+  /** Drops all reads after a change of role or term. Their requesters have to retry. */
   clear(): void {
     this.#pending = [];
     this.#postponed = [];

@@ -1,4 +1,4 @@
-/** Gathers what the node has to say into a {@link Ready}, and remembers what was said. */
+/** Collects the node's pending work into a {@link Ready}, and tracks what has been handed out. */
 import type { Core } from './core.js';
 import { invariant } from './invariant.js';
 import type { Message } from './message.js';
@@ -25,7 +25,7 @@ export class ReadyBuilder {
   readonly #core: Core;
   #softState: SoftState;
   #hardState: HardState;
-  /** Without asynchronous writes: what the node tells itself when the work is done. */
+  /** Without asynchronous writes: the responses that `advance` steps into the node once the work is done. */
   #responses: (Message | StorageResponse)[] | undefined;
 
   constructor(core: Core) {
@@ -57,8 +57,8 @@ export class ReadyBuilder {
   }
 
   /**
-   * With asynchronous writes, a snapshot (and what comes behind it) is not handed out while entries are being applied:
-   * otherwise the two could be done in either order.
+   * With asynchronous writes, a snapshot and the entries after it are not handed out while entries are being applied.
+   * Otherwise the application could do the two in either order.
    */
   #storageWaits(): boolean {
     const { log } = this.#core;
@@ -114,7 +114,7 @@ export class ReadyBuilder {
     return { unstable, after };
   }
 
-  /** The responses to the last Ready, which is done. */
+  /** Returns the responses to the last Ready, whose work is done. */
   takeResponses(): readonly (Message | StorageResponse)[] {
     const responses = this.#responses;
     invariant(responses !== undefined, 'advance follows a Ready, and only without async writes');
@@ -164,8 +164,8 @@ export class ReadyBuilder {
     const idle = hardState === undefined && entries.length === 0 && snapshot === undefined;
     if (idle && after.length === 0) return undefined;
     const done = this.#makeAppendResponse(snapshot);
-    // The node's own acknowledgement comes before the report that makes the entries leave memory: so it still finds
-    // their terms there.
+    // The node's own acknowledgement must precede the report that drops the entries from memory, so that it can still
+    // look up their terms there.
     const responses = done === undefined ? after : [...after, done];
     return { hardState, entries, snapshot, responses };
   }

@@ -1,10 +1,10 @@
-/** What a node asks of its application after a batch of input: persist this, send that, apply those. */
+/** The work that a node hands to its application: what to persist, what to send and what to apply. */
 import type { Message } from './message.js';
 import type { Entry, EntryId, HardState, LogIndex, NodeId, Snapshot, Term } from './types.js';
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** Volatile facts worth telling when they change. */
+/** Volatile state, which the application is told about when it changes. */
 export interface SoftState {
   /** 0n when none is known. */
   readonly leader: NodeId;
@@ -18,17 +18,18 @@ export interface ReadState {
 }
 
 /**
- * One batch of work. The order that safety needs:
+ * One batch of work. Safety requires this order:
  *
- * 1. `messages` may be sent at once, by a leader also before its own disk has the entries (thesis §10.2.1).
- * 2. Make `snapshot`, `entries` and `hardState` durable; a sync is needed only if `mustSync`. Entries replace whatever
- *    the log holds from `entries[0].index` on. A snapshot replaces the log; it never comes with committed entries.
- * 3. Then `messagesAfterAppend`: votes and acknowledgements, which promise what step 2 made durable.
- * 4. Then apply `snapshot`, then `committedEntries` in order. (They may be entries of this very Ready.)
- * 5. `RawNode.advance()`. Only then comes the next Ready; messages may be stepped and proposals made all the while.
+ * 1. Send `messages` at any time. A leader may do so before its own disk has the entries (thesis §10.2.1).
+ * 2. Make `snapshot`, `entries` and `hardState` durable; a sync is needed only if `mustSync`. The entries replace
+ *    whatever the log holds from `entries[0].index` on. A snapshot replaces the log, and never comes with committed
+ *    entries.
+ * 3. Send `messagesAfterAppend`. These votes and acknowledgements report what step 2 has made durable.
+ * 4. Apply `snapshot`, and then `committedEntries` in order. They may include entries of this same Ready.
+ * 5. Call `RawNode.advance()` before requesting the next Ready. Messages may be stepped and proposals made at any time.
  *
- * With `asyncStorageWrites` steps 2 to 5 become `storageAppend` and `storageApply`, several of which may be under way.
- * Arrays are the application's to keep; what they hold never changes.
+ * With `asyncStorageWrites`, steps 2 to 5 become `storageAppend` and `storageApply`, several of which may be in
+ * progress. The application may keep the arrays, and their elements never change.
  */
 export interface Ready {
   /** Set when the leader or the role changed since the last Ready. */
@@ -37,15 +38,18 @@ export interface Ready {
   readonly hardState: HardState | undefined;
   /** Reads whose index is confirmed. */
   readonly readStates: readonly ReadState[];
-  /** To append to the stable log. */
+  /** Entries to append to the stable log. */
   readonly entries: readonly Entry[];
-  /** To install in place of the log and the application's state. */
+  /** A snapshot to install in place of the log and the application's state. */
   readonly snapshot: Snapshot | undefined;
-  /** Committed: to be applied, each exactly once and in order. */
+  /** Committed entries, each of which must be applied exactly once and in order. */
   readonly committedEntries: readonly Entry[];
-  /** To other members, at any time from now on. */
+  /** Messages to other members, which may be sent at once. */
   readonly messages: readonly Message[];
-  /** To other members, once everything above is durable. Empty with `asyncStorageWrites`. */
+  /**
+   * Messages to other members, which may be sent once everything above is durable. It is empty with
+   * `asyncStorageWrites`.
+   */
   readonly messagesAfterAppend: readonly Message[];
   /**
    * Whether entries, vote or term are new. A change of the commit index alone needs no sync (Raft figure 2). A snapshot
@@ -69,7 +73,10 @@ export interface StorageAppend {
   readonly responses: readonly (Message | StorageAppendResp)[];
 }
 
-/** Tells the node that its log is stable up to `last`, if the term did not change meanwhile, and a snapshot installed. */
+/**
+ * Tells the node that the snapshot is installed, and that its log is stable up to `last` unless the term has changed
+ * meanwhile.
+ */
 export interface StorageAppendResp {
   readonly type: 'MsgStorageAppendResp';
   readonly to: NodeId;
@@ -92,5 +99,5 @@ export interface StorageApplyResp {
   readonly entries: readonly Entry[];
 }
 
-/** What storage work answers to the node itself. */
+/** The responses that storage work delivers to the node itself. */
 export type StorageResponse = StorageAppendResp | StorageApplyResp;

@@ -1,9 +1,12 @@
-/** What the leader appends, what it sends to whom, and what is thereby committed (Raft §5.3, §5.4, §7). */
+/**
+ * The leader's side of replication: it appends entries, sends them to the followers, and advances the commit index
+ * (Raft §5.3, §5.4, §7).
+ */
 import type { Core } from './core.js';
 import type { Progress } from './tracker/progress.js';
 import { toIndex, toTerm, type Entry, type LogIndex, type NodeId } from './types.js';
 
-/** An entry before it has a place in the log. */
+/** An entry that has no term or index yet. */
 export type Draft = Pick<Entry, 'type' | 'data'>;
 
 /**
@@ -35,8 +38,9 @@ export function appendEntries(core: Core, drafts: readonly Draft[]): LogIndex | 
 }
 
 /**
- * Counts bytes as uncommitted, within the bound. Anything is accepted while nothing is uncommitted, and what has no
- * payload always: a new leader's empty entry, and leaving a joint configuration.
+ * Counts bytes as uncommitted if the limit allows it. Any proposal is accepted while nothing is uncommitted. One
+ * without a payload is always accepted, because a new leader's empty entry and the exit from a joint configuration must
+ * not fail.
  */
 function reserveUncommitted(core: Core, bytes: number): boolean {
   const total = core.uncommittedBytes + bytes;
@@ -54,7 +58,7 @@ export function releaseUncommitted(core: Core, entries: readonly Entry[]): void 
   core.uncommittedBytes = Math.max(0, core.uncommittedBytes - bytes);
 }
 
-/** Sends everybody what they lack, or at least the commit index. */
+/** Sends each member the entries that it lacks, or at least the commit index. */
 export function broadcastAppend(core: Core): void {
   for (const id of core.tracker.members.keys()) if (id !== core.id) sendAppend(core, id);
 }
@@ -70,8 +74,8 @@ export function sendAllEntries(core: Core, to: NodeId): void {
 }
 
 /**
- * Sends the next entries. Without any it sends nothing, unless `evenIfEmpty`: an empty message tells the commit index.
- * Where the log does not reach back far enough, a snapshot goes out instead. Returns whether something did.
+ * Sends the next entries, and returns whether a message was sent. If there are none, it sends a message only with
+ * `evenIfEmpty`, to pass on the commit index. If the entries have been released, it sends a snapshot instead.
  */
 export function trySendAppend(core: Core, to: NodeId, evenIfEmpty: boolean): boolean {
   const progress = core.tracker.get(to);
@@ -81,8 +85,8 @@ export function trySendAppend(core: Core, to: NodeId, evenIfEmpty: boolean): boo
   const logTerm = core.log.term(index);
   if (logTerm === undefined) return trySendSnapshot(core, to, progress);
 
-  // With a full window only empty messages go out. They keep things moving if all that is under way was lost: the
-  // answer, or the refusal, frees the window.
+  // With a full window, only empty messages are sent. They restore progress if all messages in flight were lost,
+  // because the acknowledgement or rejection frees the window.
   const entries = progress.mayCarryEntries
     ? core.log.entriesFrom(progress.next, core.config.messageBytesMax)
     : [];

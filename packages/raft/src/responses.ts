@@ -1,4 +1,7 @@
-/** What answers and reports mean to the leader: where the logs meet, who is there, how far things are committed. */
+/**
+ * The leader's handling of responses and reports. They show where each log matches, which members are active, and what
+ * is committed.
+ */
 import type { Core } from './core.js';
 import { invariant } from './invariant.js';
 import type { MsgAppResp, MsgHeartbeatResp } from './message.js';
@@ -8,7 +11,7 @@ import type { Progress } from './tracker/progress.js';
 import { timeoutNow } from './transfer.js';
 import type { NodeId } from './types.js';
 
-/** An answer to an append: from a follower, or from our own disk. */
+/** Handles the response to an append, which comes from a follower or from the leader's own storage. */
 export function handleAppendResponse(core: Core, progress: Progress, message: MsgAppResp): void {
   progress.heard();
   if (message.reject) handleRejection(core, progress, message);
@@ -53,7 +56,7 @@ function handleAcknowledgement(core: Core, progress: Progress, message: MsgAppRe
     readsAfterCommit(core);
     broadcastAppend(core);
   } else if (from !== core.id && progress.canBumpCommit(core.log.committed)) {
-    // The next heartbeat would tell as well, but later.
+    // The next heartbeat would also pass on the commit index, but later.
     sendAppend(core, from);
   }
   if (from !== core.id) sendAllEntries(core, from);
@@ -62,21 +65,21 @@ function handleAcknowledgement(core: Core, progress: Progress, message: MsgAppRe
   }
 }
 
-/** An answer to a heartbeat: sign of life, and leave to try again. */
+/** Handles the response to a heartbeat, which shows that the member is active, and allows another append. */
 export function handleHeartbeatResponse(
   core: Core,
   progress: Progress,
   message: MsgHeartbeatResp,
 ): void {
   progress.heartbeatAnswered();
-  // Also a member that has everything is probed, if an append to it may have been lost.
+  // A member that is up to date is probed too if an append to it may have been lost.
   if (progress.match < core.log.lastIndex() || progress.state === 'probe') {
     sendAppend(core, message.from);
   }
   confirmReads(core, message);
 }
 
-/** The application could not send to the member. */
+/** The application could not send a message to the member. */
 export function handleUnreachable(core: Core, peer: NodeId): void {
   const progress = core.role === 'leader' ? core.tracker.get(peer) : undefined;
   if (progress === undefined) return;
@@ -93,7 +96,10 @@ export function handleSnapshotStatus(core: Core, peer: NodeId, arrived: boolean)
   core.observe({ type, at: core.id, peer, progress: progress.status() });
 }
 
-/** The quorum was not heard of for a whole period: somebody else may lead by now (thesis §6.2). */
+/**
+ * Returns whether no quorum has responded for a whole period, in which case another member may be the leader by now
+ * (thesis §6.2).
+ */
 export function quorumIsLost(core: Core): boolean {
   invariant(core.role === 'leader', 'only a leader checks its quorum');
   const lost = !core.tracker.quorumActive();

@@ -13,8 +13,9 @@ export function becomeFollower(core: Core, term: Term, leader: NodeId): void {
 }
 
 /**
- * Enters a later term whose leader is not known yet. The election timer goes on: only a leader or a granted vote restarts it (Raft §5.2,
- * figure 2). Otherwise members that cannot win would keep the one that can from asking.
+ * Enters a later term whose leader is not known yet. The election timer keeps running, because only a leader or a
+ * granted vote restarts it (Raft §5.2, figure 2). Otherwise members that cannot win could keep the one that can from
+ * ever campaigning.
  */
 export function followNobody(core: Core, term: Term): void {
   const isTiming = core.role !== 'leader';
@@ -23,7 +24,7 @@ export function followNobody(core: Core, term: Term): void {
   core.observe({ type: 'becameFollower', at: core.id, term: core.term });
 }
 
-/** Asks whether an election could be won; changes neither term nor vote (thesis §9.6). */
+/** Starts a pre-vote, which changes neither the term nor the vote (thesis §9.6). */
 export function becomePreCandidate(core: Core): void {
   invariant(core.role !== 'leader', 'a leader does not campaign');
   core.tracker.resetVotes();
@@ -41,22 +42,25 @@ export function becomeCandidate(core: Core): void {
   core.observe({ type: 'becameCandidate', at: core.id, term: core.term });
 }
 
-/** Leads, and appends an empty entry: only by committing it does the leader learn what is committed (Raft §8). */
+/**
+ * Becomes the leader, and appends an empty entry. Only by committing that entry does the leader learn the commit index
+ * (Raft §8).
+ */
 export function becomeLeader(core: Core): void {
   invariant(core.role === 'candidate', 'only a candidate becomes the leader', { role: core.role });
   reset(core, core.term);
   core.leader = core.id;
   core.role = 'leader';
   core.tracker.get(core.id)?.startAsLeader();
-  // There may be a configuration change in what is not applied yet. To find out would mean to read it all; to wait
-  // until it is applied costs little.
+  // The entries that are not applied yet may contain a configuration change. Finding out would mean reading them all,
+  // whereas waiting until they are applied costs little.
   core.pendingConfIndex = core.log.lastIndex();
   const appended = appendEntries(core, [{ type: 'normal', data: NO_DATA }]);
   invariant(appended !== undefined, 'an empty entry is never refused for its size');
   core.observe({ type: 'becameLeader', at: core.id, term: core.term });
 }
 
-/** What every role but that of a pre-candidate begins with. */
+/** Resets the volatile state on entering any role except pre-candidate. */
 function reset(core: Core, term: Term, keepsElectionTimer = false): void {
   core.enterTerm(term);
   core.leader = NONE;

@@ -1,4 +1,7 @@
-/** What storage and the state machine report: entries are durable, a snapshot is installed, entries are applied. */
+/**
+ * Handles the reports from storage and the state machine: that entries are durable, a snapshot is installed, or entries
+ * are applied.
+ */
 import { isJoint, toConfState } from './confchange/configuration.js';
 import type { Core } from './core.js';
 import { switchConfiguration } from './membership.js';
@@ -8,12 +11,12 @@ import { releaseUncommitted } from './replication.js';
 import { NO_DATA, type Entry, type LogIndex } from './types.js';
 
 /**
- * Storage is done with a piece of work.
+ * Handles the report that storage has finished an append.
  *
- * Of entries it counts only if the term has not changed since: otherwise a later leader may have replaced some of them,
- * and work that is still under way may yet replace them on disk, even by what was there before. (Entries a of term 1,
- * then b of term 2, then a again: when the first a is reported, b is about to be written.) Nothing is forgotten by
- * that: every change of term makes work of its own, which reports everything unstable again.
+ * The entries count as stable only if the term has not changed since. Otherwise a later leader may have replaced some
+ * of them, and a pending write may still overwrite them on disk. For example, entry a of term 1 is replaced by b of
+ * term 2, and then by a again. When the first write of a is reported, b is about to overwrite it. Ignoring the report
+ * loses nothing, because every change of term causes another append, whose report covers all unstable entries.
  */
 export function handleAppended(core: Core, response: StorageAppendResp): void {
   if (response.last !== undefined) {
@@ -52,8 +55,8 @@ function appliedTo(core: Core, index: LogIndex, entries: readonly Entry[]): void
   const { config } = core.tracker;
   if (core.role !== 'leader' || !config.autoLeave || log.applied < core.pendingConfIndex) return;
   if (!isJoint(config)) return;
-  // No data: an empty change, which leaves the joint configuration, and which no bound on size can refuse. If it is
-  // dropped because of a transfer, either the next leader does it, or we do at the next applied entry.
+  // An entry without data is the empty change, which leaves the joint configuration, and which no size limit can
+  // refuse. If it is dropped because of a transfer, the next leader proposes it, or we do after the next applied entry.
   const result = propose(core, core.id, [{ type: 'confChangeV2', data: NO_DATA }]);
   const proposed = result.outcome === 'appended';
   core.observe({ type: 'autoLeave', at: core.id, config: toConfState(config), proposed });

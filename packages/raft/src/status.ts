@@ -1,4 +1,4 @@
-/** What a node can tell about itself and, as a leader, about the others. Copies: they do not change afterwards. */
+/** The status of a node and, on a leader, of the other members. These are copies, so they do not change afterwards. */
 import type { Role } from './ready.js';
 import type { ConfState, LogIndex, NodeId, Term } from './types.js';
 
@@ -8,7 +8,7 @@ import type { ConfState, LogIndex, NodeId, Term } from './types.js';
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
-/** What the leader believes of one member. */
+/** The leader's view of one member's replication. */
 export interface ProgressStatus {
   /** The member's log is known to equal the leader's up to here. */
   readonly match: LogIndex;
@@ -16,7 +16,7 @@ export interface ProgressStatus {
   readonly next: LogIndex;
   readonly state: ProgressState;
   readonly learner: boolean;
-  /** Whether it answered in the current check-quorum period. */
+  /** Whether the member has responded in the current check-quorum period. */
   readonly recentActive: boolean;
   /** No entries are sent at the moment. */
   readonly paused: boolean;

@@ -1,4 +1,4 @@
-/** One message in: first the terms are compared (Raft §5.1), then it goes to the protocol that it belongs to. */
+/** Handles one message: it compares the terms (Raft §5.1), and then dispatches the message to its protocol. */
 import type { Core } from './core.js';
 import {
   handleVoteRequest,
@@ -17,7 +17,7 @@ import { becomeFollower, followNobody } from './roles.js';
 import { handleTransfer } from './transfer.js';
 import { toIndex, toTerm } from './types.js';
 
-/** Handles a message that `checkMessage` let pass. */
+/** Handles a message that has passed `checkMessage`. */
 export function step(core: Core, message: Message): void {
   if (message.term > core.term) {
     if (!enterLaterTerm(core, message)) return;
@@ -32,13 +32,14 @@ export function step(core: Core, message: Message): void {
 function enterLaterTerm(core: Core, message: Message): boolean {
   switch (message.type) {
     case 'MsgPreVote':
-      // It asks about a term that has not begun.
+      // A pre-vote is for a term that has not begun, so we do not enter it.
       return !isProtectedFrom(core, message);
     case 'MsgVote':
       if (isProtectedFrom(core, message)) return false;
       break;
     case 'MsgPreVoteResp':
-      // Granted: the term is the one we asked about. Refused: it is that of the member which refused.
+      // A granted pre-vote carries the term that we asked about. A rejection carries the term of the member that
+      // rejected it.
       if (!message.reject) return true;
       break;
     default:
@@ -62,9 +63,9 @@ function isFromLeader(message: Message): message is MsgApp | MsgHeartbeat | MsgS
 }
 
 /**
- * Outdated. Mostly ignored; but a leader of an earlier term is told of ours where members that were cut off cannot
- * depose it by asking for votes, because votes are protected (check quorum) or asked for in advance (pre-vote).
- * Otherwise such a member could neither follow nor be followed.
+ * Handles a message from an earlier term, which is usually ignored. With check quorum or pre-vote, however, the leader
+ * of an earlier term is told of ours. A member that was partitioned cannot depose that leader by requesting votes, so
+ * without this response it could neither follow the leader nor be elected.
  */
 function handleEarlierTerm(core: Core, message: Message): void {
   const { checkQuorum, preVote } = core.config;
@@ -140,7 +141,7 @@ function dispatch(core: Core, message: Message): void {
   }
 }
 
-/** A leader of our term speaks: follow it. Returns false for a leader, of which a term has only one. */
+/** Follows the sender, which is the leader of our term. Returns false on a leader, because a term has only one. */
 function follow(core: Core, message: MsgApp | MsgHeartbeat | MsgSnap): boolean {
   switch (core.role) {
     case 'leader':
@@ -171,7 +172,10 @@ function handleAnswer(
   }
 }
 
-/** The leader wants us to take over. No pre-vote: we know that we were not cut off. */
+/**
+ * The leader is transferring leadership to us. No pre-vote is needed, because its message shows that we are not
+ * partitioned.
+ */
 function handleTimeoutNow(core: Core, message: MsgTimeoutNow): void {
   const campaigns = core.role === 'follower';
   const { id: at, term } = core;

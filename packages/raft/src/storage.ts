@@ -2,20 +2,23 @@
 import type { ConfState, Entry, HardState, LogIndex, Snapshot, Term } from './types.js';
 
 /**
- * The stable log: entries `firstIndex` to `lastIndex`, and the snapshot that stands for everything before.
+ * The stable log: the entries from `firstIndex` to `lastIndex`, and the snapshot that covers everything before them.
  *
- * What it returns must include all that was made durable on behalf of a `Ready` before `RawNode.advance` (or the
- * storage response) told so, and nothing may be taken away above the applied index. Calls are synchronous and see one
- * state: the owner of the node changes the storage between calls into the node, never during one.
+ * It must include everything that a `Ready` asked to persist, by the time that `RawNode.advance` or a storage response
+ * reports that work as done. Entries above the applied index must not be released. Calls are synchronous, and the owner
+ * of the node may change the storage only between calls into the node.
  *
  * A storage that cannot read throws `RaftError('storage')`, after which the node must not be used again.
- * `logStorageContract` in `./testing` is the executable form of this contract.
+ * `logStorageContract` in `./testing` tests this contract.
  */
 export interface LogStorage {
-  /** What to start from: the last durable hard state, and the configuration as of the applied index. */
+  /** Returns the last durable hard state, and the configuration as of the applied index. */
   initialState(): { readonly hardState: HardState; readonly confState: ConfState };
 
-  /** Index of the oldest entry that `entries` can return: the snapshot's index + 1. An empty, new log answers 1. */
+  /**
+   * Returns the index of the oldest entry that `entries` can return, which follows the released ones. It is 1 for a new
+   * log.
+   */
   firstIndex(): LogIndex;
 
   /** Index of the newest entry, or that of the snapshot when there is none after it. */
@@ -32,8 +35,9 @@ export interface LogStorage {
   entries(from: LogIndex, to: LogIndex, bytesMax: number): readonly Entry[];
 
   /**
-   * A snapshot for a follower that needs what the log no longer has; undefined while none is at hand. Should be of the
-   * state as applied now: a member refuses a snapshot whose configuration does not name it, and asks for another.
+   * Returns a snapshot for a follower that needs entries that have been released, or undefined if none is available
+   * yet. It should be of the current applied state: a member refuses a snapshot whose configuration does not include
+   * it, and needs another.
    */
   snapshot(): Snapshot | undefined;
 }

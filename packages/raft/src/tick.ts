@@ -1,4 +1,7 @@
-/** Time passes: elections when no leader is heard of, heartbeats and the check of the quorum when leading. */
+/**
+ * Advances logical time. A follower campaigns when its election timeout passes, and a leader sends heartbeats and
+ * checks its quorum.
+ */
 import type { Core } from './core.js';
 import { startElection } from './election.js';
 import { broadcastHeartbeat } from './heartbeat.js';

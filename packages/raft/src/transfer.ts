@@ -4,7 +4,10 @@ import type { TransferStep } from './events.js';
 import { sendAppend } from './replication.js';
 import { NONE, type NodeId } from './types.js';
 
-/** A request to make `to` the leader. A follower passes it on; a candidate has nobody to pass it to. */
+/**
+ * Handles a request to make `to` the leader. A follower forwards it, and a candidate drops it because it knows no
+ * leader.
+ */
 export function handleTransfer(core: Core, to: NodeId): void {
   switch (core.role) {
     case 'leader':
@@ -50,7 +53,7 @@ function startTransfer(core: Core, to: NodeId): void {
   else sendAppend(core, to);
 }
 
-/** The target has everything: it may begin. */
+/** Tells the target, which is up to date, to start its election. */
 export function timeoutNow(
   core: Core,
   to: NodeId,

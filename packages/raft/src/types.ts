@@ -6,7 +6,7 @@
  */
 import type { Brand } from '@kv/wire';
 
-/** An election term. 0 before the first election; never falls. */
+/** An election term. It is 0 before the first election, and never decreases. */
 export type Term = Brand<number, 'Term'>;
 
 /** A position in the replicated log. The first entry has index 1; 0 means "before the log". */
@@ -43,13 +43,18 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** Names an entry: a leader creates at most one entry per index in its term, so equal names mean equal entries. */
+/**
+ * Identifies an entry. A leader creates at most one entry per index in its term, so entries with equal IDs are equal.
+ */
 export interface EntryId {
   readonly term: Term;
   readonly index: LogIndex;
 }
 
-/** What a member must have on stable storage before it sends what promises it (Raft §5, figure 2, "persistent state"). */
+/**
+ * The state that must be durable before a member sends a vote or an acknowledgement (Raft §5, figure 2, "persistent
+ * state").
+ */
 export interface HardState {
   readonly term: Term;
   /** The candidate voted for in `term`; 0n when none. */
@@ -85,7 +90,7 @@ export const EMPTY_CONF_STATE: ConfState = Object.freeze({
   autoLeave: false,
 });
 
-/** Names the point of the log that a snapshot stands for. */
+/** The position in the log that a snapshot covers, and the configuration at that position. */
 export interface SnapshotMeta {
   readonly index: LogIndex;
   readonly term: Term;
@@ -101,5 +106,5 @@ export interface Snapshot {
 /** No bytes; shared by every empty entry. */
 export const NO_DATA: Uint8Array = new Uint8Array(0);
 
-/** The term of messages that hold in any term. */
+/** The term of messages that are valid in any term. */
 export const NO_TERM: Term = toTerm(0);

@@ -1,4 +1,4 @@
-/** Bytes of configurations, their changes, and snapshots: raftpb.ConfState, ConfChange, ConfChangeV2, Snapshot. */
+/** Encodes and decodes raftpb.ConfState, ConfChange, ConfChangeV2 and Snapshot. */
 import type { WireReader } from '@kv/wire';
 import type {
   ConfChange,
@@ -70,7 +70,9 @@ export function decodeConfState(
   return decode('ConfState', (reader) => readConfState(reader), bytes, start, end);
 }
 
-/** A message inside of another that comes in parts is merged, here and below: `before` is what was read already. */
+/**
+ * Protobuf merges an embedded message that occurs more than once. Here and below, `before` is what was already read.
+ */
 function readConfState(reader: WireReader, before: ConfState = EMPTY_CONF_STATE): ConfState {
   const voters = [...before.voters];
   const learners = [...before.learners];
@@ -162,7 +164,10 @@ export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
   });
 }
 
-/** No bytes mean "leave the joint configuration". `context` is borrowed. Throws `RaftError('malformed')`. */
+/**
+ * Empty bytes mean "leave the joint configuration". `context` is borrowed from `bytes`. Throws
+ * `RaftError('malformed')`.
+ */
 export function decodeConfChangeV2(bytes: Uint8Array): ConfChangeV2 {
   return decode('ConfChangeV2', readConfChangeV2, bytes, 0, bytes.length);
 }
@@ -217,7 +222,7 @@ function encodeSnapshotMeta(meta: SnapshotMeta): Uint8Array {
   });
 }
 
-/** Encoded bytes of a snapshot, without a frame. */
+/** Returns the encoded size of a snapshot, without a length prefix. */
 export function snapshotSize(snapshot: Snapshot): number {
   const { confState, index, term } = snapshot.meta;
   const sizer = new Sizer();

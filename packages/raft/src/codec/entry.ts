@@ -1,4 +1,4 @@
-/** Bytes of raftpb.Entry and raftpb.HardState: what the log stores and what replication carries. */
+/** Encodes and decodes raftpb.Entry and raftpb.HardState. */
 import type { WireReader } from '@kv/wire';
 import {
   NONE,
@@ -15,7 +15,10 @@ import { counterSize, delimitedSize, identifierSize, Writer } from './writer.js'
 
 const ENTRY_TYPES: readonly EntryType[] = ['normal', 'confChange', 'confChangeV2'];
 
-/** Encoded bytes of an entry, without a frame. Fields that etcd 3.7 leaves out when unset are left out when zero. */
+/**
+ * Returns the encoded size of an entry, without a length prefix. Fields that etcd 3.7 omits when unset are omitted when
+ * zero.
+ */
 export function entrySize(entry: Entry): number {
   let size = 0;
   if (entry.type !== 'normal') size += 2;
@@ -25,7 +28,7 @@ export function entrySize(entry: Entry): number {
   return size;
 }
 
-/** Encoded bytes of several entries. */
+/** Returns the total encoded size of the entries. */
 export function entriesSize(entries: readonly Entry[]): number {
   let size = 0;
   for (const entry of entries) size += entrySize(entry);
@@ -39,7 +42,7 @@ export function writeEntry(entry: Entry, bytes: Uint8Array, at: number): number 
   return writer.at;
 }
 
-/** As {@link writeEntry}, for a writer that is under way. */
+/** Like {@link writeEntry}, for an existing writer. */
 export function writeEntryFields(entry: Entry, writer: Writer): void {
   if (entry.type !== 'normal') writer.counter(0x08, ENTRY_TYPES.indexOf(entry.type));
   if (entry.term !== 0) writer.counter(0x10, entry.term);

@@ -1,4 +1,4 @@
-/** Values of raftpb's fields, and the one error for bytes that are none of its messages. */
+/** Reads the fields of raftpb messages, and reports invalid bytes as `RaftError('malformed')`. */
 import { WireReader } from '@kv/wire';
 import { RaftError } from '../errors.js';
 import {
@@ -12,8 +12,8 @@ import {
 } from '../types.js';
 
 /**
- * Reads the message `name` in `bytes` from `start` (inclusive) to `end` (exclusive). The range comes from a frame, so from a
- * disk or a peer: a wrong one is no matter for an assertion. Throws `RaftError('malformed')`.
+ * Reads the message `name` in `bytes` from `start` (inclusive) to `end` (exclusive). The range comes from a disk or a
+ * peer, so an invalid one is an error and not a failed assertion. Throws `RaftError('malformed')`.
  */
 export function decode<T>(
   name: string,
@@ -33,7 +33,7 @@ export function decode<T>(
   }
 }
 
-/** Reads a message inside of another. */
+/** Reads an embedded message. */
 export function readInner<T>(reader: WireReader, read: (reader: WireReader) => T): T {
   const outer = reader.enter();
   const value = read(reader);
@@ -53,14 +53,14 @@ export function readNodeId(reader: WireReader): NodeId {
   return toNodeId(reader.uint64());
 }
 
-/** An enum, as the one of `names` at its number. */
+/** Reads an enum, and returns the element of `names` at its number. */
 export function readChoice<T>(reader: WireReader, names: readonly T[], what: string): T {
   const value = names[reader.int32()];
   if (value === undefined) throw new RaftError('malformed', `${what} is unknown`);
   return value;
 }
 
-/** Bytes, borrowed from what is being read. */
+/** Reads a bytes field as a view of the input. */
 export function readData(reader: WireReader): Uint8Array {
   const data = reader.bytes();
   return data.length === 0 ? NO_DATA : data;

@@ -1,4 +1,4 @@
-/** Bytes of raftpb.Message: a union of ours on one side, one flat record of optional fields on the other. */
+/** Converts between our union of message types and raftpb.Message, which is one flat record of optional fields. */
 import type { WireReader } from '@kv/wire';
 import { RaftError } from '../errors.js';
 import { assertNever } from '../invariant.js';
@@ -52,7 +52,7 @@ const transferContext: Uint8Array = Uint8Array.from('CampaignTransfer', (char) =
 
 const noEntries: readonly Entry[] = [];
 
-/** Encoded bytes of a message, without a frame. */
+/** Returns the encoded size of a message, without a length prefix. */
 export function messageSize(message: Message): number {
   const sizer = new Sizer();
   writeHead(message, sizer);
@@ -110,7 +110,7 @@ function writeHead(message: Message, sink: Sink): void {
   }
 }
 
-/** The fields after the entries, in order; of them, only the snapshot comes elsewhere. */
+/** Writes the fields after the entries, in order. The caller writes the snapshot. */
 function writeTail(message: Message, sink: Sink): void {
   switch (message.type) {
     case 'MsgApp':
@@ -239,7 +239,7 @@ function readField(reader: WireReader, fields: Fields): void {
       fields.context = readData(reader);
       return;
     case 0x72:
-      // Responses to store appends never travel between members, but must be messages all the same.
+      // Responses to storage appends never travel between members, but the field must still be a valid message.
       readInner(reader, readFields);
       return;
     default:

@@ -4,7 +4,7 @@ import { RaftError } from '../errors.js';
 
 const TWO_64 = 0x1_0000_0000_0000_0000n;
 
-/** Bytes of a whole number from 0 to 2^53 - 1 as a varint. */
+/** Returns the size as a varint of an integer from 0 to 2^53 - 1. */
 export function counterSize(value: number): number {
   if (!(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) {
     throw new RaftError('malformed', `counter ${value} is not in 0 to 2^53 - 1`);
@@ -12,7 +12,7 @@ export function counterSize(value: number): number {
   return varintSize(value);
 }
 
-/** Bytes of an identifier as a varint. */
+/** Returns the size of an identifier as a varint. */
 export function identifierSize(value: bigint): number {
   if (value < 0n || value >= TWO_64) {
     throw new RaftError('malformed', `identifier ${value.toString()} does not fit 64 bits`);
@@ -20,7 +20,7 @@ export function identifierSize(value: bigint): number {
   return varint64Size(value);
 }
 
-/** Bytes of a length-delimited field with a one-byte tag: tag, length, content. */
+/** Returns the size of a length-delimited field with a one-byte tag, including tag and length. */
 export function delimitedSize(contentSize: number): number {
   return 1 + counterSize(contentSize) + contentSize;
 }
@@ -33,9 +33,9 @@ export interface Sink {
   data(tag: number, data: Uint8Array): void;
 }
 
-/** Only counts. */
+/** A sink that only adds up the encoded size. */
 export class Sizer implements Sink {
-  /** As that of {@link Writer}. */
+  /** See {@link Writer.specimen}. */
   static readonly specimen: Sizer = new Sizer();
   size = 0;
 
@@ -56,9 +56,9 @@ export class Sizer implements Sink {
   }
 }
 
-/** Writes into bytes that have the room. */
+/** A sink that writes into a buffer, which must be large enough. */
 export class Writer implements Sink {
-  /** Keeps the shape of writers alive, and so the optimized code that uses them: see `offerSpecimen`. */
+  /** Keeps the hidden class of writers alive, and with it the optimized code that uses them. See `offerSpecimen`. */
   static readonly specimen: Writer = new Writer(new Uint8Array(0), 0);
   readonly #bytes: Uint8Array;
   #at: number;
@@ -92,7 +92,7 @@ export class Writer implements Sink {
     this.counter(tag, value ? 1 : 0);
   }
 
-  /** Tag and length of a field whose content the caller writes next. */
+  /** Writes the tag and length of a field whose content the caller writes next. */
   delimited(tag: number, contentSize: number): void {
     this.counter(tag, contentSize);
   }

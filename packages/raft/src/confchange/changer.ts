@@ -1,4 +1,7 @@
-/** The algebra of membership: a configuration and a list of changes give a configuration, or a reason why not. */
+/**
+ * Applies membership changes to a configuration. The result is the new configuration, or the reason why the change is
+ * invalid.
+ */
 import type { ConfChangeSingle, ConfChangeV2 } from '../conf-change.js';
 import { entersJoint, leavesJoint } from '../conf-change.js';
 import { assertNever, invariant } from '../invariant.js';
@@ -62,7 +65,7 @@ export function enterJoint(
   return finish({ ...draft, autoLeave });
 }
 
-/** Drops the outgoing half: C_new of Raft §6. Whoever was staged becomes a learner now. */
+/** Drops the outgoing voters, which gives C_new of Raft §6. The members in `learnersNext` become learners. */
 export function leaveJoint(config: Configuration): Configuration | ConfChangeProblem {
   if (!isJoint(config)) return 'notJoint';
   return finish({

@@ -1,8 +1,8 @@
 /**
- * Who belongs to the group, and as what.
+ * The members of the group and their roles.
  *
- * Holds always (R9): learners and voters do not intersect; whoever is staged to become a learner is an outgoing voter
- * and no incoming one; and a configuration that is not joint has nobody staged and nothing to leave by itself.
+ * Invariant R9: no member is both a learner and a voter. Each member of `learnersNext` is an outgoing voter and not an
+ * incoming one. A configuration that is not joint has an empty `learnersNext`, and `autoLeave` is false.
  */
 import { allVoters, ascending, isVoter, type JointVoters } from '../quorum/joint.js';
 import type { ConfState, NodeId } from '../types.js';
@@ -42,7 +42,10 @@ export function toConfState(config: Configuration): ConfState {
   };
 }
 
-/** The configuration that a ConfState describes, or what is wrong with it. It comes from a disk or from a peer. */
+/**
+ * Returns the configuration that a ConfState describes, or a text that says why it is invalid. The ConfState comes from
+ * a disk or a peer.
+ */
 export function fromConfState(state: ConfState): Configuration | string {
   const config: Configuration = {
     incoming: new Set(state.voters),
@@ -54,7 +57,7 @@ export function fromConfState(state: ConfState): Configuration | string {
   return findFlaw(config) ?? config;
 }
 
-/** The first violation of R9 in words, or undefined. */
+/** Describes the first violation of R9, or returns undefined. */
 export function findFlaw(config: Configuration): string | undefined {
   for (const id of config.learners) {
     if (isVoter(config, id)) return `${id.toString(16)} is both a learner and a voter`;

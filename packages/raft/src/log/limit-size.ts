@@ -1,10 +1,10 @@
-/** Cuts a run of entries to a size. */
+/** Limits a list of entries to a size in bytes. */
 import { entrySize } from '../codec/entry.js';
 import type { Entry } from '../types.js';
 
 /**
- * A copy of `entries[start]` to `entries[end - 1]`, cut where their encoded size would exceed `bytesMax`, but with at
- * least one entry. Costs what it returns, not what it was asked for.
+ * Copies `entries[start]` to `entries[end - 1]`, stopping before their encoded size would exceed `bytesMax`. It returns
+ * at least one entry. Its cost depends on the entries that it returns, not on the requested range.
  */
 export function sliceWithin(
   entries: readonly Entry[],

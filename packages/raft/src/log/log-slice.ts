@@ -1,11 +1,11 @@
 /**
  * A piece of a leader's log, as an append message carries it.
  *
- *  1. `entries[i].index` = `prev.index` + 1 + i: no gaps.
+ * 1. `entries[i].index` = `prev.index` + 1 + i: no gaps.
  *  2. `prev.term` <= `entries[0].term`, and terms do not fall from entry to entry.
  *  3. The last entry's term <= `term`: a leader has no entries of later terms.
  *
- * {@link findSliceFlaw} checks this once, where messages come in; past it everybody may rely on it. Two slices of the
+ * {@link findSliceFlaw} checks this once, where messages come in; later code may rely on it. Two slices of the
  * same `term` never differ at the same index (Raft §5.3, log matching).
  */
 import { toIndex, type Entry, type EntryId, type LogIndex, type Term } from '../types.js';
@@ -23,7 +23,7 @@ export function lastIndexOf(slice: LogSlice): LogIndex {
   return toIndex(slice.prev.index + slice.entries.length);
 }
 
-/** The first property that does not hold, in words, or undefined. */
+/** Describes the first property that does not hold, or returns undefined. */
 export function findSliceFlaw(slice: LogSlice): string | undefined {
   let { term, index } = slice.prev;
   for (const entry of slice.entries) {

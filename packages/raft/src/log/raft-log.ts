@@ -1,7 +1,7 @@
 /**
- * The log as Raft sees it: the stable part in storage, the unstable part in memory, and how far it is decided.
+ * The log as Raft sees it: the stable part in storage, the unstable part in memory, and the commit and apply positions.
  *
- * R2: applied <= applying <= committed <= last index. R3: nothing up to `committed` is ever replaced.
+ * R2: applied <= applying <= committed <= last index. R3: no entry up to `committed` is ever replaced.
  */
 import { entriesSize, entrySize } from '../codec/entry.js';
 import { RaftError } from '../errors.js';
@@ -46,7 +46,7 @@ export class RaftLog {
     return this.#committed;
   }
 
-  /** Handed out for application. */
+  /** The index up to which entries have been handed out to be applied. */
   get applying(): LogIndex {
     return this.#applying;
   }
@@ -149,8 +149,9 @@ export class RaftLog {
   }
 
   /**
-   * The best guess at where this log ends to match another, of which one entry is known: the last index up to `index`
-   * whose term is not above `term`. Term 0 stands for "unknown", where the log does not reach back.
+   * Returns the best guess at the last entry that matches another log, given one entry of that log. It is the last
+   * index up to `index` whose term is not above `term`. A term of 0 means that the entry has been released, so its term
+   * is unknown.
    */
   findConflictByTerm(index: LogIndex, term: Term): EntryId {
     for (let guess = index; guess > 0; guess = toIndex(guess - 1)) {
@@ -169,14 +170,14 @@ export class RaftLog {
     this.#committed = index;
   }
 
-  /** Commits up to an entry of the leader's own term (R4). Returns whether that is news. */
+  /** Commits up to an entry of the leader's own term (R4). Returns whether the commit index has advanced. */
   tryCommit(at: EntryId): boolean {
     if (at.term === 0 || at.index <= this.#committed || !this.matches(at)) return false;
     this.commitTo(at.index);
     return true;
   }
 
-  /** As loaded from disk: `commit` must lie within the log. */
+  /** Sets the commit index that was loaded from disk. It must lie within the log. */
   loadCommit(commit: LogIndex): void {
     const last = this.lastIndex();
     if (commit < this.#committed || commit > last) {
@@ -206,26 +207,28 @@ export class RaftLog {
     return this.slice(toIndex(this.#applying + 1), end, room);
   }
 
-  /** Entries that are not stable here may be committed by others all the same. */
+  /** Entries can be committed before they are stable here, because other members may form the majority. */
   #appliableIndex(allowUnstable: boolean): LogIndex {
     const stable = this.unstable.offset - 1;
     return allowUnstable || this.#committed <= stable ? this.#committed : toIndex(stable);
   }
 
-  /** These entries, from {@link nextCommitted}, have been handed out. */
+  /** Records that these entries from {@link nextCommitted} have been handed out. */
   acceptApplying(entries: readonly Entry[], allowUnstable: boolean): void {
     const last = entries.at(-1);
     if (last === undefined) return;
     invariant(last.index <= this.#committed, 'R2: applying <= committed', { last: last.index });
     this.#applying = last.index;
     this.#applyingBytes += entriesSize(entries);
-    // Handing out stopped short of what could be applied: then the next entry would exceed the bound.
+    // If fewer entries were handed out than could be applied, the next one would exceed the limit.
     this.#applyingPaused =
       this.#applyingBytes >= this.#applyingBytesMax ||
       last.index < this.#appliableIndex(allowUnstable);
   }
 
-  /** The application has applied everything up to `index`; `entries` are those of this report. */
+  /**
+   * Records that the application has applied everything up to `index`. `entries` are those that it has just applied.
+   */
   appliedTo(index: LogIndex, entries: readonly Entry[]): void {
     if (index < this.#applied || index > this.#committed) {
       invariant(false, 'R2: applied rises up to committed', {
@@ -240,7 +243,7 @@ export class RaftLog {
     this.#applyingPaused = this.#applyingBytes >= this.#applyingBytesMax;
   }
 
-  /** A snapshot of the leader's replaces the log. */
+  /** Replaces the log with a snapshot from the leader. */
   restore(snapshot: Snapshot): void {
     const { index, term } = snapshot.meta;
     this.#observe({
@@ -277,7 +280,7 @@ export class RaftLog {
     return this.#extend(stable, to, bytesMax);
   }
 
-  /** Goes on in the unstable part, if there is room. */
+  /** Continues with entries from the unstable part, if `bytesMax` leaves room. */
   #extend(stable: readonly Entry[], to: LogIndex, bytesMax: number): readonly Entry[] {
     const room = bytesMax - entriesSize(stable);
     const next = this.unstable.at(this.unstable.offset);

@@ -74,7 +74,7 @@ export class Unstable {
     return sliceWithin(this.#entries, from - this.#offset, to - this.#offset, bytesMax);
   }
 
-  /** An entry that is here. */
+  /** Returns the entry at `index` if it is in the unstable part. */
   at(index: LogIndex): Entry | undefined {
     return this.#entries[index - this.#offset];
   }
@@ -100,8 +100,8 @@ export class Unstable {
   }
 
   /**
-   * Storage has everything up to `last`. To be called only when no later work can replace it there; see
-   * `StorageAppendResp.term`. Ignored when the entry was replaced or dropped meanwhile.
+   * Records that storage has everything up to `last`. Call it only when no pending write can replace those entries; see
+   * `StorageAppendResp.term`. It does nothing if the entry has been replaced or dropped meanwhile.
    */
   stableTo(last: EntryId): void {
     const { index } = last;
@@ -119,7 +119,7 @@ export class Unstable {
 
   #dropUpTo(index: LogIndex): void {
     const count = index + 1 - this.#offset;
-    // Nearly always all of it is stable: then nothing is copied.
+    // Usually all entries are stable, and then nothing needs to be copied.
     this.#entries = count === this.#entries.length ? [] : this.#entries.slice(count);
     this.#offset = toIndex(index + 1);
     if (this.#inProgress < this.#offset) this.#inProgress = this.#offset;
@@ -132,7 +132,7 @@ export class Unstable {
     this.#snapshotInProgress = false;
   }
 
-  /** Begins again behind a snapshot. */
+  /** Drops all entries, and continues after the snapshot. */
   restore(snapshot: Snapshot): void {
     this.#offset = toIndex(snapshot.meta.index + 1);
     this.#inProgress = this.#offset;
@@ -141,7 +141,7 @@ export class Unstable {
     this.#snapshotInProgress = false;
   }
 
-  /** Appends entries, after dropping whatever is here from the first one's index on. */
+  /** Appends entries, replacing any from the first one's index on. */
   truncateAndAppend(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
@@ -160,7 +160,7 @@ export class Unstable {
       return;
     }
     this.#observe({ type: 'unstableTruncated', index });
-    // What was handed out stays unchanged in the hands that have it: this array was never given away.
+    // Truncating in place is safe, because this array is never handed out, only copies of it.
     this.#entries.length = index - this.#offset;
     if (this.#inProgress > index) this.#inProgress = index;
   }

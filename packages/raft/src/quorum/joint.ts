@@ -39,7 +39,7 @@ export function allVoters(voters: JointVoters): NodeId[] {
   return ascending(new Set([...voters.incoming, ...voters.outgoing]));
 }
 
-/** The identifiers in ascending order: what must be the same on every member never depends on a set's order. */
+/** Sorts the IDs, so that results that must be equal on every member never depend on the order of a set. */
 export function ascending(ids: Iterable<NodeId>): NodeId[] {
   return [...ids].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
 }

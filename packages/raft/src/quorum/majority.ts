@@ -1,13 +1,13 @@
 /** Decisions by the majority of one set of voters. */
 import { toIndex, type LogIndex, type NodeId } from '../types.js';
 
-/** Whether an election is decided: `pending` votes may still turn it. */
+/** The result of an election. It is `pending` while the missing votes can still decide it. */
 export type VoteResult = 'pending' | 'lost' | 'won';
 
-/** Tells what a voter acknowledged; undefined when it did not report. */
+/** Returns the index that a voter has acknowledged, or undefined if it has not reported one. */
 export type AckedIndex = (voter: NodeId) => LogIndex | undefined;
 
-/** Tells how a voter voted; undefined when it did not. */
+/** Returns how a voter has voted, or undefined if it has not. */
 export type VoteOf = (voter: NodeId) => boolean | undefined;
 
 /** How many of `count` voters are a majority. */

@@ -1,4 +1,4 @@
-/** Events in the words and levels of etcd-io/raft's log, which its scenarios expect. */
+/** Formats events with the texts and levels of etcd-io/raft's log, which its scenarios expect. */
 import type { ElectionEvent, LogEvent, MessageEvent, RaftEvent } from '../events.js';
 import type { EntryId } from '../types.js';
 import { describeConfChange, describeConfiguration, describeProgress, hex } from './describe.js';
@@ -6,7 +6,7 @@ import { describeConfChange, describeConfiguration, describeProgress, hex } from
 export const LEVELS = ['DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL', 'NONE'] as const;
 export type Level = (typeof LEVELS)[number];
 
-/** One line, without its end. */
+/** One line, without its newline. */
 export interface LogLine {
   readonly level: Level;
   readonly text: string;

@@ -1,4 +1,4 @@
-/** Work and messages in the words of etcd-io/raft, which its scenarios expect (etcd-io/raft util.go, tracker). */
+/** Formats work and messages as etcd-io/raft does, which its scenarios expect (etcd-io/raft util.go, tracker). */
 import { decodeConfChange, decodeConfChangeV2 } from '../codec/conf.js';
 import {
   toConfChangeV2,

@@ -1,4 +1,7 @@
-/** For tests, also of other packages: the contract of log storage, and scenarios in the language of etcd-io/raft. */
+/**
+ * Test support, also for other packages: the contract of log storage, and the replay of etcd-io/raft's scenario
+ * scripts.
+ */
 export { logStorageContract } from './log-storage-contract.js';
 export type { LogStorageUnderTest, RegisterTest } from './log-storage-contract.js';
 export { skipCommitInTermCheck } from './planted.js';

@@ -27,7 +27,7 @@ import { Output } from './output.js';
 
 type AnyMessage = Message | StorageResponse;
 
-/** To whom messages go, and whether they get lost on the way. */
+/** A recipient of messages, and whether its messages are dropped. */
 export interface Recipient {
   readonly id: NodeId;
   readonly drop: boolean;
@@ -127,7 +127,7 @@ export class InteractionEnv {
     this.#messages.push(...responses);
   }
 
-  /** Delivers or drops what is under way to the recipients. Returns how many messages that were. */
+  /** Delivers or drops the messages in flight to the recipients, and returns their number. */
   deliver(recipients: readonly Recipient[], type?: MessageType): number {
     let count = 0;
     for (const { id, drop } of recipients) {

@@ -7,7 +7,7 @@ import { RawNode } from '../raw-node.js';
 import type { StorageAppend, StorageApply } from '../ready.js';
 import type { ConfState, Entry, HardState, LogIndex, NodeId, Snapshot } from '../types.js';
 
-/** Takes each applied entry as a new snapshot, and hands out the newest one: scenarios send snapshots without more ado. */
+/** Makes a new snapshot after each applied entry, so that a scenario can send a current one at any time. */
 class SnapshottingStorage extends MemoryStorage {
   newest: Snapshot | undefined;
 

@@ -23,7 +23,7 @@ export interface LogStorageUnderTest {
   ) => Promise<void> | void;
   /** Replaces the log by a snapshot that was received. */
   readonly install: (snapshot: Snapshot) => Promise<void> | void;
-  /** Forgets entries up to `index` (inclusive), for which a snapshot stands from now on. */
+  /** Releases the entries up to `index` (inclusive), which a snapshot covers from now on. */
   readonly release: (index: LogIndex, confState: ConfState) => Promise<void> | void;
   readonly close: () => Promise<void> | void;
 }

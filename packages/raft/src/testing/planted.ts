@@ -1,7 +1,7 @@
-/** Mistakes that are made on purpose, for simulators to show that they find them. */
+/** Defects that are planted on purpose, so that the simulators can show that they detect them. */
 import { Core } from '../core.js';
 
-/** From now on leaders answer reads before they have committed in their term. Returns how to undo that. */
+/** Makes leaders serve reads before they have committed an entry of their term. Returns a function that undoes this. */
 export function skipCommitInTermCheck(): () => void {
   const original = Object.getOwnPropertyDescriptor(Core.prototype, 'hasCommittedInTerm');
   Core.prototype.hasCommittedInTerm = () => true;

@@ -24,7 +24,7 @@ export interface ReplayResult {
   readonly differences: readonly Difference[];
 }
 
-/** Replays one script, of any of the three kinds: its commands tell. */
+/** Replays one script. Its commands show which of the three kinds it is. */
 export function replayScript(text: string): ReplayResult {
   const directives = parseScript(text);
   const run = makeRunner(directives);
@@ -40,8 +40,8 @@ export function replayScript(text: string): ReplayResult {
 }
 
 /**
- * The script with the output that it has now. For scripts of one's own: to be committed only when every difference is
- * understood.
+ * Returns the script with its expected output replaced by the actual one. Use it for our own scripts, and commit the
+ * result only when every difference is understood.
  */
 export function rewriteScript(text: string): string {
   const directives = parseScript(text);

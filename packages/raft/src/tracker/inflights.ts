@@ -1,4 +1,7 @@
-/** The append messages under way to one follower: a ring that bounds their number and, softly, their bytes. */
+/**
+ * The append messages in flight to one follower, in a ring buffer. Their number has a hard limit, and their size a soft
+ * one.
+ */
 import { invariant } from '../invariant.js';
 import type { LogIndex } from '../types.js';
 
@@ -28,7 +31,7 @@ export class Inflights {
     return this.#count >= this.#messagesMax || this.#bytes >= this.#bytesMax;
   }
 
-  /** A message whose last entry is at `last` goes out. Not when full; indexes rise. */
+  /** Records a sent message whose last entry is at `last`. The window must not be full, and indexes must increase. */
   add(last: LogIndex, bytes: number): void {
     invariant(!this.full, 'no message goes out while the window is full');
     if (this.#count === this.#lasts.length) this.#grow();

@@ -14,7 +14,7 @@ import type { ProgressState, ProgressStatus } from '../status.js';
 import { toIndex, type LogIndex } from '../types.js';
 import { Inflights } from './inflights.js';
 
-/** Bounds of what may be under way to one member. */
+/** The limits on the messages in flight to one member. */
 export interface FlowLimits {
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
@@ -25,12 +25,12 @@ export class Progress {
   #state: ProgressState = 'probe';
   #match: LogIndex;
   #next: LogIndex;
-  /** The highest commit index under way. Falls when what was sent may be lost. */
+  /** The highest commit index that was sent. It decreases when messages may have been lost. */
   #sentCommit: LogIndex = toIndex(0);
   /** Index of the snapshot under way in state `snapshot`; 0 otherwise. */
   #pendingSnapshot: LogIndex = toIndex(0);
   #recentActive: boolean;
-  /** One message is out, or the window is full: wait for an answer, or for a heartbeat's. */
+  /** Set while a probe is in flight or the window is full. A response to an append or a heartbeat clears it. */
   #flowPaused = false;
   /** The member has rejected the entry that it is known to have, and has not acknowledged anything since. */
   #isStuck = false;
@@ -65,7 +65,7 @@ export class Progress {
     return this.#next;
   }
 
-  /** Whether it was heard of in the current check-quorum period. */
+  /** Whether the member has responded in the current check-quorum period. */
   get recentActive(): boolean {
     return this.#recentActive;
   }
@@ -80,7 +80,7 @@ export class Progress {
     return this.#state === 'replicate' ? !this.#inflights.full : !this.#isStuck;
   }
 
-  /** It was promoted or demoted: what is known of its log stays. */
+  /** Records a promotion or demotion, which keeps the member's progress. */
   becomeLearner(learner: boolean): void {
     this.#learner = learner;
   }
@@ -91,7 +91,7 @@ export class Progress {
     this.#recentActive = true;
   }
 
-  /** Any answer shows that the member is there. */
+  /** Records a response of any kind, which shows that the member is active. */
   heard(): void {
     this.#recentActive = true;
   }
@@ -101,7 +101,7 @@ export class Progress {
     this.#recentActive = false;
   }
 
-  /** It answered a heartbeat, so another append may be tried. */
+  /** Records a heartbeat response, after which another append may be tried. */
   heartbeatAnswered(): void {
     this.#recentActive = true;
     this.#flowPaused = false;
@@ -135,14 +135,14 @@ export class Progress {
     this.#sentCommit = index;
   }
 
-  /** Whether sending this commit index could move the member's, as far as it goes with what it has. */
+  /** Whether sending this commit index could advance the member's, given the entries that it has been sent. */
   canBumpCommit(commit: LogIndex): boolean {
     return commit > this.#sentCommit && this.#sentCommit < this.#next - 1;
   }
 
   /**
-   * The member's log matches up to `index`. Returns whether that is news: either the match rises, or a probe that went
-   * out again after a loss is answered.
+   * Records that the member's log matches up to `index`. Returns whether that is new information: either `match` has
+   * increased, or a probe that was repeated after a loss has got its response.
    */
   acknowledged(index: LogIndex): boolean {
     if (index > this.#match) {
@@ -154,7 +154,7 @@ export class Progress {
     return index === this.#match && this.#state === 'probe';
   }
 
-  /** After {@link acknowledged}: goes on with what the news allow. `firstIndex` is that of the leader's log. */
+  /** Updates the state after {@link acknowledged} has returned true. `firstIndex` is that of the leader's log. */
   resume(index: LogIndex, firstIndex: LogIndex): void {
     switch (this.#state) {
       case 'probe':
@@ -164,7 +164,7 @@ export class Progress {
         this.#inflights.freeUpTo(index);
         return;
       case 'snapshot':
-        // Whatever snapshot it installed, and from wherever: it is good when the log can take it from there.
+        // It does not matter which snapshot the member has installed, as long as the leader's log continues from there.
         if (!this.catchesUpFrom(firstIndex)) return;
         this.#becomeProbe();
         this.#becomeReplicate();
@@ -178,8 +178,8 @@ export class Progress {
   }
 
   /**
-   * The member refused an append after `index`; its log may match at `hint`. Returns false when the answer is stale:
-   * at or below what is known to match, or not an answer to the last probe.
+   * Records that the member has rejected an append after `index`, and that its log may match at `hint`. Returns false
+   * if the response is stale, because it is at or below `match`, or does not belong to the last probe.
    */
   rejected(index: LogIndex, hint: LogIndex): boolean {
     if (this.#state === 'replicate') {
@@ -206,7 +206,10 @@ export class Progress {
     if (this.#state === 'replicate') this.#becomeProbe();
   }
 
-  /** The snapshot arrived, or did not. Waits for the member's own word, or for a heartbeat, before the next append. */
+  /**
+   * Records whether the snapshot has arrived. The next append waits for a response from the member, to the snapshot or
+   * to a heartbeat.
+   */
   snapshotReported(arrived: boolean): void {
     invariant(this.#state === 'snapshot', 'a snapshot is under way');
     if (!arrived) this.#pendingSnapshot = toIndex(0);
@@ -228,7 +231,7 @@ export class Progress {
     };
   }
 
-  /** After a snapshot, goes on behind it; otherwise from what is known. */
+  /** Probes after the pending snapshot if there is one, and otherwise after `match`. */
   #becomeProbe(): void {
     const next = Math.max(this.#match, this.#pendingSnapshot) + 1;
     this.#enter('probe');

@@ -9,7 +9,7 @@ import type { VoteResult } from '../quorum/majority.js';
 import { toIndex, type LogIndex, type NodeId } from '../types.js';
 import { Progress, type FlowLimits } from './progress.js';
 
-/** The votes so far; members that are no voters (any more) do not count. */
+/** The votes so far. Members that are not voters do not count. */
 export interface Tally {
   readonly granted: number;
   readonly rejected: number;
@@ -41,15 +41,15 @@ export class Tracker {
     return this.#progress.get(id);
   }
 
-  /** Whether `id` decides alone. */
+  /** Whether `id` is the only voter. */
   isOnlyVoter(id: NodeId): boolean {
     const { incoming, outgoing } = this.#config;
     return incoming.size === 1 && outgoing.size === 0 && incoming.has(id);
   }
 
   /**
-   * Makes `config` the active one. Members that stay keep their progress; new ones are first probed at the end of the
-   * log, and count as active so that check quorum gives them time to answer.
+   * Activates `config`. Remaining members keep their progress. New ones are first probed at the end of the log, and
+   * count as active, so that check quorum gives them time to respond.
    */
   switchTo(config: Configuration, lastIndex: LogIndex): void {
     const progress = new Map<NodeId, Progress>();
@@ -63,7 +63,7 @@ export class Tracker {
     this.#config = config;
   }
 
-  /** Begins a term: nothing is known of anybody, but that our own log reaches `lastIndex`. */
+  /** Resets all progress for a new term. Only our own log is known, and it ends at `lastIndex`. */
   reset(self: NodeId, lastIndex: LogIndex): void {
     this.resetVotes();
     for (const [id, progress] of this.#progress) {
@@ -72,12 +72,12 @@ export class Tracker {
     }
   }
 
-  /** The largest index that the voters have (R4 is the caller's to check). */
+  /** Returns the highest index that a quorum of the voters has. The caller must check R4. */
   committed(): LogIndex {
     return jointCommitted(this.#config, this.#matchOf);
   }
 
-  /** Whether a quorum was heard of in this check-quorum period. */
+  /** Whether a quorum has responded in this check-quorum period. */
   quorumActive(): boolean {
     const result = jointVote(this.#config, (id) => this.#progress.get(id)?.recentActive);
     return result === 'won';

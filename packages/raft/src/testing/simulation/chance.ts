@@ -1,4 +1,4 @@
-/** Reproducible chance: everything that a simulation leaves open is drawn from one seed. */
+/** Reproducible randomness: every random choice of a simulation comes from one seed. */
 
 /** A 32-bit generator (sfc32), good enough to explore with and the same on every platform. */
 export class Chance {

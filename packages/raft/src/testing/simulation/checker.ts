@@ -38,7 +38,7 @@ export class Checker {
     return this.#committed.length - 1;
   }
 
-  /** A member leads in a term. Returns whether that is news. */
+  /** Records that a member is the leader of a term. Returns false if that was already known. */
   leads(id: NodeId, term: Term): boolean {
     const other = this.#leaders.get(term);
     if (other === id) return false;
@@ -48,7 +48,7 @@ export class Checker {
     return true;
   }
 
-  /** A new leader's log, as far as it reaches back. */
+  /** Checks that a new leader's log has all committed entries, except those that it has released. */
   completeness(id: NodeId, log: LogView): void {
     for (let index = log.firstIndex() as number; index <= this.committed; index += 1) {
       const expected = this.#committed[index];

@@ -1,6 +1,6 @@
 /**
- * A disk that forgets what was not synced. Writes are in order; a crash keeps some first part of those that are
- * waiting, and all of those that were synced.
+ * A disk that can lose unsynced writes. Writes are ordered: a crash keeps all that were synced, and a prefix of the
+ * others.
  */
 import { MemoryStorage } from '../../memory-storage.js';
 import {
@@ -40,8 +40,8 @@ export class Disk {
   #waiting: Write[] = [];
 
   /**
-   * Members of the first configuration begin behind a snapshot that names it. Whoever joins later begins with nothing,
-   * and cannot be caught up from the first entry: the log alone does not tell what it began with.
+   * The initial members start from a snapshot that holds the first configuration. A member that joins later starts
+   * empty, and needs a snapshot too, because the log alone does not contain that configuration.
    */
   constructor(first: ConfState) {
     const start = { index: toIndex(1), term: toTerm(1), confState: first };
@@ -63,7 +63,7 @@ export class Disk {
     this.#waiting = [];
   }
 
-  /** Loses what was not synced, but perhaps for a first part. */
+  /** Loses the unsynced writes, except for a random prefix. */
   crash(chance: Chance): void {
     const kept = this.#waiting.slice(0, chance.below(this.#waiting.length + 1));
     for (const write of kept) this.#apply(write);

@@ -49,7 +49,7 @@ export class Member {
   #state: Checkpoint;
   #appends: Underway[] = [];
   #applies: Underway[] = [];
-  /** Commit index up to which the checker was told. */
+  /** The commit index up to which the checker has been notified. */
   #checkedCommit = 0;
   readonly #reads = new Map<number, number>();
 
@@ -94,7 +94,7 @@ export class Member {
     );
   }
 
-  /** Ends without warning: memory is gone, and so is what was not synced. */
+  /** Crashes the member, which loses its memory and its unsynced writes. */
   crash(): void {
     this.#node = undefined;
     this.#appends = [];
@@ -103,7 +103,7 @@ export class Member {
     this.#disk.crash(this.#world.chance);
   }
 
-  /** Takes a message; one that a correct member could not have sent must not exist here. */
+  /** Steps a message. All simulated members are correct, so a message that the node rejects fails the run. */
   step(message: Message): void {
     try {
       this.#node?.step(message);
@@ -112,7 +112,9 @@ export class Member {
     }
   }
 
-  /** Asks for a read; `token` names it, and `floor` is what was committed by then. */
+  /**
+   * Requests a read. `token` identifies it, and `floor` is the highest index that is committed anywhere at that time.
+   */
   read(token: number, floor: number): void {
     if (this.#node === undefined) return;
     this.#reads.set(token, floor);
@@ -249,7 +251,7 @@ export class Member {
     const kept = this.#world.chance.below(10);
     const upTo = toIndex(Math.max(applied - kept, this.#storage.firstIndex() - 1));
     this.#disk.write({ type: 'release', snapshot, upTo });
-    // The log goes only below a state machine that is on disk.
+    // Entries may be released only once the state machine that covers them is durable.
     this.#disk.sync();
     this.#storage.releaseUpTo(upTo);
   }

@@ -1,4 +1,6 @@
-/** Messages under way as bytes: late, out of order, twice, or never. They outlive the members that sent them. */
+/**
+ * A network of encoded messages that can be delayed, reordered, duplicated or lost. A message can outlive its sender.
+ */
 import { decodeMessage, encodeMessage } from '../../codec/message.js';
 import type { Message } from '../../message.js';
 import type { NodeId } from '../../types.js';
@@ -16,7 +18,7 @@ export class Network {
   readonly #chance: Chance;
   readonly #faults: Faults;
   #parcels: Parcel[] = [];
-  /** Directed pairs that do not hear each other, as `from>to`. */
+  /** The directed links that are cut, as `from>to`. */
   readonly #cut = new Set<string>();
   #calm = false;
 
@@ -25,7 +27,7 @@ export class Network {
     this.#faults = faults;
   }
 
-  /** From now on everything arrives, soon and once. */
+  /** From now on every message arrives promptly and exactly once. */
   calm(): void {
     this.#calm = true;
     this.#cut.clear();
@@ -48,7 +50,7 @@ export class Network {
     this.#cut.clear();
   }
 
-  /** Returns whether the message is under way; false when it is lost. */
+  /** Returns false if the message is lost. */
   send(now: number, message: Message): boolean {
     const { dropOneIn, duplicateOneIn, delayRoundsMax } = this.#faults;
     const lost = !this.#calm && this.#chance.oneIn(dropOneIn);

@@ -20,7 +20,7 @@ export class LivenessFailure extends Error {
   override readonly name: string = 'LivenessFailure';
 }
 
-/** What a run did: to see that it did something. */
+/** Counts of what happened in a run, so that a test can check that it exercised something. */
 export interface SimulationResult {
   readonly seed: number;
   readonly committed: number;
@@ -60,7 +60,7 @@ class Simulation {
     this.#world = {
       chance: this.#chance,
       checker: this.#checker,
-      // Slower than elections time out, a disk could keep a cluster from ever electing a leader.
+      // A disk that is slower than the election timeout could keep the cluster from ever electing a leader.
       syncRounds: () =>
         this.#calm ? 0 : this.#chance.below(this.#options.faults.syncRoundsMax + 1),
       send: (message) => {
@@ -95,7 +95,7 @@ class Simulation {
     const sender = this.#members.get(message.from);
     if (message.type === 'MsgSnap') {
       this.#counts.snapshots += 1;
-      // The report must come, or the sender would wait for ever; the answer itself may come before or after it.
+      // The sender needs the report, or it would wait forever. The member's own response may arrive before or after it.
       const outcome = sent && !this.#chance.oneIn(4) ? 'finished' : 'failed';
       sender?.node?.reportSnapshot(message.to, outcome);
       // A member refuses a snapshot from before it was added: then the application has to make a newer one.
@@ -106,7 +106,7 @@ class Simulation {
     }
   }
 
-  /** Everybody ticks, receives and works, at slightly different speeds. */
+  /** Every member ticks, receives and works, each at a slightly different speed. */
   #round(): void {
     this.#now += 1;
     for (const message of this.#network.receive(this.#now)) {
@@ -138,7 +138,8 @@ class Simulation {
       const count = 1 + this.#chance.below(5);
       member.node?.propose(Array.from({ length: count }, () => this.#payload()));
     }
-    // Reads of leaders most of all: one that was deposed without knowing is who could answer wrongly.
+    // Leaders read most often, because a leader that was deposed without knowing it is the one that could serve a stale
+    // read.
     for (const reader of this.#up()) {
       const leads = reader.node?.role === 'leader';
       if (!this.#chance.oneIn(leads ? readOneIn : readOneIn * 4)) continue;
@@ -224,8 +225,9 @@ class Simulation {
   }
 
   /**
-   * A known limit of changes that take effect when applied (DESIGN.md): a member that alone knows of its own removal or
-   * demotion cannot lead any more, and its vote, which the others still need, goes to nobody with a shorter log.
+   * A known limit of configuration changes that take effect when they are applied (see DESIGN.md). A member that alone
+   * knows of its own removal or demotion can no longer lead. The others still need its vote, which it refuses to a
+   * candidate with a shorter log.
    */
   #isStranded(): boolean {
     const up = this.#up();
@@ -238,8 +240,8 @@ class Simulation {
   }
 
   /**
-   * Members that were removed are stopped, but only when all that stay have applied the removal: until then their votes
-   * may be needed.
+   * Stops removed members, but only once all remaining members have applied the removal. Until then their votes may be
+   * needed.
    */
   #stopRemoved(): void {
     const up = this.#up();
@@ -250,7 +252,7 @@ class Simulation {
       if (member.node === undefined && names(newest.confState, member.id)) member.start();
     }
     const stay = up.filter((member) => names(newest.confState, member.id));
-    // Whoever is to stay may have yet to learn from those who leave.
+    // The members that remain may still have to learn of the change from those that leave.
     if (stay.length === 0) return;
     for (const member of up) {
       if (!stay.some(({ confState }) => names(confState, member.id))) member.crash();
