@@ -1,13 +1,15 @@
 /**
- * In which order watchers that are behind are served: like the floors of an elevator that only goes up.
+ * The order in which lagging watchers are served. It is the elevator algorithm in one direction: each sweep goes from
+ * low to high revisions.
  *
  * ```
  *   revisions   1 ........ position ......... end ...... revision
  *   this sweep             └── served in order ┘
  *   next sweep  newcomers ┘                     └ those who passed the end
  * ```
- * A sweep covers a fixed piece of history, so it ends whatever is written or created meanwhile, and each watcher is
- * served in it or in the next one: none starves.
+ *
+ * A sweep covers a fixed range of history, so it ends however many writes or watchers arrive meanwhile. Each watcher is
+ * served in this sweep or the next, so none starves.
  */
 import type { Revision } from '@kv/mvcc/model';
 import { PositionHeap } from './position-heap.js';
@@ -17,7 +19,7 @@ import type { Watcher } from './watcher.js';
 export class CatchUpQueue {
   #sweep = new PositionHeap();
   #nextSweep = new PositionHeap();
-  /** Where the elevator stands: nobody joins this sweep here or below. */
+  /** The position of the current sweep. A watcher at or below it joins the next sweep. */
   #position: Revision | undefined;
   /** The last revision of this sweep, inclusive. */
   #end: Revision | undefined;
@@ -59,7 +61,7 @@ export class CatchUpQueue {
 
   #isAhead(revision: Revision): boolean {
     if (this.#position === undefined || this.#end === undefined) return false;
-    // Strictly: who arrives where the elevator stands would otherwise keep it there.
+    // The comparison is strict, or watchers that keep arriving at the current position would hold the sweep there.
     return revision > this.#position && revision <= this.#end;
   }
 }

@@ -1,4 +1,4 @@
-/** One bounded slice of history, read once for all watchers that need about the same of it. */
+/** Reads one bounded slice of history, once for all watchers that are at about the same revision. */
 import type { Revision } from '@kv/mvcc/model';
 import { invariant } from '@kv/wire';
 import { deal } from './match-events.js';
@@ -34,7 +34,7 @@ export function catchUpSlice(
       large.push(new LargeRevision(readers, readFirst, population, history, bytesMax));
     }
   } finally {
-    // Whoever was not served, because the read ended before its position or failed, goes back to the queue.
+    // A watcher that was not served, because the read failed or ended before its position, returns to the queue.
     for (const watcher of readers) {
       watcher.matched = undefined;
       if (watcher.place === 'ended') population.place(watcher);
@@ -43,10 +43,10 @@ export function catchUpSlice(
   return 1;
 }
 
-/** Sorts out those for whom nothing is to be read: compacted, no room, or nothing missing any more. */
+/** Returns false, and moves the watcher on, if its position is compacted, its stream is full, or it has caught up. */
 function canRead(watcher: Watcher, population: Population, history: HistoryReader): boolean {
   if (watcher.nextRevision < history.compactRevision) {
-    // In the same turn as the read, so that compaction cannot come between.
+    // This check is synchronous with the read, so no compaction can come between the two.
     watcher.sink.offerCompacted(watcher, history.compactRevision);
     return false;
   }

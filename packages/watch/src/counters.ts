@@ -1,19 +1,19 @@
-/** What happened in a hub, for metrics and tests. */
+/** The counters of a hub, for metrics and tests. */
 
 /** Shared by the streams of one hub. */
 export interface Counters {
   streams: number;
-  /** Created and not cancelled, those that compaction ended included. */
+  /** Watchers that were created and not cancelled, including those that a compaction has ended. */
   watchers: number;
   /** Event responses and progress waiting in all outboxes. */
   pendingResponses: number;
   pendingEvents: number;
   pendingBytes: number;
-  /** Events that were taken, ever. */
+  /** The total number of events that owners have taken. */
   takenEvents: number;
-  /** Times that a full outbox sent a live watcher back to history, ever. */
+  /** How often a full outbox has made a live watcher fall back to history. */
   fallBacks: number;
-  /** Reads of history, ever. */
+  /** The total number of reads of history. */
   historyReads: number;
 }
 

@@ -1,11 +1,14 @@
-/** What a client may ask of a new watcher, after the edge has turned bytes into keys and ranges. */
+/** The request for a new watcher, after the service has decoded its keys into a range. */
 import type { KeyRange, Revision } from '@kv/mvcc/model';
 import type { WatchId } from './watch-id.js';
 
 export interface WatchCreateRequest {
-  /** An empty key has become the byte 0x00 already. An empty `range` is refused. */
+  /** The keys to watch. The service has already replaced an empty key with the byte 0x00. An empty range is refused. */
   readonly range: KeyRange;
-  /** First revision wanted, inclusive; 0 = from now on; negative is refused; the past and the future are fine. */
+  /**
+   * The first revision to deliver, which may be past or future. 0 starts after the current revision, and a negative one
+   * is refused.
+   */
   readonly startRevision: Revision;
   /** 0n lets the stream choose; any other value is used as it is. */
   readonly watchId: WatchId;
@@ -19,6 +22,9 @@ export interface WatchCreateRequest {
   readonly noDelete?: boolean;
   /** Allow splitting of large responses; default false. */
   readonly fragment?: boolean;
-  /** The text of a failed permission check. It ranks after a negative revision and before an empty range. */
+  /**
+   * If set, the watcher is refused with this text from a failed permission check. As in etcd, that check comes after
+   * the one for a negative revision, and before the one for an empty range.
+   */
   readonly deniedReason?: string;
 }

@@ -1,4 +1,4 @@
-/** Events as several watchers see them: made once, encoded once, shared by identity, never changed. */
+/** A batch of events that several watchers share. It is immutable, and is built and encoded only once. */
 import type { StoreEvent, StoredKeyValue } from '@kv/mvcc/model';
 import { invariant } from '@kv/wire';
 import { eventBytes, writeEvents } from './event-codec.js';
@@ -17,7 +17,10 @@ export class EventBatch {
   /** Length of what {@link encode} gives, known without encoding. */
   readonly encodedBytes: number;
   #encoded: Uint8Array | undefined;
-  /** A watcher has been given them. Most batches are for one, and need no copy that is kept. */
+  /**
+   * Whether the batch was written before. Most batches go to one watcher, so the encoding is cached only from the
+   * second write on.
+   */
   #wasWritten = false;
   #pieces: { readonly budget: number; readonly batches: readonly EventBatch[] } | undefined;
 
@@ -34,7 +37,10 @@ export class EventBatch {
     return this.events.length;
   }
 
-  /** The repeated field `events` of `WatchResponse`, tags included. Made at the first call; borrowed, never change it. */
+  /**
+   * Returns the repeated field `events` of `WatchResponse`, including its tags. The result is cached, so do not modify
+   * it.
+   */
   encode(): Uint8Array {
     if (this.#encoded === undefined) {
       this.#encoded = new Uint8Array(this.encodedBytes);
@@ -54,10 +60,10 @@ export class EventBatch {
   }
 
   /**
-   * This batch in pieces that may be sent on their own, where `envelopeBytes` is the size of a response without events.
-   * One piece if the response is smaller than `bytesMax` or has fewer than 2 events; otherwise each takes as many events as
-   * stay below it, at least one. Watchers with equal envelopes share the pieces.
-   * (etcd server/etcdserver/api/v3rpc/watch.go, sendFragments)
+   * Splits the batch into fragments, as `sendFragments` does in etcd's server/etcdserver/api/v3rpc/watch.go.
+   * `envelopeBytes` is the size of a response without events. The batch stays whole if its response is smaller than
+   * `bytesMax` or it has only one event. Otherwise each fragment has as many events as stay below that size, and at
+   * least one. Watchers with equal envelopes share the fragments.
    */
   fragments(bytesMax: number, envelopeBytes: number): readonly EventBatch[] {
     if (this.events.length < 2 || envelopeBytes + this.encodedBytes < bytesMax) return [this];

@@ -1,8 +1,9 @@
 /**
- * Which of some events each watcher matched, such that equal choices are one object: the base of encoding once.
+ * Tracks which events each watcher has matched, so that watchers with the same events share one batch, which is encoded
+ * once.
  *
- * Events are matched in order. A watcher starts at the root and goes to the child for each event that it matched; two
- * watchers that matched the same events stand at the same node, and nothing was compared.
+ * The subsets form a tree. A watcher starts at the root, and moves to a child for each event that it matches, in order.
+ * Watchers that have matched the same events end at the same node, without any comparison of lists.
  */
 import type { StoreEvent, StoredKeyValue } from '@kv/mvcc/model';
 import { EventBatch } from './event-batch.js';
@@ -28,7 +29,7 @@ export class EventSubset {
     this.size = parent === undefined ? 0 : parent.size + 1;
   }
 
-  /** This subset and one event more, which comes after all of its own. */
+  /** Returns this subset with one more event, which must come after all of its own. */
   with(index: number): EventSubset {
     if (this.#child === undefined) return (this.#child = new EventSubset(this, index));
     if (this.#child.index === index) return this.#child;
@@ -75,7 +76,7 @@ export class EventSubsets {
 
   #previousOf(index: number): StoredKeyValue | undefined {
     const event = this.#events[index];
-    // A creation has none by definition, even where an older generation of the key exists.
+    // A creation has no previous pair, even if an older generation of the key exists.
     if (event === undefined || event.isCreate) return undefined;
     const known = this.#previous[index];
     if (known !== undefined) return known ?? undefined;

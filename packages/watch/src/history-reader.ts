@@ -1,4 +1,6 @@
-/** The port through which watchers that are behind read the past. `@kv/mvcc` has it; tests have one over an array. */
+/**
+ * The port through which lagging watchers read history. `@kv/mvcc` implements it, and tests implement it over an array.
+ */
 import type { KeyRange, Revision, StoreEvent, StoredKeyValue } from '@kv/mvcc/model';
 
 export interface HistoryRequest {
@@ -6,9 +8,9 @@ export interface HistoryRequest {
   readonly from: Revision;
   /** Last revision wanted, inclusive; not above the store's revision. */
   readonly to: Revision;
-  /** Events of other keys may be left out, and left out early: this is what makes narrow watchers cheap. */
+  /** The reader may omit the events of other keys. Omitting them early is what makes narrow watchers cheap. */
   readonly range: KeyRange;
-  /** Stop before the revision that would exceed one of these, but read one revision at least. */
+  /** The read stops before the revision that would exceed this or `bytesMax`, but always includes one revision. */
   readonly revisionsMax: number;
   /** Counted as the sum of `encoded.length`. */
   readonly bytesMax: number;

@@ -1,4 +1,4 @@
-/** All watchers of a member: the newest revision goes to those who are live, history to those who are behind. */
+/** All watchers of a member. Live watchers get each new revision, and lagging ones catch up from history. */
 import type { KeyRange, Revision, StoreEvent } from '@kv/mvcc/model';
 import { invariant } from '@kv/wire';
 import { catchUpSlice } from './catch-up.js';
@@ -19,15 +19,15 @@ import type { Watcher } from './watcher.js';
 
 export interface WatchHubOptions {
   readonly history: HistoryReader;
-  /** The store's revision; what is notified first begins one above it. */
+  /** The store's current revision. The first notification starts with the next one. */
   readonly revision: Revision;
   /** Encoded size of a response without its events and without `fragment`: header and watch id. */
   readonly envelopeBytes: (watchId: WatchId, revision: Revision) => number;
-  /** Responses of this encoded size and more are split where the watcher allows it. Default 2 MiB. */
+  /** A response of at least this encoded size is split into fragments if its watcher allows that. Default 2 MiB. */
   readonly fragmentBytesMax?: number;
   /**
-   * There is catch-up work: call {@link WatchHub.runCatchUp}, in this turn or later ones, until it returns false. Not
-   * called again before it did.
+   * Called when watchers need to catch up. The owner must then call {@link WatchHub.runCatchUp}, now or later, until it
+   * returns false. This is not called again before then.
    */
   readonly onCatchUpNeeded: () => void;
   readonly limits?: Partial<WatchLimits>;
@@ -36,11 +36,11 @@ export interface WatchHubOptions {
 /** Gauges and counters of a hub, as of now. */
 export interface WatchStats extends Readonly<Counters> {
   readonly liveWatchers: number;
-  /** Behind, served by the next slices. */
+  /** Lagging watchers that the next slices will serve. */
   readonly queuedWatchers: number;
-  /** Behind, waiting until their stream has room. */
+  /** Lagging watchers that wait until their stream has room. */
   readonly parkedWatchers: number;
-  /** Watchers and tree nodes looked at while matching new events, ever. */
+  /** The total number of watchers and tree nodes that were visited to match new events. */
   readonly matchVisits: number;
 }
 
@@ -74,25 +74,27 @@ export class WatchHub {
     return this.#population.revision;
   }
 
-  /** Watchers that are told of new revisions: all that are not behind. */
+  /** The number of watchers that are up to date, and get new revisions directly. */
   get liveWatchers(): number {
     return this.#population.liveCount;
   }
 
-  /** Live watchers of the keys of events, summed over all events that were notified. */
+  /** The total number of matches between a notified event and a live watcher. */
   get matches(): number {
     return this.#population.live.matches;
   }
 
-  /** A stream for one client. */
+  /** Opens a stream for one client. */
   openStream(options: StreamOptions): WatchStream {
     return new HubStream(this.#context, options);
   }
 
   /**
-   * The events of the next revisions up to `revision`, in order of revision and sub-revision, after their transactions ended;
-   * `history` must have them. A watcher gets its share of them in one response, as it does of history. The events are kept
-   * and shared, not copied: nobody changes them. Returns how many watchers they concerned.
+   * Delivers the events of the next revisions up to `revision` to the live watchers, and returns how many of them
+   * matched. Each watcher gets its events in one response.
+   *
+   * Call it after the transactions have ended, so that `history` has the events too. They must be in order of revision
+   * and sub-revision. The hub keeps them without copying, so they must not be modified.
    */
   notify(revision: Revision, events: readonly StoreEvent[]): number {
     const first = this.#population.advance(revision);
@@ -111,14 +113,15 @@ export class WatchHub {
         served++;
       }
     } finally {
-      // Only if the reader of previous pairs failed: then the rest get their events from history (W2).
+      // Watchers are left over only if a read of previous pairs has failed. They then get their events from history
+      // (W2).
       for (const watcher of touched.slice(served)) this.#fallBack(watcher, first);
     }
     this.#signals.flush();
     return touched.length;
   }
 
-  /** As `notify` while nobody is live, who would need the events. */
+  /** Like `notify`, but without the events. It may be used only while no watcher is live. */
   pass(revision: Revision): void {
     invariant(this.#population.liveCount === 0, 'events that nobody is told of concern nobody');
     this.#population.advance(revision);
@@ -132,8 +135,8 @@ export class WatchHub {
   }
 
   /**
-   * Serves one group of watchers that are behind, from one bounded read of history. Returns true if there is more to do:
-   * then call it again, in another turn. An error of the reader comes through, with no watcher lost.
+   * Serves one group of lagging watchers from one bounded read of history. If it returns true, call it again in a later
+   * event-loop iteration. An error of the reader is rethrown, and no watcher is lost.
    */
   runCatchUp(): boolean {
     const large = this.#large;
@@ -151,8 +154,8 @@ export class WatchHub {
   }
 
   /**
-   * The store was replaced, by a leader's snapshot, and `history` is that of the new one. Watchers go on from where they
-   * were, through history; those whose place is compacted there are ended so.
+   * Call this when a snapshot from the leader has replaced the store, and `history` reads the new one. Watchers
+   * continue from their positions through history. Those whose position is compacted there get a `compacted` response.
    */
   restore(revision: Revision): void {
     this.#population.restore(revision);
@@ -181,7 +184,7 @@ export class WatchHub {
     if (!isAccepted) this.#fallBack(watcher, first);
   }
 
-  /** A live watcher that could not be served goes on from `first` through history, when its stream has room. */
+  /** Makes a live watcher that could not be served catch up from `first` through history, once its stream has room. */
   #fallBack(watcher: Watcher, first: Revision): void {
     watcher.matched = undefined;
     watcher.advanceTo(first);

@@ -1,4 +1,4 @@
-/** Events from revisions: ordered, unique, atomic, resumable, with memory bounded per stream. */
+/** Turns revisions into watch events that are ordered, unique, atomic and resumable, with bounded memory per stream. */
 export type { WatchCreateRequest } from './create-request.js';
 export { WatchError } from './errors.js';
 export type { WatchErrorCode } from './errors.js';

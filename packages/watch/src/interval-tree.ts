@@ -1,6 +1,7 @@
 /**
- * Values by half-open intervals, found by a point within: an AVL tree in order of (start, end) in which each node knows the
- * latest end below it (Cormen et al., Introduction to Algorithms, §14.3). Equal intervals share one node.
+ * Maps half-open intervals to values, and finds the intervals that contain a key. It is an AVL tree in order of (start,
+ * end) in which each node knows the latest end below it (Cormen et al., Introduction to Algorithms, §14.3). Equal
+ * intervals share one node.
  *
  * T1: left subtree < node < right subtree. T2: heights of siblings differ by 1 at most. T3: `latestEnd` is that of the
  * node and all below it.
@@ -27,7 +28,7 @@ export class IntervalTree<V> {
     return this.#size;
   }
 
-  /** Nodes looked at by {@link collectAt} since the beginning: what tests of its cost count. */
+  /** The total number of nodes that {@link collectAt} has visited, which tests use to measure its cost. */
   get visits(): number {
     return this.#visits;
   }
@@ -66,7 +67,7 @@ export class IntervalTree<V> {
   #collect(node: Node<V> | undefined, key: string, into: V[]): void {
     if (node === undefined) return;
     this.#visits++;
-    // Nothing below reaches as far as the key.
+    // No interval in this subtree extends as far as the key.
     if (node.latestEnd !== undefined && node.latestEnd <= key) return;
     this.#collect(node.left, key, into);
     if (node.interval.start > key) return;
@@ -160,7 +161,7 @@ function rotatedRight<V>(node: Node<V>): Node<V> {
   return refresh(left);
 }
 
-/** One tree of what is left and right of a removed node: the first of the right takes its place. */
+/** Joins the two subtrees of a removed node. The first node of the right one takes its place. */
 function joined<V>(left: Node<V> | undefined, right: Node<V> | undefined): Node<V> | undefined {
   if (left === undefined) return right;
   if (right === undefined) return left;

@@ -1,4 +1,4 @@
-/** Half-open intervals of keys: the one form to which every key range of this package is brought. */
+/** Half-open intervals of keys, to which this package converts every key range. */
 import type { Key, KeyRange } from '@kv/mvcc/model';
 
 /** Keys from `start` (inclusive) to `end` (exclusive); without `end`, all from `start` on. */
@@ -29,7 +29,7 @@ export function overlap(a: Interval, b: Interval): boolean {
   return (a.end === undefined || b.start < a.end) && (b.end === undefined || a.start < b.end);
 }
 
-/** The later of two ends; none at all is the latest. */
+/** Returns the later of two ends. Undefined means unbounded, so it is the latest. */
 export function laterEnd(a: string | undefined, b: string | undefined): string | undefined {
   if (a === undefined || b === undefined) return undefined;
   return a > b ? a : b;
@@ -40,7 +40,7 @@ export function hull(a: Interval, b: Interval): Interval {
   return { start: a.start < b.start ? a.start : b.start, end: laterEnd(a.end, b.end) };
 }
 
-/** The way back, for the port to the store. */
+/** Converts an interval back to a key range, for the history reader. */
 export function rangeOf(interval: Interval): KeyRange {
   const { start, end } = interval;
   if (end === `${start}\0`) return { type: 'single', key: asKey(start) };
@@ -48,12 +48,12 @@ export function rangeOf(interval: Interval): KeyRange {
   return start === '' ? { type: 'all' } : { type: 'from', start: asKey(start) };
 }
 
-/** The same range; `single` also where it was written as the keys from one to the next. */
+/** Returns the same range, as `single` if it can contain only one key. */
 export function normalized(range: KeyRange): KeyRange {
   return range.type === 'range' ? rangeOf(range) : range;
 }
 
-/** Bounds of intervals were keys when they came in. */
+/** The cast is safe, because the bounds of an interval come from keys. */
 function asKey(bound: string): Key {
   return bound as Key;
 }

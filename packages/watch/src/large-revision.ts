@@ -49,7 +49,7 @@ export class LargeRevision {
     }
   }
 
-  /** Reads one part. Returns true when all watchers have been served or sent elsewhere. */
+  /** Reads one part. Returns true when no watcher is left, because all have been served, requeued or ended. */
   step(): boolean {
     for (const watcher of this.#pieces.keys()) if (watcher.place !== 'reading') this.#drop(watcher);
     if (this.#pieces.size === 0 || this.#from < this.#history.compactRevision) {

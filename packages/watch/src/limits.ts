@@ -1,20 +1,25 @@
-/** Every bound of this package, with its default and its reason. What happens at it is in DESIGN.md. */
+/** The limits of this package and their defaults. DESIGN.md says what happens when each is reached. */
 
 /** Bounds that a hub's owner may set. */
 export interface WatchLimits {
-  /** Watchers on one stream; a creation above it is refused. */
+  /** The limit on watchers per stream. Further ones are refused. */
   readonly watchersPerStreamMax: number;
-  /** Event responses waiting in one stream. The next one sends its watcher to catching up. */
+  /**
+   * The limit on event responses that wait in one stream. Above it, a watcher falls back to catching up from history.
+   */
   readonly outboxResponsesMax: number;
-  /** Encoded bytes of events waiting in one stream; one single response may exceed it. As above. */
+  /** The same limit for the encoded bytes of those events. A single response may exceed it. */
   readonly outboxBytesMax: number;
-  /** Answers to requests waiting in one stream; above it `congested` asks the owner to read no more requests. */
+  /**
+   * The limit on responses to create and cancel requests that wait in one stream. At the limit, `congested` tells the
+   * owner to stop reading requests.
+   */
   readonly outboxAnswersMax: number;
   /** Revisions in one catch-up read, and so in one response. */
   readonly catchUpRevisionsMax: number;
   /** Bytes of one catch-up read; one single revision may exceed it. */
   readonly catchUpBytesMax: number;
-  /** Watchers that share one catch-up read: bounds the work of one slice. */
+  /** The limit on watchers that share one catch-up read, which bounds the work of one slice. */
   readonly catchUpWatchersMax: number;
   /** Encoded bytes of the events of one revision that is read in parts. Watchers that need more are ended as if it had been compacted. */
   readonly revisionBytesMax?: number;

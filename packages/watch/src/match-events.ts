@@ -1,12 +1,12 @@
-/** Deals events out to the watchers of a group. */
+/** Matches events against the watchers of a group. */
 import type { StoreEvent } from '@kv/mvcc/model';
 import type { EventSubsets } from './event-subsets.js';
 import type { WatcherGroup } from './watcher-group.js';
 import type { Watcher } from './watcher.js';
 
 /**
- * Leaves in `matched` of each watcher the subset of the events that it wants, and returns those that want any. The caller
- * empties it again.
+ * Sets each watcher's `matched` to the subset of the events that it wants, and returns the watchers that want any. The
+ * caller must reset `matched`.
  */
 export function deal(
   events: readonly StoreEvent[],

@@ -1,10 +1,13 @@
-/** The responses of one stream that wait to be taken: one queue for answers, events and progress, bounded (W5). */
+/**
+ * The bounded queue of responses that wait to be sent on one stream (W5). Events, progress notifications and the
+ * responses to requests share it, which keeps them in order.
+ */
 import type { Counters } from './counters.js';
 import type { WatchLimits } from './limits.js';
 import type { WatchResponse } from './response.js';
 import { EVENT_BYTES, RESPONSE_BYTES } from './stream-memory.js';
 
-/** Taken places are given back when there are this many and they are the larger part. */
+/** The array is compacted once it has this many consumed slots, and they make up at least half of it. */
 const COMPACT_MIN = 64;
 
 export class Outbox {
@@ -12,7 +15,7 @@ export class Outbox {
   readonly #counters: Counters;
   #queue: (WatchResponse | undefined)[] = [];
   #head = 0;
-  /** Events and progress; the rest of the queue are answers to requests. */
+  /** The number of event and progress responses. The rest of the queue are responses to requests. */
   #responses = 0;
   #bytes = 0;
   #events = 0;
@@ -31,17 +34,17 @@ export class Outbox {
     return this.#bytes;
   }
 
-  /** The memory of all that waits, as if no other stream shared its events. */
+  /** The memory of all waiting responses, counted as if no other stream shared their events. */
   get weightBytes(): number {
     return this.#bytes + this.size * RESPONSE_BYTES + this.#events * EVENT_BYTES;
   }
 
-  /** Answers that wait are as many as the owner should let come together. */
+  /** Whether so many responses to requests are waiting that the owner should stop reading requests. */
   get isCongested(): boolean {
     return this.size - this.#responses >= this.#limits.outboxAnswersMax;
   }
 
-  /** Not even a response without bytes has room. */
+  /** Whether no further event or progress response fits, however small. */
   get isFull(): boolean {
     return (
       this.#responses >= this.#limits.outboxResponsesMax ||
@@ -49,7 +52,10 @@ export class Outbox {
     );
   }
 
-  /** Half empty: time to bring parked watchers back. Half, so that they do not come and go with each response. */
+  /**
+   * Whether the outbox is at least half empty, so that parked watchers can return. The margin keeps them from being
+   * parked again after each response.
+   */
   get isRoomy(): boolean {
     return (
       this.#responses <= this.#limits.outboxResponsesMax / 2 &&
@@ -71,7 +77,7 @@ export class Outbox {
   take(): WatchResponse | undefined {
     const response = this.#queue[this.#head];
     if (response === undefined) {
-      // An idle stream keeps no places.
+      // An idle stream releases its array's slots.
       this.#queue.length = 0;
       this.#head = 0;
       return undefined;

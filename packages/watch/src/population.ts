@@ -1,4 +1,4 @@
-/** Where every watcher of a hub is kept, and the only code that moves one from place to place (invariant W3). */
+/** Holds every watcher of a hub in exactly one state. No other code moves a watcher between states (invariant W3). */
 import type { KeyRange, Revision } from '@kv/mvcc/model';
 import { invariant } from '@kv/wire';
 import { CatchUpQueue } from './catch-up-queue.js';
@@ -12,7 +12,7 @@ export class Population {
   readonly queue: CatchUpQueue = new CatchUpQueue();
   readonly #liveWatchers = new Set<Watcher>();
   #parkedCount = 0;
-  /** The last revision that was notified. Everything up to it is history, everything after it is news. */
+  /** The last revision that was notified. Watchers read revisions up to it from history, and get later ones live. */
   #revision: Revision;
 
   constructor(revision: Revision) {
@@ -31,7 +31,7 @@ export class Population {
     return this.#parkedCount;
   }
 
-  /** What is notified next ends with this revision. Returns with which one it begins. */
+  /** Advances to `revision`, and returns the first revision that this step covers. */
   advance(revision: Revision): Revision {
     const first = afterRevision(this.#revision);
     invariant(revision >= first, 'revisions are notified once, in order', { revision, first });
@@ -39,19 +39,19 @@ export class Population {
     return first;
   }
 
-  /** To the live ones if nothing at or below the revision is missing, else to the queue. */
+  /** Makes the watcher live if it is up to date, and otherwise queues it to catch up. */
   place(watcher: Watcher): void {
     this.#leave(watcher);
     this.#enter(watcher, watcher.nextRevision > this.#revision ? 'live' : 'queued');
   }
 
-  /** Until its stream has room. */
+  /** Sets the watcher aside until its stream has room. */
   park(watcher: Watcher): void {
     this.#leave(watcher);
     this.#enter(watcher, 'parked');
   }
 
-  /** Until a very large revision has been read for it. */
+  /** Sets the watcher aside until a very large revision has been read for it. */
   startReading(watcher: Watcher): void {
     this.#leave(watcher);
     this.#enter(watcher, 'reading');
@@ -72,7 +72,10 @@ export class Population {
     this.#leave(watcher);
   }
 
-  /** The queue gave it out for a slice; it must be placed, parked or ended before the slice ends. */
+  /**
+   * Takes the next group from the queue for a slice. The caller must place, park or end each watcher before the slice
+   * ends.
+   */
   takeGroup(revisionsMax: number, watchersMax: number): Watcher[] {
     const group = this.queue.takeGroup(this.#revision, revisionsMax, watchersMax);
     for (const watcher of group) {
@@ -82,8 +85,8 @@ export class Population {
   }
 
   /**
-   * The store is another one now. Live watchers go on from where they were: they had everything up to the revision that
-   * was notified last. Those that start in the future stay.
+   * Called when the store has been replaced. Live watchers have seen everything up to the last notified revision, and
+   * continue after it. Those that start at a future revision keep their start.
    */
   restore(revision: Revision): void {
     const wanted = afterRevision(this.#revision);

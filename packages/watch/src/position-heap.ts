@@ -1,8 +1,11 @@
-/** Watchers in order of the next revision that they want, first come first among equals; any can be taken out. */
+/** A heap of watchers, ordered by the next revision that they need and then by arrival. Any watcher can be removed. */
 import { invariant } from '@kv/wire';
 import type { Watcher } from './watcher.js';
 
-/** H1: `heap[i].heapSlot === i`. H2: none comes before its parent at `(i - 1) >> 1`. Positions do not change inside. */
+/**
+ * H1: `heap[i].heapSlot === i`. H2: no watcher sorts before its parent at `(i - 1) >> 1`. A watcher's position must not
+ * change while it is in the heap.
+ */
 export class PositionHeap {
   readonly #heap: Watcher[] = [];
   #rank = 0;

@@ -1,10 +1,16 @@
-/** Whether a stream's watchers have all reached their start: the half of manual progress that is not about being live. */
+/**
+ * Tracks whether all watchers of a stream have reached their start revision. A progress request is served only if they
+ * have, and are all live.
+ */
 import type { Revision } from '@kv/mvcc/model';
 import type { Watcher } from './watcher.js';
 
-/** Costs nothing for each request beyond those that began meanwhile: 10^5 requests are no attack. */
+/** A check takes amortized constant time, so a flood of progress requests is cheap. */
 export class ManualProgress {
-  /** Those that started in the future when last looked at. Made for the first: few ever do. */
+  /**
+   * The watchers whose start revision was in the future at the last check. The set is created lazily, because few
+   * streams have any.
+   */
   #future: Set<Watcher> | undefined;
 
   add(watcher: Watcher, revision: Revision): void {

@@ -1,15 +1,19 @@
-/** What a stream says: the structured form of `etcdserverpb.WatchResponse`, ready to be given its header. */
+/**
+ * The responses of a stream: the structured form of `etcdserverpb.WatchResponse`, to which the owner adds the header.
+ */
 import type { Revision } from '@kv/mvcc/model';
 import type { EventBatch } from './event-batch.js';
 import type { WatchId } from './watch-id.js';
 
-/** `revision` is always the header's; a response without it has 0 there. */
+/** `revision` is the revision for the header. A response without that property has 0 in its header. */
 export type WatchResponse =
   /** `created: true`. */
   | { readonly type: 'created'; readonly watchId: WatchId; readonly revision: Revision }
-  /** A creation that failed: watch id -1, `created` and `canceled`, with the reason. The stream stays. */
+  /**
+   * A watcher was refused. The response has watch ID -1, `created`, `canceled` and the reason. The stream stays open.
+   */
   | { readonly type: 'refused'; readonly revision: Revision; readonly reason: string }
-  /** `canceled: true`. The reason is '' when it answers the client's own request. */
+  /** `canceled: true`. The reason is '' if the client has cancelled the watcher itself. */
   | {
       readonly type: 'canceled';
       readonly watchId: WatchId;
@@ -18,7 +22,10 @@ export type WatchResponse =
     }
   /** `canceled: true` with `compact_revision`, no reason, header revision 0. */
   | { readonly type: 'compacted'; readonly watchId: WatchId; readonly compactRevision: Revision }
-  /** No events: all of this watcher's (or with -1: all of the stream's) up to `revision` were taken before this. */
+  /**
+   * A progress notification. All events up to `revision` for this watcher, or with ID -1 for the whole stream, were
+   * taken before it.
+   */
   | { readonly type: 'progress'; readonly watchId: WatchId; readonly revision: Revision }
   | {
       readonly type: 'events';
@@ -38,6 +45,6 @@ export const REASONS = {
   compacted: 'etcdserver: mvcc: required revision has been compacted',
   emptyRange: 'mvcc: watcher range is empty',
   duplicateId: 'mvcc: duplicate watch ID provided on the WatchStream',
-  /** Ours: etcd has no such bound. */
+  /** etcd has no such limit, so this text is our own. */
   tooManyWatchers: 'mvcc: too many watchers on the WatchStream',
 } as const;

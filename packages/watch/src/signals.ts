@@ -1,4 +1,4 @@
-/** Tells owners what they have to do, once everything is consistent: never in the middle of matching. */
+/** Defers the callbacks to owners until the hub's state is consistent, so that none runs in the middle of matching. */
 
 /** A stream whose owner is to be called. */
 export interface ReadyStream {
@@ -8,7 +8,7 @@ export interface ReadyStream {
 export class Signals {
   readonly #onCatchUpNeeded: () => void;
   readonly #ready: ReadyStream[] = [];
-  /** Those before it were called. */
+  /** The streams before this index have been signalled. */
   #readyHead = 0;
   #isFlushing = false;
   #catchUpWanted = false;
@@ -19,7 +19,7 @@ export class Signals {
     this.#onCatchUpNeeded = onCatchUpNeeded;
   }
 
-  /** A stream has something to take. Called once until its owner took everything. */
+  /** Records that a stream has responses. It is called once, and not again until the owner has taken them all. */
   ready(stream: ReadyStream): void {
     this.#ready.push(stream);
   }
@@ -33,7 +33,7 @@ export class Signals {
     this.#catchUpRuns = false;
   }
 
-  /** Calls the owners. What they do may make more ready; then it goes on. */
+  /** Runs the callbacks, including those that become due while it runs. */
   flush(): void {
     if (this.#isFlushing) return;
     this.#isFlushing = true;
@@ -44,7 +44,7 @@ export class Signals {
     }
   }
 
-  /** False if there was nobody to call. */
+  /** Returns false if no callback was due. */
   #callNext(): boolean {
     if (this.#catchUpWanted && !this.#catchUpRuns) {
       this.#catchUpRuns = true;

@@ -1,12 +1,15 @@
-/** The port by which the owner of a stream counts and limits the stream's memory, and what the parts of a stream weigh. */
+/**
+ * The port through which the owner of a stream accounts for its memory and limits it, and the estimated sizes of the
+ * stream's parts.
+ */
 import type { KeyRange } from '@kv/mvcc/model';
 
 export interface StreamMemory {
-  /** A watcher is to be created. False refuses it. */
+  /** Reserves memory for a new watcher. Returning false refuses the watcher. */
   reserve(bytes: number): boolean;
   /** A watcher has been removed. Not called when the stream closes. */
   release(bytes: number): void;
-  /** The responses that wait now weigh this much. */
+  /** Reports the current size of all waiting responses. */
   hold(bytes: number): void;
   /**
    * Whether events of this size may be queued. If not, their watcher catches up from history later, and the owner must call

@@ -10,7 +10,7 @@ export const STREAM_WIDE: WatchId = watchId(-1n);
 /** In requests: the stream chooses. */
 export const AUTO_WATCH_ID: WatchId = watchId(0n);
 
-/** Takes a signed 64-bit number for a watcher's identifier. */
+/** Converts a signed 64-bit number to a watch ID. */
 export function watchId(value: bigint): WatchId {
   return BigInt.asIntN(64, value) as WatchId;
 }

@@ -35,8 +35,8 @@ export interface StreamContext {
 
 export interface StreamOptions {
   /**
-   * There is something to take. Called at the end of the call into the hub that made it so, and not again until
-   * {@link WatchStream.take} has returned `undefined`. It may call the stream.
+   * Called when the stream has responses to take, at the end of the hub's method that produced them. It is not called
+   * again until {@link WatchStream.take} has returned `undefined`. It may call the stream's methods.
    */
   readonly onReady: () => void;
   /** Default: only the hub's limits apply. */
@@ -45,36 +45,49 @@ export interface StreamOptions {
 
 /** Made by `WatchHub.openStream`. After `close`, requests throw `closed` and nothing is left to take. */
 export interface WatchStream {
-  /** Answers that wait are many: read no more requests of this client until taking has made it false. */
+  /**
+   * True while too many responses to requests are waiting. The owner should not read this client's requests until it is
+   * false again.
+   */
   readonly congested: boolean;
   /** Bytes of events that wait; at most `outboxBytesMax`, or one response. */
   readonly pendingBytes: number;
 
   /**
-   * Creates a watcher and queues the answer, `created` or `refused`. Returns the watcher's id, or `undefined` if it was
-   * refused. Its events come after the answer.
+   * Creates a watcher, and queues the response `created` or `refused`. Returns the watcher's ID, or `undefined` if it
+   * was refused. Its events follow that response.
    */
   create(request: WatchCreateRequest): WatchId | undefined;
-  /** Ends a watcher and queues the answer; nothing of it follows. False, and no answer, if there is none. */
+  /**
+   * Ends a watcher, and queues `canceled` as its last response. Returns false, without a response, if there is no such
+   * watcher.
+   */
   cancel(id: WatchId): boolean;
-  /** Ends a watcher for a reason of the server's, which must not be empty (W7). False if there is none. */
+  /**
+   * Ends a watcher on the server's initiative. The reason must not be empty (W7). Returns false if there is no such
+   * watcher.
+   */
   revoke(id: WatchId, reason: string): boolean;
-  /** Does so with each watcher for whose keys there is a reason. */
+  /** Revokes each watcher for whose keys `reasonFor` returns a reason. */
   revokeWhere(reasonFor: (range: KeyRange) => string | undefined): void;
   /** Returns the keys of a watcher, or undefined if the stream has no watcher with this id. */
   rangeOf(id: WatchId): KeyRange | undefined;
   /** Yields the keys of each watcher that has not ended. The stream may change between two results. */
   ranges(): Iterable<KeyRange>;
   /**
-   * The client's progress request: one notification for the stream, if every watcher is live and has reached its start,
-   * and there is one at all; else nothing (etcd watchable_store.go, progressIfSync).
+   * Handles a client's progress request. It queues one notification for the stream if there are watchers, and all of
+   * them are live and have reached their start revision. Otherwise it does nothing, like `progressIfSync` in etcd's
+   * watchable_store.go.
    */
   requestProgress(): void;
-  /** The stream's progress timer fired: notifies each watcher that wants it, is live, and had no events since the last. */
+  /**
+   * Call this when the stream's progress timer fires. It notifies each live watcher that has `progressNotify` and has
+   * had no events since the last call.
+   */
   tickProgress(): void;
-  /** The next response, which is the caller's; its batch and bytes are shared and must not be changed. */
+  /** Removes and returns the next response. Its batch and bytes are shared, and must not be modified. */
   take(): WatchResponse | undefined;
-  /** Ends all watchers and drops what waits. Idempotent. */
+  /** Ends all watchers and drops the waiting responses. It is safe to call this again. */
   close(): void;
 }
 
@@ -87,11 +100,11 @@ export class HubStream implements WatchStream, WatcherSink, ReadyStream {
   #isStarved = false;
   readonly #watchers = new Map<WatchId, Watcher>();
   readonly #manual = new ManualProgress();
-  /** Made when the first is parked, which most streams never see. */
+  /** The set is created lazily, because most streams never park a watcher. */
   #parked: Set<Watcher> | undefined;
   #nextId = 0n;
   #closed = false;
-  /** The owner took everything, so it wants to be called for the next. */
+  /** Whether the owner has taken all responses, and must be signalled when the next one is queued. */
   #ownerWaits = true;
   notLiveCount = 0;
 
@@ -155,7 +168,7 @@ export class HubStream implements WatchStream, WatcherSink, ReadyStream {
   revokeWhere(reasonFor: (range: KeyRange) => string | undefined): void {
     for (const { id, range } of [...this.#watchers.values()]) {
       const reason = reasonFor(range);
-      // Being told of the one before, the owner may have closed the stream.
+      // The owner may have closed the stream when it was signalled for the previous watcher.
       if (reason !== undefined && !this.#closed) this.revoke(id, reason);
     }
   }
@@ -293,7 +306,7 @@ export class HubStream implements WatchStream, WatcherSink, ReadyStream {
     this.#push({ type: 'events', watchId: watcher.id, revision, batch, fragment });
   }
 
-  /** Behind everything that was queued before it; dropped if there is no room, as in etcd. */
+  /** Queues a progress notification after all earlier responses. As in etcd, it is dropped if there is no room. */
   #pushProgress(id: WatchId): void {
     if (this.#outbox.isFull) return;
     this.#push({ type: 'progress', watchId: id, revision: this.#context.population.revision });

@@ -5,7 +5,10 @@ import { IntervalTree } from './interval-tree.js';
 import { intervalOf } from './interval.js';
 import type { Watcher } from './watcher.js';
 
-/** Those of the same keys: nearly always one, and a set of one would weigh more than the watcher. */
+/**
+ * The watchers of one key or range. There is nearly always just one, and a set would then take more memory than the
+ * watcher.
+ */
 type Sharers = Watcher | Set<Watcher>;
 
 export class WatcherGroup {
@@ -24,7 +27,7 @@ export class WatcherGroup {
     return this.#matches;
   }
 
-  /** Watchers and tree nodes looked at while matching: the cost that tests count. */
+  /** The number of watchers and tree nodes visited while matching, which tests use to measure the cost. */
   get visits(): number {
     return this.#matches + this.#byRange.visits;
   }

@@ -1,4 +1,4 @@
-/** One watcher: what it wants, how far it has come, and where it is kept. */
+/** One watcher: its request, its position and its state. */
 import { afterRevision } from './revision.js';
 import type { KeyRange, Revision, StoreEvent } from '@kv/mvcc/model';
 import type { WatchCreateRequest } from './create-request.js';
@@ -9,8 +9,9 @@ import type { PositionHeap } from './position-heap.js';
 import type { WatchId } from './watch-id.js';
 
 /**
- * Exactly one of these at any time (invariant W3). `queued` and `parked` together are "catching up": served by the next
- * slices, or waiting until their stream has room. `reading` watchers wait for the rest of a very large revision.
+ * The state of a watcher, which is exactly one of these at any time (invariant W3). `queued` and `parked` watchers are
+ * catching up: the former are served by the next slices, and the latter wait until their stream has room. `reading`
+ * watchers wait for the rest of a very large revision.
  */
 export type Place = 'live' | 'queued' | 'parked' | 'reading' | 'ended';
 
@@ -18,16 +19,16 @@ export type Place = 'live' | 'queued' | 'parked' | 'reading' | 'ended';
 export interface WatcherSink {
   /** No further event response would be accepted now. */
   readonly isFull: boolean;
-  /** Nothing waits, so no take will come that could bring parked watchers back. */
+  /** Whether no response is waiting, in which case no `take` will follow that could unpark a watcher. */
   readonly isIdle: boolean;
-  /** False, and nothing happened, if there is no room. */
+  /** Queues the events. Returns false, without any effect, if there is no room. */
   offerEvents(watcher: Watcher, batch: EventBatch, revision: Revision): boolean;
   /** The watcher was ended by compaction. Always accepted. */
   offerCompacted(watcher: Watcher, compactRevision: Revision): void;
   /** Keeps the watcher until there is room. */
   park(watcher: Watcher): void;
   unpark(watcher: Watcher): void;
-  /** Watchers of this stream that are not live, those ended but not cancelled included. */
+  /** The number of this stream's watchers that are not live, including those that have ended but were not cancelled. */
   notLiveCount: number;
 }
 
@@ -44,15 +45,15 @@ export class Watcher {
   readonly #noDelete: boolean;
 
   /**
-   * The first revision whose events it still wants; never falls (W1). While live it is only a lower bound: everything up
-   * to the hub's revision has been offered (W2).
+   * The first revision whose events the watcher still needs. It never decreases (W1). For a live watcher it is only a
+   * lower bound, because all events up to the hub's revision have been offered (W2).
    */
   nextRevision: Revision;
   place: Place = 'ended';
   /** No events since the last tick of the stream's progress timer. */
   isQuiet = true;
 
-  /** Scratch of the current matching: which events it has matched so far. */
+  /** Temporary state while events are being matched: those that this watcher has matched so far. */
   matched: EventSubset | undefined;
   /** The heap that holds it while queued, its slot there, and its rank among equals. */
   heap: PositionHeap | undefined;
@@ -73,7 +74,7 @@ export class Watcher {
       request.startRevision === 0 ? afterRevision(revision) : request.startRevision;
   }
 
-  /** Whether an event of a key in its range is for it. */
+  /** Whether an event of a key in the watcher's range passes its position and filters. */
   wants(event: StoreEvent): boolean {
     if (event.kv.modRevision < this.nextRevision) return false;
     return event.type === 'put' ? !this.#noPut : !this.#noDelete;
