@@ -1,4 +1,4 @@
-/** Addresses as Go reads them: `host:port`, with brackets around what has colons. */
+/** Parses and formats `host:port` as Go does, with brackets around a host that contains colons. */
 import { ProxyError } from './errors.js';
 
 export interface HostPort {
@@ -18,12 +18,12 @@ export function joinHostPort(host: string, port: number): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port.toString()}`;
 }
 
-/** The authority of a URL, and any other text as it is. */
+/** Returns the authority of a URL. Any other text is returned unchanged. */
 export function withoutScheme(endpoint: string): string {
   return /^[a-z][a-z0-9+.-]*:\/\/([^/?#]+)/i.exec(endpoint)?.[1] ?? endpoint;
 }
 
-/** What `Listener` and `node:net` take. Throws a {@link ProxyError}. */
+/** Parses a listen address into the form that `Listener` and `node:net` take. Throws a {@link ProxyError}. */
 export function listenAddress(text: string): { readonly host: string; readonly port: number } {
   const parts = splitHostPort(text);
   if (parts === undefined) {

@@ -14,7 +14,7 @@ export interface SrvRecord {
   readonly weight: number;
 }
 
-/** What is asked of DNS. */
+/** The DNS lookups that discovery needs. */
 export interface Resolver {
   /** Rejects when there are none. */
   srv(name: string): Promise<readonly SrvRecord[]>;
@@ -25,9 +25,9 @@ export interface Resolver {
 export interface Discovery {
   /** Empty: nothing is looked up. */
   readonly domain: string;
-  /** Enters the names of the services; empty for none. */
+  /** A suffix for the SRV service names, or empty for none. */
   readonly serviceName: string;
-  /** Whether endpoints are taken that are not encrypted, or whose certificate is not good. */
+  /** Whether to accept endpoints without TLS, or with a certificate that cannot be verified. */
   readonly insecure: boolean;
   readonly trustedCaFile: string;
 }
@@ -37,10 +37,13 @@ export interface Discovered {
   readonly record: SrvRecord;
 }
 
-/** How long an endpoint may take to show its certificate. */
+/** The time limit of the TLS handshake with an endpoint. */
 const HANDSHAKE_MS_MAX = 5_000;
 
-/** What DNS knows and, unless `insecure`, answers with a good certificate. Throws where there are no records at all. */
+/**
+ * Returns the endpoints from DNS. Unless `insecure` is set, it keeps only those with a valid certificate. Throws if
+ * there are no records.
+ */
 export async function discover(
   options: Discovery,
   resolver: Resolver,
@@ -86,7 +89,7 @@ async function lookUp(
   return [...named('https', secure), ...named('http', plain)];
 }
 
-/** Why the endpoint is not to be trusted: its certificate must be good for the domain. */
+/** Returns why the endpoint cannot be trusted, or undefined if its certificate is valid for the domain. */
 function problemOf(
   endpoint: string,
   domain: string,

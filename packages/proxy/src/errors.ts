@@ -1,14 +1,14 @@
-/** Why a proxy does not start, with the stream on which etcd says it. */
+/** The errors that keep a proxy from starting. Each names the output stream on which etcd prints it. */
 import { brandError, CodedError } from '@kv/wire';
 
 export type ProxyErrorCode =
-  /** A flag or an address that makes no sense. */
+  /** A flag or an address is invalid. */
   | 'invalid'
   /** A host name without an address, or a domain without records. */
   | 'notFound'
   /** The proxy cannot listen on the address. */
   | 'listen'
-  /** Certificates that are not good. */
+  /** The TLS settings or certificates are invalid. */
   | 'tls';
 
 export class ProxyError extends CodedError<ProxyErrorCode> {
@@ -35,7 +35,7 @@ const REASONS: Readonly<Record<string, string>> = {
   EACCES: 'bind: permission denied',
 };
 
-/** `listen tcp 127.0.0.1:23790: bind: address already in use`, as Go words it. */
+/** Returns the error with Go's text, such as `listen tcp 127.0.0.1:23790: bind: address already in use`. */
 export function listenError(address: string, cause: unknown): ProxyError {
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : '';
   const said = cause instanceof Error ? cause.message : String(cause);

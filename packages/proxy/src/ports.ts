@@ -13,9 +13,9 @@ export interface ProxyPorts {
   readonly budgetBytes?: number;
 }
 
-/** A proxy that serves. */
+/** A proxy that is running. */
 export interface RunningProxy {
-  /** Resolves when nothing more is served. Idempotent. */
+  /** Stops the proxy, and resolves when it no longer serves anything. It is safe to call this again. */
   close(): Promise<void>;
 }
 

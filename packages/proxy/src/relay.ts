@@ -17,7 +17,7 @@ export interface RelayParts {
   readonly rewrite: PartRewriter | undefined;
   /** Lets the member send again. */
   readonly resume: () => void;
-  /** The budget has no room for what waits here. */
+  /** Called when the memory budget has no room for the buffered parts. */
   readonly shed: () => void;
 }
 

@@ -1,4 +1,4 @@
-/** DNS as the system asks it. */
+/** DNS lookups with the system's configuration. */
 import { addressesOf, srvRecordsOf } from '@kv/rpc/network';
 import type { Resolver } from './discovery.js';
 

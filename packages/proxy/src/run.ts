@@ -1,4 +1,4 @@
-/** From the words after `etcd` to a proxy that runs, or to the exit code of one that does not. */
+/** Starts a proxy from the arguments after `etcd`. */
 import { FlagError, findCommand, flagSetOf, last, type CommandPath } from '@kv/cli';
 import { usageText } from '@kv/cli/usage';
 import { commandTree } from './commands.js';
@@ -7,7 +7,7 @@ import type { ProxyPorts, RunningProxy, StartProxy } from './ports.js';
 
 const FAILURE = 1;
 
-/** Never rejects. A number is an exit code: nothing runs. */
+/** Resolves with the running proxy, or with an exit code if none was started. Never rejects. */
 export async function runProxy(
   words: readonly string[],
   ports: ProxyPorts,

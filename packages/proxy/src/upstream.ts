@@ -1,4 +1,4 @@
-/** Calls of the members on behalf of a caller: its token goes along, the bytes stay as they are. */
+/** Forwards a client's calls to the members, with the client's token and without decoding the messages. */
 import { KvError } from '@kv/client/raw';
 import type { CallMetadata, MessageStream, RawClient } from '@kv/client/raw';
 import type { Codec, MethodDescriptor, MethodKind } from '@kv/proto';
@@ -29,7 +29,7 @@ const raw: Codec<Uint8Array> = {
 
 type RawMethod<Kind extends MethodKind> = MethodDescriptor<Uint8Array, Uint8Array, Kind>;
 
-/** The method, of bytes. */
+/** Returns the method's descriptor with codecs that pass bytes through. */
 export function rawMethod<Kind extends MethodKind>(
   method: MethodDescriptor<unknown, unknown, Kind>,
 ): RawMethod<Kind> {

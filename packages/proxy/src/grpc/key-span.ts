@@ -1,6 +1,6 @@
-/** Keys of a request: one, those up to an end, or all that follow; and the same below a prefix. */
+/** The key range of a request, and its translation into a namespace. */
 
-/** As on the wire: no end means the one key, one zero byte all that follow. */
+/** As in etcd's API, an empty `rangeEnd` means the single key, and one zero byte means all keys from `key` on. */
 export interface KeySpan {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
@@ -32,7 +32,7 @@ export function below<Span extends KeySpan>(prefix: Uint8Array, span: Span): Spa
 function endOf(prefix: Uint8Array): Uint8Array {
   const last = prefix.findLastIndex((byte) => byte < 0xff);
   if (last < 0) return new Uint8Array(1);
-  // Not `slice`: of a Buffer it is a view, and the prefix itself would change.
+  // `slice` of a Buffer is a view, so the next line would modify the prefix itself.
   const end = Uint8Array.from(prefix.subarray(0, last + 1));
   end[last] = (end[last] ?? 0) + 1;
   return end;

@@ -1,4 +1,7 @@
-/** `etcdserverpb.KV`: serializable reads may be answered from memory, and writes see to it that these answers are true. */
+/**
+ * The proxy's KV service. Serializable reads may be served from a cache, and writes invalidate the entries that they
+ * affect.
+ */
 import { kvService } from '@kv/proto';
 import type { RequestOp, TxnRequest } from '@kv/proto';
 import type { UnaryCall } from '@kv/rpc';
@@ -13,7 +16,7 @@ export type Ask = (call: UnaryCall, request: Uint8Array) => Promise<Uint8Array |
 const SERIALIZABLE_FIELD = 7;
 const CACHED_REQUEST_BYTES_MAX = 4096;
 
-/** The methods by path that are more than handed on. */
+/** Returns the handlers, by method path, of the methods that use or invalidate the cache. */
 export function cachedReads(
   cache: RangeCache,
 ): ReadonlyMap<
@@ -28,7 +31,7 @@ export function cachedReads(
       try {
         return await ask(call, request);
       } finally {
-        // What was read meanwhile may be from before the write.
+        // A read that was cached while the write was in flight may predate it.
         cache.invalidate(written);
       }
     };
@@ -51,7 +54,7 @@ async function read(
 ): Promise<Uint8Array | undefined> {
   if (request.length > CACHED_REQUEST_BYTES_MAX || !isSerializable(request))
     return ask(call, request);
-  // Another user may not read the same.
+  // The caller is part of the cache key, because another user may lack the permission for this read.
   const who = callerMetadata(call.metadata).join('\n');
   const name = `${who}\n\n${Buffer.from(request).toString('latin1')}`;
   const known = cache.get(name);
@@ -63,13 +66,13 @@ async function read(
   return answer;
 }
 
-/** Asks for the newest state whatever the client would accept: so revisions never fall, whichever member answers. */
+/** Makes every read linearizable, so that revisions never decrease, whichever member responds. */
 export const linearized = (
   call: UnaryCall,
   request: Uint8Array,
   ask: Ask,
 ): Promise<Uint8Array | undefined> =>
-  // Of a field that comes twice the last counts.
+  // If a protobuf field occurs twice, the last value counts.
   ask(call, Buffer.concat([request, Uint8Array.of(tagOf(SERIALIZABLE_FIELD, WireType.varint), 0)]));
 
 function isSerializable(request: Uint8Array): boolean {

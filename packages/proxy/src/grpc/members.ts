@@ -1,6 +1,6 @@
 /**
- * The list of members as clients of a proxy see it: the proxies. They find each other through the store: each is registered there under a
- * lease, in the form of etcd's Go client.
+ * The member list that clients of a proxy see, which consists of the proxies. Each proxy registers in the store under a
+ * lease, in the format of etcd's Go client, and watches the registrations of the others.
  */
 import { hostname } from 'node:os';
 import type { Logger } from '@kv/base';
@@ -16,7 +16,7 @@ type MemberOptions = Pick<
   'advertiseUrl' | 'namespace' | 'resolverPrefix' | 'resolverTtlSeconds'
 >;
 
-/** Answers `MemberList`; undefined where the list is the cluster's own. */
+/** Returns the handler for `MemberList`, or undefined if the cluster's own list is passed through. */
 export function memberList(
   { advertiseUrl }: MemberOptions,
   registered: () => readonly Member[],
@@ -39,7 +39,7 @@ const memberOf = (name: string, url: string): Member => ({
   isLearner: false,
 });
 
-/** This proxy among those that are registered; the store is asked through a client of its own. */
+/** Registers this proxy, and tracks all registered proxies. It uses a client of its own. */
 export class ProxyRegistry {
   members: readonly Member[] = [];
   readonly #closing = new AbortController();
@@ -56,7 +56,7 @@ export class ProxyRegistry {
     options: MemberOptions,
     logger: Logger,
   ): Promise<ProxyRegistry> {
-    // Few proxies register, and the rest need not load so much.
+    // Few proxies register, so the full client is loaded only on demand.
     const { Client: FullClient } = await import('@kv/client');
     return new ProxyRegistry(await FullClient.open(clientOptions), options, logger);
   }
@@ -105,7 +105,7 @@ export class ProxyRegistry {
     logger.log('warn', message, { error: error instanceof Error ? error : String(error) });
   }
 
-  /** Withdraws the registration, if the store is there to hear of it. */
+  /** Removes the registration if the store can be reached. */
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#running;
@@ -113,7 +113,7 @@ export class ProxyRegistry {
   }
 }
 
-/** Go's proxies put a JSON text into the JSON. */
+/** etcd's proxies store the metadata as a string that itself contains JSON. */
 function nameIn(metadata: unknown): string {
   try {
     const value: unknown = typeof metadata === 'string' ? JSON.parse(metadata) : metadata;

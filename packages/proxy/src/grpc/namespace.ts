@@ -15,7 +15,7 @@ import type { PartRewriter } from '../relay.js';
 import { below } from './key-span.js';
 import { prefixStripper, responseShapes } from './prefix-stripper.js';
 
-/** How the messages of one method change on their way; absent where they do not. */
+/** The translations of one method's messages. A message without one passes through unchanged. */
 export interface Translation {
   readonly request?: (bytes: Uint8Array) => Uint8Array;
   readonly response?: (bytes: Uint8Array) => Uint8Array;
@@ -26,7 +26,7 @@ export interface Translation {
 type RangeResponse = ResponseOf<typeof kvService.range>;
 type WatchRequest = RequestOf<typeof watchService.watch>;
 
-/** By path of the method. Locks and elections keep their own names, as in etcd. */
+/** Returns the translations by method path. As in etcd, the names of locks and elections are not translated. */
 export function namespaceTranslations(namespace: string): ReadonlyMap<string, Translation> {
   if (namespace === '') return new Map();
   const inner = new Namespace(Buffer.from(namespace));
@@ -107,7 +107,7 @@ const over =
   (bytes: Uint8Array): Uint8Array =>
     codec.encode(change(codec.decode(bytes)));
 
-/** An empty key would be the prefix itself. */
+/** Refuses an empty key, which would otherwise become the prefix itself. */
 function named<Request extends { readonly key: Uint8Array }>(request: Request): Request {
   if (request.key.length > 0) return request;
   throw new RpcError(RpcCode.invalidArgument, 'etcdserver: key is not provided');
@@ -196,7 +196,7 @@ class Namespace {
     }
   }
 
-  /** An empty key is the first one, so here the prefix itself. */
+  /** In a watch, an empty key means the lowest key, which in a namespace is the prefix itself. */
   watchRequest(request: WatchRequest): WatchRequest {
     const { requestUnion } = request;
     if (requestUnion?.$case !== 'createRequest') return request;

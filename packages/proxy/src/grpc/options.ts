@@ -1,4 +1,4 @@
-/** What the flags of `etcd grpc-proxy start` say, checked in etcd's order and words. */
+/** Reads the flags of `etcd grpc-proxy start`, and checks them in etcd's order and with its messages. */
 import type { FlagSet } from '@kv/cli';
 import { joinHostPort, listenAddress } from '../addresses.js';
 import { ProxyError } from '../errors.js';
@@ -8,12 +8,12 @@ const NANOSECONDS_PER_MS = 1_000_000n;
 /** Durations in milliseconds. */
 export interface GrpcProxyOptions {
   readonly listen: string;
-  /** Empty: none beside `listen`. */
+  /** An additional URL for health and metrics, or empty for none. */
   readonly metricsUrl: string;
   readonly endpoints: readonly string[];
-  /** 0: never. */
+  /** The interval between updates of the endpoints, or 0 for never. */
   readonly syncIntervalMs: number;
-  /** 0: the client's own. */
+  /** 0 selects the client's default. */
   readonly upstreamKeepAliveMs: number;
   readonly upstreamKeepAliveTimeoutMs: number;
   readonly sendBytesMax: number;
@@ -22,14 +22,14 @@ export interface GrpcProxyOptions {
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
   readonly concurrentStreamsMax: number;
-  /** Where clients reach this proxy, as the list of members shows it. Empty: the list is the cluster's own. */
+  /** The URL of this proxy in the member list. If it is empty, the cluster's own list is passed through. */
   readonly advertiseUrl: string;
-  /** Where the proxy calls itself for `/proxy/health`. Empty: it does not. */
+  /** The address at which the proxy calls itself for `/proxy/health`, or empty if it does not. */
   readonly healthUrl: string;
   /** Empty: the proxy does not register itself. */
   readonly resolverPrefix: string;
   readonly resolverTtlSeconds: number;
-  /** Before every key; empty for none. */
+  /** The prefix of every key, or empty for none. */
   readonly namespace: string;
 }
 
@@ -41,7 +41,9 @@ const LOOPBACK_OF: ReadonlyMap<string, string> = new Map([
 
 const TLS_VERSIONS = { '': undefined, 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' } as const;
 
-/** Node's name of a version; undefined for no choice. Throws a {@link ProxyError}. */
+/**
+ * Returns Node's name for the TLS version in a flag, or undefined if the flag is empty. Throws a {@link ProxyError}.
+ */
 export function tlsVersion(
   flags: FlagSet,
   name: 'tls-min-version' | 'tls-max-version',
@@ -53,7 +55,7 @@ export function tlsVersion(
   );
 }
 
-/** Throws a {@link ProxyError} for the first thing that makes no sense. */
+/** Throws a {@link ProxyError} for the first invalid flag. */
 export function readOptions(flags: FlagSet): GrpcProxyOptions {
   check(flags);
   const ms = (name: string): number => Number(flags.duration(name) / NANOSECONDS_PER_MS);

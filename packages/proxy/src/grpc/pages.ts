@@ -1,4 +1,4 @@
-/** What the proxy says over HTTP: health and metrics, its own and those of a member. */
+/** The proxy's HTTP routes: its own health and metrics, and those of a member. */
 import { get as getPlain } from 'node:http';
 import { get as getSecure } from 'node:https';
 import { text } from 'node:stream/consumers';
@@ -11,7 +11,7 @@ import type { HttpHandler, HttpReply, PrometheusMetrics } from '@kv/server/liste
 
 export interface PageOptions {
   readonly upstream: RawClient;
-  /** Calls this proxy as clients do; undefined where it has no address to tell. */
+  /** A client that calls this proxy as other clients do. It is undefined if the proxy has no address for that. */
   readonly itself: RawClient | undefined;
   readonly tls: TlsOptions | undefined;
   readonly metrics: PrometheusMetrics;
@@ -21,7 +21,7 @@ export interface PageOptions {
 
 const READ_MS_MAX = 1_000;
 const WATCH_MS_MAX = 3_000;
-/** Whatever its value: asking for it shows that questions are answered. */
+/** The key that health checks read. Its value does not matter, only that the read gets a response. */
 const key = new TextEncoder().encode('a');
 const PLAIN = { 'content-type': 'text/plain; charset=utf-8' };
 const refusal = { ...PLAIN, 'x-content-type-options': 'nosniff' };
@@ -79,12 +79,12 @@ async function proxyProblem(itself: RawClient | undefined): Promise<string | und
     }
     for await (const answer of stream) if (answer.created) return undefined;
   } catch {
-    // It has no other reason to tell than that nothing came.
+    // Every failure is reported as a timeout.
   }
   return 'WATCH TIMEOUT';
 }
 
-/** Those of any member: a scraper that wants a certain one asks it. */
+/** Serves the metrics of a random member. A scraper that needs a specific member must ask that member directly. */
 async function memberMetrics(
   { upstream, tls, random }: PageOptions,
   reply: HttpReply,

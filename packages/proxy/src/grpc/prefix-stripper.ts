@@ -46,7 +46,10 @@ class PrefixStripper {
   #carried: Uint8Array = new Uint8Array(0);
   /** The offset in the response of the first byte of `#carried`. */
   #offset = 0;
-  /** Of the current field: bytes to pass over, and before them bytes to replace. */
+  /**
+   * The bytes of the current field that are still to be passed through. `#replacement` overwrites the bytes before
+   * them.
+   */
   #skippedBytes = 0;
   #replacement: Uint8Array = new Uint8Array(0);
   /** The last varint. */

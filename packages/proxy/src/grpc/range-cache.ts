@@ -1,11 +1,12 @@
 /**
- * Answers to serializable reads, kept for a moment: many clients that read the same cost the members one read. What is written through this proxy
- * removes what it changes; what others write is seen once an answer has become too old.
+ * A short-lived cache of the responses to serializable reads, so that many clients that read the same keys cost the
+ * members one read. A write through this proxy invalidates the affected entries. Other writes become visible when an
+ * entry expires.
  */
 import type { BudgetAccount, MemoryBudget } from '@kv/rpc';
 import { keyWithin, type KeySpan } from './key-span.js';
 
-/** Each write looks through them. */
+/** Each write scans all entries, so their number is kept small. */
 const ENTRIES_MAX = 512;
 /** Larger responses are not cached. */
 const ANSWER_BYTES_MAX = 64 * 1024;
@@ -20,7 +21,7 @@ interface Entry {
 }
 
 export class RangeCache {
-  /** By caller and request; the oldest first. */
+  /** The entries by caller and request, oldest first. */
   readonly #entries = new Map<string, Entry>();
   readonly #nowMs: () => number;
   readonly #account: BudgetAccount;
@@ -45,7 +46,7 @@ export class RangeCache {
     return this.#entries.size;
   }
 
-  /** Rises with each removal: an answer to a read that began before one is not kept. */
+  /** Increases with each invalidation. The response to a read that began before an invalidation is not cached. */
   get changes(): number {
     return this.#changes;
   }
@@ -61,7 +62,7 @@ export class RangeCache {
     return undefined;
   }
 
-  /** `changes` as it was when the read began. */
+  /** `changes` is the value of that counter when the read began. */
   add(request: string, span: KeySpan, answer: Uint8Array, changes: number): void {
     if (changes !== this.#changes || answer.length > ANSWER_BYTES_MAX) return;
     this.#delete(request);
@@ -76,7 +77,7 @@ export class RangeCache {
     this.#entries.set(request, { span, answer: new Uint8Array(answer), atMs: this.#nowMs() });
   }
 
-  /** Forgets what says anything of the keys that are written; they are asked for only if that may be something. */
+  /** Drops the entries that overlap the written keys. `writtenOf` is called only if the cache is not empty. */
   invalidate(writtenOf: () => readonly KeySpan[]): void {
     this.#changes += 1;
     if (this.#entries.size === 0) return;

@@ -1,4 +1,7 @@
-/** The services of a proxy: every method of the client API, handed on unless the proxy has an answer of its own. */
+/**
+ * The services of a proxy. Every method of the client API is forwarded to a member, unless the proxy has its own
+ * handler for it.
+ */
 import { services as api } from '@kv/proto';
 import type { MethodDescriptor } from '@kv/proto';
 import type { Method, Service, StreamHandler, UnaryCall } from '@kv/rpc';
@@ -6,7 +9,10 @@ import type { Translation } from './namespace.js';
 import { rawMethod, statusOf, type Upstream } from '../upstream.js';
 import type { Ask } from './kv.js';
 
-/** Responds instead of a member, or asks one itself. Undefined: the response was large, and has been relayed. */
+/**
+ * The proxy's own handler for a method, which may call a member with `ask`. It resolves with undefined if a large
+ * response has been relayed.
+ */
 export type Answer = (
   call: UnaryCall,
   request: Uint8Array,

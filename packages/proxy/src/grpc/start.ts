@@ -1,4 +1,4 @@
-/** `etcd grpc-proxy start`: puts the parts together, from the listener to the members. */
+/** `etcd grpc-proxy start`: assembles the proxy, from its listener to its client for the members. */
 import { readFileSync } from 'node:fs';
 import { systemClock, systemRandom, type Logger } from '@kv/base';
 import { RawClient, proxyAwareTransport } from '@kv/client/raw';
@@ -29,15 +29,15 @@ import { proxyServices, type Answer } from './services.js';
 import { listenerTls, upstreamTls } from './tls.js';
 import { Upstream } from '../upstream.js';
 
-/** Of a request, as grpc-go has it by default. */
+/** The size limit of a request, which is grpc-go's default. */
 const RECEIVE_MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
 const BUFFERED_BYTES_PER_CALL_MAX = 64 * 1024;
 const CONNECTIONS_MAX = 1_000_000;
 const DEFAULT_BUDGET_BYTES: number = 256 * 1024 * 1024;
-/** How long calls may go on once the proxy ends. */
+/** How long calls may continue when the proxy shuts down. */
 const GRACE_MS = 500;
 
-/** Of a call about the registration: the last one is made while the proxy ends. */
+/** The time limit of the registry's calls. It is short, because the last one delays the proxy's shutdown. */
 const REGISTRY_MS_MAX = 2_000;
 
 /** Flags that are accepted and do nothing. */
@@ -184,13 +184,14 @@ async function endpointsOf(flags: FlagSet, logger: Logger): Promise<readonly str
   return found.length > 0 ? found.map(({ endpoint }) => endpoint) : flags.strings('endpoints');
 }
 
-/** For its own health: whoever asks for that wants to know what clients see. */
+/** Opens the client for `/proxy/health`, which checks the proxy through the same path that clients use. */
 async function clientOfItself(
   { healthUrl }: GrpcProxyOptions,
   tls: TlsSettings | undefined,
 ): Promise<RawClient | undefined> {
   if (healthUrl === '') return undefined;
-  // The certificate need not carry the name by which the proxy calls itself; where clients must show one, it shows its own.
+  // The certificate need not have the name by which the proxy calls itself. If clients need a certificate, the proxy
+  // presents its own.
   const own = (file: string): Uint8Array => readFileSync(file);
   const secure =
     tls === undefined

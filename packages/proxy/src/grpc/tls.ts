@@ -1,4 +1,4 @@
-/** Certificates of both sides: those that clients of the proxy see, and those that members see. */
+/** The TLS settings of the proxy's listener, and of its connections to the members. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { splitHostPort } from '../addresses.js';
 import { ProxyError } from '../errors.js';
 import { tlsVersion } from './options.js';
 
-/** How the proxy listens; undefined for plain text. Throws a `ProxyError`. */
+/** Returns the TLS settings of the listener, or undefined for plaintext. Throws a `ProxyError`. */
 export function listenerTls(flags: FlagSet, logger: Logger): TlsSettings | undefined {
   let certFile = flags.string('cert-file');
   let keyFile = flags.string('key-file');
@@ -52,7 +52,10 @@ export function listenerTls(flags: FlagSet, logger: Logger): TlsSettings | undef
   };
 }
 
-/** How members are called; undefined where only the endpoints say. Throws a `ProxyError`, or as the file system does. */
+/**
+ * Returns the TLS settings for the members, or undefined if only the endpoints' schemes decide. Throws a `ProxyError`
+ * or an error of the file system.
+ */
 export function upstreamTls(flags: FlagSet, logger: Logger): TlsOptions | undefined {
   const [cert, key, ca] = [flags.string('cert'), flags.string('key'), flags.string('cacert')];
   const insecureSkipVerify = flags.bool('insecure-skip-tls-verify');
@@ -78,7 +81,7 @@ export function upstreamTls(flags: FlagSet, logger: Logger): TlsOptions | undefi
   };
 }
 
-/** With a common name every caller without a token would be the user of that name. */
+/** If the proxy's certificate had a common name, the members would treat every caller without a token as that user. */
 function refuseName(certFile: string): void {
   const { subject } = new X509Certificate(readFileSync(certFile));
   const name = /^CN=(.+)$/m.exec(subject)?.[1];

@@ -17,7 +17,7 @@ export class Remote {
   }
 }
 
-/** In a hundred; records without a weight are hardly chosen where others have one. */
+/** The percentage of connections for records without a weight, if other records have one. */
 const UNWEIGHTED_SHARE = 1;
 
 export class Remotes {
@@ -30,7 +30,10 @@ export class Remotes {
     this.#random = random;
   }
 
-  /** Of the active ones with the lowest priority: by weight where there are weights, else in turn. Undefined when none is active. */
+  /**
+   * Picks among the active endpoints with the lowest priority value: by weight if they have weights, and otherwise
+   * round robin. Returns undefined if none is active.
+   */
   pick(): Remote | undefined {
     const active = this.all.filter(({ isActive }) => isActive);
     const best = Math.min(...active.map(({ record }) => record.priority));
@@ -45,7 +48,10 @@ export class Remotes {
     return weighted.find(({ record }) => (chosen -= record.weight) < 0);
   }
 
-  /** The next in turn over all, so that one that comes and goes leaves the others their turn. */
+  /**
+   * The round robin runs over all endpoints, so that one that fails and recovers does not disturb the order of the
+   * others.
+   */
   #next(candidates: readonly Remote[]): Remote | undefined {
     if (candidates.length === 0) return undefined;
     for (;;) {

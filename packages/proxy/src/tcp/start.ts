@@ -38,7 +38,7 @@ export const startGateway: StartProxy = async (flags, ports) => {
 function recordOf(endpoint: string): SrvRecord {
   const text = withoutScheme(endpoint);
   const parts = splitHostPort(text);
-  // etcd reads what digits there are, and takes 0 where there are none.
+  // etcd parses the leading digits, and uses 0 if there are none.
   const port = Number.parseInt(parts?.port ?? '', 10);
   if (parts !== undefined) {
     return { name: parts.host, port: Number.isNaN(port) ? 0 : port, priority: 0, weight: 0 };
@@ -48,7 +48,7 @@ function recordOf(endpoint: string): SrvRecord {
   });
 }
 
-/** A gateway that calls itself would do so until nothing is left of the machine. */
+/** A gateway that connects to itself would open connections until the machine runs out of resources. */
 async function refuseLoops(
   listen: string,
   endpoints: readonly SrvRecord[],

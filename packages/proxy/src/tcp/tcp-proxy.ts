@@ -1,6 +1,6 @@
 /**
- * Pipes each connection to one of the endpoints and knows nothing of what passes. Each direction ends by itself, and reads no faster
- * than the other side takes. An endpoint that refuses is left out until it takes a connection again.
+ * Pipes each connection to one of the endpoints, without interpreting the data. Each direction is closed separately,
+ * and has backpressure. An endpoint that refuses a connection is skipped until it accepts one again.
  */
 import { connect, createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
@@ -16,16 +16,16 @@ export interface TcpProxyOptions {
   /** `host:port`. */
   readonly listen: string;
   readonly endpoints: readonly SrvRecord[];
-  /** How long an endpoint that refused is left out; 0 for {@link retryMsDefault}. */
+  /** The interval at which inactive endpoints are tried again, in milliseconds. 0 selects five minutes. */
   readonly retryMs: number;
   readonly logger: Logger;
   readonly random: Random;
 }
 
 const RETRY_MS_DEFAULT = 5 * 60_000;
-/** Longest wait for a connection to an endpoint; then another is tried. */
+/** The time limit for connecting to an endpoint, after which another is tried. */
 const CONNECT_MS_MAX = 5_000;
-/** Silence after which the system asks whether the other side is still there. */
+/** The idle time after which TCP keep-alive probes start. */
 const KEEP_ALIVE_MS = 30_000;
 const SOCKET_OPTIONS = {
   allowHalfOpen: true,
@@ -55,7 +55,7 @@ export class TcpProxy {
     }, this.#retryMs);
   }
 
-  /** Takes the address. Rejects with a `ProxyError`. */
+  /** Starts to listen. Rejects with a `ProxyError`. */
   static async open(options: TcpProxyOptions): Promise<TcpProxy> {
     const address = listenAddress(options.listen);
     const proxy = new TcpProxy(options);
@@ -75,7 +75,7 @@ export class TcpProxy {
     return proxy;
   }
 
-  /** Cuts every connection. Idempotent. */
+  /** Stops listening and destroys every connection. It is safe to call this again. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -144,7 +144,7 @@ export class TcpProxy {
 
   #own(socket: Socket): void {
     this.#sockets.add(socket);
-    // What broke is told to the other side by the end of its connection.
+    // The other side learns of an error when its connection is closed.
     socket.on('error', () => undefined);
     socket.once('close', () => {
       this.#sockets.delete(socket);
@@ -152,7 +152,10 @@ export class TcpProxy {
   }
 }
 
-/** What one side sends the other gets, at the pace of the slower. A side that is gone takes the other with it, once that has what was sent. */
+/**
+ * Pipes two sockets to each other, with backpressure. When one closes, the other is closed after its pending data has
+ * been written.
+ */
 function join(client: Socket, server: Socket): void {
   client.pipe(server);
   server.pipe(client);

@@ -1,10 +1,10 @@
 /**
- * A `WatchResponse` as bytes: what the proxy must know of it, and the same answer under another identifier and without events that a watcher
- * has already. Events are never decoded, only measured.
+ * Reads the fields that the proxy needs from an encoded `WatchResponse`. It can copy the response with another watch
+ * ID, and without the events that a watcher already has. Of an event, only its position and revision are decoded.
  */
 import { WireReader, WireType, tagOf, varint64Size, writeVarint64, writeVarint } from '@kv/wire';
 
-/** Field numbers of `etcdserverpb.WatchResponse`, and of what lies in it. */
+/** The field numbers of `etcdserverpb.WatchResponse` and its embedded messages. */
 const FIELD = {
   header: 1,
   watchId: 2,
@@ -19,7 +19,7 @@ const FIELD = {
 } as const;
 
 interface Event {
-  /** Of the whole field, tag included. */
+  /** The byte offsets of the whole field, including its tag. */
   readonly from: number;
   readonly to: number;
   readonly revision: number;
@@ -27,9 +27,9 @@ interface Event {
 
 export class WatchAnswer {
   readonly bytes: Uint8Array;
-  /** Of the header as a field, tag included; empty where there is none. */
+  /** The encoded header field, including its tag. It is empty if there is no header. */
   header: Uint8Array = new Uint8Array(0);
-  /** Of the store, when the member answered. */
+  /** The store's revision when the member responded. */
   revision = 0;
   watchId = 0n;
   created = false;
@@ -37,11 +37,11 @@ export class WatchAnswer {
   /** More of the same revision follow. */
   fragment = false;
   readonly events: Event[] = [];
-  /** The field of the identifier; where it would stand if there is none. */
+  /** The byte offsets of the watch ID field, or of the place where it belongs if it is absent. */
   #idFrom = 0;
   #idTo = 0;
 
-  /** Throws a `WireError` for what is no message. */
+  /** Throws a `WireError` if the bytes are not a valid message. */
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
     const reader = new WireReader(bytes);
@@ -70,12 +70,15 @@ export class WatchAnswer {
     return this.events.length === 0 && !this.created && !this.canceled;
   }
 
-  /** The newest change in it; 0 without events. */
+  /** The revision of the last event, or 0 if there are none. */
   get lastRevision(): number {
     return this.events.at(-1)?.revision ?? 0;
   }
 
-  /** For a watcher that wants changes from `next` on. Undefined when there is nothing for it. */
+  /**
+   * Returns the response for a watcher that needs the events from revision `next` on, or undefined if it already has
+   * all of them.
+   */
   for(watchId: bigint, next: number): Uint8Array | undefined {
     const old = this.events.filter(({ revision }) => revision < next);
     if (old.length > 0 && old.length === this.events.length) return undefined;
@@ -90,13 +93,13 @@ export class WatchAnswer {
   }
 }
 
-/** The answer to a watcher that cancels. */
+/** Returns the response to a cancel request. */
 export function canceledAnswer(header: Uint8Array, watchId: bigint): Uint8Array {
   const canceled = Uint8Array.of(tagOf(FIELD.canceled, WireType.varint), 1);
   return Buffer.concat([header, idField(watchId), canceled]);
 }
 
-/** Nothing for 0, as protobuf has it. */
+/** Protobuf omits a field whose value is 0. */
 function idField(watchId: bigint): Uint8Array {
   if (watchId === 0n) return new Uint8Array(0);
   const bytes = new Uint8Array(1 + varint64Size(watchId));
@@ -106,7 +109,7 @@ function idField(watchId: bigint): Uint8Array {
 
 const nested: WireReader = new WireReader(new Uint8Array(0));
 
-/** A number of a message inside; 0 where there is none. */
+/** Reads a number from an embedded message. Returns 0 if the field is absent. */
 function numberIn(bytes: Uint8Array, from: number, to: number, wanted: number): number {
   const reader = nested.reset(bytes, from, to);
   let value = 0;

@@ -7,9 +7,11 @@ import { canceledAnswer, type WatchAnswer } from './answer.js';
 import type { Link } from './link.js';
 import { Watcher, type WatcherOwner } from './watcher.js';
 
-/** A client for whom more than this waits gets nothing new until it has taken it. */
+/** A client with more than this many unread bytes gets no new events until it has read them. */
 const WAITING_BYTES_MAX = 4 * 1024 * 1024;
-/** Creations that no member has answered yet; above it the client is not read. */
+/**
+ * The limit on create requests that no member has responded to. At the limit, the proxy stops reading from the client.
+ */
 const UNANSWERED_MAX = 1_000;
 /** The objects of a watcher and of its watch at the member. */
 const WATCHER_BYTES = 1024;
@@ -35,7 +37,7 @@ export class ClientStream implements WatcherOwner {
   #hasManyUnanswered = false;
   #hasUnreadResponses = false;
 
-  /** `linkOf` gives the link for callers like this one. */
+  /** `linkOf` returns the link that callers with this identity share. */
   constructor(call: StreamCall, linkOf: () => Link, budget: MemoryBudget) {
     this.#account = budget.open({
       client: call.peer.address,
@@ -178,7 +180,7 @@ export class ClientStream implements WatcherOwner {
   }
 
   progress({ bytes }: WatchAnswer): void {
-    // Who has not been told everything must not hear that nothing is missing.
+    // A client that has not received all events must not get a progress notification.
     if (this.#behind.size === 0 && this.#unanswered.size === 0) this.write(bytes);
   }
 

@@ -1,9 +1,9 @@
 /**
- * The watches of all callers of one identity, on one stream to a member.
+ * The watches of all callers with one identity, on one stream to a member.
  *
- * Each watcher begins with a watch of its own, so its creation, or the refusal, is the member's word. Once two watches on the same keys are
- * equally far, one takes the watchers of both and the other ends. A stream that breaks is opened again, at any member, from the first
- * change that somebody lacks.
+ * Each watcher starts with a watch of its own, so that the member itself creates or refuses it. Once two watches on the
+ * same keys have reached the same revision, one takes over the watchers of both, and the other is cancelled. A broken
+ * stream is reopened at any member, and each watch resumes at the first revision that one of its watchers lacks.
  */
 import { KvError } from '@kv/client/raw';
 import type { CallMetadata, MessageStream, RawClient } from '@kv/client/raw';
@@ -14,7 +14,7 @@ import { WatchAnswer } from './answer.js';
 import { Source } from './source.js';
 import type { Watcher, WatcherHome, WatcherOwner } from './watcher.js';
 
-/** What members speak, and what clients of the proxy speak. */
+/** Translates the messages between the proxy's clients and the members. */
 export interface WatchTranslation {
   readonly request?: (bytes: Uint8Array) => Uint8Array;
   readonly response?: (bytes: Uint8Array) => Uint8Array;
@@ -24,11 +24,11 @@ export interface LinkOptions {
   readonly client: RawClient;
   readonly metadata: CallMetadata;
   readonly translation: WatchTranslation;
-  /** Nobody watches any more: the link is of no use. */
+  /** Called when the last watcher has left, so that the link can be dropped. */
   readonly onIdle: () => void;
 }
 
-/** Who wants a leader is told this long after the last member was lost that there is none. */
+/** A caller that requires a leader gets "no leader" this long after the last member became unreachable. */
 const LEADERLESS_MS = 5_000;
 const RETRY_MS_FIRST = 50;
 const RETRY_MS_MAX = 2_000;
@@ -36,7 +36,7 @@ const RETRY_MS_MAX = 2_000;
 const PROGRESS_INTERVAL_MS = 5;
 const method = rawMethod(watchService.watch);
 const same = (bytes: Uint8Array): Uint8Array => bytes;
-/** With these a broken stream is opened elsewhere; others are the member's answer to whoever watches. */
+/** After these statuses, the stream is reopened. Any other status is passed on to the watchers. */
 const PASSING: readonly number[] = [RpcCode.unavailable, RpcCode.internal, RpcCode.cancelled];
 
 export class Link implements WatcherHome {
@@ -44,16 +44,16 @@ export class Link implements WatcherHome {
   readonly #sources = new Set<Source>();
   readonly #byName = new Map<string, Set<Source>>();
   readonly #where = new Map<Watcher, Source>();
-  /** At the member: those it has answered, and those it has not, in the order of their creation. */
+  /** The watches that the member has confirmed, by their IDs. `#unanswered` has the others, in order of creation. */
   readonly #byId = new Map<bigint, Source>();
   #unanswered: Source[] = [];
   readonly #wantProgress = new Set<WatcherOwner>();
   readonly #closing = new AbortController();
   #stream: MessageStream<Uint8Array, Uint8Array> | undefined;
   #progressRequest: 'none' | 'sent' | 'due' = 'none';
-  /** As the member sent it last. */
+  /** The last header that the member has sent. */
   header: Uint8Array = new Uint8Array(0);
-  /** Answers that a member was spared. */
+  /** The number of responses that the members did not have to send because watches were shared. */
   sharedAnswers = 0;
 
   constructor(options: LinkOptions) {
@@ -172,7 +172,7 @@ export class Link implements WatcherHome {
       return;
     }
     if (!this.#sources.has(source)) {
-      // Nobody wants it any more, and only its answer tells how the member calls it.
+      // The watch has no watchers left, but could not be cancelled until this response gave its ID.
       if (answer.created && !answer.canceled) this.#cancel(answer.watchId);
       return;
     }
@@ -192,7 +192,7 @@ export class Link implements WatcherHome {
     else this.#share(source);
   }
 
-  /** Ends one of two watches that tell the same from here on. */
+  /** Merges two watches that would deliver the same events from now on. */
   #share(source: Source): void {
     for (const other of this.#byName.get(source.name) ?? []) {
       if (other === source) continue;

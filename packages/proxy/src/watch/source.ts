@@ -1,8 +1,8 @@
 /**
- * One watch at a member, and all watchers of clients that live on it.
+ * One watch at a member, and the clients' watchers that share it.
  *
- * Invariant: of the changes after `position` the watch has told none yet. So a watcher that wants changes from `position + 1` or later
- * can join it and misses none; what it has already is left out for it.
+ * Invariant: the watch has not delivered any event after `position`. A watcher that needs events from `position + 1` or
+ * later can therefore join it without missing any. Events that the watcher already has are filtered out for it.
  */
 import { watchService } from '@kv/proto';
 import type { WatchCreateRequest } from '@kv/proto';
@@ -10,16 +10,16 @@ import type { WatchAnswer } from './answer.js';
 import type { Watcher } from './watcher.js';
 
 export class Source {
-  /** What distinguishes it: keys, filters, and whether previous pairs are wanted. Others of this name tell the same. */
+  /** Identifies the keys, filters and options. Watches with the same name deliver the same events. */
   readonly name: string;
   readonly #request: WatchCreateRequest;
   readonly watchers: Set<Watcher> = new Set();
-  /** At the member; undefined until it has answered. */
+  /** The watch ID at the member, or undefined until the member has confirmed it. */
   id: bigint | undefined;
   position = 0;
-  /** Whether it has told everything up to some moment: others may then come to it and wait for nothing. */
+  /** Whether the watch has caught up, so that watchers that join it are not delayed. */
   isCurrent = false;
-  /** Parts of a revision are missing. */
+  /** Whether more fragments of a revision are still to come. */
   isPartial = false;
 
   constructor(watcher: Watcher) {
@@ -28,7 +28,9 @@ export class Source {
     this.watchers.add(watcher);
   }
 
-  /** The request that creates it, at first or again: from the first change that any watcher lacks. */
+  /**
+   * Returns the request that creates or recreates the watch, from the first revision that any of its watchers lacks.
+   */
   create(): Uint8Array {
     const next = Math.min(...Array.from(this.watchers, (watcher) => watcher.next));
     this.id = undefined;
@@ -38,7 +40,7 @@ export class Source {
     return encode({ ...this.#request, startRevision: BigInt(next) });
   }
 
-  /** Tells every watcher; those whose clients do not keep up leave, and are returned. */
+  /** Passes a response to every watcher. Watchers whose clients do not keep up are removed and returned. */
   take(answer: WatchAnswer): readonly Watcher[] {
     if (answer.created && !answer.canceled) {
       this.id = answer.watchId;
@@ -56,7 +58,7 @@ export class Source {
     return slow;
   }
 
-  /** Takes over the watchers of another, if none of them misses a change by that. */
+  /** Takes over the watchers of another watch, unless one of them would miss an event. Returns whether it did. */
   absorb(other: Source): boolean {
     if (this.id === undefined || other.id === undefined || !this.isCurrent) return false;
     if (this.isPartial || other.isPartial || other.position < this.position) return false;

@@ -1,39 +1,42 @@
-/** One watch of one client: what it has been told, and what it wants next. */
+/** One watch of one client, and its position. */
 import type { WatchCreateRequest } from '@kv/proto';
 import type { RpcError } from '@kv/rpc';
 import type { WatchAnswer } from './answer.js';
 
-/** Where a watcher is told what happens. */
+/** The link from which a watcher gets its responses. */
 export interface WatcherHome {
-  /** As the member sent it last. */
+  /** The last header that the member has sent. */
   readonly header: Uint8Array;
   remove(watcher: Watcher): void;
 }
 
-/** Where a watcher's answers go. */
+/** The client's stream, to which a watcher writes its responses. */
 export interface WatcherOwner {
-  /** The identifier under which the client knows it. */
+  /** Returns the watch ID by which the client knows this watcher. */
   nameOf(watcher: Watcher): bigint;
-  /** False: the client does not keep up. */
+  /** Returns false if the client does not keep up. */
   write(answer: Uint8Array): boolean;
-  /** Its answers wait for the client; it must ask again for what follows. */
+  /**
+   * The watcher has left its link because the client is slow. The owner must add it again when the client has caught
+   * up.
+   */
   fellBehind(watcher: Watcher): void;
-  /** It gets nothing more. */
+  /** The watcher has ended, and gets no more responses. */
   forget(watcher: Watcher): void;
-  /** Everything up to the revision of this answer has been told. */
+  /** All events up to the revision of this response have been delivered. */
   progress(answer: WatchAnswer): void;
-  /** Nothing more can be told to any watcher. */
+  /** The link has failed, so none of the client's watchers can continue. */
   fail(status: RpcError): void;
 }
 
 export class Watcher {
   readonly owner: WatcherOwner;
   readonly request: WatchCreateRequest;
-  /** Undefined while it waits for its client. */
+  /** It is undefined while the watcher waits for its client to catch up. */
   home: WatcherHome | undefined;
   /** Undefined until the member has created it. */
   id: bigint | undefined;
-  /** Changes from this revision on are still to be told; 0: those after its creation. */
+  /** The first revision that the client still needs. 0 means the one after the watcher's creation. */
   next: number;
 
   constructor(owner: WatcherOwner, request: WatchCreateRequest) {
@@ -42,7 +45,10 @@ export class Watcher {
     this.next = Number(request.startRevision);
   }
 
-  /** False: the client has fallen behind, and this watcher must ask for what follows once it has caught up. */
+  /**
+   * Returns false if the client has fallen behind. The watcher must then resume from `next` once the client has caught
+   * up.
+   */
   take(answer: WatchAnswer): boolean {
     const isNews = this.id === undefined;
     if (answer.created) {
@@ -67,7 +73,7 @@ export class Watcher {
   }
 
   #end(answer: WatchAnswer): boolean {
-    // A watcher that was never created has no name of its own, nor does the member give it one.
+    // A watcher that was never created has no ID, so the response keeps the one that the member has sent.
     const id = this.id ?? answer.watchId;
     this.owner.forget(this);
     const bytes = answer.for(id, 0);
