@@ -1,4 +1,7 @@
-/** What one store holds, as it is in memory above the engine: its records, rows and format, and how they are written and found again. */
+/**
+ * The in-memory state of one store on top of an engine: its records, rows and data format. This file loads that state,
+ * and collects the changes to write.
+ */
 import { firstFormat } from '@kv/mvcc';
 import { corruptError, newerFormatError, newestFormat } from '@kv/mvcc/backend';
 import { EngineFormats } from './formats.js';
@@ -29,14 +32,14 @@ export class Contents {
     this.#written = written;
   }
 
-  /** A store that holds nothing, under a number that no other one has. */
+  /** Returns an empty store. `generation` must not be in use. */
   static empty(engine: StorageEngine, where: string, generation: number): Contents {
     const names = new Names(generation);
     const records = new Records({ where, names, read: (name) => engine.get(name) });
     return new Contents(names, records, new Rows(), firstFormat, '');
   }
 
-  /** MvccError `newer-schema`, `corrupt`. */
+  /** Loads a store from the engine. Throws `MvccError` with `newer-schema` or `corrupt`. */
   static async load(engine: StorageEngine, where: string, generation: number): Promise<Contents> {
     const names = new Names(generation);
     const read = (name: Uint8Array): Uint8Array | undefined => engine.get(name);
@@ -72,7 +75,10 @@ export class Contents {
     this.formats.rollback();
   }
 
-  /** What has changed since the last call. Between transactions; `records.written` follows once it is in the engine. */
+  /**
+   * Returns the changes since the last call. Call it between transactions, and call `records.written` once the engine
+   * has them.
+   */
   takeChanges(): Change[] {
     const { names } = this;
     const changes = this.records.takeLayer();
@@ -94,7 +100,7 @@ export function decodeState(bytes: Uint8Array, where: string): StoredState {
       return { format, recordBytes };
     }
   } catch {
-    // Said below.
+    // The error is thrown below.
   }
   throw corruptError(where, 'the metadata of the store is not in the expected JSON format');
 }

@@ -1,4 +1,4 @@
-/** Takes the store of a stopped member to another storage engine, as an offline operation. */
+/** Converts the store of a stopped member to another storage engine, as an offline operation. */
 import { createWriteStream } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -17,21 +17,24 @@ export interface ConvertOptions {
 
 export interface Converted {
   readonly from: EngineName;
-  /** Over all that the store holds: the same before and after. */
+  /** The hash of the whole store, which is the same before and after. */
   readonly hash: number;
   readonly revision: number;
 }
 
 /**
- * The store at `path` is on `to` afterwards. It is replaced only by a copy that is durable and has the same hash, so whatever ends this early
- * leaves it as it was. Undefined if it is on `to` already. MvccError `in-use` while a member has it open, `corrupt`, `disk-full`, `io`.
+ * Converts the store at `path` to the engine `to`. It is replaced only by a durable copy with the same hash, so an
+ * earlier failure or crash leaves it unchanged. Resolves with undefined if the store already uses that engine.
+ *
+ * @throws `MvccError` with `in-use` while a member has the store open, or with `corrupt`, `disk-full` or `io`.
  */
 export async function convertStore(
   path: string,
   to: EngineName,
   { load = loadEngine, onStep = () => undefined }: ConvertOptions = {},
 ): Promise<Converted | undefined> {
-  // Before anything is written: it may not be installed. Opening finishes what a crash has left.
+  // The engine may not be installed, so load it before anything is written. Opening the store finishes an interrupted
+  // conversion.
   const module = to === 'sqlite' ? undefined : await load(to);
   const opened = await openStore(path, { load });
   const { inUseBytes } = opened.size();
@@ -126,7 +129,7 @@ interface Summary {
   readonly hash: number;
 }
 
-/** Opening compares every checksum of a head, the hash reads everything. */
+/** Opening the store verifies the checksum of every head, and the hash reads everything else. */
 async function summarize(backend: Backend): Promise<Summary> {
   const store = await MvccStore.open(backend);
   try {

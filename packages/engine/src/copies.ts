@@ -1,17 +1,20 @@
-/** How stores go to other members, backups and tools, and come from them: as databases of SQLite, whatever each is on. */
+/**
+ * Copies of a store for other members, backups and tools. They are exchanged as SQLite databases, whichever engine the
+ * store uses.
+ */
 import type { BackendImage, FreeBytes, ImageCheck, ImageForm, RowAddress } from '@kv/mvcc';
 import { SqliteCopies, StoreFile } from '@kv/mvcc/backend';
 import type { Snapshot } from './snapshot.js';
 import { writeImage } from './write-image.js';
 
-/** Opens a snapshot of the store for as long as `use` takes. */
+/** Opens a snapshot of the store, and closes it when `use` has settled. */
 export type ReadSnapshot = <T>(use: (snapshot: Snapshot) => Promise<T>) => Promise<T>;
 
-/** What is read of a store that was received. */
+/** The methods that read a received store. */
 export type ReceivedStore = Disposable &
   Pick<StoreFile, 'format' | 'recordsAfter' | 'bucketNames' | 'scanRows' | 'scanTimes'>;
 
-/** As `SqliteCopies`. A port, for the simulator. */
+/** The same interface as `SqliteCopies`, as a port that the simulator can replace. */
 export interface Copies extends Pick<SqliteCopies, 'stop' | 'resume' | 'assertRoom' | 'keepRoom'> {
   make(
     bytes: number,
@@ -21,7 +24,7 @@ export interface Copies extends Pick<SqliteCopies, 'stop' | 'resume' | 'assertRo
     read: ReadSnapshot,
     check?: ImageCheck,
   ): Promise<BackendImage>;
-  /** The store in the file `path`, which was verified. */
+  /** Opens the store in the file `path`, which has already been verified. */
   read(path: string): ReceivedStore;
 }
 

@@ -1,7 +1,7 @@
 /**
- * A backend on any storage engine. What was committed is in memory until it is written, in the order of commits and in parts that are each
- * durable as a whole: so a crash finds the store as of some commit, and the log of the member brings the rest back. Reading and committing
- * never wait for the engine.
+ * A backend on any storage engine. Committed changes stay in memory until they are written, in commit order and in
+ * atomic, durable batches. After a crash the store is therefore at some commit, and the member's WAL restores the rest.
+ * Reads and commits never wait for a write to the engine.
  */
 import type {
   Backend,
@@ -26,14 +26,14 @@ import { verifyContents } from './verify.js';
 import { WriteQueue } from './write-queue.js';
 import { closeSnapshot, openSnapshot } from './snapshot.js';
 
-/** Committed changes in memory from which on they are written without being asked for. */
+/** Committed changes are written without a checkpoint once they reach this size. */
 const CHANGED_BYTES_MAX = 4 * 1024 * 1024;
-/** Changes on their way into the engine from which on `gate` asks for a pause. */
+/** Once this many bytes are waiting to be written, `gate` applies backpressure. */
 const QUEUED_BYTES_MAX = 32 * 1024 * 1024;
 
-/** What outlives a replacement of the store. */
+/** The parts that are kept when the store is replaced. */
 export interface EngineParts {
-  /** Of the folder; names the store in messages. */
+  /** The store's folder, which also names the store in messages. */
   readonly path: string;
   readonly engine: StorageEngine;
   readonly copies: Copies;
@@ -54,7 +54,10 @@ export class EngineBackend implements Backend {
   #removing: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
-  /** Owns the parts, if it resolves. Begins a store where there is none. MvccError `newer-schema`, `corrupt`. */
+  /**
+   * Opens the store in the engine, or creates one. If it resolves, the backend owns the parts. Throws `MvccError` with
+   * `newer-schema` or `corrupt`.
+   */
   static async open(parts: EngineParts): Promise<EngineBackend> {
     const { path, engine } = parts;
     let generation = findGeneration(engine, path);
@@ -62,10 +65,10 @@ export class EngineBackend implements Backend {
     return EngineBackend.#start(parts, await Contents.load(engine, path, generation));
   }
 
-  /** Clears away what is left of stores before this one, beside its work. */
+  /** Creates the backend, and removes the remains of earlier stores in the background. */
   static #start(parts: EngineParts, contents: Contents): EngineBackend {
     const backend = new EngineBackend(parts, contents);
-    // What is left after a failure does no harm, and goes at the next start.
+    // Remains that a failure leaves are harmless, and are removed at the next start.
     backend.#removing = backend.#removeOthers().catch(() => undefined);
     return backend;
   }
@@ -88,7 +91,7 @@ export class EngineBackend implements Backend {
     this.#contents.commit();
     this.#endTransaction();
     if (this.#queue.failure !== undefined) throw this.#queue.failure;
-    // What fails is told by the next transaction, or by the checkpoint.
+    // The next transaction or checkpoint reports a failure.
     if (this.#contents.records.changedBytes >= CHANGED_BYTES_MAX)
       this.#write().catch(() => undefined);
   }
@@ -140,7 +143,7 @@ export class EngineBackend implements Backend {
   }
 
   writeRow(bucket: string, key: Uint8Array, value: Uint8Array): void {
-    // Not `slice`, which of a Buffer is a view.
+    // The value is copied without `slice`, which returns a view for a Buffer.
     this.#contents.rows.write(bucket, textOf(key), new Uint8Array(value));
   }
 
@@ -158,7 +161,7 @@ export class EngineBackend implements Backend {
 
   async checkpoint(commitOpen?: () => void): Promise<void> {
     if (this.#isWriting) commitOpen?.();
-    // Before anything is waited for: it is the state as of this call.
+    // This starts before any `await`, so that it writes the state as of this call.
     const written = this.#write();
     await Promise.all([written, this.#parts.copies.keepRoom()]);
   }
@@ -167,14 +170,17 @@ export class EngineBackend implements Backend {
     return this.#queue.bytes > QUEUED_BYTES_MAX ? this.#queue.idle() : undefined;
   }
 
-  /** Without what the engine has not cleared away yet, and before compression: what a quota is about. */
+  /**
+   * Returns the logical size, which the quota applies to. It is measured before compression, and excludes garbage that
+   * the engine has not removed yet.
+   */
   size(): BackendSize {
     const { records, rows } = this.#contents;
     const bytes = records.bytes + rows.bytes;
     return { bytes, inUseBytes: bytes, logBytes: records.changedBytes + this.#queue.bytes };
   }
 
-  /** There are no free pages: the engine clears away by itself, or by `compact`. */
+  /** There are no free pages to reclaim. The engine removes garbage by itself, or in `compact`. */
   reclaim(): 'done' {
     return 'done';
   }
@@ -196,7 +202,7 @@ export class EngineBackend implements Backend {
     const parts = this.#parts;
     const contents = this.#contents;
     const written = this.#write();
-    // Whoever waits for the copy hears of it.
+    // The caller that waits for the copy gets the error.
     written.catch(() => undefined);
     const read: ReadSnapshot = async (use) => {
       await written;
@@ -206,7 +212,7 @@ export class EngineBackend implements Backend {
       try {
         return await use(snapshot);
       } catch (error) {
-        // The engine reports damage in its own words, and the member must recognize it.
+        // The engine reports damage with its own messages, and the member must recognize it.
         throw signal?.aborted === true ? error : storeError(error, this.name, 'copying');
       } finally {
         await closeSnapshot(snapshot);
@@ -260,7 +266,7 @@ export class EngineBackend implements Backend {
       if (this.#isWriting) this.rollback();
       await copies.stop(new MvccError('closed', `${this.name}: the store was closed`));
       await this.#removing;
-      // Nobody asked for it, but the next start has less to repeat.
+      // This write is optional, but leaves the next start less of the WAL to replay.
       await this.#write().catch(() => undefined);
       await this.#queue.idle();
       await engine.close();
@@ -271,7 +277,7 @@ export class EngineBackend implements Backend {
     }
   }
 
-  /** Makes durable what is committed, as of this call; if a transaction is open, as of its end. */
+  /** Makes the committed changes durable. If a transaction is open, it waits for its end and includes it. */
   #write(): Promise<void> {
     if (this.#isWriting) {
       return new Promise<void>((resolve) => this.#waiting.push(resolve)).then(() => this.#write());
@@ -287,7 +293,10 @@ export class EngineBackend implements Backend {
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
-  /** Removes what is left of stores that this one has replaced. Given up when the backend closes: the next start goes on with it. */
+  /**
+   * Removes the remains of stores that this one has replaced. It stops when the backend closes, and the next start
+   * continues.
+   */
   async #removeOthers(): Promise<void> {
     const { engine } = this.#parts;
     for await (const names of namesToRemove(engine, this.#contents.names)) {

@@ -20,17 +20,20 @@ export function isEngineName(name: string): name is EngineName {
  */
 export type StorageEngineErrorCode = 'otherEngine' | 'notInstalled';
 
-/** What a person can mend: the message names the command. */
+/** An error that the operator can fix. The message names the command to run. */
 export class StorageEngineError extends CodedError<StorageEngineErrorCode> {
   static {
     brandError(this, '@kv/engine.StorageEngineError');
   }
 }
 
-/** Gives the module of an engine that is no part of this package. */
+/** Loads the module of an engine that has a package of its own. */
 export type LoadEngine = (name: Exclude<EngineName, 'sqlite'>) => Promise<EngineModule>;
 
-/** Looks beside this package, and beside the program that runs. StorageEngineError `notInstalled`. */
+/**
+ * Looks for the engine's package beside this package and beside the running program. Throws `StorageEngineError` with
+ * `notInstalled`.
+ */
 export const loadEngine: LoadEngine = async (name) => {
   const specifier = `@kv/engine-${name}`;
   const module = findModule(specifier);

@@ -1,9 +1,9 @@
-/** What an engine or the file system says, as errors of the store. */
+/** Converts the errors of an engine or the file system to errors of the store. */
 import { dirname } from 'node:path';
 import { isDiskFullError, MvccError } from '@kv/mvcc';
 import { corruptError, isDiskFull } from '@kv/mvcc/backend';
 
-/** Engines hand on the text of the system, without its code. */
+/** Engines pass on the text of a system error without its code. */
 const FULL_TEXT = /no space left|quota exceeded/i;
 const FAILED_WRITE = /IO error|IOError/i;
 const DAMAGED = /corrupt/i;
@@ -11,7 +11,7 @@ const DAMAGED = /corrupt/i;
 const DAMAGED_AT_OPENING =
   /column family options.*Invalid argument|Database failed to open.*No such file/s;
 
-/** `doing` says what failed; `path` is where the files are. Errors of ours pass unchanged. */
+/** `doing` names the operation that failed, and `path` the store. An `MvccError` is returned unchanged. */
 export function storeError(error: unknown, path: string, doing: string): MvccError {
   if (error instanceof MvccError) return error;
   const causes: string[] = [];

@@ -1,4 +1,7 @@
-/** Data formats of a store, and its revision times: a bucket of their own, which no caller names. */
+/**
+ * The data format of a store, and its revision times. The times have a bucket of their own, which is hidden from
+ * callers.
+ */
 import { invariant } from '@kv/wire';
 import type { BackendFormats, RevisionTime } from '@kv/mvcc';
 import { firstFormat } from '@kv/mvcc';
@@ -10,7 +13,7 @@ export const TIMES_BUCKET = '\x01times';
 
 /** Revision (8) and checksum (4). */
 const VALUE_BYTES = 12;
-/** Times that are looked up at once, to be deleted. */
+/** The number of times that are looked up at once for deletion. */
 const DELETED_MAX = 1000;
 
 export class EngineFormats implements BackendFormats {

@@ -1,10 +1,13 @@
-/** Which of the stores in an engine counts. One takes the place of another by one write. */
+/**
+ * Records which generation of the store in an engine is current. A single write switches from one generation to the
+ * next.
+ */
 import { corruptError } from '@kv/mvcc/backend';
 import { CURRENT_KEY, Names } from './keys.js';
 import { partsOf } from './listing.js';
 import type { StorageEngine } from './port.js';
 
-/** 0 if there is none yet. */
+/** Returns the current generation, or 0 if there is none yet. */
 export function findGeneration(engine: StorageEngine, where: string): number {
   const value = engine.get(CURRENT_KEY);
   if (value === undefined) return 0;
@@ -18,7 +21,10 @@ export async function useGeneration(engine: StorageEngine, generation: number): 
   await engine.write([{ key: CURRENT_KEY, value }]);
 }
 
-/** The names of all other stores: those that were replaced, and one that a crash has left incomplete. */
+/**
+ * Yields the engine's keys of all other generations: those that were replaced, and one that a crash has left
+ * incomplete.
+ */
 export async function* namesToRemove(
   engine: StorageEngine,
   { generation }: Names,

@@ -1,4 +1,4 @@
-/** Bytes to which more are appended, in one piece. */
+/** A contiguous buffer that grows as bytes are appended. */
 const FIRST_BYTES = 1024;
 
 export class GrowingBytes {
@@ -22,7 +22,7 @@ export class GrowingBytes {
     this.#length = length;
   }
 
-  /** What is in `[start, end)` now; valid until something before `end` is taken back. */
+  /** Returns a view of `[start, end)`. It is valid until the buffer is truncated below `end`. */
   view(start: number, end: number): Uint8Array {
     return this.#bytes.subarray(start, end);
   }

@@ -1,4 +1,6 @@
-/** A store in parts, as the thread that serves it hands them to the one that writes a copy, and what becomes of them there. */
+/**
+ * The parts in which the main thread sends a store to the thread that writes a copy, and how that thread writes them.
+ */
 import type { BackendFormats, SqliteBackend } from '@kv/mvcc';
 import { corruptError, newestFormat, revisionTimesFormat } from '@kv/mvcc/backend';
 import { isTime, TIMES_BUCKET, timeOf } from './formats.js';
@@ -26,7 +28,7 @@ export type ImageRequest =
   | { readonly type: 'rows'; readonly rows: readonly (readonly [string, Uint8Array])[] }
   | { readonly type: 'end' };
 
-/** Where a copy is written: in a transaction. */
+/** The database into which a copy is written. It must have a transaction open. */
 export type CopyTarget = Pick<SqliteBackend, 'name' | 'appendRecord' | 'writeRow'> & {
   readonly formats: BackendFormats;
 };

@@ -1,17 +1,17 @@
-/** Takes over a store that was received, beside one that is served. */
+/** Imports a received store into the engine, while the current store is still being served. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Contents } from './contents.js';
 import type { ReceivedStore } from './copies.js';
 import { textOf } from './keys.js';
 import type { StorageEngine } from './port.js';
 
-/** What one turn reads. */
+/** The limits of one read, between which the import yields to the event loop. */
 const TURN_RECORDS_MAX = 1000;
 const TURN_BYTES_MAX = 1024 * 1024;
-/** What one write takes. */
+/** The size of one write to the engine. */
 const PART_BYTES = 8 * 1024 * 1024;
 
-/** Writes all of it under the number `generation`, which nothing has, and returns it. */
+/** Writes the whole store as `generation`, which must not be in use, and returns its contents. */
 export async function importStore(
   engine: StorageEngine,
   where: string,

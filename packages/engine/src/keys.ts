@@ -1,15 +1,16 @@
 /**
- * Names in the engine. A replaced store and its successor lie side by side for a while, each under a number of its own:
+ * The layout of the engine's keys, which this package calls names. A replaced store and its successor coexist for a
+ * while, each under its own generation number:
  *
  * ```
- *   0                                                 the number of the store that counts
+ *   0                                                 the current generation
  *   generation (4) | 1 | id (8)                       heads of a run
  *   generation (4) | 2 | id (8)                       tails of a run
  *   generation (4) | 3 | bucket | 0 | key             a row
- *   generation (4) | 4                                what else is known of the store
+ *   generation (4) | 4                                the store's metadata
  * ```
  *
- * All numbers are big endian, so that the order of bytes is theirs.
+ * All numbers are big-endian, so that byte order is numeric order.
  */
 const GENERATION_BYTES = 4;
 
@@ -52,7 +53,7 @@ export class Names {
     return name;
   }
 
-  /** `place`: see `RowPlaces`. */
+  /** `place` is the result of `rowPlace`. */
   row(place: string): Uint8Array {
     const name = this.#name('rows', place.length);
     for (let i = 0; i < place.length; i++) name[GENERATION_BYTES + 1 + i] = place.charCodeAt(i);

@@ -1,4 +1,4 @@
-/** Reads a listing of an engine to its end, or for as long as somebody wants it, and closes it. */
+/** Yields the parts of a listing, and closes it at its end or when the caller leaves the loop. */
 import type { Listing } from './port.js';
 
 export async function* partsOf<T>(listing: Listing<T>): AsyncGenerator<readonly T[], void> {

@@ -1,14 +1,14 @@
 /**
- * The store of a member, on whichever engine it is: `db` in its data directory is a file of SQLite, or a folder that names another engine. A
- * store changes its engine by a copy that takes its place:
+ * The store of a member, on any engine. `db` in the data directory is either an SQLite file, or a folder that names
+ * another engine. A conversion to another engine builds a copy, which then replaces the store:
  *
  * ```
  *   db.converting    the staging folder, which holds the copy until it is durable and was compared
- *   db.next          from here on it counts: whoever opens the store does the rest
+ *   db.next          the committed copy; the next process that opens the store completes the move
  *   db
  * ```
  *
- * Older releases know the second name, and refuse to start on what is no file of theirs.
+ * Older releases know the name `db.next`, and refuse to start if it is not an SQLite file.
  */
 import { rmSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -24,7 +24,7 @@ import {
 import { engineAt, openEngineBackend } from './open-backend.js';
 
 export interface OpenStoreOptions {
-  /** Default: the one that the store is on; SQLite for a new one. */
+  /** Default: the engine that the store already uses, or SQLite for a new store. */
   readonly engine?: EngineName | undefined;
   /** As in `SqliteBackendOptions`. */
   readonly locked?: boolean;
@@ -32,8 +32,9 @@ export interface OpenStoreOptions {
 }
 
 /**
- * Opens the store at `path`, which is `member/snap/db` in a data directory, or makes one. StorageEngineError `otherEngine`, `notInstalled`;
- * MvccError as `SqliteBackend.open`.
+ * Opens or creates the store at `path`, which is `member/snap/db` in a data directory.
+ *
+ * @throws `StorageEngineError` with `otherEngine` or `notInstalled`, or `MvccError` as `SqliteBackend.open` does.
  */
 export async function openStore(path: string, options: OpenStoreOptions = {}): Promise<Backend> {
   const { locked = true, load = loadEngine } = options;
@@ -52,7 +53,7 @@ export async function openStore(path: string, options: OpenStoreOptions = {}): P
     engine === 'sqlite'
       ? await SqliteBackend.open(path, { locked })
       : await openEngineBackend(path, engine, await load(engine), { locked });
-  // With the lock held: of a conversion that was interrupted.
+  // The lock is held, so any copy is left over from an interrupted conversion.
   if (locked) removeCopies(path);
   return backend;
 }
@@ -93,7 +94,7 @@ function finishConversion(path: string): void {
   }
 }
 
-/** A file that is to replace a file is SQLite's own affair. */
+/** If both are files, `db.next` is a replacement that the SQLite backend completes itself. */
 function isConverted(path: string): boolean {
   const next = `${path}.next`;
   if (!exists(next)) return false;

@@ -12,15 +12,19 @@ import { storeError } from './errors.js';
 import type { EngineModule, StorageEngine } from './port.js';
 
 export interface EngineBackendOptions {
-  /** Whether other openers are kept out. Default true; false only for one beside a store whose lock is held. */
+  /**
+   * Whether to lock the store against other processes. Default true. Use false only if the caller already holds the
+   * lock of the store that this one belongs to.
+   */
   readonly locked?: boolean;
   /** As in `SqliteBackendOptions`. */
   readonly freeBytes?: FreeBytes;
 }
 
 /**
- * `path` is the store's folder; the one above it exists. `name` is recorded there. MvccError `in-use`, `newer-schema`, `corrupt`,
- * `disk-full`, `io`.
+ * Opens or creates the store in the folder `path`, whose parent must exist. A new folder records the engine's `name`.
+ *
+ * @throws `MvccError` with `in-use`, `newer-schema`, `corrupt`, `disk-full` or `io`.
  */
 export async function openEngineBackend(
   path: string,
@@ -65,7 +69,7 @@ function checkCurrentFile(path: string): void {
   }
 }
 
-/** It gets its name when it is complete: a crash leaves a store on this engine, or none. */
+/** The folder is built under another name and then renamed, so a crash leaves either a store on this engine or none. */
 async function createFolder(path: string, name: string): Promise<void> {
   if (exists(join(path, 'data'))) return;
   const draft = `${path}.draft`;

@@ -1,9 +1,10 @@
 /**
- * What a storage engine has to do: keep pairs of bytes in order, read one of them at once, and write many of them together. The rest of a
- * backend stands above it, alike for all engines. Proved by `engineContract()` of `@kv/engine/testing`.
+ * The interface of a storage engine: it keeps key-value pairs of bytes in order, reads one synchronously, and writes
+ * many atomically. The rest of a backend is built on it, and is the same for all engines. `engineContract` in
+ * `@kv/engine/testing` tests an implementation.
  */
 
-/** Without a value the pair is removed, if it is there. */
+/** A write of one pair. Without a value, the pair is deleted if it exists. */
 export interface Change {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
@@ -14,34 +15,37 @@ export interface Pair {
   readonly value: Uint8Array;
 }
 
-/** What an engine holds in a range, in byte order, as it was when this was opened. It keeps the engine from clearing away what it shows. */
+/**
+ * A range of the engine's contents in byte order, as of the moment when the listing was opened. Until it is closed, the
+ * engine must keep those contents.
+ */
 export interface Listing<T> {
-  /** The next part; empty at the end. */
+  /** Resolves with the next part, or with an empty array at the end. */
   next(): Promise<readonly T[]>;
-  /** Once, whether all was read or not, and before the engine is closed. */
+  /** Must be called exactly once, whether or not everything was read, and before the engine is closed. */
   close(): Promise<void>;
 }
 
 export interface StorageEngine {
-  /** In this turn. The bytes belong to the caller. */
+  /** Reads one value synchronously. The caller owns the returned bytes. */
   get(key: Uint8Array): Uint8Array | undefined;
   /**
-   * All changes or none, in the order of the calls; durable once it resolves. One at a time. The bytes do not change before that. After it has
-   * failed, nothing more is written.
+   * Applies the changes atomically, and resolves when they are durable. The caller starts one write at a time, does not
+   * modify the bytes until it has resolved, and writes nothing more after a failure.
    */
   write(changes: readonly Change[]): Promise<void>;
-  /** The pairs with `from <= key < to`, as they are in this turn. */
+  /** Lists the pairs with `from <= key < to`, as they are at this call. */
   pairs(from: Uint8Array, to: Uint8Array): Listing<Pair>;
-  /** As `pairs`, without reading values. */
+  /** Like `pairs`, without reading the values. */
   keys(from: Uint8Array, to: Uint8Array): Listing<Uint8Array>;
-  /** Rewrites what is on disk without what was removed or replaced. */
+  /** Rewrites the files to free the space of deleted and replaced pairs. */
   compact(): Promise<void>;
-  /** Releases everything. Once. */
+  /** Releases all resources. It is called once. */
   close(): Promise<void>;
 }
 
 /** What the package of an engine exports. */
 export interface EngineModule {
-  /** Opens the engine's files in the folder `path`, which exists; it makes them if there are none. */
+  /** Opens the engine's files in the existing folder `path`, and creates them if there are none. */
   open(path: string): Promise<StorageEngine>;
 }

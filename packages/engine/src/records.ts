@@ -1,26 +1,28 @@
 /**
- * The records of a store: runs in the engine, and above them those that have changed since.
+ * The records of a store: the runs in the engine, and above them the runs that have changed since.
  *
  * ```
  *   changed    since the last layer was taken
- *   layers     on their way into the engine, the newest last
- *   engine     what was written
+ *   layers     being written to the engine, the newest last
+ *   engine     already written
  * ```
  *
- * The names of all runs are in memory, ascending, so a record is found by one search and one read.
+ * The IDs of all runs are in memory in ascending order, so finding a record takes one search and one read.
  */
 import { corruptError } from '@kv/mvcc/backend';
 import type { Change } from './port.js';
 import type { Names } from './keys.js';
 import { GrowingRun, StoredRun, type Run } from './run.js';
 
-/** Runs that were read last, so that a range that is read record by record costs one read for each run. */
+/**
+ * The size of the cache of recently read runs. With it, reading a range record by record costs one engine read per run.
+ */
 const LOADED_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Runs by name; null for one that is gone. */
+/** Runs by ID. Null marks a deleted run. */
 type Layer = Map<number, GrowingRun | null>;
 
-/** Where runs are read that have not changed. */
+/** The source from which unchanged runs are read. */
 export interface RunSource {
   /** Names the store in messages. */
   readonly where: string;
@@ -28,7 +30,7 @@ export interface RunSource {
   readonly read: (name: Uint8Array) => Uint8Array | undefined;
 }
 
-/** What a transaction found when it first changed a run. */
+/** The state of a run before the current transaction first changed it. */
 interface Before {
   readonly existed: boolean;
   /** In `changed`; undefined if it was not there. */
@@ -36,9 +38,9 @@ interface Before {
 }
 
 export class Records {
-  /** Of all records, heads and tails. */
+  /** The total size of all records, including heads and tails. */
   bytes: number;
-  /** Of the runs in `changed`. */
+  /** The size of the runs in `changed`. */
   changedBytes = 0;
   #ids: number[];
   #changed: Layer = new Map();
@@ -56,7 +58,7 @@ export class Records {
   #loadedBytes = 0;
   readonly #source: RunSource;
 
-  /** `ids`: of the runs that the engine holds, ascending. */
+  /** `ids` are those of the runs in the engine, in ascending order. */
   constructor(source: RunSource, ids: number[] = [], bytes = 0) {
     this.#source = source;
     this.#ids = ids;
@@ -104,7 +106,7 @@ export class Records {
     this.changedBytes += size;
   }
 
-  /** In `[first, last]`. */
+  /** Deletes the records in `[first, last]`. */
   delete(first: number, last: number): void {
     for (let at = Math.max(0, this.#runBefore(first)); (this.#ids[at] ?? Infinity) <= last;) {
       const run = this.#run(this.#ids[at] ?? 0);
@@ -133,14 +135,17 @@ export class Records {
     return run.seqAt(index) === seq ? { run, index } : undefined;
   }
 
-  /** All runs from the one on in which `seq` is or would be. */
+  /** Yields the runs in order, starting with the one that contains `seq`, or would contain it. */
   *from(seq: number): Generator<Run, void> {
     for (let at = Math.max(0, this.#runBefore(seq)); at < this.#ids.length; at++) {
       yield this.#run(this.#ids[at] ?? 0);
     }
   }
 
-  /** What has changed, to be written. Between transactions. It stays readable here until `written`. */
+  /**
+   * Returns the changes to write. Call it between transactions. The changed runs stay readable in memory until
+   * `written`.
+   */
   takeLayer(): Change[] {
     const changes: Change[] = [];
     for (const [id, run] of this.#changed) {
@@ -155,7 +160,7 @@ export class Records {
     return changes;
   }
 
-  /** The oldest layer is in the engine. */
+  /** Drops the oldest layer, which the engine now has. */
   written(): void {
     this.#layers.shift();
   }
@@ -172,7 +177,10 @@ export class Records {
     return low - 1;
   }
 
-  /** What is left of a run goes to the one before it, if that is being rewritten as well: compaction would leave ever smaller runs. */
+  /**
+   * Merges the remainder of a run into the previous run, if that one is being rewritten too. Otherwise compaction would
+   * leave ever smaller runs.
+   */
   #join(at: number, rest: GrowingRun): boolean {
     const before = this.#changed.get(this.#ids[at - 1] ?? -1) ?? undefined;
     const first = rest.seqAt(0);

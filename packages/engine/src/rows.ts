@@ -1,6 +1,6 @@
 /**
- * The rows of all buckets, in memory: leases, members, users and the like, which their owners keep in memory as well. The engine holds them so
- * that they are found again.
+ * The rows of all buckets, such as leases, members and users. All of them are held in memory, as their owners also do.
+ * The engine only persists them.
  */
 import type { BackendRow } from '@kv/mvcc';
 import { bytesOf, textOf } from './keys.js';
@@ -18,7 +18,7 @@ export function splitPlace(place: string): readonly [bucket: string, key: string
 }
 
 export class Rows {
-  /** Of keys and values. */
+  /** The total size of all keys and values. */
   bytes = 0;
   readonly #buckets = new Map<string, SortedRows>();
   /** Places that have changed since they were last taken. */
@@ -39,18 +39,18 @@ export class Rows {
     return this.#buckets.get(bucket)?.get(key);
   }
 
-  /** Owns `value`. Within a transaction. */
+  /** Takes ownership of `value`. Call it within a transaction. */
   write(bucket: string, key: string, value: Uint8Array | undefined): void {
     this.#undo.push([bucket, key, this.get(bucket, key)]);
     this.#set(bucket, key, value);
   }
 
-  /** A row as the engine holds it. */
+  /** Adds a row that was read from the engine. */
   load(place: string, value: Uint8Array): void {
     this.#set(...splitPlace(place), value);
   }
 
-  /** Keys above `after`, ascending; all, if undefined. */
+  /** Returns the keys after `after` in ascending order, or from the first key if it is undefined. */
   keys(bucket: string, after: string | undefined, countMax: number): readonly string[] {
     return this.#buckets.get(bucket)?.keys(after, countMax) ?? [];
   }
@@ -72,7 +72,7 @@ export class Rows {
     return [...this.#buckets.keys()].sort();
   }
 
-  /** Places of rows that have changed, with what is there now. Between transactions. */
+  /** Yields the places of the changed rows with their current values. Call it between transactions. */
   *takeChanges(): Generator<readonly [place: string, value: Uint8Array | undefined], void> {
     const changed = this.#changed;
     this.#changed = new Set();
@@ -92,10 +92,10 @@ export class Rows {
   }
 }
 
-/** One bucket. Its order is made when it is asked for, out of the last one and the keys that came since. */
+/** One bucket. Its keys are sorted on demand, by merging the keys that were added into the previous order. */
 class SortedRows {
   readonly #rows = new Map<string, Uint8Array>();
-  /** Ascending; with keys that are gone. */
+  /** The keys in ascending order, which may include deleted ones. */
   #order: string[] = [];
   #added = new Set<string>();
 
@@ -142,7 +142,7 @@ class SortedRows {
     const isBehind = (added[0] ?? '') > (this.#order.at(-1) ?? '');
     if (isBehind && !isMostlyGone) for (const key of added) this.#order.push(key);
     else {
-      // Sorting what is in order but for its end takes one pass.
+      // The array is already sorted except for its end, so sorting it takes about one pass.
       const kept = this.#order.filter((key) => this.#rows.has(key) && !this.#added.has(key));
       this.#order = [...kept, ...added].sort();
     }

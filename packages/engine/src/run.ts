@@ -1,25 +1,29 @@
 /**
- * Neighbouring records as one value of the engine: a call for each record would cost more than the record.
+ * A run stores neighbouring records as one value of the engine, because a call into the engine costs more than a record
+ * does.
  *
  * ```
  *   heads  count | seq - id of each | where each head ends | where each tail ends | heads     (numbers of 4 bytes, little endian)
  *   tails  tails
  * ```
  *
- * A run is named by the number that it begins with when it is made, and keeps that name when its first records are removed.
+ * The ID of a run is the number of its first record at its creation. It keeps that ID when its first records are
+ * deleted.
  */
 import { GrowingBytes } from './growing-bytes.js';
 
-/** A run is read as a whole, so a record costs no more than this. */
+/** A run is read as a whole, so this bounds the cost of reading a small record. */
 const RUN_BYTES_MAX = 4 * 1024;
-/** A larger tail stands alone: its neighbours would be read with it. */
+/**
+ * A record with a tail of this size starts a new run, so that reads of the records before it need not load that tail.
+ */
 const ALONE_BYTES_MIN = 2 * 1024;
 const OFFSET_MAX = 0xffff_ffff;
 const NUMBER_BYTES = 4;
 
 type Column = 'offset' | 'headEnd' | 'tailEnd';
 
-/** Records in memory or as the engine has them. */
+/** A run of records, either being built in memory or as stored in the engine. */
 export abstract class Run {
   readonly id: number;
   abstract readonly count: number;
@@ -32,7 +36,7 @@ export abstract class Run {
   protected abstract heads(start: number, end: number): Uint8Array;
   protected abstract tails(start: number, end: number): Uint8Array;
 
-  /** Of heads and tails. */
+  /** The total size of all heads and tails. */
   get bytes(): number {
     return this.bytesBefore(this.count, true);
   }
@@ -53,17 +57,17 @@ export abstract class Run {
     return low;
   }
 
-  /** The heads of the records in `[from, to)`, one after the other. To be copied. */
+  /** Returns the concatenated heads of the records in `[from, to)` as a view. Copy it to keep it. */
   headsOf(from: number, to: number): Uint8Array {
     return this.heads(this.#endBefore('headEnd', from), this.#endBefore('headEnd', to));
   }
 
-  /** To be copied. */
+  /** Returns a view. Copy it to keep it. */
   tailOf(index: number): Uint8Array {
     return this.tails(this.#endBefore('tailEnd', index), this.#endBefore('tailEnd', index + 1));
   }
 
-  /** Of the heads before `index`, or of whole records. */
+  /** Returns the size of the records before `index`, with or without their tails. */
   bytesBefore(index: number, withTails: boolean): number {
     return this.#endBefore('headEnd', index) + (withTails ? this.#endBefore('tailEnd', index) : 0);
   }
@@ -94,7 +98,7 @@ export abstract class Run {
   }
 }
 
-/** As the engine has it: nothing is taken apart before it is asked for. */
+/** A run as the engine stores it. Its fields are decoded on demand. */
 export class StoredRun extends Run {
   readonly count: number;
   readonly #view: DataView;
@@ -110,7 +114,7 @@ export class StoredRun extends Run {
     this.#readTails = tails;
   }
 
-  /** Undefined for bytes that are no run. `tails` is called when one is first asked for. */
+  /** Returns undefined if the bytes are not a valid run. `tails` is called when a tail is first needed. */
   static decode(id: number, bytes: Uint8Array, tails: () => Uint8Array): StoredRun | undefined {
     if (bytes.length < NUMBER_BYTES) return undefined;
     const count = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true);
@@ -136,7 +140,7 @@ export class StoredRun extends Run {
   }
 }
 
-/** To which records are added. */
+/** A run in memory, to which records can be appended. */
 export class GrowingRun extends Run {
   readonly #numbers: Readonly<Record<Column, number[]>> = {
     offset: [],
@@ -150,7 +154,7 @@ export class GrowingRun extends Run {
     return this.#numbers.offset.length;
   }
 
-  /** Whether a record belongs here, behind the others. */
+  /** Whether a record can be appended to this run. */
   accepts(seq: number, bytes: number, tailBytes: number): boolean {
     if (this.count === 0) return true;
     return (
@@ -167,7 +171,7 @@ export class GrowingRun extends Run {
     tailEnd.push(this.#tailBytes.append(tail));
   }
 
-  /** Adds the records of another run in `[from, to)`, which stand behind those of this one. */
+  /** Appends the records in `[from, to)` of another run, which must come after those of this one. */
   addFrom(other: Run, from: number, to: number): this {
     for (let i = from; i < to; i++) {
       this.add(other.seqAt(i), other.headsOf(i, i + 1), other.tailOf(i));
@@ -175,7 +179,7 @@ export class GrowingRun extends Run {
     return this;
   }
 
-  /** Takes back what was added behind the first `count` records. */
+  /** Removes all but the first `count` records. */
   truncate(count: number): void {
     this.#headBytes.truncate(this.bytesBefore(count, false));
     this.#tailBytes.truncate(this.bytesBefore(count, true) - this.bytesBefore(count, false));

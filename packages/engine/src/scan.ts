@@ -1,4 +1,4 @@
-/** Many records as one run of bytes: see `Backend.scanHeads` and `Backend.scanRecords`. */
+/** Reads many records into one buffer. See `Backend.scanHeads` and `Backend.scanRecords`. */
 import type { Records } from './records.js';
 import type { Run } from './run.js';
 
@@ -6,7 +6,7 @@ export interface ScanBounds {
   /** The first number that is wanted. */
   readonly from: number;
   readonly countMax: number;
-  /** More only for one record. */
+  /** The size limit, which only a single record may exceed. */
   readonly bytesMax: number;
 }
 
@@ -26,7 +26,7 @@ export function scan(records: Records, bounds: ScanBounds, withTails: boolean): 
   return Buffer.concat(parts);
 }
 
-/** Where to stop in a run, so that the bounds are kept. */
+/** Returns the index in the run at which the scan must stop to stay within its limits. */
 function endOf(
   run: Run,
   start: number,

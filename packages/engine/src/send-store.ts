@@ -1,4 +1,4 @@
-/** Takes a snapshot of a store apart, for whoever writes a copy of it. */
+/** Splits a snapshot of a store into parts, for the writer of a copy. */
 import type { RowAddress } from '@kv/mvcc';
 import { decodeState } from './contents.js';
 import type { ImageRequest, ImageRun } from './image-protocol.js';
@@ -7,14 +7,14 @@ import type { Listing, Pair } from './port.js';
 import { rowPlace } from './rows.js';
 import type { Snapshot } from './snapshot.js';
 
-/** What is copied before it is decided whether to go on. */
+/** The size of one part. The copy can be stopped between parts. */
 const PART_BYTES = 4 * 1024 * 1024;
 const PART_ROWS_MAX = 10_000;
 
-/** Takes one part; the next one comes when it is done. */
+/** Sends one part. The next one follows when the promise has resolved. */
 export type Send = (part: ImageRequest) => Promise<void>;
 
-/** Returns the rows that are wanted, as the copy holds them. */
+/** Sends the whole store, and returns the values of the `wanted` rows as the copy has them. */
 export async function sendStore(
   snapshot: Snapshot,
   wanted: readonly RowAddress[],
@@ -72,7 +72,7 @@ async function sendRows(
   await send({ type: 'rows', rows });
 }
 
-/** One after the other, whatever parts they come in. The listing stays open. */
+/** Yields the pairs one by one, and leaves the listing open. */
 async function* singly(listing: Listing<Pair>): AsyncGenerator<Pair, void> {
   for (let part = await listing.next(); part.length > 0; part = await listing.next()) yield* part;
 }

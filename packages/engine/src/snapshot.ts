@@ -1,4 +1,4 @@
-/** A store as of one write, read beside the work of its member. */
+/** A consistent view of a store, which can be read while its member keeps writing. */
 import type { Names } from './keys.js';
 import type { Listing, Pair, StorageEngine } from './port.js';
 
@@ -9,7 +9,7 @@ export interface Snapshot {
   readonly state: Uint8Array | undefined;
 }
 
-/** Within one turn, and while nothing is written: so all parts are of one moment. */
+/** Call it while no write is in progress. It is synchronous, so all listings then see the same state. */
 export function openSnapshot(engine: StorageEngine, names: Names): Snapshot {
   return {
     heads: engine.pairs(...names.rangeOf('heads')),

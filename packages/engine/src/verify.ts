@@ -1,4 +1,4 @@
-/** Reads everything that a store holds: the engine compares its checksums on the way, and numbers and sizes have to fit. */
+/** Reads all records of a store, which makes the engine verify its checksums, and checks their order and total size. */
 import type { Contents } from './contents.js';
 
 const PROBLEMS_MAX = 100;

@@ -1,4 +1,7 @@
-/** Writes a snapshot of a store as a database of SQLite, which every member and every tool reads, or in another form by way of that. */
+/**
+ * Writes a snapshot of a store as an SQLite database, which every member and tool can read. Other formats are converted
+ * from that database.
+ */
 import { createRequire } from 'node:module';
 import { rm } from 'node:fs/promises';
 import { MvccError, type RowAddress } from '@kv/mvcc';
@@ -15,7 +18,7 @@ export async function writeImage(
   plan: CopyPlan,
 ): Promise<readonly (Uint8Array | undefined)[]> {
   if (plan.form === undefined) return writeStore(snapshot, target, rows, plan);
-  // The name makes it go away with the copy after a crash.
+  // With this name, the cleanup after a crash removes the file together with the copy.
   const store = `${target}.store`;
   try {
     await writeStore(snapshot, store, [], plan);

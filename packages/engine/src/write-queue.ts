@@ -1,11 +1,11 @@
-/** Writes into the engine, one after the other, in the order in which they were asked for. After a failure nothing is written any more. */
+/** Writes to the engine one batch at a time, in the order of the calls. After a failure it writes nothing more. */
 import type { MvccError } from '@kv/mvcc';
 import type { Change, StorageEngine } from './port.js';
 
 export class WriteQueue {
-  /** Why nothing can be written. */
+  /** The failure that has stopped the queue. */
   failure: MvccError | undefined;
-  /** Handed over, and not written yet. */
+  /** The size of the values that are queued and not written yet. */
   bytes = 0;
   #last: Promise<void> = Promise.resolve();
   readonly #engine: StorageEngine;
@@ -16,7 +16,7 @@ export class WriteQueue {
     this.#errorOf = errorOf;
   }
 
-  /** Resolves when the changes are durable, with what `then` returns: it runs before anything else is written. */
+  /** Resolves with the result of `then` once the changes are durable. `then` runs before the next write starts. */
   write<T>(changes: readonly Change[], then: () => T): Promise<T> {
     const bytes = changes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
     this.bytes += bytes;
@@ -37,7 +37,7 @@ export class WriteQueue {
     return written;
   }
 
-  /** Resolves when nothing is to be written any more; never rejects. */
+  /** Resolves when all writes that are queued now have settled. Never rejects. */
   idle(): Promise<void> {
     return this.#last;
   }

@@ -1,6 +1,7 @@
 /**
- * Random changes from a seed, on a store of an engine and on the plain backend of `@kv/mvcc/testing`: after each transaction, rollback and crash
- * both hold the same. A crash may take what was committed after the last checkpoint, and only whole transactions.
+ * Applies seeded random changes to a store on an engine and to the reference backend of `@kv/mvcc/testing`. Both must
+ * hold the same after each transaction, rollback and crash. A crash may lose only whole transactions that were
+ * committed after the last checkpoint.
  */
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import type { Backend } from '@kv/mvcc';
@@ -10,7 +11,7 @@ const STEPS = 60;
 const BUCKET = 'rows';
 const COMMIT_KEY = Buffer.from('commit');
 
-/** A number below this one. */
+/** Returns a random integer below the argument. */
 type Choose = (below: number) => number;
 
 export async function compareStores(
@@ -19,7 +20,7 @@ export async function compareStores(
 ): Promise<void> {
   const choose = numbersOf(seed);
   let backend = await open();
-  /** The plain one after each commit; the last is the newest. */
+  /** The reference backend after each commit, the newest last. */
   let models = [new MemoryBackend()];
   let durable = 0;
   let seq = 0;
@@ -48,7 +49,7 @@ export async function compareStores(
     backend = await crash(backend);
     const found = Number(Buffer.from(backend.readRow(BUCKET, COMMIT_KEY) ?? []).toString());
     ok(found >= durable && found <= commits, `commit ${found}, of ${durable} to ${commits}`);
-    // Those that are lost are none of its history any more.
+    // The lost commits are no longer part of the store's history.
     models = models.slice(0, models.length - (commits - found));
     commits = durable = found;
     compare(backend, models.at(-1), choose);

@@ -6,7 +6,7 @@ import type { Listing, Pair, StorageEngine } from '../port.js';
 
 export interface EngineHarness {
   open(): Promise<StorageEngine>;
-  /** Opens what a crash at this moment leaves. */
+  /** Simulates a crash now, and opens what it has left. */
   crash(engine: StorageEngine): Promise<StorageEngine>;
 }
 

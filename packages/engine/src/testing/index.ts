@@ -1,4 +1,4 @@
-/** For tests of engines and of what uses them: what each must do, and one in memory. */
+/** Test support for engines and their users: the contract of an engine, and an engine in memory. */
 export { compareStores } from './compare-stores.js';
 export { engineContract } from './engine-contract.js';
 export type { EngineCase, EngineHarness } from './engine-contract.js';

@@ -1,4 +1,4 @@
-/** What engines in memory list: the pairs of a map, as they are at the call. */
+/** Listings for engines in memory, over the pairs that a map has at the time of the call. */
 import { textOf } from '../keys.js';
 import type { Listing, Pair } from '../port.js';
 
@@ -9,7 +9,7 @@ export interface MapListingOptions {
   readonly onClose: () => void;
 }
 
-/** By `textOf` their keys; those with `from <= key < to`, in byte order. */
+/** `pairs` is keyed by `textOf` of each key. Lists those with `from <= key < to`, in byte order. */
 export function listPairs(
   pairs: ReadonlyMap<string, Pair>,
   from: Uint8Array,

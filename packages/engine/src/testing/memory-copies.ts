@@ -1,4 +1,4 @@
-/** Copies in memory, in the form of `MemoryBackend`: what members of a simulation send each other, whatever their stores are on. */
+/** Copies in the format of `MemoryBackend`, which simulated members send each other whichever engine they use. */
 import type { BackendImage, MvccError } from '@kv/mvcc';
 import { revisionTimesFormat } from '@kv/mvcc/backend';
 import { MemoryBackend } from '@kv/mvcc/testing';
@@ -9,7 +9,7 @@ import { sendStore } from '../send-store.js';
 export interface MemoryCopiesOptions {
   /** The bytes of a file. */
   readonly readFile: (path: string) => Uint8Array;
-  /** Resolves in a later turn. */
+  /** Resolves in a later event-loop iteration. */
   readonly turn: () => Promise<void>;
 }
 

@@ -1,4 +1,4 @@
-/** An engine in memory, with the disk's part played by whoever made it: what was written can be lost, and writes can fail. */
+/** An engine in memory. Its creator simulates the disk, and can delay writes or make them fail. */
 import { textOf } from '../keys.js';
 import type { Change, Listing, Pair, StorageEngine } from '../port.js';
 import { keysOf, listPairs } from './map-listing.js';
@@ -6,14 +6,14 @@ import { keysOf, listPairs } from './map-listing.js';
 const PART_LENGTH = 3;
 
 export interface MemoryEngineOptions {
-  /** Asked before each write: an error to fail with. */
+  /** Called before each write, which fails if this returns an error. */
   readonly fault?: () => Error | undefined;
   /** A write resolves once this does. Default: at once. */
   readonly sync?: () => Promise<void>;
 }
 
 export class MemoryEngine implements StorageEngine {
-  /** Those that were not closed yet. */
+  /** The number of listings that are still open. */
   openListings = 0;
   readonly #options: MemoryEngineOptions;
   #pairsByKey: Map<string, Pair>;
@@ -23,7 +23,7 @@ export class MemoryEngine implements StorageEngine {
     this.#pairsByKey = pairs;
   }
 
-  /** What another process finds: all that has been written. */
+  /** Returns an engine with all completed writes, as a new process would find it. */
   copy(): MemoryEngine {
     return new MemoryEngine(this.#options, new Map(this.#pairsByKey));
   }

@@ -23,7 +23,7 @@ export function storeHarness(name: string, module: EngineModule, folder: string)
       await backend.close();
       return survivor;
     },
-    // A copy is a database of SQLite, whatever the store is on.
+    // A copy is an SQLite database, whichever engine the store uses.
     openImage(image) {
       const target = path();
       writeFileSync(target, image);
@@ -37,7 +37,7 @@ export function storeHarness(name: string, module: EngineModule, folder: string)
   };
 }
 
-/** Copies a folder as of one moment: again if the engine has changed files meanwhile, which its own threads do. */
+/** Copies a folder consistently. It starts again if the engine's background threads have changed files meanwhile. */
 export function copyWhole(from: string, to: string): void {
   for (;;) {
     try {
