@@ -47,7 +47,7 @@ async function contenders(endpoint: string): Promise<readonly Contender[]> {
   ];
 }
 
-/** Calls per second with so many in flight. */
+/** Returns the calls per second with this many in flight. */
 async function measure(
   act: (key: string) => Promise<unknown>,
   inFlight: number,

@@ -1,4 +1,7 @@
-/** Goal: a slip gets a warning or an error whose advice applies to the call that was made. Method: make the slips against a server. */
+/**
+ * Goal: a mistake gets a warning or an error whose advice applies to the call that was made. Method: make the mistakes
+ * against a server.
+ */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';

@@ -1,6 +1,6 @@
 /**
- * Goal: users, roles and permissions work, and a token that ends is renewed without anybody noticing. Method: the real etcd 3.7.1 and our
- * server, each where it is there, with tokens that live for a second.
+ * Goal: users, roles and permissions work, and an expired token is renewed transparently. Method: run against etcd
+ * 3.7.1 and our server, where they are available, with tokens that live for a second.
  */
 import { generateKeyPairSync } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -22,7 +22,10 @@ const transports = [
 ];
 const cases = servers.flatMap((binary) => transports.map((each) => ({ ...each, binary })));
 
-/** Waits until a token that is made now is refused: those that were idle as long are, too. Each use lengthens it, so it is asked about rarely. */
+/**
+ * Waits until a new token has expired, and with it all tokens that have been idle as long. Each use extends a token, so
+ * this polls rarely.
+ */
 async function tokensEnd(endpoints: readonly string[], transport: Transport): Promise<void> {
   await using stranger = await Client.open({ endpoints, transport });
   const request = { name: 'app', password: 'pw' };
@@ -47,7 +50,7 @@ test.skipIf(cases.length === 0).each(cases)(
     await using admin = await Client.open({ endpoints, transport });
     const { auth } = admin;
     await auth.users.add('root', 'secret');
-    // The role `root` is there without being added.
+    // The role `root` need not be added.
     await auth.users.grantRole('root', 'root');
     await auth.users.add('app', 'pw');
     await auth.users.add('certificate');
@@ -64,7 +67,7 @@ test.skipIf(cases.length === 0).each(cases)(
     expect((await auth.status()).isEnabled).toBe(false);
     await auth.enable();
 
-    // Without a user nothing is allowed; a wrong password is no user.
+    // A client without a user, or with a wrong password, may do nothing.
     await expect(admin.kv.put('app/1', 'x')).rejects.toMatchObject({
       code: 'userEmpty',
       outcome: 'definite',
@@ -109,7 +112,7 @@ test.skipIf(cases.length === 0).each(cases)(
     expect(session.isAlive).toBe(true);
     await tokensEnd(endpoints, transport);
     expect(await app.kv.count(prefix('app/'))).toBe(2);
-    // A change of users makes older tokens old: renewed, too.
+    // A change to users invalidates older tokens, which the client renews too.
     await root.auth.users.changePassword('certificate', 'pw2');
     await root.auth.roles.revokePermission('app', 'shared');
     expect(await app.kv.count(prefix('app/'))).toBe(2);

@@ -1,4 +1,7 @@
-/** Goal: grpc-js as a client's transport understands our server as our own does. Method: the suite for any two ends. */
+/**
+ * Goal: the grpc-js transport works with our server as our own transport does. Method: the call contract, which fits
+ * any client and server.
+ */
 import { Http2Transport } from '@kv/rpc';
 import { callContract, selfSigned } from '@kv/rpc/testing';
 import { grpcJsTransport } from '../src/transport/grpc-js.js';

@@ -1,4 +1,4 @@
-/** Certificates for tests, made by openssl; undefined where there is none. */
+/** Creates certificates for tests with openssl, or returns undefined if that is not installed. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,11 +10,11 @@ export interface Pair {
 }
 
 export interface Certificates {
-  /** For 127.0.0.1 and db.example, signed by itself. */
+  /** A self-signed certificate for 127.0.0.1 and db.example. */
   readonly valid: Pair;
-  /** Another one of the same kind, in which nobody trusts. */
+  /** Another such certificate, which no client trusts. */
   readonly other: Pair;
-  /** As `valid`, but its time is over. */
+  /** Like `valid`, but expired. */
   readonly expired: Pair;
 }
 
@@ -55,7 +55,7 @@ export function makeCertificates(): Certificates | undefined {
   }
 }
 
-/** Through `openssl ca`, since of the commands of OpenSSL 3.0 only it signs for a time in the past. */
+/** This uses `openssl ca`, the only command of OpenSSL 3.0 that signs for a period in the past. */
 function makePair(dir: string, name: string, validity: readonly string[]): Pair {
   const openssl = (...words: readonly string[]): void => {
     execFileSync('openssl', words, { cwd: dir, stdio: 'ignore' });

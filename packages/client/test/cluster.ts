@@ -11,7 +11,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #dir = mkdtempSync(join(tmpdir(), 'kv-client-cluster-'));
   readonly #members: ChildProcess[];
 
-  /** Starts it on free ports. Ready when its clients say so. */
+  /** Starts the members on free ports, without waiting until they are ready. */
   static async start(binary: Binary): Promise<TestCluster> {
     return new TestCluster(binary, await freePorts(6));
   }
@@ -38,7 +38,7 @@ export class TestCluster implements AsyncDisposable {
     });
   }
 
-  /** As a crash. */
+  /** Kills a member, as a crash would. */
   async kill(at: number): Promise<void> {
     const member = this.#members[at];
     if (member === undefined || member.exitCode !== null || member.signalCode !== null) return;
@@ -49,7 +49,7 @@ export class TestCluster implements AsyncDisposable {
     await exited;
   }
 
-  /** Lets a member stand still, as a machine that hangs: its connections stay. */
+  /** Stops a member's process, as on a machine that hangs. Its connections stay open. */
   pause(at: number): void {
     this.#members[at]?.kill('SIGSTOP');
   }

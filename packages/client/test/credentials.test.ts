@@ -1,4 +1,6 @@
-/** What a client does with its password and token, and what it says when a permission is missing. Method: a server that the test writes. */
+/**
+ * Goal: the client handles its password and token correctly, and names a missing permission. Method: a scripted server.
+ */
 import { authService, AuthenticateRequest, AuthenticateResponse } from '@kv/proto/auth';
 import { kvService, RangeResponse } from '@kv/proto/kv';
 import { watchService } from '@kv/proto/watch';
@@ -13,7 +15,7 @@ const denied = (): never => {
   throw new Failure(7, 'etcdserver: permission denied');
 };
 
-/** Takes the password `pw2` and gives numbered tokens; `passwords` are those that came. */
+/** Accepts the password `pw2` and issues numbered tokens. It records each password that it receives in `passwords`. */
 async function authenticating(passwords: string[]): Promise<FakeServer> {
   return await fakeServer(
     {

@@ -1,6 +1,7 @@
 /**
- * Goal: a client of three endpoints goes on when the leader is killed or hangs. Method: three members of each kind of server; puts one after
- * the other while their leader goes away. A put that was under way may fail, with an unknown outcome; every later one succeeds.
+ * Goal: a client with three endpoints keeps working when the leader is killed or hangs. Method: sequential puts to
+ * three members of each kind of server while their leader fails. A put in flight may fail with an unknown outcome, and
+ * every later one succeeds.
  */
 import { expect, test } from 'vitest';
 import { Client } from '../src/client.js';
@@ -50,14 +51,14 @@ test.skipIf(cases.length === 0).each(cases)(
     await puts(10);
     const [killed, during] = await Promise.all([cluster.kill(leader), puts(60)]);
     expect(killed).toBeUndefined();
-    // The one at the dead leader, and one that it had taken over from a follower: lost on the way.
+    // Two puts may be lost: one at the dead leader, and one that a follower had forwarded to it.
     expect(during.failed).toBeLessThanOrEqual(2);
     expect((await puts(20)).failed).toBe(0);
     const last = await client.kv.find('n');
     for await (const { revision: seen } of watch) if (seen >= (last?.modRevision ?? 0)) break;
     expect(last?.version).toBeGreaterThanOrEqual(88);
 
-    // Of the two that are left none can do without the other: so reads that need no majority.
+    // With only two members left, pausing one loses the quorum, so these reads are serializable.
     const other = (leader + 1) % 3;
     cluster.pause(other);
     retries = 0;

@@ -41,7 +41,10 @@ afterAll(() => {
   expect(escaped).toEqual([]);
 });
 
-/** How far the writer runs ahead of the watch: what it has missed comes in one message, which has to get through before the next cut as a rule. */
+/**
+ * How far the writer may run ahead of the watch. The missed events arrive in one message, which must usually get
+ * through before the next cut.
+ */
 const aheadMax = 10;
 
 /** Writes until told to stop; returns each event that a watch has to yield: `key@revision`. */
@@ -87,7 +90,7 @@ describe.skipIf(servers.length === 0).each(servers)('with $name', (binary) => {
       await using writer = await Client.open({
         endpoints: [endpoint()],
         transport: wireTransport,
-        // Not what is tested: a busy machine may take its time.
+        // Timeouts are not under test here, and a busy machine may be slow.
         timeoutMs: 60_000,
       });
       await using watcher = await Client.open({ endpoints: [proxy.endpoint], transport });
@@ -119,7 +122,7 @@ describe.skipIf(servers.length === 0).each(servers)('with $name', (binary) => {
       const figures = { cuts: proxy.cuts, written: written.length, seen: seen.length };
       const seconds = Math.round((performance.now() - startMs) / 1_000);
       console.info(`${binary.name}, ${name}: ${JSON.stringify({ ...figures, seconds })}`);
-      // Not `toEqual`: a difference of some thousand lines helps nobody.
+      // This avoids `toEqual`, whose diff of thousands of lines would be useless.
       const wrong = written.findIndex((event, at) => event !== seen[at]);
       expect([wrong, written[wrong], seen[wrong], seen.length]).toEqual([
         -1,
@@ -189,7 +192,7 @@ describe.skipIf(servers.length === 0).each(servers)('with $name', (binary) => {
       for (let round = 0; round < 1_000 && proxy.corruptions < 40; round++) {
         const calls = Array.from({ length: 4 }, () => client.kv.get({ all: true }, { limit: 20 }));
         const results = await Promise.allSettled(calls);
-        // grpc-js reads nonsense for ever from a connection whose frames are out of step.
+        // grpc-js never recovers on a connection whose frame boundaries are corrupted.
         if (results.some(({ status }) => status === 'rejected')) proxy.cutAll();
       }
       expect(proxy.corruptions).toBeGreaterThan(5);

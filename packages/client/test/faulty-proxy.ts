@@ -1,6 +1,6 @@
 /**
- * A TCP proxy that does to connections what networks do: cuts them after some bytes, stalls them, turns bits. All from one seed, so that a failure
- * can be repeated.
+ * A TCP proxy that injects network faults: it cuts connections after some bytes, stalls them, and flips bits. All
+ * faults come from one seed, so that a failure can be reproduced.
  */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
@@ -16,12 +16,15 @@ export function seeded(seed: number): () => number {
 }
 
 export interface Faults {
-  /** Each connection is cut after at most so many bytes, both ways together; one in eight after up to fifty times as many, so that something gets through. */
+  /**
+   * Each connection is cut after at most this many bytes in both directions together. One in eight may carry fifty
+   * times as many, so that large messages get through.
+   */
   readonly cutAfterBytesMax?: number;
-  /** Part of the connections that hang instead, for so long, before they are cut. */
+  /** The fraction of connections that stall for `stallMs` before they are cut. */
   readonly stallPart?: number;
   readonly stallMs?: number;
-  /** Part of the chunks from the server in which one bit turns. */
+  /** The fraction of the server's chunks in which one bit is flipped. */
   readonly corruptPart?: number;
 }
 
@@ -30,7 +33,7 @@ export class FaultyProxy implements AsyncDisposable {
   /** Connections that were cut. */
   cuts = 0;
   corruptions = 0;
-  /** None: a good line. */
+  /** The faults to inject. By default there are none. */
   faults: Faults = {};
   readonly #server: Server;
   readonly #random: () => number;
@@ -85,7 +88,7 @@ export class FaultyProxy implements AsyncDisposable {
     }
   }
 
-  /** Ends of connections that are open: two for each. */
+  /** The number of open sockets, which is two per connection. */
   get socketCount(): number {
     return this.#sockets.size;
   }
@@ -95,7 +98,7 @@ export class FaultyProxy implements AsyncDisposable {
     for (const socket of this.#sockets) socket.resetAndDestroy();
   }
 
-  /** From now on no byte passes, and nobody is told. */
+  /** Silently drops all bytes from now on. */
   blackHole(isOn: boolean): void {
     this.#isBlackHole = isOn;
   }
@@ -182,7 +185,7 @@ class Line {
     this.#upstream.destroy();
   }
 
-  /** The other half goes with the first. */
+  /** Closes the other half of the connection too. */
   cut(): void {
     this.#isCut = true;
     this.#client.destroySoon();

@@ -16,7 +16,7 @@ const { signal } = new AbortController();
 const call = (channel: Channel): Promise<Uint8Array> =>
   channel.unary('/a/b', new Uint8Array(), { signal, metadata: [] });
 
-/** A server that answers when told to. */
+/** A server that responds when the test tells it to. */
 class Departing implements AsyncDisposable {
   readonly sessions: Http2Session[] = [];
   readonly sockets = new Set<Socket>();
@@ -46,10 +46,10 @@ class Departing implements AsyncDisposable {
     return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** With one call inside. */
+  /** Sends GOAWAY while one call is in progress. */
   async leave(channel: Channel): Promise<void> {
     await expect.poll(() => this.answers.length).toBe(1);
-    // Streams up to 1 were taken: the call goes on, new ones go elsewhere.
+    // The server has accepted streams up to 1, so that call continues, and new calls need another connection.
     this.sessions[0]?.goaway(0, 1);
     await expect.poll(() => channel.isReady).toBe(false);
   }
@@ -77,7 +77,7 @@ test('after GOAWAY new calls use a new connection, and close ends the old one, t
 
 test('the old connection ends with its last call, although the server leaves it open', async () => {
   await using server = new Departing();
-  // Node's server takes no notice of our end; the line does.
+  // Node's server does not report that the client has closed its end, but the proxy sees it.
   await using line = await FaultyProxy.open(await server.listen(), 1);
   const channel = wireTransport.channel(parseEndpoint(line.endpoint, false), options);
   await channel.whenReady(signal);
@@ -98,7 +98,7 @@ test('a call on the old connection ends when the line falls silent', async () =>
   await channel.whenReady(signal);
   const outcome = expect(call(channel)).rejects.toThrow('no answer to a ping within 100 ms');
   await server.leave(channel);
-  // The one that takes its place is looked after as well, and does not make up for it.
+  // The replacement connection is monitored too, and its pings do not count for the old one.
   await channel.whenReady(signal);
   line.blackHole(true);
   await outcome;

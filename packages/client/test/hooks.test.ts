@@ -1,4 +1,7 @@
-/** Hooks hear of every call, retry and connection, can break nothing, and make spans and metrics for OpenTelemetry. */
+/**
+ * Goal: hooks see every call, retry and connection, cannot break a call, and produce spans and metrics for
+ * OpenTelemetry.
+ */
 import { RangeRequest, RangeResponse, kvService } from '@kv/proto/kv';
 import { expect, test } from 'vitest';
 import type { ClientHooks } from '../src/calls/hooks.js';

@@ -16,7 +16,7 @@ const cycles = 1_000;
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
 
-/** What the process holds, after everything that can go has gone. */
+/** Returns the handles and heap of the process after garbage collection. */
 async function held(): Promise<{ readonly handles: number; readonly heapBytes: number }> {
   for (let round = 0; round < 5; round++) {
     await new Promise((resolve) => setImmediate(resolve));
@@ -46,7 +46,7 @@ test.skipIf(binary === undefined).each([
       const watch = client.watch({ all: true });
       await watch.created();
       const session = await client.lease.session(60);
-      // Closed with a watch that waits and a lease that lives.
+      // The client is closed with a pending watch and a live lease.
       watch.next().catch(() => undefined);
       if (n % 2 === 0) await session.close();
     };

@@ -1,4 +1,4 @@
-/** Calls of one turn share one write to the socket (`outbox.ts` of @kv/rpc). */
+/** Goal: the calls of one event-loop iteration share one write to the socket (`outbox.ts` of @kv/rpc). */
 import { createServer } from 'node:http2';
 import { Socket, type AddressInfo } from 'node:net';
 import { expect, test, vi } from 'vitest';
@@ -24,7 +24,7 @@ test('fifty calls of one turn go out in one write', async () => {
   await channel.whenReady(signal);
   await new Promise(setImmediate);
 
-  // Below `write`: what goes to the system in one call.
+  // These methods are below `write`, and show what reaches the operating system in one call.
   const writes = [vi.spyOn(Socket.prototype, '_write'), vi.spyOn(Socket.prototype, '_writev')];
   const calls = Array.from({ length: 50 }, () =>
     channel.unary('/a/b', new Uint8Array(10), { signal, metadata: [] }),

@@ -1,4 +1,7 @@
-/** Goal: mistakes in options are told before anything is asked, and what is easy to write works. Method: options as users of other clients write them. */
+/**
+ * Goal: invalid options are reported before any request, and convenient forms work. Method: pass options as users of
+ * other clients write them.
+ */
 import { describe, expect, test } from 'vitest';
 import { Client, type ClientOptions } from '../src/index.js';
 import { makeCertificates } from './certificates.js';

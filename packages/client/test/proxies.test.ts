@@ -59,7 +59,7 @@ backend members
 `,
 };
 
-/** One that can be restarted on its port. */
+/** A proxy that can be restarted on its port. */
 class Running implements AsyncDisposable {
   readonly endpoint: string;
   readonly #dir = mkdtempSync(join(tmpdir(), 'kv-proxy-'));
@@ -147,7 +147,7 @@ for (const proxy of [nginx, haproxy])
         const read = (): Promise<unknown> => client.kv.find('w/0', { timeoutMs: 20_000 });
         await putAll(direct, written, 1);
         expect(await read()).toBeDefined();
-        // The proxy has enough of streams that say nothing.
+        // The proxy ends the idle streams.
         await expect.poll(() => endedStreams, { timeout: 30_000 }).toBeGreaterThan(0);
         await putAll(direct, written, 2);
         await running.stop();

@@ -9,7 +9,7 @@ import { Failure, fakeServer, type FakeServer, type StreamHandler } from './fake
 const header = { clusterId: 1n, memberId: 1n, revision: 9n, raftTerm: 1n };
 const total = 40;
 
-/** Keys 0 to 39 (one byte each), by Range; what RangeStream does is the test's. */
+/** Serves the one-byte keys 0 to 39 with Range. The test decides what RangeStream does. */
 async function serve(
   asked: RangeRequest[],
   stream: (request: RangeRequest) => readonly number[] | Failure,
@@ -36,7 +36,7 @@ async function serve(
         const request = kvService.range.request.decode(bytes);
         asked.push(request);
         const from = request.key[0] ?? 0;
-        // A key that ends with a zero byte: behind the one before it.
+        // A key that ends with a zero byte starts the range after the key without that byte.
         const first = request.key.length === 2 ? from + 1 : from;
         const count = Math.min(total - first, Number(request.limit));
         const kvs = Array.from({ length: count }, (_, at) => kvOf(first + at));

@@ -29,7 +29,9 @@ function open(endpoints: readonly string[], more: Partial<ClientOptions> = {}): 
   return RawClient.open({ endpoints, transport: wireTransport, ...more });
 }
 
-/** Time stands still until `pass` ends every timer: a busy machine lets no deadline pass too early. */
+/**
+ * A clock that stands still until `pass` fires every timer, so that a busy machine cannot make a deadline pass early.
+ */
 function stoppedClock(): { readonly clock: Clock; readonly pass: (ms: number) => void } {
   let nowMs = 0;
   const timers = new Set<() => void>();
@@ -176,7 +178,7 @@ describe('honest errors', () => {
     const call = (timeoutMs: number): Promise<KvError> =>
       failureOf(client.call(kvService.put, putRequest, { timeoutMs }));
     expect(await call(50)).toMatchObject({ code: 'deadline', outcome: 'unknown' });
-    // Long before it: a reset.
+    // Long before the deadline, the same status counts as a reset.
     expect(await call(500)).toMatchObject({ grpcCode: 1 });
   });
 

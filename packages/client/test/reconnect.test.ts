@@ -1,4 +1,7 @@
-/** Clients that lost a server at the same moment do not come back at the same moment: pauses differ by the number that the client draws. */
+/**
+ * Goal: clients that lose a server together do not reconnect together, because their delays depend on their random
+ * numbers.
+ */
 import { refusingAddresses } from '@kv/rpc/testing';
 import { expect, test, vi } from 'vitest';
 import { parseEndpoint } from '../src/calls/endpoint.js';
@@ -7,7 +10,10 @@ import { wireTransport } from '@kv/rpc/client';
 /** Connections to it are refused. */
 const [dead = ''] = await refusingAddresses(1);
 
-/** The first pauses between attempts to connect of a client that draws this number, milliseconds. */
+/**
+ * Returns the first delays between connection attempts, in milliseconds, for a client whose `random` returns this
+ * number.
+ */
 async function pausesMs(drawn: number): Promise<readonly number[]> {
   const timers = vi.spyOn(globalThis, 'setTimeout');
   let drawnCount = 0;

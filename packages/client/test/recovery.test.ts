@@ -15,7 +15,7 @@ const [dead = ''] = await refusingAddresses(1);
 const range = kvService.range.response.encode(RangeResponse.create({ count: 1n }));
 const reads = { [kvService.range.path]: () => range };
 
-/** A proxy that can forget its open connections without a word, as a NAT does. */
+/** A proxy that can silently drop its open connections, as a NAT does. */
 async function forgetfulProxy(to: string): Promise<FakeServer & { forget(): void }> {
   const upstreams: Socket[] = [];
   const proxy = await socketServer((socket) => {

@@ -1,4 +1,7 @@
-/** Servers that the tests run against: the real etcd (REF, or ref/ in the home folder) and ours, each only where it is there. */
+/**
+ * The servers that the tests run against, where they are available: the real etcd (REF, or ref/ in the home folder) and
+ * ours.
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -8,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '@kv/rpc/testing';
 
-/** Of a server's standard error, kept for the message when it fails. */
+/** How much of a server's standard error is kept for the message when it fails. */
 const LAST_WORDS_CHARS = 8_192;
 
 export interface Binary {
@@ -24,7 +27,7 @@ const candidates: readonly Binary[] = [
   },
 ];
 
-/** Those that exist; the others are named once. */
+/** Returns the servers that exist, and reports the missing ones once. */
 export function availableServers(): readonly Binary[] {
   const missing = candidates.filter(({ path }) => !existsSync(path));
   for (const { name, path } of missing)
@@ -32,7 +35,7 @@ export function availableServers(): readonly Binary[] {
   return candidates.filter(({ path }) => existsSync(path));
 }
 
-/** One member with fresh data on free ports, which stay its own when it is started again. */
+/** One member with fresh data on free ports, which it keeps across restarts. */
 export class TestServer implements AsyncDisposable {
   readonly endpoint: string;
   readonly port: number;
@@ -60,7 +63,7 @@ export class TestServer implements AsyncDisposable {
     this.endpoint = `127.0.0.1:${port}`;
   }
 
-  /** Starts, again after `kill`, with the same data and on the same ports. */
+  /** Starts the server. After `kill`, it restarts with the same data and ports. */
   async start(): Promise<void> {
     const client = `http://127.0.0.1:${this.port}`;
     const peer = `http://127.0.0.1:${this.#peerPort}`;
@@ -86,7 +89,7 @@ export class TestServer implements AsyncDisposable {
 
   async #ready(url: string, child: ChildProcess): Promise<void> {
     for (let attempt = 0; attempt < 400; attempt++) {
-      // Whoever answers at the port is somebody else then.
+      // If the process has exited, any response on its port comes from another program.
       if (hasEnded(child)) throw this.#ended(child);
       try {
         const answer = await fetch(`${url}/health`);
@@ -103,7 +106,7 @@ export class TestServer implements AsyncDisposable {
     this.#process?.kill(signal);
   }
 
-  /** As a crash: without a goodbye. Throws if the process had ended of itself, with what it said last. */
+  /** Kills the server, as a crash would. Throws with its last output if the process had already exited. */
   async kill(): Promise<void> {
     const child = this.#process;
     if (child === undefined) return;

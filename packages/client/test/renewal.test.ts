@@ -1,6 +1,6 @@
 /**
- * Goal: certificates are renewed on disk while a program runs, and it goes on, also where the authorities follow too late. Method: a server in this process that
- * is replaced at its port by one with another certificate.
+ * Goal: a program keeps working while its certificates are renewed on disk, even if the CA file is updated late.
+ * Method: replace a server in this process, on the same port, by one with another certificate.
  */
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -57,7 +57,7 @@ test.each([
   await expect(limited).rejects.toMatchObject({ code: 'deadline', reason: untrusted });
   const leader = client.election('e').observe().next();
 
-  // Half of a renewal: what was read before stays in use.
+  // In the middle of a renewal the file is missing, and its previous contents stay in use.
   renameSync(caFile, `${caFile}.old`);
   await expect(client.kv.put('k', 'v')).rejects.toMatchObject({ code: untrusted });
   writeFileSync(caFile, after.cert);

@@ -1,6 +1,6 @@
 /**
- * Goal: many watches of a client need a few streams, and none notices the others. Method: each server that is there, a client that counts its streams, and a
- * server of the test that speaks as old ones do.
+ * Goal: many watches of a client share a few streams without affecting each other. Method: count the client's streams
+ * against each available server, and against a fake server that behaves like old ones.
  */
 import { WatchResponse, watchService } from '@kv/proto/watch';
 import { describe, expect, test } from 'vitest';
@@ -70,7 +70,7 @@ describe.skipIf(servers.length === 0).each(servers)('on $name', (binary) => {
     expect((await quick.next()).value).toMatchObject({ revision });
     const keys: string[] = [];
     for await (const { events } of slow) {
-      // The new stream has begun, and with it what follows is promised.
+      // The new stream has started, so a compaction must no longer lose the remaining events.
       if (keys.length < 10 && keys.length + events.length >= 10) await client.kv.compact(revision);
       keys.push(...events.map((event) => event.kv.keyText()));
       if (keys.at(-1) === 'end') break;

@@ -1,6 +1,6 @@
 /**
- * Goal: who is trusted over TLS, and what is said when nobody is: each reason has a code of its own and a remedy, on both
- * transports. Method: servers in this process with certificates that are wrong in one way each. Needs openssl.
+ * Goal: TLS trusts the right certificates, and each kind of failure has its own code and a remedy, on both transports.
+ * Method: servers in this process with certificates that are each wrong in one way. Needs openssl.
  */
 import { ServerCredentials } from '@grpc/grpc-js';
 import { PutRequest, PutResponse, kvService } from '@kv/proto/kv';
@@ -32,7 +32,7 @@ function secureServer({ key, cert }: Pair, clients?: Pair): Promise<FakeServer> 
   return fakeServer({ [kvService.put.path]: () => answer }, {}, credentials);
 }
 
-/** Puts once, within a time that a wrong certificate must not need. */
+/** Puts once, with a time limit so long that a wrong certificate must be reported before it. */
 async function put(options: ClientOptions): Promise<void> {
   await using client = await RawClient.open({ timeoutMs: 20_000, ...options });
   await client.call(kvService.put, request);

@@ -1,4 +1,4 @@
-/** The contract of transports (src/transport/port.ts), kept by both of ours. */
+/** Goal: both of our transports keep the contract of the `Transport` interface. */
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { refusingAddresses } from '@kv/rpc/testing';
@@ -214,7 +214,7 @@ describe.each([
         socket.pause();
       });
     });
-    // Those of the tests before are on their way out.
+    // The connections of earlier tests are still closing.
     await expect.poll(tcpHandles).toBe(0);
     const channel = await open(transport, fake.endpoint);
     const calls = Array.from({ length: 8 }, () =>
@@ -224,7 +224,7 @@ describe.each([
     await new Promise((resolve) => setImmediate(resolve));
     channel.close();
     await ended;
-    // The server's end stays until it looks.
+    // The server's end stays open until it notices.
     await expect.poll(tcpHandles).toBe(1);
   });
 

@@ -1,4 +1,4 @@
-/** A server and a client of it for the tests of one `describe`: there before the first, gone after the last. */
+/** Starts a server and a client before the first test of a `describe`, and stops them after the last. */
 import { afterAll, beforeAll } from 'vitest';
 import { Client } from '../src/client.js';
 import { wireTransport } from '@kv/rpc/client';

@@ -1,4 +1,5 @@
-// A store that a crash has left half made is none. Method: the folder as it is in the middle, then both ways to go on.
+// Goal: a store whose creation was interrupted by a crash counts as no store. Method: build the folder as it is
+// halfway, and continue in both ways.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

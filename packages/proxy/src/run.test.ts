@@ -1,4 +1,7 @@
-/** Goal: `etcd gateway` finds its endpoints and refuses what makes no sense, in etcd's words. Method: the command without a process. */
+/**
+ * Goal: `etcd gateway` finds its endpoints, and refuses invalid ones with etcd's messages. Method: run the command
+ * without a process.
+ */
 import { describe, expect, it } from 'vitest';
 import { discover, type SrvRecord } from './discovery.js';
 import { runProxy } from './run.js';

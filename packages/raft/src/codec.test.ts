@@ -1,4 +1,4 @@
-/** Bytes as etcd-io/raft v3.7 writes them, and everything that is not such bytes. */
+/** Goal: the codec writes the same bytes as etcd-io/raft v3.7, and rejects malformed input. */
 import { readFileSync } from 'node:fs';
 import { WireError } from '@kv/wire';
 import { disagreements, verdictsOf } from '@kv/wire/testing';
@@ -180,7 +180,7 @@ describe('bytes are read where Go reads them, and refused where Go refuses them'
   const verdicts = ['../../wire/testdata/verdicts.txt', '../../../proto/testdata/mutants.txt']
     .map((path) => readFileSync(new URL(path, import.meta.url), 'utf8'))
     .join('\n');
-  /** Protobuf, but no message between members: a counter above 2^53 - 1, an unknown type. */
+  /** Valid protobuf that is not a valid message, such as a counter above 2^53 - 1 or an unknown type. */
   const hasNoMeaning = (error: unknown): boolean =>
     error instanceof RaftError &&
     !(error.cause instanceof WireError && error.cause.code === 'malformed');

@@ -1,4 +1,4 @@
-/** What no correct member sends is a typed error and changes nothing. */
+/** Goal: a message that no correct member would send causes a typed error, and changes nothing. */
 import { describe, expect, it } from 'vitest';
 import { confOf, entryOf, id, TestCluster, TestMember } from '../test/support/cluster.js';
 import type { RaftErrorCode } from './errors.js';

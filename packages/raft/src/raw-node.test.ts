@@ -513,7 +513,7 @@ describe('asynchronous storage writes', () => {
     };
     finish(works[0]);
     finish(works[1]);
-    // Storage has b now, and will have a: to the node it is a all the time.
+    // Storage has b now and will have a again, whereas the node has seen a throughout.
     const probe = { index: toIndex(1), logTerm: toTerm(1), commit: toIndex(0), entries: [] };
     node.step({ type: 'MsgApp', from: id(2), to: id(1), term: toTerm(3), ...probe });
     expect(node.ready().storageAppend?.responses).toMatchObject([

@@ -5,7 +5,10 @@
 import { describe, expect, it } from 'vitest';
 import { simulate } from '../src/testing/simulation/simulation.js';
 
-/** Another stretch of seeds in each run of CI would find more, and fail for reasons that are not in the change. */
+/**
+ * The seeds are fixed. Different ones in each CI run would find more, but would fail for reasons unrelated to the
+ * change.
+ */
 const FIRST_SEED = 1;
 const SEEDS = 200;
 const ROUNDS = 400;

@@ -1,4 +1,7 @@
-/** Goal: a cluster that serves a thousand tests does not grow by their clients. Method: a clock that counts who may want time to pass. */
+/**
+ * Goal: a cluster that serves a thousand tests does not accumulate their clients. Method: a clock that counts its
+ * drivers.
+ */
 import { expect, test } from 'vitest';
 import { VirtualClock } from './clock/virtual-clock.js';
 import { ClusterClients } from './cluster-clients.js';

@@ -1,4 +1,7 @@
-/** Goal: grpc-js at both ends keeps what our transports promise of calls. Method: the suite for any two ends; this package alone knows the client's and the server's. */
+/**
+ * Goal: grpc-js at both ends keeps the call contract of our transports. Method: run that contract here, because only
+ * this package depends on both the client and the server.
+ */
 import { grpcJsTransport } from '@kv/client/grpc-js';
 import type { MethodObserver } from '@kv/rpc';
 import { callContract, selfSigned } from '@kv/rpc/testing';

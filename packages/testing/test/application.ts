@@ -1,4 +1,4 @@
-/** What an application does all day with the client, in loops that may only end with it, and what it says of its own state. */
+/** A typical application: loops that use the client until it closes, and a report of which of them do not work. */
 import type { Cache, Client } from '@kv/client';
 
 const later = (signal: AbortSignal): Promise<unknown> =>
@@ -47,7 +47,7 @@ export class Application {
       const lock = await this.client.lock('shop/lock', { ttlSeconds: this.#ttlSeconds });
       await lock.put('shop/till', `${lock.token} ${this.name}`).then(
         ({ revision }) => (this.#lockedAt = revision),
-        () => undefined, // Lost meanwhile, or nobody answers.
+        () => undefined, // The lock was lost meanwhile, or the store does not respond.
       );
       await this.client.raw.pause(1_000);
       await lock.release();
@@ -70,7 +70,7 @@ export class Application {
 
   async #work(): Promise<void> {
     for await (const job of this.client.queue('work').consume({ ttlSeconds: this.#ttlSeconds }))
-      await job.done().catch(() => undefined); // It comes back.
+      await job.done().catch(() => undefined); // The job returns to the queue.
   }
 
   async #listen(): Promise<void> {
@@ -98,7 +98,8 @@ export class Application {
   }
 
   /**
-   * What does not work, among so many applications. It gives each loop something to do, and until that is done, further calls ask for the same.
+   * Returns what does not work, given the number of applications. It gives each loop a task, and later calls check the
+   * same tasks until they are done.
    */
   async complaints(applicationCount: number): Promise<readonly string[]> {
     const { revision, published } = (this.#asked ??= await this.#ask());
@@ -124,7 +125,8 @@ export class Application {
 }
 
 /**
- * Writes under the lock by somebody who did not hold it at that revision, in the whole history. The holder is who stands in the line for longest.
+ * Returns the writes in the whole history that were made under the lock by a client that did not hold it at that
+ * revision. The holder is the client that has been in the wait queue longest.
  */
 export async function lockViolations(client: Client): Promise<readonly string[]> {
   const { revision: last } = await client.kv.put('shop/end', '');

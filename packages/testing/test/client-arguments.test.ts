@@ -1,4 +1,7 @@
-/** Goal: the slips of a JavaScript caller are refused before they change anything. Method: calls that no compiler has checked, on a test cluster. */
+/**
+ * Goal: the mistakes of a JavaScript caller are refused before they change anything. Method: calls that no compiler has
+ * checked, on a test cluster.
+ */
 import { inspect } from 'node:util';
 import { Client, del, find, fromKey, json, prefix, put, range, when } from '@kv/client';
 import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest';

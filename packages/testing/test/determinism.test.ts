@@ -1,6 +1,6 @@
 /**
- * Goal: the same seed and the same steps give the same run. Method: a story with crashes and elections, told twice, in this process; what
- * clients and members say is compared word by word.
+ * Goal: the same seed and the same steps give the same run. Method: run one scenario with crashes and elections twice
+ * in this process, and compare everything that clients and members report.
  */
 import { expect, test } from 'vitest';
 import { createTestCluster } from '../src/index.js';

@@ -64,7 +64,7 @@ test.each(['lost', 'torn', 'kept'] as const)(
     const client = await cluster.client();
     for (let round = 0; round < 5; round++) {
       for (let n = 0; n < 20; n++) await client.kv.put(`key/${round}/${n}`, `${n}`);
-      // Under way when the power fails: whether they happen is not known, and does not matter.
+      // These writes are in flight when the power fails, and may or may not be applied.
       const underWay = Array.from({ length: 10 }, (_unused, n) =>
         client.kv.put(`maybe/${round}/${n}`, 'x').catch(() => undefined),
       );

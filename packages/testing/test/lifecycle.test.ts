@@ -1,6 +1,6 @@
 /**
- * Goal: a cluster costs little and leaves nothing. Method: 1000 times open, write, close; then memory, handles and the process itself are
- * looked at. Times are printed, and bounded where the bound is a promise of the README.
+ * Goal: a cluster is cheap and leaks nothing. Method: open, write and close 1,000 times, and then check memory, handles
+ * and that the process exits. Times are printed, and are bounded where the README promises a bound.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -41,7 +41,7 @@ describe('in a process of its own', () => {
     `)) as { readonly sizes: readonly number[]; readonly resources: readonly string[] };
       const [, early = 0] = seen.sizes;
       const last = seen.sizes.at(-1) ?? Infinity;
-      // A cluster that stayed would be 200 KiB, 160 MiB by then.
+      // Each leaked cluster would hold 200 KiB, which would add up to 160 MiB.
       expect(last - early).toBeLessThan(2 * 1024 * 1024);
       expect(seen.resources.filter((name) => !/^(Pipe|TTY)/.test(name))).toEqual([]);
     },
@@ -84,7 +84,7 @@ describe('in a process of its own', () => {
       process.stdout.write(JSON.stringify(times));
     `)) as Readonly<Record<'start1' | 'start3' | 'tenMinutes', readonly number[]>>;
     process.stdout.write(`test cluster, ms: ${JSON.stringify(seen)}\n`);
-    // Processor time, and the best of ten: what others do on this machine is no property of the cluster.
+    // This takes the best CPU time of ten, so that other load on the machine does not count.
     expect(Math.min(...seen.start1)).toBeLessThan(50);
     expect(Math.min(...seen.start3)).toBeLessThan(50);
     expect(Math.min(...seen.tenMinutes)).toBeLessThan(50);

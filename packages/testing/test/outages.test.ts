@@ -1,4 +1,7 @@
-/** Goal: what runs on the client outlives outages without a restart. Method: minutes of `outages.ts`, which lives through hours when it is run by itself. */
+/**
+ * Goal: the recipes survive outages without a restart. Method: a few minutes of `outages.ts`, which simulates hours
+ * when it is run by itself.
+ */
 import { expect, test } from 'vitest';
 import { createTestCluster } from '../src/index.js';
 import { lockViolations } from './application.js';

@@ -1,8 +1,9 @@
 /**
- * Two hours of an application's life in virtual time: outages of 1 to 120 s, frozen processes and silent members, and at the end everything that runs on the
- * client works without a restart.
+ * Simulates two hours of an application in virtual time, with outages of 1 to 120 s, frozen processes and silent
+ * members. At the end, everything that runs on the client must work without a restart.
  *
- * `node test/outages.ts [SEED] [MINUTES]`, by default seed 1 and 120 minutes; prints what happened and ends with 1 where something does not work.
+ * Run it as `node test/outages.ts [SEED] [MINUTES]`, by default with seed 1 and 120 minutes. It prints what happened,
+ * and exits with 1 if something does not work.
  */
 import { pathToFileURL } from 'node:url';
 import { createTestCluster, type TestCluster } from '../dist/index.js';
@@ -19,7 +20,7 @@ export function seeded(seed: number): () => number {
   };
 }
 
-/** One trouble, and its end. */
+/** Injects one fault, and ends it. */
 async function trouble(
   cluster: TestCluster,
   applications: readonly Application[],

@@ -12,7 +12,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 
 const run = promisify(execFile);
 const packageDir = join(dirname(fileURLToPath(import.meta.url)), '..');
-// Inside of the package, so that its own name leads to it; by another ending than that of its tests.
+// The folder is inside the package, so that the package's name resolves. Its files have another extension than the
+// package's tests.
 const folder = join(packageDir, 'test-results', 'readme');
 const require = createRequire(import.meta.url);
 

@@ -1,4 +1,4 @@
-/** Goal: state is kept and put back exactly. Method: what clients see after each step. */
+/** Goal: a snapshot restores the state exactly. Method: check what clients see after each step. */
 import { expect, test } from 'vitest';
 import { createTestCluster } from '../src/index.js';
 

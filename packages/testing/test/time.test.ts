@@ -1,4 +1,7 @@
-/** Goal: ten minutes pass in milliseconds, and leases end as they do in ten real ones. Method: one client, and the clock. */
+/**
+ * Goal: ten virtual minutes take milliseconds, and leases expire as they would in ten real ones. Method: one client,
+ * and the clock.
+ */
 import { expect, test } from 'vitest';
 import { createTestCluster } from '../src/index.js';
 

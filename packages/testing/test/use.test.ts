@@ -1,4 +1,4 @@
-/** Goal: what is done wrong is said at once, with what to do about it. Method: each mistake, by its code. */
+/** Goal: each misuse is reported at once, with a remedy. Method: make each mistake, and check its code. */
 import { expect, test } from 'vitest';
 import { Client } from '@kv/client';
 import {

@@ -1,6 +1,6 @@
 /**
- * What watchers cost, in processor time: `pnpm bench`, after `pnpm build`. Matching, queues, encoding and taking; the history is an array.
- * Not measured: headers, sockets, flow control, and reading history from a disk.
+ * Measures the CPU time of watchers: run `pnpm bench` after `pnpm build`. It covers matching, queueing, encoding and
+ * taking, with the history in an array. It excludes headers, sockets, flow control and reading history from a disk.
  */
 import type { Key, Revision, StoreEvent } from '@kv/mvcc/model';
 import { AUTO_WATCH_ID, WatchHub } from '@kv/watch';

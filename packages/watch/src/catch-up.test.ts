@@ -251,7 +251,7 @@ describe('a read that fails', () => {
     const hub = hubOver(store);
     const streams = [open(hub), open(hub), open(hub)];
     for (const [i, stream] of streams.entries()) stream.create({ ...from(0), prevKv: i === 1 });
-    // One has nothing waiting, so no take would bring its watcher back: it is queued at once.
+    // One stream has no waiting response, so no `take` would unpark its watcher. That watcher is queued at once.
     for (const stream of streams.slice(1)) takeRevisions(stream);
     const previous = store.previous.bind(store);
     store.previous = () => {

@@ -172,7 +172,7 @@ class World {
     if (this.catchUpWanted) this.catchUpWanted = this.hub.runCatchUp();
   }
 
-  /** Only does what it was told to: a lost signal would leave somebody waiting. */
+  /** Does only the work that the hub has signalled, so a lost signal leaves a watcher waiting. */
   settle(): void {
     this.notify();
     for (let round = 0; this.catchUpWanted || this.clients.some((one) => one.isReady); round++) {
@@ -182,7 +182,7 @@ class World {
     }
   }
 
-  /** Reliable to the end: nobody waits for anything any more. */
+  /** Checks that every watcher has received all its events. */
   checkComplete(): void {
     for (const one of this.clients)
       for (const watched of one.watched.values()) {

@@ -1,6 +1,7 @@
 /**
- * A client that believes nothing: it holds each response against the whole past, by etcd's names for the promises
- * (tests/robustness/validate/watch.go): ordered, unique, reliable, atomic, resumable, bookmarkable, filterable, prev-kv.
+ * A client that checks each response against the whole history. It uses etcd's names for the guarantees
+ * (tests/robustness/validate/watch.go): ordered, unique, reliable, atomic, resumable, bookmarkable, filterable and
+ * prev-kv.
  */
 import type { StoreEvent } from '@kv/mvcc/model';
 import { expect } from 'vitest';
@@ -50,7 +51,7 @@ export class Watched {
     const last = this.received.at(-1)?.kv.modRevision ?? 0;
     expect(revision, 'the header is not behind the events').toBeGreaterThanOrEqual(last);
     const upToHere = this.expected(store, last);
-    // Ordered, unique, reliable, filterable: exactly the beginning of what concerns it.
+    // Ordered, unique, reliable and filterable: the received events are exactly a prefix of the expected ones.
     expect(this.received).toEqual(upToHere.slice(0, this.received.length));
     // Atomic: whole revisions, unless more fragments are announced.
     if (!fragment) expect(this.received).toHaveLength(upToHere.length);
@@ -72,7 +73,7 @@ export class Watched {
     }
   }
 
-  /** Bookmarkable: everything up to the revision was received before; nothing below the start is said. */
+  /** Bookmarkable: all events up to the revision were received before, and no revision below the start is reported. */
   onProgress(revision: number, store: TestStore): void {
     expect(this.#fragmentOpen).toBe(false);
     expect(this.received).toEqual(this.expected(store, revision));
@@ -87,7 +88,7 @@ export class Watched {
   }
 }
 
-/** One stream, its watchers, and an owner that takes only when it was told to. */
+/** One stream and its watchers, with an owner that takes responses only when it has been signalled. */
 export class Client {
   readonly watched = new Map<bigint, Watched>();
   readonly gone: Watched[] = [];
@@ -135,7 +136,7 @@ export class Client {
     }
   }
 
-  /** Loses the connection and goes on from what it knows: resumable. */
+  /** Resumable: drops the connection, and resumes from what the client knows. */
   reconnect(): void {
     this.#stream.close();
     const before = [...this.watched.values()];

@@ -1,4 +1,4 @@
-/** A store of arrays: the whole past, its compaction, and the port through which watchers read it. */
+/** A store made of arrays, with its whole history, compaction, and the port through which watchers read it. */
 import type { Key, Revision, StoreEvent, StoredKeyValue } from '@kv/mvcc/model';
 import type { HistoryBatch, HistoryReader, HistoryRequest } from '../src/history-reader.js';
 import { intervalOf } from '../src/interval.js';
@@ -16,7 +16,7 @@ export class TestStore implements HistoryReader {
   compactRevision: Revision = rev(0);
   /** Events by revision; never forgotten here, so that tests can look up what was compacted. */
   readonly ledger: (readonly StoreEvent[])[] = [];
-  /** What watchers asked of the past. */
+  /** The reads of history that watchers have made. */
   reads: HistoryRequest[] = [];
   /** Makes the next read fail. */
   failure: Error | undefined;

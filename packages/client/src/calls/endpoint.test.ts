@@ -1,4 +1,4 @@
-/** Endpoints, options and data of the wrong kind are named before anything is sent. */
+/** Goal: invalid endpoints, options and data are refused before anything is sent, with an error that names them. */
 import { describe, expect, test } from 'vitest';
 import {
   bytesOf,

@@ -1,4 +1,7 @@
-/** The pool: turns, endpoints that are passed over, other endpoints, and reasons why there is none. By a clock that the test moves. */
+/**
+ * Tests the pool on a manual clock: round robin, skipping of unhealthy endpoints, changes of endpoints, and the reasons
+ * for having no connection.
+ */
 import { ConnectionError, type Channel, type ChannelOptions, type Endpoint } from '@kv/rpc/client';
 import { describe, expect, test } from 'vitest';
 import { parseEndpoint } from './endpoint.js';

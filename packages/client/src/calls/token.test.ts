@@ -1,4 +1,7 @@
-/** One token serves all calls, and is replaced before it ends where it says when. By a clock and a server that the test moves. */
+/**
+ * Goal: one token serves all calls, and is renewed before its expiry if it has one. Method: the test controls the clock
+ * and the server.
+ */
 import { expect, test } from 'vitest';
 import type { Clock } from './clock.js';
 import { TokenSource } from './token.js';
@@ -27,7 +30,7 @@ function jwt(claims: object): string {
   return `${part({ alg: 'RS256' })}.${part(claims)}.signature`;
 }
 
-/** Answers with the tokens in order, each when the test says so. */
+/** Responds to each login when the test tells it to. */
 class Server {
   readonly waiting: ((answer: string | Error) => void)[] = [];
 
@@ -95,7 +98,7 @@ test('a token that says when it ends is renewed before, and calls go on with it 
   await server.answer(next);
   expect(tokens.current()).toBe(next);
 
-  // Nobody called before the end: the next call waits for a new one.
+  // No call came before the expiry, so the next call waits for a new token.
   clock.nowMs = 121_000;
   const late = tokens.current();
   expect(late).toBeInstanceOf(Promise);

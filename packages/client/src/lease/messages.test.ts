@@ -1,4 +1,7 @@
-/** Renewals while connections break and certificates are renewed. Method: streams that the test answers or refuses in turn, on a clock that stands. */
+/**
+ * Goal: lease renewals survive broken connections and certificate renewals. Method: scripted streams, on a clock that
+ * stands still.
+ */
 import { expect, test, vi } from 'vitest';
 import { KvError } from '../calls/errors.js';
 import type { StreamClient } from '../calls/raw.js';
@@ -18,7 +21,7 @@ const stream = {
   },
 };
 
-/** Lost before any answer. */
+/** The connection is lost before any response. */
 const broken = {
   ...stream,
   async *[Symbol.asyncIterator]() {

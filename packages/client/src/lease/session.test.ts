@@ -1,4 +1,7 @@
-/** Leases that keep themselves alive, by a clock that the test moves: the loss is told before the server's end, never after (H-L rows). */
+/**
+ * Goal: a lease session reports its loss before the server expires the lease, never after. Method: the test controls
+ * the clock.
+ */
 import { LeaseGrantResponse, LeaseKeepAliveResponse, leaseService } from '@kv/proto/lease';
 import {
   RpcCode,
@@ -12,7 +15,7 @@ import { expect, test } from 'vitest';
 import type { Clock } from '../calls/clock.js';
 import { Client } from '../client.js';
 
-/** Time that passes when told to. */
+/** A clock that advances only when the test says so. */
 class ManualClock implements Clock {
   nowMs = 0;
   readonly #timers = new Set<{ readonly atMs: number; readonly run: () => void }>();
@@ -52,7 +55,7 @@ class ManualClock implements Clock {
 class FakeMember implements Transport {
   isUp = true;
   renewals = 0;
-  /** With which it answers renewals instead. */
+  /** If set, renewals fail with this error. */
   refusal: StatusError | undefined;
   refusals = 0;
 
@@ -161,7 +164,7 @@ test('a process that was stopped over the end knows at the first look, before an
   expect(() => {
     session.assertAlive();
   }).toThrow('could not be renewed');
-  // A renewal that succeeds later does not bring back what somebody has seen to be lost.
+  // A renewal that succeeds later does not revive a lease that the application has seen as lost.
   await clock.advance(1_000);
   expect(session.isAlive).toBe(false);
   await client.close();

@@ -1,4 +1,7 @@
-/** A store for tests of the cache: its whole history in memory, feeds that the test cuts, compaction, members that lag. */
+/**
+ * An in-memory store with its whole history, for tests of the cache. The test can cut its feeds, compact it, and
+ * simulate members that lag.
+ */
 import { KeyValue as WireKeyValue } from '@kv/proto/kv';
 import {
   bytes,
@@ -20,7 +23,7 @@ export class ModelStore implements CacheSource<Uint8Array> {
   readonly #feeds = new Set<ModelFeed>();
   /** How often the whole range was listed. */
   listings = 0;
-  /** Told to the next call of `list`, then forgotten. */
+  /** If set, the next call of `list` fails with this error. */
   nextListError: Error | undefined;
 
   get revision(): number {
@@ -87,7 +90,10 @@ export class ModelStore implements CacheSource<Uint8Array> {
     return Promise.resolve(this.revision);
   }
 
-  /** What a feed sends next; several revisions in one batch, under the newest revision as members that catch up do. */
+  /**
+   * Returns the next batch of a feed. Like a member that is catching up, it sends several revisions in one batch, with
+   * its newest revision in the header.
+   */
   batchFrom(revision: number, revisionsMax: number): WatchBatch | undefined {
     if (revision <= this.#compacted) {
       throw new KvError('compacted', 'gone', { outcome: 'definite', grpcCode: 11 });

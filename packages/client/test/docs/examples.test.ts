@@ -12,7 +12,7 @@ import { availableServers, TestServer } from '../reference.js';
 import { at, packageDir, readExamples } from './examples.js';
 
 const run = promisify(execFile);
-// Inside of the package, where its name leads to what was built.
+// The folder is inside the package, so that the package's name resolves to its build.
 const folder = join(packageDir, 'test-results', `examples-${process.pid}`);
 
 const options: ts.CompilerOptions = {
@@ -63,7 +63,7 @@ describe.each(availableServers())('examples, on $name', (binary) => {
 
   test.each(examples)('$name prints what it says, and ends', async ({ name, prints }) => {
     const { stdout, stderr } = await run(process.execPath, [pathOf(name, 'mjs')], {
-      // Idle connections are kept for longer: the program must end because nothing is left.
+      // Idle connections last longer than this, so the program exits in time only if it has closed everything.
       timeout: 60_000,
     });
     expect(stderr).toBe('');

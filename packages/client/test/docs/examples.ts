@@ -1,11 +1,14 @@
-/** The examples of the documents: each block of TypeScript, and what it prints by the block of text that follows it. */
+/**
+ * Extracts the examples from the documents: each TypeScript block, and its expected output from the text block after
+ * it.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 export const packageDir: string = fileURLToPath(new URL('../../', import.meta.url));
 
 export interface Example {
-  /** Of the document, and the example's place in it: `README-1`. */
+  /** The name of the document and the number of the example, such as `README-1`. */
   readonly name: string;
   readonly code: string;
   readonly prints: string | undefined;

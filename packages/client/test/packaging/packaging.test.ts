@@ -1,6 +1,7 @@
 /**
- * Goal: a stranger's empty folder can use what is published. Method: the packed tarball is installed by npm beside Node 22.12, the oldest that is
- * promised, and the documents' examples run there as modules and by `require`; their types are checked by the last TypeScript releases.
+ * Goal: a new, empty project can use the published package. Method: the packed tarball is installed by npm beside Node
+ * 22.12, the oldest that is promised, and the documents' examples run there as modules and by `require`; their types
+ * are checked by the last TypeScript releases.
  *
  * Needs the package registry and some 30 s: `KV_PACKAGING=1`.
  */
@@ -28,7 +29,7 @@ async function run(command: string, words: readonly string[], cwd: string): Prom
   return stdout;
 }
 
-/** An example as the program of somebody who has no modules. */
+/** Rewrites an example as a CommonJS program. */
 function required(code: string): string {
   const imports = /^import (\{[^}]*\}) from ('[^']*');$/gm;
   const wanted = [...code.matchAll(imports)].map(
@@ -118,7 +119,7 @@ describe.runIf(process.env['KV_PACKAGING'] === '1')(
         path,
         `console.log(${entries.map((entry) => `typeof require('${entry}')`).join()})`,
       );
-      // Yarn 4 makes no `node_modules`: programs run below it.
+      // Yarn 4 creates no `node_modules`, so programs must be run through it.
       const through = isRunner ? [manager, 'node'] : [];
       const printed = await run(process.execPath, [...through, path], dir);
       expect(printed.trim()).toBe(entries.map(() => 'object').join(' '));

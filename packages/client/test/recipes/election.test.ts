@@ -1,6 +1,6 @@
 /**
- * Goal: one leader at a time, whom everybody can follow, together with `etcdctl elect`. Method: candidates and observers on the real etcd
- * and ours.
+ * Goal: an election has one leader at a time, whom every client can observe, also together with `etcdctl elect`.
+ * Method: candidates and observers on etcd and on our server.
  */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';

@@ -1,6 +1,7 @@
 /**
- * Goal: our recipes and those of etcd's Go client take part in one another: locks, elections, service discovery, barriers. Method: the program in
- * `go/`, driven line by line, against each server that is there. Its Go toolchain and modules make it slow to prepare: with KV_CLIENTS=1 only.
+ * Goal: our locks, elections, service discovery and barriers interoperate with those of etcd's Go client. Method: drive
+ * the program in `go/` line by line against each available server. It needs the Go toolchain and is slow to build, so
+ * it runs only with KV_CLIENTS=1.
  */
 import {
   execFile,
@@ -22,7 +23,7 @@ import { withServer } from '../with-server.js';
 
 const sources = fileURLToPath(new URL('go', import.meta.url));
 
-/** The Go program: commands in, one line each out. */
+/** The Go program, which reads commands and prints one line for each. */
 class GoRecipes implements AsyncDisposable {
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #lines: AsyncIterator<string>;
@@ -44,7 +45,7 @@ class GoRecipes implements AsyncDisposable {
     return result.done === true ? '(end)' : result.value;
   }
 
-  /** What comes back, without the command. */
+  /** Sends a command, and returns its response without the echoed command. */
   async do(command: string): Promise<string> {
     this.#child.stdin.write(`${command}\n`);
     const line = await this.#line();

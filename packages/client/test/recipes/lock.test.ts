@@ -16,7 +16,7 @@ import { withServer } from '../with-server.js';
 
 const etcdctl = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcdctl');
 
-/** A clock that can stand still: timers that are due meanwhile never come, as in a process that sleeps. */
+/** A clock that can be paused. Timers that fall due meanwhile never fire, as in a suspended process. */
 class PausableClock implements Clock {
   isPaused = false;
   #lag = 0;
@@ -27,7 +27,7 @@ class PausableClock implements Clock {
     this.#pausedAt = performance.now();
   }
 
-  /** It finds that time has passed; its timers have not run yet. */
+  /** Lets the process see that time has passed, before any of its timers has run. */
   wake(): void {
     this.#pausedAt = performance.now();
   }

@@ -1,4 +1,7 @@
-/** What is held or registered, while the store fails now and then. Method: a store of the test that answers each call as it is told. */
+/**
+ * Goal: locks and registrations survive intermittent failures of the store. Method: a fake store with scripted
+ * responses.
+ */
 import { expect, test } from 'vitest';
 import { acquireLock, Held, KvError, Service, type RecipeClient } from '../../src/index.js';
 
@@ -8,7 +11,7 @@ const broken = (): KvError =>
 const refused = (): KvError =>
   new KvError('permissionDenied', 'etcdserver: permission denied', { outcome: 'definite' });
 
-/** Answers in turn; an error is what the call rejects with. The last one stays. */
+/** Scripted responses, in order. An error rejects the call, and the last response repeats. */
 class Answers {
   readonly #answers: readonly unknown[];
   calls = 0;
@@ -38,7 +41,7 @@ interface Store {
   readonly get?: Answers;
   readonly transact?: Answers;
   readonly put?: Answers;
-  /** The key is deleted as soon as somebody watches it. */
+  /** If true, the key is deleted as soon as it is watched. */
   readonly isStolen?: boolean;
   readonly leases?: FakeLease[];
 }
@@ -64,7 +67,7 @@ function clientOf(store: Store): RecipeClient {
       return Promise.resolve(session);
     },
   };
-  // Pauses are over in the next turn.
+  // Every delay ends in the next event-loop iteration.
   const clock = {
     monotonicMs: () => 0,
     after: (_delayMs: number, callback: () => void) => {
@@ -134,7 +137,7 @@ test('who begins to listen in the moment in which the loss is found out hears of
 test('who waits takes a new lease and a new place when an outage has outlasted them', async () => {
   const leases: FakeLease[] = [];
   const place = { succeeded: true, revision: 5, results: [] };
-  // Somebody is ahead for as long as the first lease lives.
+  // Another caller is ahead for as long as the first lease lives.
   const key = new TextEncoder().encode('jobs/7');
   const own = { key, keyText: () => 'jobs/7', lease: 7n, createRevision: 5 };
   const ahead = { kvs: [own, { key, lease: 8n }], revision: 6 };

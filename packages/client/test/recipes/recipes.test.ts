@@ -243,7 +243,7 @@ describe.each(availableServers())('recipes, on $name', (binary) => {
         return seen;
       };
       expect(await take(2)).toEqual(['1', '2']);
-      // The second was never said to be handled: the next message was not asked for.
+      // The second message does not count as handled, because the next one was never requested.
       expect(await take(3)).toEqual(['2', '3', '4']);
     });
 

@@ -1,4 +1,7 @@
-/** Goal: a service that is told to end closes its client, and all that runs on it ends in peace. Method: every endless loop, with the client closed under it. */
+/**
+ * Goal: when a service closes its client, everything that runs on it ends without an error. Method: close the client
+ * under each kind of endless loop.
+ */
 import { beforeAll, describe, expect, test } from 'vitest';
 import { Client } from '../../src/index.js';
 import { availableServers, type TestServer } from '../reference.js';
@@ -48,7 +51,7 @@ if (binary !== undefined)
       const registration = await client
         .service('svc')
         .register({ address: 'h:1', ttlSeconds: 600 });
-      // Released, but nobody waits for the answer.
+      // The lock is released without awaiting the result.
       const hasty = await client.lock('hasty', { ttlSeconds: 600 });
       void hasty.release();
       await client.close();

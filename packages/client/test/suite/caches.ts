@@ -23,7 +23,7 @@ export function cachesSuite(context: SuiteContext): void {
   describe('caches', () => {
     test('equals the store at its revision, whatever is cut or compacted', async () => {
       await using client = await open(context);
-      // Cut by the test alone: the seed draws nothing.
+      // Only the test cuts connections; the proxy injects no random faults.
       await using proxy = await FaultyProxy.open(context.endpoint(), 1);
       await using cut = await open(context, { endpoints: [proxy.endpoint] });
       await using cache = cut.cache(prefix('cached/'));
@@ -63,7 +63,7 @@ export function cachesSuite(context: SuiteContext): void {
       const { revision } = await kv.put('config', { port: 2 });
       await cache.waitFor(revision);
       expect(cache.get('config')?.value.port).toBe(2);
-      // Revisions of other keys are reached too: the cache asks how far it is.
+      // The cache also reaches revisions of other keys, because it requests a progress notification.
       const { revision: elsewhere } = await client.kv.put('elsewhere', '');
       await cache.waitFor(elsewhere);
       expect(await cache.sync()).toBeGreaterThanOrEqual(elsewhere);

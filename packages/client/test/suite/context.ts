@@ -1,4 +1,7 @@
-/** What every part of the suite gets: one server, and clients to it whose keys nobody else uses. The suites also run in a browser (`../browser`), so all but `maintenance.ts` use nothing of Node. */
+/**
+ * What every part of the suite gets: one server, and clients with namespaces of their own. The suites also run in a
+ * browser (`../browser`), so only `maintenance.ts` may use Node's modules.
+ */
 import { Client } from '../../src/client.js';
 import type { KvClient } from '../../src/kv/kv.js';
 import type { ClientOptions } from '../../src/calls/options.js';

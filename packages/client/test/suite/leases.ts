@@ -1,4 +1,4 @@
-/** Leases that keep themselves alive, and members as they are. */
+/** Tests of lease sessions, which renew themselves. */
 import { describe, expect, test } from 'vitest';
 import { FaultyProxy } from '../faulty-proxy.js';
 import { open, own, type SuiteContext } from './context.js';
@@ -40,7 +40,7 @@ export function leasesSuite(context: SuiteContext): void {
         expect(() => {
           session.assertAlive();
         }).toThrow('could not be renewed');
-        // The server still has it: nobody else can have got it.
+        // The server still has the lease, so the loss was reported before its expiry.
         expect(await direct.lease.find(session.id)).toBeDefined();
         await session.close();
       },

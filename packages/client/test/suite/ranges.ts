@@ -1,4 +1,7 @@
-/** Ranges that are read in parts: complete, ordered, at one revision, bounded, and free when left. */
+/**
+ * Goal: a range that is read in pages is complete, ordered and at one revision, has bounded pages, and frees its
+ * resources when the loop is left.
+ */
 import { describe, expect, test } from 'vitest';
 import { allKeys, prefix } from '../../src/data/data.js';
 import type { KvClient } from '../../src/kv/kv.js';
@@ -36,7 +39,7 @@ export function rangesSuite(context: SuiteContext): void {
         const revision = await fill(kv, 700);
         const seen: string[] = [];
         for await (const pair of kv.range(prefix('k/'), options)) {
-          // What others do meanwhile is not seen.
+          // Concurrent writes are not visible.
           if (seen.length === 0) await kv.delete(allKeys);
           seen.push(pair.keyText());
           expect(pair.modRevision).toBeLessThanOrEqual(revision);

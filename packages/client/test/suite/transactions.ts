@@ -103,7 +103,7 @@ export function transactionsSuite(context: SuiteContext): void {
 
     test('a builder that is awaited by mistake says so', async () => {
       await using client = await open(context);
-      // The compiler refuses it, too: hence the detour.
+      // The compiler refuses this mistake too, hence the `unknown`.
       const builder: unknown = client.txn.then(put('a', 'b'));
       const mistake = async (): Promise<unknown> => await builder;
       await expect(mistake()).rejects.toThrow('call commit()');

@@ -1,6 +1,6 @@
 /**
- * Goal: a TCP proxy loses nothing between two sockets and finds the endpoints that live. Method: servers and clients of the test's own on
- * free ports; each server says its name.
+ * Goal: a TCP proxy loses nothing between two sockets, and finds the live endpoints. Method: servers and clients on
+ * free ports, where each server responds with its name.
  */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -113,7 +113,7 @@ describe('a TCP proxy', () => {
     ]);
     const socket = connect({ port, host });
     await once(socket, 'readable');
-    // It stands still long before everything is sent: the buffers of the system are all there is.
+    // The sender stalls long before everything is sent, because only the operating system buffers data.
     let before = -1;
     await expect.poll(() => [sent === before, (before = sent)][0], { interval: 200 }).toBe(true);
     expect(sent).toBeLessThan(sizeMax);

@@ -1,6 +1,6 @@
 /**
- * Goal: watches that share one at the member lose nothing, tell nothing twice, and end as they would have without a proxy. Method: clients of
- * a proxy before a test cluster, all in this process; members are asked how many watches they have.
+ * Goal: watches that share one at the member lose no event, repeat none, and end as they would without a proxy. Method:
+ * clients of a proxy in front of a test cluster, all in this process. The members report how many watches they have.
  */
 import { Client, prefix, type WatchBatch } from '@kv/client';
 import { WatchCreateRequest, watchService, type WatchResponse } from '@kv/proto';
@@ -22,7 +22,7 @@ interface Bench {
   readonly open: () => Promise<Client>;
 }
 
-/** `reached`: by the proxy, of the members. */
+/** `reached` is the number of members that the proxy can reach. */
 async function bench(
   flags: readonly string[] = [],
   members: 1 | 3 = 1,
@@ -54,7 +54,7 @@ async function bench(
   return { cluster, direct: await cluster.client(), address, open };
 }
 
-/** Everything that a watch tells, as `key=value@revision`. */
+/** Collects every event of a watch as `key=value@revision`. */
 function collect(watch: AsyncIterable<WatchBatch>): string[] {
   const seen: string[] = [];
   void (async () => {
@@ -135,7 +135,7 @@ it('a watch whose member was away during a compaction gets every change, or the 
   await cluster.waitFor(direct.kv.compact(revision));
   await cluster.restart(reached);
   await cluster.leader();
-  // The member may serve the watch before it hears of the compaction.
+  // The member may serve the watch before it has applied the compaction.
   const whole = `a=1@${before.toString()} a=2@${revision.toString()}`;
   const told = new RegExp(`${whole}$|history begins at ${revision.toString()}`);
   await expect.poll(() => seen.slice(-2).join(' ')).toMatch(told);

@@ -1,4 +1,4 @@
-/** The log in two parts against one plain array, and the rules by which entries are appended. */
+/** Goal: the log's stable and unstable parts together behave like one plain array, and appends follow Raft's rules. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { entriesSize } from '../codec/entry.js';

@@ -1,4 +1,4 @@
-/** The progress of one member: its transitions, and the window of messages under way. */
+/** Tests the state transitions of one member's progress, and its window of messages in flight. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvariantViolation } from '../invariant.js';

@@ -34,7 +34,7 @@ if (folders.length === 0) {
 }
 let passed = 0;
 let failed = 0;
-// pnpm runs scripts in the package; paths are meant from where the command was given.
+// pnpm runs scripts in the package's folder, but paths are relative to where the command was typed.
 const base = env['INIT_CWD'] ?? '.';
 for (const file of folders.flatMap((folder) => findScripts(resolve(base, folder)))) {
   if (env['UPDATE_TESTDATA'] === '1') {

@@ -26,7 +26,7 @@ const change = fc
   .map(({ type, id }): ConfChangeSingle => ({ type, nodeId: toNodeId(BigInt(id)) }));
 const changes = fc.array(change, { minLength: 1, maxLength: 5 });
 
-/** What everybody is in the end, if the changes are made one by one to a plain table. */
+/** Returns each member's final role if the changes are applied one by one to a plain table. */
 function naive(
   start: ReadonlyMap<bigint, string>,
   list: readonly ConfChangeSingle[],

@@ -1,4 +1,7 @@
-/** Members in one process that are stepped by hand: storage works at once, messages wait until they are delivered. */
+/**
+ * Members in one process that the test steps explicitly. Storage is synchronous, and messages wait until they are
+ * delivered.
+ */
 import { MemoryStorage } from '../../src/memory-storage.js';
 import type { Message } from '../../src/message.js';
 import { RawNode } from '../../src/raw-node.js';
@@ -129,7 +132,7 @@ export class TestCluster {
     this.#cut.clear();
   }
 
-  /** Delivers until nothing is under way, but for what `drop` chooses to lose. */
+  /** Delivers messages until none is in flight, dropping those that `drop` selects. */
   settle(drop: (message: Message) => boolean = () => false): void {
     for (let round = 0; round < 1000; round += 1) {
       for (const member of this.members) member.work();
@@ -145,7 +148,7 @@ export class TestCluster {
     this.members.find((member) => member.id === message.to)?.node.step(message);
   }
 
-  /** Lets a member campaign, and everybody answer. */
+  /** Lets a member campaign, and delivers all resulting messages. */
   elect(number: number): TestMember {
     const member = this.member(number);
     member.node.campaign();

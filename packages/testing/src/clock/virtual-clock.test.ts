@@ -1,4 +1,7 @@
-/** Goal: time stands still, and passes in order, with everything at rest in between. Method: what was called, and when. */
+/**
+ * Goal: virtual time stands still, and advances timer by timer with all work finished in between. Method: record what
+ * runs, and when.
+ */
 import { expect, test } from 'vitest';
 import { Actor } from '@kv/member/testing';
 import { VirtualClock } from './virtual-clock.js';

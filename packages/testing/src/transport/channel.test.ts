@@ -1,4 +1,7 @@
-/** Goal: what crosses between client and member keeps the promises of both ports. Method: a member that is a handler of the test. */
+/**
+ * Goal: the in-process channel keeps the contracts of both the client's transport and the server's handlers. Method: a
+ * fake member with scripted handlers.
+ */
 import { expect, test } from 'vitest';
 import type { CallOptions, Channel } from '@kv/client/transport';
 import { RpcError, type Method, type StreamCall, type UnaryCall } from '@kv/rpc';

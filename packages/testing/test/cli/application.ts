@@ -1,6 +1,7 @@
 /**
- * The application as a process of its own: `application.ts NAME TTL_SECONDS AUTHORITY_FILE ENDPOINT…`. Whoever forked it asks for complaints with the number of
- * applications, and for violations of the lock with 0; it ends with them.
+ * Runs the application as a process: `application.ts NAME TTL_SECONDS AUTHORITY_FILE ENDPOINT…`. The parent sends the
+ * number of applications to get the complaints, or 0 to get the violations of the lock. The process exits when its
+ * parent does.
  */
 import { Client } from '@kv/client';
 import { Application, lockViolations } from '../application.ts';
@@ -15,7 +16,7 @@ process.on('message', (applicationCount: number) => {
   asked
     .catch((error: unknown) => [`${name}: ${String(error)}`])
     .then((complaints) => process.send?.(complaints))
-    .catch(() => undefined); // Nobody is there any more, which ends this process.
+    .catch(() => undefined); // The parent has gone, which makes this process exit.
 });
 process.on('disconnect', () => {
   process.exit();

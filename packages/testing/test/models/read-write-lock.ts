@@ -36,7 +36,7 @@ export function readWriteLock(world: World): Model {
     start: (process) => {
       for (const caller of [0, 1, 2]) process.loop(() => hold(process, caller));
     },
-    // The same name outside the namespace, and a longer name inside it, are held for good and must not block ours.
+    // The same name outside the namespace, and a longer name inside it, are held permanently and must not block ours.
     step: async () => {
       await world.admin.readWriteLock('index').read({ ttlSeconds: 60 });
       await world.admin.namespace('app/').readWriteLock('index/write').read({ ttlSeconds: 60 });
