@@ -16,7 +16,7 @@ export interface CommandContext {
    * first mistake is the one that is reported. The run closes the client.
    */
   open(): Promise<Session>;
-  /** The same without a client: for commands that make one for each endpoint. */
+  /** Like `open`, without a client, for commands that open one for each endpoint. */
   configure(options?: ConfigureOptions): Promise<Configuration>;
 }
 

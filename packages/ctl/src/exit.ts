@@ -5,9 +5,9 @@ export const ExitCode = {
   success: 0,
   error: 1,
   badConnection: 2,
-  /** What stands in a transaction or an interactive watch. */
+  /** The input of a transaction or an interactive watch is invalid. */
   invalidInput: 3,
-  /** A flag that is known with a value that is not supported. */
+  /** A known flag has a value that is not supported. */
   badFeature: 4,
   interrupted: 5,
   badArgs: 128,
@@ -18,7 +18,7 @@ export type ExitCode = number;
 
 const brand = Symbol.for('@kv/ctl.ExitError');
 
-/** Ends the run: `Error: <message>` on stderr, and the code. The message is a `ByteString`. */
+/** Ends the run: it prints `Error: <message>` on stderr, and exits with `code`. The message is a `ByteString`. */
 export class ExitError extends Error {
   override readonly name: string = 'ExitError';
   readonly code: ExitCode;

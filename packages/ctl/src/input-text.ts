@@ -1,4 +1,7 @@
-/** Lines of standard input as UTF-8, whatever an editor or PowerShell's `>` made of them: the byte-order mark says what it is. */
+/**
+ * Converts lines of standard input to UTF-8. An editor or PowerShell's `>` may have written another encoding, which the
+ * byte-order mark identifies.
+ */
 
 type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
@@ -8,7 +11,7 @@ const MARKS: readonly (readonly [Encoding, readonly number[]])[] = [
   ['utf-16be', [0xfe, 0xff]],
 ];
 
-/** Takes the input in chunks. Without a mark, bytes stay as they are: keys need not be text. */
+/** Decodes the input in chunks. Without a byte-order mark, the bytes are unchanged, because keys need not be text. */
 export class InputText {
   #begun = false;
   #decoder: TextDecoder | undefined;

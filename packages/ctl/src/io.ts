@@ -2,19 +2,22 @@
 import { fromText, type ByteString } from '@kv/cli';
 import { InputText } from './input-text.js';
 
-/** Ports of a run. Writes are in order and done when they return. */
+/** The input and output of a run. Writes are synchronous and in order. */
 export interface Io {
   stdout(bytes: ByteString | Uint8Array): void;
   stderr(bytes: ByteString): void;
   /** All of standard input, to its end. */
   readAll(): Uint8Array;
-  /** One line with its newline; without one at the end of input, where the rest may be empty. Blocks. */
+  /**
+   * Blocks until it can return one line with its newline. At the end of the input, it returns the remainder, which has
+   * no newline and may be empty.
+   */
   readLine(): ByteString;
-  /** Asks on standard output and reads a line; without echo where standard input is a terminal. */
+  /** Prints the prompt on standard output and reads a line, without echo if standard input is a terminal. */
   readSecret(prompt: ByteString): ByteString;
-  /** Lines as they arrive, without blocking the process. Not to be mixed with the other two. */
+  /** Yields lines as they arrive, without blocking the process. Do not mix it with the blocking reads. */
   lines(): AsyncIterable<ByteString>;
-  /** Calls back once, at the first of these signals. A later one ends the process, as if nobody listened. */
+  /** Calls `listener` once, at the first of these signals. A later signal ends the process in the default way. */
   onStop(signals: readonly StopSignal[], listener: () => void): void;
   /** Whether standard error is a terminal, on which a line may be drawn again. */
   readonly drawsProgress: boolean;
@@ -27,12 +30,13 @@ export interface Io {
 /** Signals with which users ask a program to end. */
 export type StopSignal = 'SIGINT' | 'SIGTERM';
 
-/** The reader of our output is gone: nothing left to do, and nothing to say. */
+/** The reader of standard output has gone, so the command ends without a message. */
 export class OutputClosed extends Error {
   override readonly name: string = 'OutputClosed';
 }
 
-// Not imported: the import of a Node module touches each of its exports, which for `fs` loads streams, readline and more (8 ms).
+// This avoids `import`, which touches every export of a Node module. For `fs`, that loads streams, readline and more,
+// and takes 8 ms.
 const fs = process.getBuiltinModule('node:fs');
 
 const CHUNK_BYTES = 64 * 1024;
@@ -70,7 +74,7 @@ export function processIo(): Io {
   };
 }
 
-/** Writes everything, also to a pipe that is full or that somebody has made non-blocking. Throws `OutputClosed`. */
+/** Writes all bytes, even to a pipe that is full or non-blocking. Throws `OutputClosed`. */
 function writeFully(fd: number, bytes: Uint8Array): void {
   for (let offset = 0; offset < bytes.length;) {
     try {
@@ -95,7 +99,7 @@ function onStop(signals: readonly StopSignal[], listener: () => void): void {
 class StandardInput {
   #pending: Buffer = Buffer.alloc(0);
   #isEnded = false;
-  /** For lines; a value that is read as a whole may be anything. */
+  /** Only lines are decoded. A value that is read as a whole may be any bytes. */
   readonly #text = new InputText();
 
   all(): Uint8Array {
@@ -139,7 +143,10 @@ class StandardInput {
   }
 }
 
-/** Bytes read; 0 at the end. A non-blocking input is waited for; a closed one is empty. */
+/**
+ * Returns the number of bytes read, or 0 at the end. It waits for a non-blocking input, and treats a closed one as
+ * empty.
+ */
 function readSomething(chunk: Buffer): number {
   for (;;) {
     try {
@@ -154,8 +161,9 @@ function readSomething(chunk: Buffer): number {
 }
 
 /**
- * Echo belongs to the terminal, not to a process: it must come back also when a signal ends us. We wait for the line without running anything, so the
- * shell that waits with us has to see to that. It asks once the echo is off: what is typed early must not show.
+ * Echo is a setting of the terminal, so it must be restored even if a signal ends this process. This process is blocked
+ * while it waits for the line, so a shell reads the line and traps the signals. The shell prompts only once echo is
+ * off, so that early input does not show.
  */
 const HIDDEN_READ = `
   trap 'stty echo; exit 130' INT TERM HUP QUIT
@@ -182,7 +190,7 @@ export function logLine(
   fields: Readonly<Record<string, string | number>>,
   logger?: string,
 ): ByteString {
-  // etcd writes microseconds; three digits is what a wall clock here gives.
+  // etcd writes microseconds, but the wall clock here has only milliseconds.
   const ts = new Date().toISOString().replace('Z', '000Z');
   const name = logger === undefined ? {} : { logger };
   return `${fromText(JSON.stringify({ level, ts, ...name, msg: message, ...fields }))}\n`;

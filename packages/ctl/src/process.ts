@@ -4,7 +4,10 @@ import type { Environment } from './connect/session.js';
 
 const REPLACEMENT = '\ufffd';
 
-/** The words after the script. Node has decoded them as UTF-8: where that lost bytes, the system still has them. */
+/**
+ * Returns the arguments after the script. Node has decoded them as UTF-8, so any that were not valid are read again
+ * from the operating system.
+ */
 export function processArguments(): readonly ByteString[] {
   const words = process.argv.slice(2);
   if (!words.some((word) => word.includes(REPLACEMENT))) return words.map(fromText);

@@ -1,6 +1,6 @@
 /**
- * What to do about a failed call, in the words of the command line: a line on stderr after the `Error:` line that programs look for. Loaded
- * only when a command has failed.
+ * Hints for a failed call, phrased for the command line. A hint is printed on stderr after the `Error:` line, which
+ * programs parse. This module is loaded only when a command has failed.
  */
 import { fromText, type ByteString } from '@kv/cli';
 import { KvError } from '@kv/client/raw';
@@ -71,7 +71,7 @@ function noConnectionSentence(message: string): string {
   return NO_CONNECTION;
 }
 
-/** Where one code has several causes. */
+/** Returns the hint for an error whose code has several causes. */
 function sentenceFor({ code, message, methodPath, reason }: KvError): string | undefined {
   // OpenSSL says `unsuitable certificate purpose`, or `unsupported` in older versions.
   if (reason === 'noConnection' && message.includes('certificate purpose')) return WRONG_PURPOSE;
@@ -84,7 +84,7 @@ function sentenceFor({ code, message, methodPath, reason }: KvError): string | u
   return SENTENCES[code];
 }
 
-/** Their message names the endpoint and what was wrong there; that of others is OpenSSL's. */
+/** The messages of these errors name the endpoint and its problem. Those of the others come from OpenSSL. */
 const TELLING_REASONS: ReadonlySet<KvError['code']> = new Set([
   'connectionRefused',
   'hostNotFound',
@@ -109,7 +109,7 @@ function permissionSentence({ denied, methodPath }: KvError): ByteString | undef
   return `${user} ${what} to a role of the user: ${grantCommands(needs)}.`;
 }
 
-/** Undefined where there is nothing to say that the error does not say. Never throws. */
+/** Returns the hint for an error, or undefined if there is nothing to add to its message. Never throws. */
 export function remedyOf(error: unknown): ByteString | undefined {
   const advice = adviceFor(error);
   if (!isUnknownWrite(error)) return advice;
@@ -136,7 +136,10 @@ function adviceFor(error: unknown): ByteString | undefined {
   return fromText(`${reason}${sentence}`);
 }
 
-/** A time limit that passed for want of a connection is explained by what kept that from being made; a refusal by what was asked for. */
+/**
+ * Returns the most specific error in the chain of causes. For a timeout, that is the connection failure behind it, and
+ * for a refusal, the error that names the missing permission.
+ */
 function innermost(error: unknown): KvError | undefined {
   let found: KvError | undefined;
   for (let at = error; at instanceof Error; at = at.cause) {

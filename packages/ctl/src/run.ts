@@ -20,10 +20,10 @@ import { findKvctlCommand } from './commands/find.js';
 import { commandTree } from './commands/table.js';
 import { explainWaiting } from './waiting.js';
 
-/** What a shell reports for a program whose reader went away (128 + SIGPIPE); etcdctl dies of that signal. */
+/** The status that a shell reports for a program whose reader has gone (128 + SIGPIPE). etcdctl dies of that signal. */
 const OUTPUT_CLOSED_CODE = 141;
 
-/** `args` and `environment` are bytes already. Never rejects. */
+/** Runs one command line, and resolves with the exit code. `args` and `environment` are byte strings. Never rejects. */
 export async function run(
   args: readonly ByteString[],
   environment: Environment,
@@ -113,7 +113,10 @@ async function execute(
   }
 }
 
-/** For what was in etcdctl once: who restores a backup types what old instructions say. */
+/**
+ * Returns a hint for the commands that have moved from etcdctl to etcdutl, because old instructions for restoring a
+ * backup still name them.
+ */
 function movedHint(path: CommandPath, args: readonly ByteString[]): ByteString {
   const moved = ['restore', 'status'].find((word) => args.includes(word));
   if (nameOf(last(path)) !== 'snapshot' || moved === undefined) return '';

@@ -1,12 +1,21 @@
-/** Says why nothing happens: commands without a time limit wait for a connection for ever, and etcdctl does so in silence. */
+/**
+ * Explains why a command hangs. Commands without a time limit wait for a connection forever, and etcdctl does so
+ * silently.
+ */
 import { fromText } from '@kv/cli';
 import type { KvError, RawClient } from '@kv/client/raw';
 import type { Io } from './io.js';
 
-/** What two looks in a row find is told: after more than the 5 s in which a call with a time limit ends, and tells it itself. */
+/**
+ * A problem is reported after two checks in a row. That takes longer than the 5 s after which a call with a time limit
+ * reports it itself.
+ */
 const LOOK_MS = 3_000;
 
-/** A line for each time that the connection is missing. Keeps no process alive; ends with the client. */
+/**
+ * Prints one line for each period without a connection. It does not keep the process alive, and stops when the client
+ * closes.
+ */
 export function explainWaiting(
   client: Pick<RawClient, 'isClosed' | 'problem' | 'firstContact'>,
   io: Io,
@@ -22,7 +31,7 @@ export function explainWaiting(
     if (cause !== undefined && looks === 2) void tell(cause, io);
   }, LOOK_MS);
   timer.unref();
-  // For what has no name, as where a port takes connections and ends them.
+  // This covers failures without an error code, such as a port that accepts connections and closes them.
   client.firstContact.onMissing = (text) => {
     if (looks < 2) io.stderr(`Hint: ${fromText(text)}\n`);
   };

@@ -1,4 +1,4 @@
-/** `alarm`: what members have raised, and how it is taken back. */
+/** `alarm`: lists and disarms the alarms that members have raised. */
 import {
   AlarmRequest,
   AlarmRequest_AlarmAction,
@@ -24,7 +24,7 @@ export async function list(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** `alarm disarm`: ends every alarm that is raised, one after the other. */
+/** `alarm disarm`: clears every active alarm, one after the other. */
 export async function disarm(context: CommandContext): Promise<ExitCode> {
   noArguments(context.args, 'alarm disarm command accepts no arguments');
   const { client, config, printer } = await context.open();
@@ -45,7 +45,7 @@ export async function disarm(context: CommandContext): Promise<ExitCode> {
     );
     disarmed.push(...alarms);
   }
-  // Without a header: it is no single answer.
+  // The result has no header, because it combines several responses.
   printer.alarms(AlarmResponse.create({ alarms: disarmed }));
   return ExitCode.success;
 }

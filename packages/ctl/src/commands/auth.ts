@@ -1,4 +1,4 @@
-/** `auth`: whether calls need a user. */
+/** `auth`: enables and disables authentication, and shows its status. */
 import { KvError } from '@kv/client/raw';
 import { AuthRoleAddRequest, AuthUserGrantRoleRequest, authService } from '@kv/proto/auth';
 import { findWireErrorKey } from '@kv/proto/errors';
@@ -10,7 +10,7 @@ import { noArguments, orFail } from './shared/calls.js';
 
 const ROOT = 'root';
 
-/** `auth enable`: from here on calls need a user. What the root user lacks of its role is made up for. */
+/** `auth enable`: from now on, requests need a user. If the user `root` lacks the role `root`, this grants it. */
 export async function enable(context: CommandContext): Promise<ExitCode> {
   noArguments(context.args, 'auth enable command does not accept any arguments');
   const { client, config } = await context.open();
@@ -38,7 +38,7 @@ function lacksRole(error: unknown): boolean {
   return error instanceof KvError && findWireErrorKey(error.details) === 'rootRoleNotGranted';
 }
 
-/** `auth disable`: calls need no user any more. */
+/** `auth disable`: requests no longer need a user. */
 export async function disable(context: CommandContext): Promise<ExitCode> {
   noArguments(context.args, 'auth disable command does not accept any arguments');
   const { client, config } = await context.open();
@@ -48,7 +48,7 @@ export async function disable(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** `auth status`: whether calls need a user, and how often users and roles have changed. */
+/** `auth status`: whether authentication is enabled, and the revision of the auth store. */
 export async function status(context: CommandContext): Promise<ExitCode> {
   noArguments(context.args, 'auth status command does not accept any arguments');
   const { client, config, printer } = await context.open();

@@ -10,7 +10,7 @@ import { unsupported } from '../print/printer.js';
 import type { Rows } from '../print/rows.js';
 import { endpointsOf } from './endpoint.js';
 
-/** As the member writes it. */
+/** A restore point, in the member's JSON format. */
 interface Moment {
   readonly revision: string;
   readonly time: string;
@@ -31,7 +31,7 @@ interface EndpointBackup {
   readonly status: Status;
 }
 
-/** One that fails does not hide the others. */
+/** Reports the status at each endpoint. An endpoint that fails does not hide the others. */
 export async function backupStatus(context: CommandContext): Promise<ExitCode> {
   const configuration = await context.configure();
   const found: EndpointBackup[] = [];

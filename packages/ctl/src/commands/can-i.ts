@@ -1,4 +1,7 @@
-/** `auth can-i`, ours: whether the roles of a user grant something. Asks for the user and its roles, as any client may, and decides here. */
+/**
+ * `auth can-i`, which etcdctl lacks: whether a user's roles grant an access. It fetches the user and its roles, and
+ * decides in the client.
+ */
 import {
   PermissionType,
   ROOT,
@@ -31,7 +34,7 @@ const ACCESS_OF: ReadonlyMap<ByteString, Access> = new Map([
   ['delete', 'write'],
 ]);
 
-/** Answers `yes` or `no`, with exit code 0 or 1, as permissions stand, whether authentication is on or not. */
+/** Prints `yes` or `no`, with exit code 0 or 1. It evaluates the permissions even if authentication is disabled. */
 export async function canI(context: CommandContext): Promise<ExitCode> {
   const { args, flags } = context;
   const [verb, key, end] = args;

@@ -1,4 +1,7 @@
-/** `del`: one key or a range; a range without `--range` gives two seconds to think again. */
+/**
+ * `del`: deletes one key or a range. For a range without `--range`, it warns and waits two seconds, so that the user
+ * can interrupt.
+ */
 import { quote, type ByteString, type FlagSet } from '@kv/cli';
 import { DeleteRangeRequest, kvService } from '@kv/proto/kv';
 import type { CommandContext } from '../context.js';
@@ -25,7 +28,7 @@ export async function del(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** The request of a `del` line, here and in transactions. Of a dry run nobody needs to be warned. Throws `ExitError`. */
+/** Builds the request of `del`, also for a line of a transaction. A dry run gets no warning. Throws `ExitError`. */
 export async function delRequest(
   flags: FlagSet,
   args: readonly ByteString[],

@@ -1,4 +1,4 @@
-/** `downgrade`: back to an older version of the cluster. */
+/** `downgrade`: validates, enables or cancels a downgrade of the cluster. */
 import { fromText, toText, type ByteString } from '@kv/cli';
 import { KvError } from '@kv/client/raw';
 import { featuresService } from '@kv/proto/features';

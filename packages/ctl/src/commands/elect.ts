@@ -1,4 +1,4 @@
-/** `elect`: stands for an election until a signal comes, or tells who leads. */
+/** `elect`: campaigns in an election and holds the leadership until a signal arrives, or observes the leader. */
 import type { ByteString } from '@kv/cli';
 import { watchMessages } from '@kv/client/watch-messages';
 import type { RawClient } from '@kv/client/raw';
@@ -20,7 +20,7 @@ import {
 } from './shared/queue.js';
 import { prefixEnd, range } from './shared/range.js';
 
-/** As etcd's sessions have it when nobody says otherwise. */
+/** The default TTL of etcd's sessions. */
 const TTL_SECONDS = 60n;
 
 export async function elect(context: CommandContext): Promise<ExitCode> {
@@ -66,7 +66,9 @@ async function campaign(
   return ExitCode.success;
 }
 
-/** Prints every leader. Needs no lease, unlike in etcdctl, which makes one and leaves it behind; and says why it failed, where etcdctl does not. */
+/**
+ * Prints every leader. Unlike etcdctl, it grants no lease that it would leave behind, and it reports why it has failed.
+ */
 async function observe(
   { io }: CommandContext,
   { client, printer }: Session,
@@ -85,7 +87,9 @@ async function observe(
   return ExitCode.success;
 }
 
-/** Each proclamation of each leader, shaped like the answer to a get (etcd client/v3/concurrency/election.go). */
+/**
+ * Yields each value that a leader proclaims, in the form of a range response (etcd client/v3/concurrency/election.go).
+ */
 async function* leaders(
   client: RawClient,
   name: ByteString,
@@ -115,7 +119,7 @@ function leaderOf(
   return kv === undefined ? undefined : { kv, answer: RangeResponse.create({ header, kvs: [kv] }) };
 }
 
-/** Of an election without candidates: the first one; undefined when the watch is lost. */
+/** Waits for the first candidate of an empty election. Resolves with undefined if the watch is lost. */
 async function firstPut(
   client: RawClient,
   name: ByteString,
@@ -130,13 +134,13 @@ async function firstPut(
   for await (const { header, events } of watchMessages(client, request, { signal })) {
     const kv = events.find(({ type }) => type === Event_EventType.PUT)?.kv;
     if (kv === undefined || header === undefined) continue;
-    // The answer may hold more than this candidate: it shows the revision at which it came.
+    // The response may hold later events too, so the header gets the revision of this candidate's put.
     return leaderOf({ ...header, revision: kv.modRevision }, kv);
   }
   return undefined;
 }
 
-/** New values of a leader's key; true when it was deleted, false when the watch is lost. */
+/** Yields the new values of a leader's key. Returns true when the key is deleted, and false when the watch is lost. */
 async function* proclamations(
   watch: AsyncIterable<WatchResponse>,
 ): AsyncGenerator<RangeResponse, boolean, undefined> {

@@ -1,4 +1,4 @@
-/** `endpoint`: what each member says of itself, asked one by one. */
+/** `endpoint`: the health, status and hash of each endpoint. */
 import { fromText, toBytes, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { MemberListRequest, clusterService } from '@kv/proto/cluster';
@@ -99,7 +99,7 @@ async function readFailure(
     await client.call(kvService.range, RangeRequest.create({ key: toBytes('health') }), settings);
     return undefined;
   } catch (error) {
-    // It takes a quorum to find out that this is not permitted.
+    // A member checks the permission only after it has confirmed the quorum, so this counts as healthy.
     if (error instanceof KvError && error.code === 'permissionDenied') return undefined;
     return { error: errorText(error), cause: error };
   }
@@ -127,7 +127,7 @@ function healthAlarm(alarm: number): string {
   return alarm === AlarmType.CORRUPT ? 'CORRUPT' : 'UNKNOWN';
 }
 
-/** `endpoint status`: what each endpoint says of itself; one that fails does not hide the others. */
+/** `endpoint status`: the status of each endpoint. One that fails does not hide the others. */
 export async function status(context: CommandContext): Promise<ExitCode> {
   const configuration = await context.configure();
   const settings = { timeoutMs: configuration.config.commandTimeoutMs };
@@ -181,7 +181,10 @@ export async function hashkv(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** Which endpoints a command asks one by one: those of the option, or with `--cluster` all that the members announce. */
+/**
+ * Returns the endpoints that a command queries one by one: those of `--endpoints`, or with `--cluster` all that the
+ * members advertise.
+ */
 export async function endpointsOf(
   context: CommandContext,
   { config, connect }: Configuration,

@@ -78,7 +78,7 @@ export async function disable(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** `feature enable`: takes a `feature disable` back. */
+/** `feature enable`: reverses a `feature disable`. */
 export async function enable(context: CommandContext): Promise<ExitCode> {
   const name = oneArgument(context.args, 'feature enable command needs the name of one feature');
   const session = await context.open();

@@ -48,7 +48,7 @@ async function openAt(context: CommandContext, request: RangeRequest): Promise<S
   return session;
 }
 
-/** The request of a `get` line, here and in transactions. Throws `ExitError`. */
+/** Builds the request of `get`, also for a line of a transaction. Throws `ExitError`. */
 export function getRequest(flags: FlagSet, args: readonly ByteString[]): RangeRequest {
   const [key, end] = args;
   if (key === undefined) {
@@ -103,7 +103,7 @@ function sorting(flags: FlagSet): {
   if (target === undefined) {
     throw new ExitError(ExitCode.badFeature, `bad sort target ${targetName}`);
   }
-  // Keys come in ascending order anyway; etcd's client does not ask for it, and RangeStream would refuse.
+  // Keys are in ascending order anyway. etcd's client does not request that order, and RangeStream would refuse it.
   const isNatural =
     target === RangeRequest_SortTarget.KEY && order === RangeRequest_SortOrder.ASCEND;
   return { order: isNatural ? RangeRequest_SortOrder.NONE : order, target };

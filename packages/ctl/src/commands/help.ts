@@ -1,4 +1,4 @@
-/** What kvctl says about itself: `help`, `options`, `version` and `completion`. */
+/** The commands that describe kvctl itself: `help`, `options`, `version` and `completion`. */
 import { readFileSync } from 'node:fs';
 import { UnknownCommandError } from '@kv/cli';
 import { flagUsages, usageText } from '@kv/cli/usage';
@@ -31,7 +31,7 @@ export function options({ io }: CommandContext): Promise<ExitCode> {
 const COMPATIBLE_VERSION = '3.7.1';
 const API_VERSION = '3.7';
 
-/** `version`: of the command and API that we are compatible with, and our own. */
+/** `version`: the versions of etcdctl and the API that kvctl is compatible with, and its own. */
 export function version({ io }: CommandContext): Promise<ExitCode> {
   io.stdout(
     `etcdctl version: ${COMPATIBLE_VERSION}\nAPI version: ${API_VERSION}\nkvctl version: ${packageVersion()}\n`,
@@ -47,7 +47,7 @@ function packageVersion(): string {
 
 /** `completion`: a script for a shell, which asks kvctl itself for proposals. */
 export function completion({ args, io }: CommandContext): Promise<ExitCode> {
-  // The grammar has let through only names of shells.
+  // The parser has already checked that the argument is the name of a shell.
   io.stdout(completionScript(args[0] ?? ''));
   return Promise.resolve(ExitCode.success);
 }

@@ -1,4 +1,4 @@
-/** `lease`: keys that hang on one go when it ends. */
+/** `lease`: grants, renews, inspects and revokes leases. */
 import { NumError, parseInt64, type ByteString } from '@kv/cli';
 import { keepAliveMessages, renewOnce } from '@kv/client/lease-messages';
 import {
@@ -55,7 +55,7 @@ export async function revoke(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** `lease timetolive`: what is left of a lease. */
+/** `lease timetolive`: the remaining time of a lease. */
 export async function timetolive(context: CommandContext): Promise<ExitCode> {
   const [text] = context.args;
   if (text === undefined || context.args.length !== 1) {

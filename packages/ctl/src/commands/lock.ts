@@ -1,4 +1,4 @@
-/** `lock`: holds a named lock until a signal comes, or as long as a command runs. */
+/** `lock`: holds a named lock until a signal arrives, or for as long as a command runs. */
 import type { ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import type { Session } from '../connect/session.js';
@@ -16,7 +16,7 @@ import {
   type Place,
 } from './shared/queue.js';
 
-/** Taken instead of a TTL that is not positive, in seconds. */
+/** The TTL in seconds that replaces one that is not positive. */
 const TTL_OTHERWISE = 60n;
 
 export async function lock(context: CommandContext): Promise<ExitCode> {
@@ -66,7 +66,7 @@ function ttlSeconds({ flags, io }: CommandContext): bigint {
   return TTL_OTHERWISE;
 }
 
-/** Waits for the lock; gives the place up when that fails. The revision at which it was had. */
+/** Waits for the lock, and returns the revision at which it was acquired. If that fails, it leaves the wait queue. */
 async function acquire(
   client: RawClient,
   name: ByteString,
@@ -84,7 +84,7 @@ async function acquire(
   throw new ExitError(ExitCode.error, 'mutex: session is expired');
 }
 
-/** A signal goes to the command too: it decides when to end. */
+/** Runs the command while the lock is held. A signal reaches the command too, which decides when to exit. */
 async function runHolding(
   client: RawClient,
   place: Place,
@@ -100,7 +100,7 @@ async function runHolding(
   return ExitCode.success;
 }
 
-/** Of a command that a signal ended etcdctl has the status -1. */
+/** For a command that a signal has killed, etcdctl exits with -1, which is 255. */
 function exitCodeOf(failure: ProgramFailure): ExitCode {
   switch (failure.kind) {
     case 'status':

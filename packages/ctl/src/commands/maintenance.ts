@@ -12,7 +12,7 @@ import { hexId } from '../print/rows.js';
 import { endpointsOf } from './endpoint.js';
 import { Stopwatch, oneArgument, orFail } from './shared/calls.js';
 
-/** `compaction`: forgets history below a revision. */
+/** `compaction`: discards the history before a revision. */
 export async function compaction(context: CommandContext): Promise<ExitCode> {
   const [text] = context.args;
   if (text === undefined || context.args.length !== 1) {
@@ -29,7 +29,7 @@ export async function compaction(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** `defrag`: gives free space of each endpoint's store back, one after the other. */
+/** `defrag`: defragments the store of each endpoint, one after the other. */
 export async function defrag(context: CommandContext): Promise<ExitCode> {
   const configuration = await context.configure();
   const settings = { timeoutMs: configuration.config.commandTimeoutMs };
@@ -54,7 +54,7 @@ export async function defrag(context: CommandContext): Promise<ExitCode> {
   return failures === 0 ? ExitCode.success : ExitCode.error;
 }
 
-/** `move-leader`: the leader, found among the endpoints, hands over to another member. */
+/** `move-leader`: finds the leader among the endpoints, and asks it to transfer leadership to another member. */
 export async function moveLeader(context: CommandContext): Promise<ExitCode> {
   const target = memberId(oneArgument(context.args, 'move-leader command needs 1 argument'));
   const configuration = await context.configure();
@@ -78,13 +78,13 @@ function memberId(text: ByteString): bigint {
   }
 }
 
-/** An endpoint that does not answer ends the search, as in etcdctl. */
+/** As in etcdctl, an endpoint that does not respond ends the search. */
 async function findLeader({
   config,
   connect,
 }: Configuration): Promise<{ readonly client: RawClient; readonly id: bigint }> {
   const settings = { timeoutMs: config.commandTimeoutMs };
-  // Finds out that there are no endpoints at all.
+  // This reports the error if there are no endpoints at all.
   await (await connect(config.endpoints)).close();
   for (const endpoint of config.endpoints) {
     const client = await connect([endpoint]);

@@ -22,7 +22,7 @@ import { oneArgument, orFail } from './shared/calls.js';
 import { OPEN_END, prefixEnd, range, type Range } from './shared/range.js';
 
 const PAGE_KEYS = 1_000n;
-/** Puts of the first copy that are under way at once; their order does not matter. */
+/** The limit on concurrent puts during the initial copy, whose order does not matter. */
 const PUTS_MAX = 64;
 const TOTAL_EVERY_MS = 30_000;
 
@@ -61,7 +61,7 @@ function destinationAuth(flags: FlagSet, io: Io): AuthConfig | undefined {
     : { user: user.slice(0, colon), password: user.slice(colon + 1) };
 }
 
-/** Limits are those of the source; who we are and what we trust is not. */
+/** The destination uses the source's limits, but its own credentials and TLS settings. */
 function destinationConfig(
   flags: FlagSet,
   { config }: Configuration,
@@ -102,17 +102,17 @@ class Mirror {
     this.#keepsPrefix = !flags.bool('no-dest-prefix') && this.#targetPrefix === '';
   }
 
-  /** Operations done at the destination. */
+  /** The number of operations that were applied at the destination. */
   get total(): number {
     return this.#total;
   }
 
-  /** Ends only by failing. */
+  /** Runs until it fails. */
   async run(): Promise<never> {
     let revision = this.#startRevision;
     if (revision <= 0n) {
       revision = await this.#currentRevision();
-      // Only here, as in etcdctl: with --rev the source's prefix is not put back.
+      // As in etcdctl, the source's prefix is kept only after an initial copy, and not with --rev.
       if (this.#keepsPrefix) this.#targetPrefix = this.#prefix;
       await this.#copyAll(revision);
     }
@@ -168,7 +168,7 @@ class Mirror {
     throw new ExitError(ExitCode.error, 'the watch ended');
   }
 
-  /** What happened in one transaction happens in one, as long as it is not too long. */
+  /** Applies the events of each revision in one transaction, unless they exceed the limit on operations. */
   async #apply(events: readonly Event[]): Promise<void> {
     let operations: RequestOp[] = [];
     let revision = 0n;
@@ -191,7 +191,7 @@ class Mirror {
     this.#total += success.length;
   }
 
-  /** Leases are not copied: they mean nothing at the destination. */
+  /** Leases are not copied, because they do not exist at the destination. */
   #put({ key, value }: KeyValue): PutRequest {
     return PutRequest.create({ key: this.#targetKey(key), value });
   }

@@ -1,4 +1,4 @@
-/** `member`: joining, leaving, and the members' addresses. */
+/** `member`: lists, adds, updates, promotes and removes members. */
 import { fromText, NumError, parseUint64, quote, type ByteString } from '@kv/cli';
 import {
   MemberAddRequest,
@@ -20,7 +20,7 @@ import { requirePeerUrls, splitPeerUrls } from './peer-urls.js';
 import { oneArgument, orFail } from './shared/calls.js';
 import { isSerializable } from './shared/range.js';
 
-/** `member list`: who belongs to the cluster. */
+/** `member list`: the members of the cluster. */
 export async function list(context: CommandContext): Promise<ExitCode> {
   // etcdctl's message names the flag of `get`, whose value here is always its default.
   const serializable = isSerializable(context.flags.string('consistency'), 'l');
@@ -31,7 +31,7 @@ export async function list(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** `member add`: tells the cluster of a new member, and the user how to start it. */
+/** `member add`: adds a member to the cluster, and prints the settings with which to start it. */
 export async function add(context: CommandContext): Promise<ExitCode> {
   const { args, flags } = context;
   const name = nameOf(args);
@@ -78,7 +78,7 @@ function instructions(
   );
 }
 
-/** `member remove`: ends the membership of a member. */
+/** `member remove`: removes a member from the cluster. */
 export async function remove(context: CommandContext): Promise<ExitCode> {
   const ID = memberIdArgument(context.args);
   const { client, config, printer } = await context.open();
@@ -90,7 +90,7 @@ export async function remove(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** `member update`: other peer URLs for a member. */
+/** `member update`: replaces the peer URLs of a member. */
 export async function update(context: CommandContext): Promise<ExitCode> {
   const ID = memberIdArgument(context.args);
   const peerUrls = requirePeerUrls(context.flags.string('peer-urls'));
@@ -116,7 +116,7 @@ export async function promote(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** The only argument. Throws `ExitError`. */
+/** Parses the only argument as a member ID. Throws `ExitError`. */
 function memberIdArgument(args: readonly ByteString[]): bigint {
   const text = oneArgument(args, 'member ID is not provided');
   try {
@@ -127,10 +127,10 @@ function memberIdArgument(args: readonly ByteString[]): bigint {
   }
 }
 
-/** What changes of the membership answer: a sentence for people, and all members for programs. */
+/** The fields that all responses to a change of membership share. */
 interface MembershipAnswer {
   readonly header: ResponseHeader | undefined;
-  /** The new one, of `member add`. */
+  /** The new member, in the response to `member add`. */
   readonly member?: Member | undefined;
   readonly members: Member[];
 }

@@ -8,7 +8,7 @@ export function requirePeerUrls(text: ByteString): ByteString {
   return text;
 }
 
-/** One URL each. Throws `ExitError` for one that no member can have. */
+/** Splits the list at its commas. Throws `ExitError` for a URL that is not a valid peer URL. */
 export function splitPeerUrls(text: ByteString): string[] {
   const urls = text.split(',');
   for (const url of urls) {

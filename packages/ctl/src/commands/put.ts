@@ -16,7 +16,7 @@ export async function put(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** The request of a `put` line, here and in transactions. Throws `ExitError`. */
+/** Builds the request of `put`, also for a line of a transaction. Throws `ExitError`. */
 export function putRequest(flags: FlagSet, args: readonly ByteString[], io: Io): PutRequest {
   const [key] = args;
   if (key === undefined) throw badArgs(WRONG_ARGUMENTS);

@@ -1,4 +1,4 @@
-/** `role`: which keys may be read and written by users who have it. */
+/** `role`: manages roles, and the keys that they may read and write. */
 import {
   fromBytes,
   fromText,
@@ -28,21 +28,21 @@ import { explicitTimeoutMs, noArguments, oneArgument, orFail } from './shared/ca
 import { change } from './shared/change.js';
 import { OPEN_END, prefixEnd } from './shared/range.js';
 
-/** `role add`: makes a role without rights. */
+/** `role add`: creates a role without permissions. */
 export async function add(context: CommandContext): Promise<ExitCode> {
   const role = oneArgument(context.args, 'role add command requires role name as its argument');
   const request = AuthRoleAddRequest.create({ name: toText(role) });
   return change(context, authService.roleAdd, request, `Role ${role} created`);
 }
 
-/** `role delete`: a role is taken from all who have it. */
+/** `role delete`: deletes a role, and takes it away from all users. */
 export async function remove(context: CommandContext): Promise<ExitCode> {
   const role = oneArgument(context.args, 'role delete command requires role name as its argument');
   const request = AuthRoleDeleteRequest.create({ role: toText(role) });
   return change(context, authService.roleDelete, request, `Role ${role} deleted`);
 }
 
-/** `role get`: the rights of a role. */
+/** `role get`: the permissions of a role. */
 export async function get(context: CommandContext): Promise<ExitCode> {
   const role = oneArgument(context.args, 'role get command requires role name as its argument');
   const { client, config, printer } = await context.open();
@@ -74,7 +74,7 @@ const TYPES: ReadonlyMap<string, Permission_Type> = new Map([
   ['READWRITE', Permission_Type.READWRITE],
 ]);
 
-/** `role grant-permission`: a role may read or write keys. */
+/** `role grant-permission`: allows a role to read or write keys. */
 export async function grantPermission(context: CommandContext): Promise<ExitCode> {
   const { args, flags } = context;
   const [role, typeName, keyText, endText] = args;
@@ -98,7 +98,7 @@ function permissionType(name: ByteString): Permission_Type {
   return type;
 }
 
-/** `role revoke-permission`: takes a right back, which must be named exactly as it was granted. */
+/** `role revoke-permission`: revokes a permission, whose keys must be named exactly as they were granted. */
 export async function revokePermission(context: CommandContext): Promise<ExitCode> {
   const { args, flags } = context;
   const [role, keyText, endText] = args;
@@ -123,14 +123,17 @@ function rangeName(key: ByteString, end: ByteString): ByteString {
   return end === OPEN_END ? `range [${key}, <open ended>` : `range [${key}, ${end})`;
 }
 
-/** The keys that a right is about: from arguments, `--prefix` and `--from-key` of `role grant-permission` and `revoke-permission`. */
+/**
+ * The keys of a permission, from the arguments, `--prefix` and `--from-key` of `role grant-permission` and
+ * `revoke-permission`.
+ */
 interface PermissionRange {
   readonly key: ByteString;
   /** Empty for the key alone. */
   readonly end: ByteString;
 }
 
-/** Throws `ExitError`. Of an empty key the end argument is ignored, as in etcdctl. */
+/** Throws `ExitError`. As in etcdctl, the end is ignored if the key is empty. */
 function permissionRange(
   flags: FlagSet,
   key: ByteString,
@@ -144,7 +147,7 @@ function permissionRange(
     return { key, end };
   }
   if (prefix && fromKey) throw badArgs('--from-key and --prefix flags are mutually exclusive');
-  // No key is empty: the first one is a zero byte.
+  // Keys cannot be empty, so the lowest one is a zero byte.
   if (key === '') return { key: OPEN_END, end: prefix || fromKey ? OPEN_END : '' };
   return { key, end: prefix ? prefixEnd(key) : fromKey ? OPEN_END : '' };
 }
@@ -166,7 +169,7 @@ export function roleReport(role: ByteString, answer: AuthRoleGetResponse): Repor
   };
 }
 
-/** The role `root` may do everything without being given any right. */
+/** The role `root` may do everything without any permission being granted. */
 function roleText(role: ByteString, { perm }: AuthRoleGetResponse): ByteString {
   const isRoot = role === 'root' && perm.length === 0;
   const lines = (only: Permission_Type): ByteString =>

@@ -1,4 +1,7 @@
-/** `snapshot save`: an image of one member's store as a file, which appears under its name only when it is complete and on disk. */
+/**
+ * `snapshot save`: saves a snapshot of one member's store. The file gets its final name only when it is complete and
+ * synced.
+ */
 import { fromText, toBytes, toText, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { maintenanceService } from '@kv/proto/maintenance';
@@ -14,10 +17,13 @@ import { Stopwatch, explicitTimeoutMs, limit, oneArgument } from './shared/calls
 
 const fs = process.getBuiltinModule('node:fs');
 
-/** The server appends a digest to an image whose size is a multiple of the first. */
+/** The server appends a digest to a database whose size is a multiple of `SECTOR_BYTES`. */
 const SECTOR_BYTES = 512;
 const DIGEST_BYTES = 32;
-/** Bytes that wait for the disk at most: written all at once, they would hold up the syncs of a member on the same one. */
+/**
+ * The file is synced after this many bytes. One large sync at the end would delay the syncs of a member that uses the
+ * same disk.
+ */
 const UNSYNCED_BYTES_MAX = 4 * 1024 * 1024;
 const PRIVATE_MODE = 0o600;
 
@@ -37,7 +43,7 @@ export async function save(context: CommandContext): Promise<ExitCode> {
   }
 }
 
-/** Whatever goes wrong ends with the same code; what streams report is not shortened. */
+/** Every failure gets the same exit code, and the error of a stream is printed in full. */
 function interrupted(error: unknown): ExitError {
   const text =
     error instanceof KvError
@@ -48,7 +54,7 @@ function interrupted(error: unknown): ExitError {
   return new ExitError(ExitCode.interrupted, text, { cause: error });
 }
 
-/** The server's storage version, or nothing. */
+/** Returns the server's storage version, which may be empty. */
 async function download(
   io: Io,
   { config, connect }: Configuration,
@@ -74,7 +80,7 @@ async function download(
       () => {
         fs.renameSync(fileName(partPath), fileName(path));
       },
-      // Go looks first whether it is a folder, and says that it exists.
+      // Go first checks whether the target is a folder, and then reports that it exists.
       (reason) =>
         `could not rename ${partPath} to ${path} (rename ${partPath} ${path}: ${reason === 'is a directory' ? 'file exists' : reason})`,
     );

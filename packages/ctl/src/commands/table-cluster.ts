@@ -1,4 +1,4 @@
-/** Commands about the cluster and its members. As `table.ts`. */
+/** The commands for the cluster and its members. See `table.ts`. */
 import type { CommandEntry } from '../context.js';
 import { bool, CLUSTER_MAINTENANCE, consistency, int, string } from './table-parts.js';
 import * as text from './table-texts.js';

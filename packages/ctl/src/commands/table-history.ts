@@ -1,4 +1,4 @@
-/** Commands that read the history of keys and take changes back. As `table.ts`. */
+/** The commands that read the history of keys and revert changes. See `table.ts`. */
 import type { FlagSpec } from '@kv/cli';
 import type { CommandEntry } from '../context.js';
 import { bool, int, KEY_VALUE, string } from './table-parts.js';

@@ -1,4 +1,4 @@
-/** Commands about keys, and leases on which keys hang. As `table.ts`. */
+/** The commands for keys and leases. See `table.ts`. */
 import type { FlagSpec } from '@kv/cli';
 import type { CommandEntry } from '../context.js';
 import { bool, consistency, int, KEY_VALUE, string } from './table-parts.js';

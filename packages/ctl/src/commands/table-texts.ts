@@ -1,4 +1,4 @@
-/** Descriptions of several lines in help pages; each must be to the byte what etcdctl 3.7.1 prints. */
+/** The long descriptions in help pages. Each must match the output of etcdctl 3.7.1 byte for byte. */
 
 export const PUT = `
 Puts the given key into the store.
@@ -55,7 +55,7 @@ The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learne
 export const HELP = `Help provides help for any command in the application.
 Simply type etcdctl help [path to command] for full details.`;
 
-/** Lines without words are two blanks: they are indented like the others. */
+/** The empty lines have two spaces, because they are indented like the others. */
 export const SNAPSHOT_EXAMPLES = `  # Save snapshot to a given file
   etcdctl snapshot save /backup/etcd-snapshot.db
   

@@ -1,4 +1,4 @@
-/** Commands about users and their rights. As `table.ts`. */
+/** The commands for users, roles and permissions. See `table.ts`. */
 import type { CommandEntry } from '../context.js';
 import { AUTHENTICATION, bool, string } from './table-parts.js';
 

@@ -93,7 +93,7 @@ const mirrorCommand: CommandEntry = {
   load: async () => (await import('./make-mirror.js')).makeMirror,
 };
 
-/** `load` of etcdctl's two checks differ in their texts and proposals. */
+/** `load` and `prefix` are parameters, because their texts and completions differ between etcdctl's two checks. */
 function checkFlags(load: FlagSpec, prefix: FlagSpec): readonly FlagSpec[] {
   return [
     load,

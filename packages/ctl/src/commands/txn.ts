@@ -48,8 +48,9 @@ export async function txn(context: CommandContext): Promise<ExitCode> {
 }
 
 /**
- * Lines up to an empty one. A line is parsed before the next one is read, so that a mistake shows at once. The last list may also end with
- * the input: editors drop empty lines at the end of a file. Any other that does was cut off.
+ * Yields the lines up to an empty one. Each is parsed before the next is read, so that a mistake shows at once. The
+ * last block may also end at the end of the input, because editors drop trailing empty lines. If any other block ends
+ * there, the input was truncated.
  */
 function* block(io: Io, isLast = false): Generator<ByteString, void, undefined> {
   for (;;) {
@@ -73,7 +74,7 @@ const delLine: CommandSpec = { ...delCommand, flags: delFlags };
 /** Without `--at`: a line is parsed without a connection, so it cannot look up a time. */
 const getLine: typeof getCommand = { ...getCommand, flags: getFlags };
 
-/** Request lines have a grammar like the command's own, of three commands. */
+/** Request lines are parsed like a command line with three commands. */
 const requestTree: CommandSpec = {
   use: '',
   short: '',
@@ -84,7 +85,7 @@ async function parseRequest(line: ByteString, io: Io, isDryRun: boolean): Promis
   const words = splitWords(line);
   if (words.length < 2) throw invalidLine(`invalid txn compare request: ${line}`);
   const { command, flags } = await parseWords(words, line, io);
-  // Standard input is the transaction: a value cannot come from it.
+  // Standard input holds the transaction, so a value cannot be read from it.
   const withoutInput: Io = { ...io, readAll: () => new Uint8Array(0) };
   switch (command) {
     case putCommand: {

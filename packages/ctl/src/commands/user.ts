@@ -32,7 +32,7 @@ interface NewUser {
   readonly noPassword: boolean;
 }
 
-/** `user add`: makes a user, with a password from one of five places or none. */
+/** `user add`: creates a user, with or without a password. */
 export async function add(context: CommandContext): Promise<ExitCode> {
   const { args, flags, io } = context;
   const argument = oneArgument(args, 'user add command requires user name as its argument');
@@ -45,14 +45,17 @@ export async function add(context: CommandContext): Promise<ExitCode> {
   try {
     return await change(context, authService.userAdd, request, `User ${name} created`);
   } catch (error) {
-    // The same words as for a caller who is nobody, whose remedy would be another one.
+    // The server uses the same message for a caller that has not logged in, whose hint would be wrong here.
     const isOfRequest =
       name === '' && error instanceof ExitError && error.message.includes('empty');
     throw isOfRequest ? new ExitError(error.code, error.message) : error;
   }
 }
 
-/** In etcdctl's order: no password, the flag, after a colon, the question, standard input. */
+/**
+ * Looks for the password in etcdctl's order: `--no-password`, the flag, the part after a colon, a prompt, and standard
+ * input.
+ */
 function newUser(argument: ByteString, flags: FlagSet, io: Io): NewUser {
   const user = (name: ByteString, password: ByteString): NewUser => ({
     name,
@@ -69,14 +72,14 @@ function newUser(argument: ByteString, flags: FlagSet, io: Io): NewUser {
   return user(argument, readPasswordWord(io));
 }
 
-/** `user delete`: a user can log in no more. */
+/** `user delete`: deletes a user. */
 export async function remove(context: CommandContext): Promise<ExitCode> {
   const name = oneArgument(context.args, 'user delete command requires user name as its argument');
   const request = AuthUserDeleteRequest.create({ name: toText(name) });
   return change(context, authService.userDelete, request, `User ${name} deleted`);
 }
 
-/** `user get`: the roles of a user; with `--detail` their rights too. */
+/** `user get`: the roles of a user and, with `--detail`, their permissions. */
 export async function get(context: CommandContext): Promise<ExitCode> {
   const { args, flags, io } = context;
   const name = oneArgument(args, 'user get command requires user name as its argument');
@@ -112,7 +115,7 @@ export async function list(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** `user passwd`: another password for a user. */
+/** `user passwd`: changes a user's password. */
 export async function passwd(context: CommandContext): Promise<ExitCode> {
   const { args, flags, io } = context;
   const name = oneArgument(args, 'user passwd command requires user name as its argument');
@@ -124,7 +127,7 @@ export async function passwd(context: CommandContext): Promise<ExitCode> {
   return change(context, authService.userChangePassword, request, 'Password updated');
 }
 
-/** `user grant-role`: a user gets the rights of a role. */
+/** `user grant-role`: gives a role to a user. */
 export async function grantRole(context: CommandContext): Promise<ExitCode> {
   const [user, role] = twoArguments(
     context.args,
@@ -139,7 +142,7 @@ export async function grantRole(context: CommandContext): Promise<ExitCode> {
   );
 }
 
-/** `user revoke-role`: a user loses the rights of a role. */
+/** `user revoke-role`: takes a role away from a user. */
 export async function revokeRole(context: CommandContext): Promise<ExitCode> {
   const [user, role] = twoArguments(
     context.args,
@@ -163,7 +166,7 @@ function askNewPassword(io: Io, user: ByteString): ByteString {
   return password;
 }
 
-/** One word of the first line, as etcdctl's Scanf reads it: a password with blanks is cut. */
+/** Reads the first word of the first line, as etcdctl's Scanf does. A password with spaces is therefore truncated. */
 function readPasswordWord(io: Io): ByteString {
   return /^[ \t\r]*([^ \t\r\n]*)/.exec(io.readLine())?.[1] ?? '';
 }

@@ -1,4 +1,4 @@
-/** What a `watch` line asks for: keys from arguments or environment, and the command after `--`. */
+/** Parses the arguments of `watch`: the keys, which may come from the environment, and the command after `--`. */
 import { FlagSet, quote, type ByteString } from '@kv/cli';
 import type { Environment } from '../connect/session.js';
 import { badArgs, type ExitError } from '../exit.js';
@@ -26,7 +26,7 @@ export function environmentKeys(environment: Environment): readonly ByteString[]
   return key === '' ? [] : end === '' ? [key] : [key, end];
 }
 
-/** Of the process's command line; `flags` have been parsed from it. Throws `ExitError`. */
+/** Parses the process's command line, from which `flags` have already been parsed. Throws `ExitError`. */
 export function commandLineWatch(
   flags: FlagSet,
   commandLine: readonly ByteString[],
@@ -39,7 +39,7 @@ export function commandLineWatch(
   return combine(flags, words, fromEnvironment);
 }
 
-/** Of a line of the interactive mode, without its first word. Throws `ExitError`, or `FlagError`. */
+/** Parses a line of the interactive mode, without its first word. Throws `ExitError` or `FlagError`. */
 export function interactiveWatch(
   words: readonly ByteString[],
   fromEnvironment: readonly ByteString[],
@@ -57,7 +57,7 @@ function separatorError(): ExitError {
   return badArgs(LONELY_SEPARATOR);
 }
 
-/** What stands after `--` is the command; what is left of the arguments are keys, unless the environment names them. */
+/** The arguments after `--` are the command. The others are the keys, unless the environment gives those. */
 function combine(
   flags: FlagSet,
   words: readonly ByteString[],

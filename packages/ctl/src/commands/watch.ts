@@ -1,4 +1,6 @@
-/** `watch`: events as they happen, printed, or handed to a command one by one; interactively any number of watches. */
+/**
+ * `watch`: prints events as they happen, or runs a command for each. The interactive mode runs any number of watches.
+ */
 import { FlagError, fromBytes, fromText, quote, type ByteString } from '@kv/cli';
 import { KvError, type RawClient } from '@kv/client/raw';
 import { causeOfCancel, watchMessages, type MessageWatch } from '@kv/client/watch-messages';
@@ -32,14 +34,14 @@ export async function watch(context: CommandContext): Promise<ExitCode> {
   throw new ExitError(ExitCode.interrupted, 'watch is canceled by the server', { cause });
 }
 
-/** Throws `ExitError` for keys that make no watch. */
+/** Throws `ExitError` if the keys are invalid. */
 function createRequest({ flags, keys }: WatchArgs): WatchCreateRequest {
   const [key, end] = keys;
   if (key === undefined) throw badArgs(wrongArgumentCount);
   const prefix = flags.bool('prefix');
   if (prefix && keys.length === 2)
     throw badArgs('`range_end` and `--prefix` are mutually exclusive');
-  // etcdctl takes a range end only when it is the last of two words.
+  // etcdctl uses a range end only if there are exactly two arguments.
   const wanted = prefix
     ? key === ''
       ? range(OPEN_END, OPEN_END)
@@ -57,7 +59,7 @@ function openWatch(client: RawClient, request: WatchCreateRequest): MessageWatch
   return watchMessages(client, request, { requireLeader: true });
 }
 
-/** Prints until the server ends the watch. Returns its last answer, or how the stream ended. */
+/** Prints events until the watch ends. Returns the last response, or the error with which the stream has ended. */
 async function follow(
   context: CommandContext,
   session: Session,
@@ -69,7 +71,7 @@ async function follow(
     for await (const answer of watch) {
       last = answer;
       if (answer.canceled) context.io.stderr(`watch was canceled (${cancelText(answer)})\n`);
-      // A watch that was refused when created is to etcd's client a stream that ended: the answer itself is not shown.
+      // etcd's client treats a refused watch as a stream that has ended, and does not show the response itself.
       const isRefused = answer.created && answer.canceled && answer.cancelReason !== '';
       await show(context, session, isRefused ? ENDED_ANSWER : answer, command);
     }
@@ -200,7 +202,7 @@ function parseLine(
   }
 }
 
-/** A mistake in the keys does not. */
+/** A mistake in the keys is reported, but does not end the command. */
 function requestOrComplaint(
   args: WatchArgs,
   complain: (reason: ByteString) => void,

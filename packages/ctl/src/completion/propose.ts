@@ -18,7 +18,7 @@ import {
 import { ExitCode } from '../exit.js';
 import type { Io } from '../io.js';
 
-/** Whether the shell may go on with the names of files. */
+/** Whether the shell may also complete file names. */
 type Directive = 'default' | 'noFiles';
 const DIRECTIVES = {
   default: { code: 0, name: 'ShellCompDirectiveDefault' },
@@ -36,7 +36,7 @@ interface Proposal {
   readonly description?: ByteString;
 }
 
-/** Scripts always send a word: only people see this. */
+/** The completion scripts always pass an argument, so only a person who calls this directly sees the message. */
 const missingWord = (program: string): string => `Error: requires at least 1 arg(s), only received 0
 Usage:
   ${program} __complete [command-line]
@@ -49,7 +49,7 @@ Flags:
 
 `;
 
-/** `args` begin with the request's own name; the last one is the word that is being typed. */
+/** `args` start with the name of the request, and end with the argument that is being typed. */
 export function propose(root: CommandSpec, args: readonly ByteString[], io: Io): ExitCode {
   const [request, ...words] = args;
   const current = words.pop();
@@ -146,7 +146,7 @@ function requestOf(
   const name = isLong ? word.slice(2) : word.slice(-1);
   const flag = isLong ? flags.find(name) : flags.findShorthand(name);
   if (flag === undefined) return { kind: 'unknown', name };
-  // A boolean takes no word: what follows is an argument.
+  // A boolean flag takes no separate value, so what follows is an argument.
   return kind === 'separate' && flag.type === 'bool' ? undefined : { kind, flag };
 }
 
@@ -195,7 +195,7 @@ function commandNames(spec: CommandSpec, current: ByteString): Proposal[] {
     .sort((a, b) => (a.text < b.text ? -1 : 1));
 }
 
-/** Of `help`: commands again. */
+/** The arguments of `help` are completed as commands. */
 function topics(root: CommandSpec, args: readonly ByteString[], current: ByteString): Proposals {
   try {
     const { path } = findCommand(root, args);

@@ -1,11 +1,12 @@
 /**
- * Completion scripts of four shells. Each hands the words typed so far to `__complete`, which answers with one proposal per line
- * (a tab before its description) and last a colon and a number: 4 means that file names make no sense here.
+ * The completion scripts for four shells. Each passes the arguments typed so far to `__complete`. That prints one
+ * proposal per line, with a tab before its description, and then a colon and a number, where 4 means that file names
+ * must not be completed.
  *
- * Our own, and shorter than those that etcdctl prints; they serve both names.
+ * The scripts are our own, and work for both `kvctl` and `etcdctl`.
  */
 
-/** Of a shell that `completion` accepts. */
+/** Returns the script for a shell that `completion` accepts. */
 export function completionScript(shell: string): string {
   switch (shell) {
     case 'bash':

@@ -1,4 +1,7 @@
-/** From the global options to what the client needs, checked in the order in which etcdctl checks (etcdctl command/global.go). */
+/**
+ * Turns the global options into the client's configuration, and checks them in etcdctl's order (etcdctl
+ * command/global.go).
+ */
 import { fromBytes, fromText, toBytes, toText, type ByteString, type FlagSet } from '@kv/cli';
 import { ExitCode, ExitError, badArgs } from '../exit.js';
 import { InputText } from '../input-text.js';
@@ -25,7 +28,7 @@ export interface ClientConfig {
   readonly auth: AuthConfig | undefined;
   readonly token: ByteString | undefined;
   readonly dialTimeoutMs: number;
-  /** For the commands that it bounds. */
+  /** The value of `--command-timeout`, which not all commands use. */
   readonly commandTimeoutMs: number;
   readonly keepAliveMs: number;
   readonly keepAliveTimeoutMs: number;
@@ -36,7 +39,7 @@ export interface ClientConfig {
 const REQUEST_BYTES_DEFAULT = 2 * 1024 * 1024;
 const RESPONSE_BYTES_DEFAULT = 2_147_483_647;
 
-/** Throws `ExitError`. Asks for a password that is missing, unless told not to: then it is empty. */
+/** Prompts for a missing password. If `asksPassword` is false, it uses an empty one instead. Throws `ExitError`. */
 export async function clientConfig(
   flags: FlagSet,
   io: Io,
@@ -59,7 +62,7 @@ export async function clientConfig(
   };
 }
 
-/** At least a microsecond: a limit of zero or less has passed when the call begins. */
+/** The result is at least a microsecond, so a limit of zero or less expires as soon as the call begins. */
 function milliseconds(nanoseconds: bigint): number {
   return Math.max(0.001, Number(nanoseconds) / 1e6);
 }
@@ -87,7 +90,7 @@ async function endpointsOf(flags: FlagSet, io: Io): Promise<readonly ByteString[
   return givenEndpoints(flags);
 }
 
-/** Without what a comma too many leaves, as lists that are put together have it. */
+/** Returns the endpoints without the empty entries that a surplus comma leaves in a generated list. */
 export function givenEndpoints(flags: FlagSet): readonly ByteString[] {
   return flags
     .strings('endpoints')
@@ -140,7 +143,7 @@ async function authOf(flags: FlagSet, io: Io, asksPassword: boolean): Promise<Cr
   return as(user, asksPassword ? askPassword(io, 'Password: ') : '');
 }
 
-/** The first line, as editors and `echo` end it. */
+/** Returns the first line, without the line ending that editors and `echo` add. */
 async function passwordOfFile(path: ByteString): Promise<ByteString> {
   const bytes = new InputText().decode(Buffer.from(await readFile(path)));
   const [line = ''] = fromBytes(bytes).split(/\r?\n/, 1);
@@ -155,7 +158,10 @@ export function askPassword(io: Io, prompt: ByteString): ByteString {
   return password;
 }
 
-/** Sizes that contradict each other are found when a client is made, after the format was checked. */
+/**
+ * As in etcdctl, contradictory sizes are reported when a client is created, which is after the output format has been
+ * checked.
+ */
 export function checkSizes(flags: FlagSet): void {
   const send = flags.int('max-request-bytes');
   const receive = flags.int('max-recv-bytes');

@@ -53,7 +53,7 @@ export async function configure(
   }: {
     readonly environment: Environment;
     readonly io: Io;
-    /** Told of each client. */
+    /** Called with each client that is opened. */
     readonly opened: (client: RawClient) => void;
   } & ConfigureOptions,
 ): Promise<{ readonly configuration: Configuration; readonly close: () => Promise<void> }> {
@@ -88,14 +88,14 @@ function printSettings(flags: FlagSet, inherited: readonly FlagSpec[], io: Io): 
   }
 }
 
-/** What is printed ends up in logs and bug reports. */
+/** Masks secrets, because the output ends up in logs and bug reports. */
 function withoutSecret(name: string, value: ByteString): ByteString {
   if (name === 'user') return value.replace(/:.*/s, ':***');
   const isSecret = name === 'password' || name === 'auth-jwt-token';
   return isSecret && value !== '' ? '***' : redactUrls(value);
 }
 
-/** Clients of a run: opened from the global options, told what to log, closed at the end. */
+/** Opens the clients of one run from the global options, logs their failed attempts, and closes them at the end. */
 export class Clients {
   readonly #config: ClientConfig;
   readonly #io: Io;
@@ -149,7 +149,7 @@ export class Clients {
     }
     const secure = isSecure(first, files);
     const material = secure || hasTlsMaterial(files) ? await readMaterial(files) : undefined;
-    // The scheme of the first endpoint decides for all; files are looked at in any case.
+    // The scheme of the first endpoint applies to all. The TLS files are checked even if they are not used.
     const tls = secure ? material : undefined;
     return {
       endpoints: this.#usable(endpoints),
@@ -172,7 +172,10 @@ export class Clients {
     };
   }
 
-  /** Those that are addresses, if there are any: the others are told, and the command goes on without them. */
+  /**
+   * Returns the valid endpoints, and warns about the others. If none is valid, it returns all, so that the client
+   * reports the error.
+   */
   #usable(endpoints: readonly ByteString[]): readonly string[] {
     const addresses = endpoints.map((endpoint) => withHost(toText(endpoint)));
     const problems = addresses.map(problemOf);
@@ -185,7 +188,7 @@ export class Clients {
   }
 
   #log(target: ByteString, { methodPath, attempt, endpoint, error }: FailedAttempt): void {
-    // 4 is DEADLINE_EXCEEDED: what is not a status is a limit that passed here.
+    // 4 is DEADLINE_EXCEEDED. An error that is not a status comes from a time limit in the client.
     const code = error instanceof StatusError ? error.grpcCode : 4;
     const fields = {
       target: `etcd-endpoints://${toText(target)}`,
@@ -206,7 +209,7 @@ export class Clients {
 const withHost = (endpoint: string): string =>
   endpoint.replace(/^(https?:\/\/)?(?=:\d+\/*$)/i, '$1localhost');
 
-/** Why a text is no endpoint. */
+/** Returns why a text is not a valid endpoint, or undefined if it is. */
 function problemOf(endpoint: string): string | undefined {
   try {
     parseEndpoint(endpoint, false);

@@ -3,7 +3,7 @@ import { fromText, quote, type ByteString } from '@kv/cli';
 import { srvRecordsOf } from '@kv/rpc/network';
 import { ExitCode, ExitError } from '../exit.js';
 
-/** Both look-ups failing is an error; finding nothing is not. */
+/** It is an error if both lookups fail, but not if they find nothing. */
 export async function discoverEndpoints(
   domain: string,
   serviceName: string,

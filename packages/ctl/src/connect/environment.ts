@@ -1,4 +1,7 @@
-/** `ETCDCTL_…` variables: values for global flags, conflicts with the command line, and names that nobody knows. */
+/**
+ * Reads the `ETCDCTL_…` variables as values of global flags, and reports conflicts with the command line and unknown
+ * names.
+ */
 import { FlagError, type FlagSet, type FlagSpec } from '@kv/cli';
 import type { Environment } from './session.js';
 import { ExitCode, ExitError } from '../exit.js';
@@ -38,10 +41,10 @@ export function applyEnvironment(
     if (!name.startsWith(PREFIX) || used.has(name)) continue;
     if (shadowed.has(name)) {
       warn(logLine('fatal', CONFLICT, { 'environment-variable': name }));
-      // The log line has said it: no `Error:` line.
+      // The log line has already reported it, so no `Error:` line follows.
       throw new ExitError(ExitCode.error, '');
     }
-    // Of a password's variable that is misspelt, the value is a password.
+    // The value is masked, because the variable may be a misspelt one that holds a password.
     const field = { 'environment-variable': `${name}=***` };
     warn(logLine('warn', 'unrecognized environment variable', field));
   }

@@ -3,7 +3,9 @@ import { fromText, type ByteString } from '@kv/cli';
 import { KvError } from '@kv/client/raw';
 import { findWireErrorKey } from '@kv/proto/errors';
 
-/** Known errors are their text; a limit that passed is Go's; anything else shows code and description. */
+/**
+ * Returns the plain text of a known error, Go's text for a timeout, and otherwise the status code with its description.
+ */
 export function errorText(error: unknown): ByteString {
   if (!(error instanceof KvError)) {
     return fromText(error instanceof Error ? error.message : String(error));
@@ -14,12 +16,12 @@ export function errorText(error: unknown): ByteString {
   return rawErrorText(error);
 }
 
-/** What streaming calls show: never shortened. */
+/** Returns the status code with its description, as streaming commands always print it. */
 export function rawErrorText(error: KvError): ByteString {
   return fromText(statusText(error.grpcCode ?? 2, error.details));
 }
 
-/** The texts that etcd's Go client knows by heart all begin with its name, except two of elections. */
+/** The errors that etcd's Go client recognizes all begin with `etcdserver:`, except for two of elections. */
 function isEtcdText(details: string): boolean {
   return findWireErrorKey(details) !== undefined && /^(etcdserver: |election: )/.test(details);
 }

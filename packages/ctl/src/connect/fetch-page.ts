@@ -17,7 +17,7 @@ export interface Page {
 export const pageUrl = (endpoint: ByteString, path: string): ByteString =>
   `${/^https?:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`}${path}`;
 
-/** Rejects when there is no answer, or none in time. */
+/** Rejects if there is no response in time. */
 export async function fetchPage(
   url: ByteString,
   { tls }: Pick<ClientConfig, 'tls'>,

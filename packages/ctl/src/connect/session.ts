@@ -8,7 +8,7 @@ import type { ClientConfig } from './config.js';
 export type Environment = ReadonlyMap<string, ByteString>;
 
 export interface ConfigureOptions {
-  /** False: of a user whose password was not given, the password is empty. Default: it is asked for. */
+  /** Whether to prompt for a password that was not given. With false, the password is empty. Default true. */
   readonly asksPassword?: boolean;
   /** Set to false by a command that expects some of its requests to be refused. By default, each failed attempt is logged. */
   readonly logsFailedAttempts?: boolean;

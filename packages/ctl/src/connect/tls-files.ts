@@ -1,4 +1,7 @@
-/** Certificates and keys of the command line, read and checked before anything is dialled, with Go's texts (crypto/tls X509KeyPair). */
+/**
+ * Reads and checks the certificates and keys of the command line before connecting, with Go's error messages
+ * (crypto/tls X509KeyPair).
+ */
 import type * as Crypto from 'node:crypto';
 import { toText, type ByteString } from '@kv/cli';
 import type { TlsOptions } from '@kv/client/raw';
@@ -28,7 +31,9 @@ async function readPair(tls: TlsConfig): Promise<KeyPair> {
   return pair;
 }
 
-/** Every block must be a certificate; a file without any is no mistake yet (etcd client/pkg/tlsutil NewCertPool). */
+/**
+ * Every block must be a certificate, but a file without any blocks is accepted (etcd client/pkg/tlsutil NewCertPool).
+ */
 async function readAuthorities(tls: TlsConfig): Promise<Uint8Array> {
   const pem = await readFile(tls.cacert);
   const crypto = await import('node:crypto');

@@ -1,4 +1,4 @@
-/** Failures of files in Go's words: `open /x: no such file or directory`. */
+/** Formats errors of the file system as Go does: `open /x: no such file or directory`. */
 import { fromText, type ByteString } from '@kv/cli';
 
 const TEXTS: ReadonlyMap<string, string> = new Map([

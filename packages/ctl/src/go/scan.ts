@@ -1,8 +1,11 @@
-/** Text taken apart as Go's library does it: words, and `fmt.Sscanf`. */
+/** Splits text as Go's library does: into words, and with `fmt.Sscanf`. */
 import { unquote, type ByteString } from '@kv/cli';
 import { ExitCode, ExitError } from '../exit.js';
 
-/** What was read before the first thing that did not fit; `count` of three is success. What follows is ignored. */
+/**
+ * The values that were read before the first mismatch. A `count` of three means success, and any further text is
+ * ignored.
+ */
 export interface Scanned {
   readonly count: number;
   readonly key: ByteString;
@@ -37,8 +40,8 @@ function scanQuoted(
 }
 
 /**
- * A string in double quotes with escapes, one in single quotes as it is, or what stands between blanks. A quote that is never closed is
- * dropped. The pattern cannot backtrack far: each alternative is told by its first character.
+ * Matches a string in double quotes with escapes, a literal one in single quotes, or text between spaces. A quote that
+ * is never closed is dropped. The pattern cannot backtrack far, because its first character decides each alternative.
  */
 const WORD = /"(?:[^"\\]|\\[^\n])*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*/g;
 

@@ -80,7 +80,7 @@ class FieldsPrinter implements Printer {
     return [
       ['ClusterID', this.#member(header?.clusterId ?? 0n)],
       ['MemberID', this.#member(header?.memberId ?? 0n)],
-      // Only answers about keys have one.
+      // Only responses about keys have a revision.
       ...(revision > 0n ? [['Revision', revision] as const] : []),
       ['RaftTerm', header?.raftTerm ?? 0n],
     ];

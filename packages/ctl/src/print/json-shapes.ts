@@ -1,4 +1,4 @@
-/** Answers as JSON: the members of etcd's Go structures, in their order, with their omissions. */
+/** Responses as JSON, with the fields of etcd's Go structs in the same order, and with the same omissions. */
 import { fromText } from '@kv/cli';
 import type { Member } from '@kv/proto/cluster';
 import type {

@@ -32,7 +32,7 @@ export function jsonPrinter(options: PrintOptions, output: Output): Printer {
 
 class JsonPrinter implements Printer {
   readonly format = 'json';
-  /** Only members care: their identifiers become strings. */
+  /** Only responses about members use this, and then print their IDs as hexadecimal strings. */
   readonly #hex: boolean;
   readonly #output: Output;
 
@@ -156,7 +156,7 @@ class JsonPrinter implements Printer {
   }
 }
 
-/** Go prints a list that was never made as null. */
+/** Go prints a nil slice as null. */
 function orNull(list: readonly Json[]): Json {
   return list.length === 0 ? null : list;
 }

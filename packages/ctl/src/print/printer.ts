@@ -1,4 +1,4 @@
-/** What every output format can print, one method for each kind of answer. */
+/** The interface of an output format, with one method for each kind of response. */
 import type { ByteString } from '@kv/cli';
 import { ExitCode, ExitError } from '../exit.js';
 import type { MemberListResponse } from '@kv/proto/cluster';
@@ -61,16 +61,19 @@ export interface Printer {
   endpointHealth(list: readonly EndpointHealth[]): void;
   endpointStatus(list: readonly EndpointStatus[]): void;
   endpointHashKV(list: readonly EndpointHashKV[]): void;
-  /** Any other answer. */
+  /** Prints any other response. */
   report(report: Report): void;
 }
 
-/** Known format, but not for this answer. The request was executed all the same, as with etcdctl. */
+/**
+ * Throws the error for a known format that does not support this response. As with etcdctl, the request has already
+ * been executed.
+ */
 export function unsupported(format: Format): never {
   throw new ExitError(ExitCode.badFeature, `${format} not supported as output format`);
 }
 
-/** Loads the printer of a format; undefined for a name that is none. */
+/** Loads the printer of a format. Resolves with undefined for an unknown name. */
 export async function openPrinter(
   format: ByteString,
   options: PrintOptions,

@@ -1,4 +1,7 @@
-/** How far long work is: one line of a terminal, drawn again and again, and gone in the end. Nothing where standard error is no terminal. */
+/**
+ * Shows the progress of long work on one terminal line, which is redrawn and finally erased. It prints nothing unless
+ * standard error is a terminal.
+ */
 import type { ByteString } from '@kv/cli';
 import type { Io } from '../io.js';
 
@@ -17,14 +20,14 @@ export class Progress implements Disposable {
     this.#io = io;
   }
 
-  /** Begins the next part of the work, of so many steps. */
+  /** Begins the next part of the work, which has `total` steps. */
   begin(what: ByteString, total: number): void {
     this.#what = what;
     this.#total = total;
     this.#done = 0;
   }
 
-  /** So many more steps are done. */
+  /** Records that `count` more steps are done. */
   add(count: number): void {
     this.#done += count;
     if (!this.#io.drawsProgress) return;
@@ -32,12 +35,12 @@ export class Progress implements Disposable {
     if (nowMs - this.#drawnAtMs < INTERVAL_MS) return;
     this.#drawnAtMs = nowMs;
     this.#isDrawn = true;
-    // What is read twice counts twice.
+    // Steps that are repeated count again, so the percentage is capped.
     const percent = Math.min(99, Math.floor((100 * this.#done) / Math.max(1, this.#total)));
     this.#io.stderr(`${CLEAR_LINE}${this.#what}: ${percent}%`);
   }
 
-  /** Before anything else is printed. Idempotent. */
+  /** Erases the line. Call it before printing anything else. It is safe to call this again. */
   clear(): void {
     if (this.#isDrawn) this.#io.stderr(CLEAR_LINE);
     this.#isDrawn = false;

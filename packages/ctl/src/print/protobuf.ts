@@ -1,4 +1,4 @@
-/** The answer's bytes on the wire, without a newline. */
+/** The protobuf format: the encoded response, without a newline. */
 import { fromText } from '@kv/cli';
 import { ExitCode, ExitError } from '../exit.js';
 import { unsupported, type Output, type Printer } from './printer.js';
@@ -14,7 +14,9 @@ export async function protobufPrinter(output: Output): Promise<Printer> {
   const print = <T>(type: MessageObject<T>, message: T): void => {
     output.stdout(type.encode(message).finish());
   };
-  /** What etcdctl prints of most answers about leases: their structure is no message, but the header in it is. */
+  /**
+   * For most responses about leases, etcdctl prints only the header, because their Go struct is not a protobuf message.
+   */
   const headerOnly = (header: ResponseHeader | undefined): void => {
     print(proto.ResponseHeader, header ?? proto.ResponseHeader.create({}));
   };
@@ -79,7 +81,9 @@ export async function protobufPrinter(output: Output): Promise<Printer> {
   };
 }
 
-/** Go's `%v` of a structure is internal to it; the fields are what a reader can use. */
+/**
+ * etcdctl prints Go's `%v` of the struct, which shows its internals. This prints only the fields that a reader can use.
+ */
 function goHeader({ clusterId, memberId, revision, raftTerm }: ResponseHeader): string {
   return `cluster_id:${clusterId} member_id:${memberId} revision:${revision} raft_term:${raftTerm}`;
 }

@@ -109,7 +109,10 @@ export function hexBytes(bytes: Uint8Array): ByteString {
 
 const ALARM_NAMES: readonly string[] = ['NONE', 'NOSPACE', 'CORRUPT'];
 
-/** Name of an alarm's number. Without a value import of the messages: a put would load those of maintenance too. */
+/**
+ * Returns the name of an alarm type. It does not import the generated enum, or every put would load the maintenance
+ * messages.
+ */
 export function alarmName(alarm: number): string {
   return ALARM_NAMES[alarm] ?? String(alarm);
 }

@@ -40,7 +40,10 @@ export function tablePrinter(output: Output): Printer {
   };
 }
 
-/** Header in capitals and centred (what cannot be halved goes right), cells to the right, one blank on either side. */
+/**
+ * Titles are in capitals and centred, with an odd space on the right. Cells are right-aligned, with one space on either
+ * side.
+ */
 export function table({ header, rows }: Rows): ByteString {
   const titles = header.map((title) => title.replaceAll('_', ' ').toUpperCase());
   const cells = rows.map((row) => row.map(toText));
@@ -69,7 +72,7 @@ function right(text: string, columns: number): string {
   return `${' '.repeat(columns - width(text))}${text}`;
 }
 
-/** Columns on a terminal, near enough: characters, without combining marks. */
+/** Approximates the width on a terminal by the number of characters, excluding combining marks. */
 function width(text: string): number {
   return Array.from(text.replace(/\p{M}/gu, '')).length;
 }

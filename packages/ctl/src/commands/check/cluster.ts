@@ -1,4 +1,4 @@
-/** What both checks do with the cluster before and after their puts. */
+/** The setup and cleanup that `check perf` and `check datascale` share. */
 import { quote, toBytes, type ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import {
@@ -15,10 +15,10 @@ import { ExitCode, ExitError } from '../../exit.js';
 import { orFail } from '../shared/calls.js';
 import { prefixEnd, range } from '../shared/range.js';
 
-/** Limit for each step of tidying up. */
+/** The time limit of each step of the cleanup. */
 const TIDY_MS_MAX = 30_000;
 
-/** Opens so many clients: each has a connection of its own. */
+/** Opens `count` clients, each with its own connection. */
 export async function openClients(
   { config, connect }: Configuration,
   count: number,
@@ -29,7 +29,10 @@ export async function openClients(
   return [first, ...others];
 }
 
-/** Throws `ExitError` when there are keys; `hint` is how the message quotes the command. */
+/**
+ * Throws `ExitError` if there are keys below the prefix. `hint` is the quotation mark around the command in that
+ * message.
+ */
 export async function requireEmpty(
   client: RawClient,
   prefix: ByteString,
@@ -95,7 +98,7 @@ export async function defragmentAll(
   }
 }
 
-/** Draws how far the work is on one line of standard error, where that is a terminal. */
+/** Draws a progress bar on standard error, if that is a terminal. */
 export function drawProgress({ io }: CommandContext, done: number, total: number): void {
   if (!io.drawsProgress) return;
   const columns = 40;

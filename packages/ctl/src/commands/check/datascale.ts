@@ -1,4 +1,4 @@
-/** `check datascale`: how much memory a member needs to hold so many keys. */
+/** `check datascale`: measures how much memory a member needs for a given number of keys. */
 import type { ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import { kvService } from '@kv/proto/kv';
@@ -66,7 +66,7 @@ function unreadable({ io }: CommandContext, when: 'before' | 'after'): ExitCode 
   return ExitCode.error;
 }
 
-/** Puts as fast as the clients can, one at a time each. */
+/** Puts as fast as possible, with one request in flight per client. */
 async function putAll(
   context: CommandContext,
   clients: readonly RawClient[],

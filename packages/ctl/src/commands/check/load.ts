@@ -1,7 +1,9 @@
-/** What `check perf` and `check datascale` measure with: puts at a pace, and what they cost (etcd pkg/report). */
+/**
+ * The load generator of `check perf` and `check datascale`: it paces puts and measures their latency (etcd pkg/report).
+ */
 import type { ByteString } from '@kv/cli';
 
-/** The sizes of load by their names, short and long. */
+/** Looks up a load size by its short or long name. */
 export function loadModel<T>(
   models: Readonly<Record<'s' | 'm' | 'l' | 'xl', T>>,
   name: ByteString,
@@ -24,7 +26,7 @@ export function loadModel<T>(
   }
 }
 
-/** Gives permits at a rate to those who wait, without a clock of its own: `advance` tells it the time. */
+/** Hands out permits at a fixed rate. It has no clock of its own, and gets the time from `advance`. */
 export class Pacer {
   readonly #perMs: number;
   readonly #backlogMax: number;
@@ -33,14 +35,14 @@ export class Pacer {
   #atMs: number;
   #isStopped = false;
 
-  /** Permits that nobody takes are kept up to `backlogMax`. */
+  /** Unused permits accumulate up to `backlogMax`. */
   constructor(perSecond: number, backlogMax: number, nowMs: number) {
     this.#perMs = perSecond / 1_000;
     this.#backlogMax = backlogMax;
     this.#atMs = nowMs;
   }
 
-  /** True when it is one's turn, false when there will be no more. */
+  /** Resolves with true when a permit is available, or with false once the pacer has stopped. */
   permit(): Promise<boolean> {
     if (this.#isStopped) return Promise.resolve(false);
     return new Promise((resolve) => {
@@ -74,7 +76,7 @@ export interface LoadStats {
   /** Seconds. */
   readonly slowest: number;
   readonly stddev: number;
-  /** How often, by text. */
+  /** The number of errors, by their text. */
   readonly errors: ReadonlyMap<ByteString, number>;
 }
 
@@ -103,7 +105,7 @@ export class LoadMeter {
     return {
       rate: totalSeconds > 0 ? this.#count / totalSeconds : 0,
       slowest: this.#slowest,
-      // Rounding can leave a little less than nothing.
+      // Rounding can make the variance slightly negative.
       stddev: Math.sqrt(Math.max(0, variance)),
       errors: this.#errors,
     };
@@ -120,7 +122,7 @@ const SHARE_MIN = 0.9;
 const SLOWEST_SECONDS_MAX = 0.5;
 const STDDEV_SECONDS_MAX = 0.1;
 
-/** What `check perf` says; `perSecond` is what was asked for. */
+/** Returns the report of `check perf`. `perSecond` is the rate that was requested. */
 export function perfReport(
   { rate, slowest, stddev, errors }: LoadStats,
   perSecond: number,

@@ -6,7 +6,10 @@ import type { Io } from '../../io.js';
 
 const METRIC = 'process_resident_memory_bytes';
 
-/** Of the first endpoint. Undefined, and a line on stdout, when it cannot be read. */
+/**
+ * Returns the resident memory of the first endpoint. If that cannot be read, it prints the reason and returns
+ * undefined.
+ */
 export async function residentBytes(config: ClientConfig, io: Io): Promise<number | undefined> {
   const result = await readMetric(config);
   if (typeof result === 'number') return result === 0 ? undefined : result;

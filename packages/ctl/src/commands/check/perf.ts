@@ -50,7 +50,7 @@ export async function perf(context: CommandContext): Promise<ExitCode> {
   return passed ? ExitCode.success : ExitCode.error;
 }
 
-/** Ends after the minute, or earlier by SIGINT, when every put that began has ended. */
+/** Runs for a minute or until SIGINT, and then waits for the puts in flight. */
 async function measure(
   context: CommandContext,
   clients: readonly RawClient[],
@@ -93,7 +93,7 @@ async function measure(
   return meter.stats((performance.now() - startMs) / 1_000);
 }
 
-/** A failure to delete is told, and does not change the result. */
+/** A failure to delete the keys is reported, but does not change the result. */
 async function cleanUp(
   context: CommandContext,
   client: RawClient,

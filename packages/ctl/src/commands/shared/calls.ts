@@ -1,10 +1,10 @@
-/** What nearly every command needs around its call: arguments counted, failures told, time limited and measured. */
+/** Helpers that most commands use to check their arguments, report failures, and limit and measure time. */
 import { formatDuration, type ByteString, type FlagSet } from '@kv/cli';
 import type { ClientConfig } from '../../connect/config.js';
 import { errorText } from '../../connect/error-text.js';
 import { ExitCode, ExitError, badArgs } from '../../exit.js';
 
-/** How many arguments a command takes, with etcdctl's complaint about any other number. */
+/** Throws `ExitError` with etcdctl's message if there are any arguments. */
 export function noArguments(args: readonly ByteString[], complaint: ByteString): void {
   if (args.length !== 0) throw badArgs(complaint);
 }
@@ -24,7 +24,7 @@ export function twoArguments(
   return [first, second];
 }
 
-/** Awaits a call; a failure ends the command. `wrap` puts the text into a sentence. */
+/** Awaits a call, and turns a failure into an `ExitError`. `wrap` builds the message from the error's text. */
 export async function orFail<T>(
   call: Promise<T>,
   code: ExitCode = ExitCode.error,
@@ -43,10 +43,10 @@ export function explicitTimeoutMs(flags: FlagSet, config: ClientConfig): number 
   return flags.isSet('command-timeout') ? config.commandTimeoutMs : Infinity;
 }
 
-/** Longest delay of a timer here; longer limits are none. */
+/** The longest delay that a timer accepts. A longer limit counts as none. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** A limit for streams, which know none of their own. Clear it to let the process end. */
+/** A time limit for a stream, which has none of its own. Clear it to let the process exit. */
 export interface Limit {
   readonly signal: AbortSignal;
   clear(): void;

@@ -1,4 +1,6 @@
-/** What most commands of `user` and `role` are: one call that changes something, and a sentence that says so. */
+/**
+ * The shape of most `user` and `role` commands: one request that changes something, and a sentence that confirms it.
+ */
 import type { ByteString } from '@kv/cli';
 import type { ResponseHeader } from '@kv/proto/kv';
 import type { UnaryMethod } from '@kv/proto';

@@ -1,8 +1,8 @@
 /**
- * `--dry-run` of `del` and `txn`, ours: asks the store what a request would find, and changes nothing.
+ * `--dry-run` of `del` and `txn`, which etcdctl lacks. It reads what the request would affect, and changes nothing.
  *
- * What only the write itself finds out (a lease that is gone, a key put twice) stays unknown; a `get` in a transaction does not see the
- * `put` before it.
+ * It cannot detect errors that only the write itself would find, such as a missing lease or a duplicate key. A `get` in
+ * a transaction does not see the `put` before it.
  */
 import type { CallSettings, RawClient } from '@kv/client/raw';
 import {
@@ -19,12 +19,12 @@ import {
 } from '@kv/proto/kv';
 import type { Io } from '../../io.js';
 
-/** Said on standard error, so that the output stays what it is for. */
+/** The notice goes to standard error, so that standard output has the same format as for a real run. */
 export function tellDryRun(io: Io): void {
   io.stderr('Dry run: nothing was changed.\n');
 }
 
-/** The answer that a deletion would get. */
+/** Returns the response that a delete would get. */
 export async function wouldDelete(
   client: RawClient,
   request: DeleteRangeRequest,
@@ -33,7 +33,10 @@ export async function wouldDelete(
   return deletion(await client.call(kvService.range, readOfDeletion(request), settings));
 }
 
-/** The answer that a transaction would get: its comparisons are made, and of its writes only what they would replace is read. */
+/**
+ * Returns the response that a transaction would get. It evaluates the comparisons, and reads the keys that the writes
+ * would replace.
+ */
 export async function wouldCommit(
   client: RawClient,
   request: TxnRequest,
@@ -59,7 +62,7 @@ function deletion({ header, count, kvs }: RangeResponse): DeleteRangeResponse {
   return DeleteRangeResponse.create({ header, deleted: count, prevKvs: kvs });
 }
 
-/** The lines of `txn` make no transaction within one. */
+/** Returns the read that stands in for an operation. The input of `txn` cannot express nested transactions. */
 function readOf(op: RequestOp): RequestOp {
   const read = (value: RangeRequest): RequestOp =>
     RequestOp.create({ request: { $case: 'requestRange', value } });
@@ -77,7 +80,7 @@ function readOf(op: RequestOp): RequestOp {
   }
 }
 
-/** The answer to `asked`, from what was read instead. */
+/** Builds the response to `asked` from the read that stood in for it. */
 function answerOf(asked: RequestOp | undefined, op: ResponseOp): ResponseOp {
   if (op.response?.$case !== 'responseRange') return op;
   const found = op.response.value;

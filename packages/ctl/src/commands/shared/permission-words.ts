@@ -1,9 +1,9 @@
-/** Permissions as words that can be typed again: what `role grant-permission` takes. */
+/** Formats permissions as the arguments of `role grant-permission`. */
 import { fromBytes, fromText, toText, type ByteString } from '@kv/cli';
 import type { NeededPermission } from '@kv/client/raw';
 import { OPEN_END, prefixEnd } from './range.js';
 
-/** More commands than this make no readable line. */
+/** A line with more commands than this would be unreadable. */
 const COMMANDS_MAX = 3;
 
 /** `write --prefix /app/`. */
@@ -42,7 +42,7 @@ export function grantCommands(needs: readonly NeededPermission[]): ByteString {
   return `${commands.slice(0, COMMANDS_MAX).join(', ')}${more}`;
 }
 
-/** A word as a shell takes it; bytes that are no text as bash, zsh and ksh write them. */
+/** Quotes an argument for a shell. Bytes that are not text use the `$'…'` form of bash, zsh and ksh. */
 export function shellWord(bytes: ByteString): ByteString {
   if (/^[\w@%+=:,./-]+$/.test(bytes)) return bytes;
   const text = toText(bytes);

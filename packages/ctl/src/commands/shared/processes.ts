@@ -1,10 +1,10 @@
-/** Programs that a command runs, and signals that end it. */
+/** Runs the programs that a command starts, and handles the signals that stop a command. */
 import { spawn } from 'node:child_process';
 import { fromText, quote, toText, type ByteString } from '@kv/cli';
 import { ExitCode, ExitError } from '../../exit.js';
 import type { Io, StopSignal } from '../../io.js';
 
-/** How a program failed; `text` in Go's words. */
+/** How a program has failed. `text` is the message that Go would print. */
 export type ProgramFailure =
   | { readonly kind: 'start' | 'signal'; readonly text: ByteString }
   | { readonly kind: 'status'; readonly text: ByteString; readonly status: number };
@@ -58,7 +58,10 @@ const SIGNAL_TEXTS: ReadonlyMap<string, string> = new Map([
   ['SIGTERM', 'terminated'],
 ]);
 
-/** Aborts at the first of these signals; what waits for it then fails as etcdctl does. A second one ends the process as usual. */
+/**
+ * Returns a signal that aborts at the first of these process signals, with the error that etcdctl reports. A second one
+ * ends the process as usual.
+ */
 export function interruption(
   io: Io,
   signals: readonly StopSignal[] = ['SIGINT', 'SIGTERM'],

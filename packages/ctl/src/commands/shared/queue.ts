@@ -1,6 +1,6 @@
 /**
- * The queue that locks and elections stand in: keys under one prefix, each bound to a lease; the smallest create revision has the turn
- * (etcd client/v3/concurrency/key.go).
+ * The wait queue of locks and elections: keys below one prefix, each attached to a lease. The key with the lowest
+ * create revision is the owner (etcd client/v3/concurrency/key.go).
  */
 import { toBytes, type ByteString } from '@kv/cli';
 import { keepAliveMessages } from '@kv/client/lease-messages';
@@ -27,12 +27,12 @@ import { Event_EventType, WatchCreateRequest } from '@kv/proto/watch';
 import { ExitCode, ExitError } from '../../exit.js';
 import { prefixEnd, range } from './range.js';
 
-/** A place in the queue. */
+/** A position in the wait queue. */
 export interface Place {
   readonly key: ByteString;
-  /** When it was taken. */
+  /** The revision at which the position was taken. */
   readonly createRevision: bigint;
-  /** Of the answer that gave it. */
+  /** The header of the response that created or found the position. */
   readonly header: ResponseHeader | undefined;
 }
 
@@ -41,7 +41,7 @@ export function queuePrefix(name: ByteString): ByteString {
   return `${name}/`;
 }
 
-/** Takes a place, or finds the one that this lease has already. */
+/** Joins the wait queue, or finds the position that this lease already has. */
 export async function takePlace(
   client: RawClient,
   name: ByteString,
@@ -64,7 +64,7 @@ export async function takePlace(
   return { key, createRevision: found?.createRevision ?? header?.revision ?? 0n, header };
 }
 
-/** Waits until every earlier place is given up. Rejects with the signal's reason. */
+/** Waits until all earlier positions are gone. Rejects with the signal's reason. */
 export async function waitForTurn(
   client: RawClient,
   name: ByteString,
@@ -100,7 +100,7 @@ async function waitForDelete(
   throw new ExitError(ExitCode.error, 'lost watcher waiting for delete');
 }
 
-/** Gives the place up, unless it is somebody else's by now. */
+/** Deletes the position's key, unless it has been recreated since. */
 export async function leavePlace(client: RawClient, place: Place): Promise<void> {
   const value = DeleteRangeRequest.create({ key: toBytes(place.key) });
   const request = TxnRequest.create({
@@ -110,7 +110,7 @@ export async function leavePlace(client: RawClient, place: Place): Promise<void>
   await client.call(kvService.txn, request, { timeoutMs: Infinity });
 }
 
-/** The place of whoever has the turn, as an answer to a range request. */
+/** Reads the first position of the wait queue. */
 export function firstPlace(
   client: RawClient,
   name: ByteString,
@@ -149,11 +149,11 @@ function createdAt(key: ByteString, createRevision: bigint): Compare {
 /** A lease that lives as long as the command that holds it (etcd client/v3/concurrency/session.go). */
 interface LeaseSession {
   readonly leaseId: bigint;
-  /** Resolves when the lease is gone, or must be taken to be; never rejects. */
+  /** Resolves when the lease is gone or may have expired. It never rejects. */
   readonly ended: Promise<void>;
 }
 
-/** Renewals end with the client. Rejects with `KvError` when no lease is granted. */
+/** Grants a lease, and renews it until the client closes. Rejects with `KvError` if the grant fails. */
 export async function openLeaseSession(
   client: RawClient,
   ttlSeconds: bigint,
@@ -168,6 +168,6 @@ async function renew(client: RawClient, id: bigint): Promise<void> {
   try {
     for await (const renewal of keepAliveMessages(client, id)) if (renewal.TTL <= 0n) return;
   } catch {
-    // Renewals failed for good: whatever the reason, nobody keeps the lease alive.
+    // The renewals have failed permanently, so the lease will expire, whatever the reason was.
   }
 }

@@ -1,8 +1,8 @@
-/** Which keys a command is about, and how fresh an answer must be. */
+/** The key range and the consistency that a command's flags select. */
 import { quote, toBytes, type ByteString, type FlagSet } from '@kv/cli';
 import { ExitCode, ExitError, badArgs } from '../../exit.js';
 
-/** A range end that means: no end. As a key: the first possible one. */
+/** As a range end, this means "no end". As a key, it is the lowest possible one. */
 export const OPEN_END = '\0';
 
 export interface Range {

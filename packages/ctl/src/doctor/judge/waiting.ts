@@ -27,7 +27,7 @@ const NO_ACTION = 'Wait, and leave the member running. It continues by itself.';
 export function findWaiting(cluster: Cluster, notes: Notes): void {
   const { endpoints } = cluster.facts;
   const own = ownEndpoints(endpoints);
-  // The other checks leave out a member of another cluster, but its data must be saved before anybody replaces it.
+  // The other checks leave out a member of another cluster, but its data must be saved before it is replaced.
   for (const endpoint of endpoints.filter((each) => !own.includes(each))) {
     if (endpoint.waiting?.phase !== 'withdrawn') continue;
     notes.find({
