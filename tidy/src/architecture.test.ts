@@ -231,6 +231,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
       'logging',
       'tracing',
       'tls',
+      'grpc-client.ts',
       'discovery',
       'join',
       'config',

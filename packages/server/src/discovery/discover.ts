@@ -77,7 +77,7 @@ async function withToken(
   const { token } = discovery;
   const { name, initialAdvertisePeerUrls: urls } = config;
   const self = { id: foundingMemberId(urls, token), text: initialClusterText(name, urls) };
-  // Import the client lazily, because it loads grpc-js, which a member does not otherwise need by default.
+  // Import the client lazily, because most members never load the client side of gRPC.
   const { DiscoveryClient } = await import('./discovery-client.js');
   const service = new DiscoveryClient(discovery, ports.clock);
   try {

@@ -1,7 +1,8 @@
 /** Sorts the failures of requests to a cluster by what a joining member does about them, and adds the hints for the operator. */
 import { errorOf } from '@kv/base';
-import { findWireErrorKey, type WireErrorKey } from '@kv/proto/errors';
+import type { WireErrorKey } from '@kv/proto/errors';
 import { ConnectionError, RpcCode, StatusError, type ConnectionErrorCode } from '@kv/rpc/client';
+import { TimeoutError, wireKeyOf } from '../grpc-client.js';
 import { CallError } from './ports.js';
 
 const NEEDS_ROOT =
@@ -44,11 +45,11 @@ const CONNECTION_HINTS: Partial<Record<ConnectionErrorCode, string>> = {
     "set --join-cert and --join-key to a client certificate that the cluster trusts. That member's log says why it refused this one",
 };
 
-export const wireKeyOf = (error: unknown): WireErrorKey | undefined =>
-  error instanceof StatusError ? findWireErrorKey(error.message) : undefined;
-
 /** Converts the failure of a request that may have been sent. */
 export function requestError(url: string, error: unknown): CallError {
+  if (error instanceof TimeoutError) {
+    return new CallError('unknown', `${url}: The operation was aborted due to timeout`);
+  }
   const text = `${url}: ${errorOf(error).message}`;
   if (error instanceof StatusError && error.grpcCode === RpcCode.unimplemented) {
     return new CallError('misconfigured', text, '--join must name the client URL of a member');

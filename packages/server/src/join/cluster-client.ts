@@ -1,29 +1,19 @@
-/**
- * Sends the membership requests of a joining member over gRPC. It uses the transport of `@kv/rpc` directly, because the package order does
- * not allow this package to import `@kv/client`.
- */
-import { errorOf, isSecure } from '@kv/base';
+/** Sends the membership requests of a joining member, and classifies their failures. */
+import { errorOf, isSecure, systemClock } from '@kv/base';
 import type { ClusterId, MemberId } from '@kv/member';
-import {
-  AuthenticateRequest,
-  MemberAddRequest,
-  MemberListRequest,
-  authService,
-  clusterService,
-  type UnaryMethod,
-} from '@kv/proto';
-import { ConnectionError, explainFailure, proxyAwareTransport } from '@kv/rpc/client';
+import { MemberAddRequest, MemberListRequest, clusterService, type UnaryMethod } from '@kv/proto';
+import { ConnectionError, explainFailure } from '@kv/rpc/client';
 import { proxyFor } from '@kv/rpc/network';
-import type { Channel, Endpoint } from '@kv/rpc/client';
+import type { Endpoint } from '@kv/rpc/client';
 import { invariant } from '@kv/wire';
+import { GrpcClient, TimeoutError, wireKeyOf } from '../grpc-client.js';
 import { urlOf } from './addresses.js';
-import { connectError, peerUrlError, requestError, wireKeyOf } from './call-errors.js';
+import { connectError, peerUrlError, requestError } from './call-errors.js';
 import { readCredentials, type Credentials, type JoinSettings } from './credentials.js';
 import { CallError, type ClusterApi, type MemberList } from './ports.js';
 
 /** A member that is still starting accepts connections and does not respond, so this also limits the time that is lost on one. */
 const CONNECT_MS_MAX = 2000;
-const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
 /** A member that is stopping may close one connection without a word. One that does so this often in a row refuses our certificate. */
 const HANG_UPS_MAX = 3;
 
@@ -34,16 +24,9 @@ export interface ClusterClientOptions {
   readonly askAsPeer: (url: string) => Promise<readonly string[] | undefined>;
 }
 
-interface Connection {
-  readonly channel: Channel;
-  readonly login: Credentials['login'];
-  /** Undefined before the login, and empty if none is needed. */
-  token: string | undefined;
-}
-
 export class ClusterClient implements ClusterApi {
   readonly #options: ClusterClientOptions;
-  readonly #connections = new Map<string, Connection>();
+  readonly #clients = new Map<string, GrpcClient>();
   readonly #hangUps = new Map<string, number>();
 
   constructor(options: ClusterClientOptions) {
@@ -89,34 +72,32 @@ export class ClusterClient implements ClusterApi {
 
   /** Resolves with the token of the configured user, which is empty while authentication is disabled. */
   async logIn(url: string): Promise<string> {
-    const connection = await this.#connect(url);
-    return this.#logIn(connection).catch((error: unknown) => {
+    const client = await this.#connect(url);
+    return client.logIn().catch((error: unknown) => {
       throw requestError(url, error);
     });
   }
 
   /** Closes all connections. A later request opens a new one. */
   close(): void {
-    for (const url of [...this.#connections.keys()]) this.#disconnect(url);
+    for (const url of [...this.#clients.keys()]) this.#disconnect(url);
   }
 
   #disconnect(url: string): void {
-    this.#connections.get(url)?.channel.close();
-    this.#connections.delete(url);
+    this.#clients.get(url)?.close();
+    this.#clients.delete(url);
   }
 
   async #call<Q, R>(url: string, method: UnaryMethod<Q, R>, request: Q): Promise<R> {
-    const connection = await this.#connect(url);
+    const client = await this.#connect(url);
     try {
-      connection.token ??= await this.#logIn(connection);
-      return await this.#unary(connection, method, request);
+      return await client.call(method, request);
     } catch (error) {
       const key = wireKeyOf(error);
       // Authentication was enabled since the login found it disabled.
-      const needsLogin =
-        key === 'userEmpty' && connection.login !== undefined && connection.token === '';
+      const needsLogin = key === 'userEmpty' && client.token === '';
       if (needsLogin || key === 'invalidAuthToken' || key === 'authOldRevision') {
-        connection.token = undefined;
+        client.token = undefined;
         throw new CallError('refused', `${url}: ${errorOf(error).message}`);
       }
       const failure = requestError(url, error);
@@ -126,64 +107,38 @@ export class ClusterClient implements ClusterApi {
     }
   }
 
-  async #logIn(connection: Connection): Promise<string> {
-    if (connection.login === undefined) return '';
-    try {
-      const request = AuthenticateRequest.create(connection.login);
-      return (await this.#unary(connection, authService.authenticate, request)).token;
-    } catch (error) {
-      if (wireKeyOf(error) === 'authNotEnabled') return '';
-      throw error;
-    }
-  }
-
-  async #unary<Q, R>(
-    { channel, token = '' }: Connection,
-    method: UnaryMethod<Q, R>,
-    request: Q,
-  ): Promise<R> {
-    const { requestTimeoutMs: timeoutMs } = this.#options;
-    const response = await channel.unary(
-      `/${method.service}/${method.name}`,
-      method.request.encode(request),
-      {
-        // A member without a leader then refuses at once, and the next address gets its turn.
-        metadata: [['hasleader', 'true'], ...(token === '' ? [] : [['token', token] as const])],
-        signal: AbortSignal.timeout(timeoutMs),
-        timeoutMs,
-      },
-    );
-    return method.response.decode(response);
-  }
-
-  async #connect(url: string): Promise<Connection> {
-    const known = this.#connections.get(url);
-    if (known?.channel.isReady === true) return known;
+  /** Connects before a request is made, because only a failure at this stage proves that nothing was sent. */
+  async #connect(url: string): Promise<GrpcClient> {
+    const known = this.#clients.get(url);
+    if (known?.isConnected === true) return known;
     this.#disconnect(url);
-    const { tls, login } = await readCredentials(this.#options.settings);
+    const { settings, requestTimeoutMs } = this.#options;
+    const { tls, login = '' } = await readCredentials(settings);
     const endpoint = endpointOf(url);
-    const failed = new AbortController();
-    const channel = proxyAwareTransport.channel(endpoint, {
+    const client = new GrpcClient({
+      endpoint,
       tls,
-      keepAliveMs: 30_000,
-      keepAliveTimeoutMs: 10_000,
-      receiveBytesMax: RESPONSE_BYTES_MAX,
-      onState: (state) => {
-        if (state.kind === 'failed') failed.abort(state.error);
-      },
+      login,
+      // A member without a leader then refuses at once, and the next address gets its turn.
+      metadata: [['hasleader', 'true']],
+      dialTimeoutMs: CONNECT_MS_MAX,
+      loginTimeoutMs: requestTimeoutMs,
+      requestTimeoutMs,
+      keepaliveTimeMs: 30_000,
+      keepaliveTimeoutMs: 10_000,
+      clock: systemClock,
     });
-    const timeout = AbortSignal.timeout(CONNECT_MS_MAX);
     try {
-      await channel.whenReady(AbortSignal.any([failed.signal, timeout]));
+      await client.connect();
     } catch (error) {
-      channel.close();
-      if (!timeout.aborted) throw await this.#explain(endpoint, tls, errorOf(error));
+      client.close();
+      if (!(error instanceof TimeoutError))
+        throw await this.#explain(endpoint, tls, errorOf(error));
       throw new CallError('refused', `${url}: no response within ${CONNECT_MS_MAX} ms`);
     }
-    const connection = { channel, login, token: undefined };
-    this.#connections.set(url, connection);
+    this.#clients.set(url, client);
     this.#hangUps.delete(url);
-    return connection;
+    return client;
   }
 
   /** Finds out whether a failed connection is the result of a wrong flag. */

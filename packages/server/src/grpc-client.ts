@@ -1,0 +1,129 @@
+/**
+ * The client with which a member calls another cluster over gRPC: to join it, to log in for a repair, or to use it as a discovery service.
+ * It uses the transport of `@kv/rpc` directly, because the package order does not allow this package to import `@kv/client`. Most members
+ * never need it, so it must be reached only through dynamic imports.
+ */
+import type { Clock } from '@kv/base';
+import { AuthenticateRequest, authService, type UnaryMethod } from '@kv/proto';
+import { findWireErrorKey, type WireErrorKey } from '@kv/proto/errors';
+import { StatusError, proxyAwareTransport } from '@kv/rpc/client';
+import type { CallOptions, Channel, Endpoint, TlsOptions } from '@kv/rpc/client';
+
+const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
+/** The longest delay of a timer, which stands for never. */
+const NEVER_MS = 2 ** 31 - 1;
+
+export interface GrpcClientOptions {
+  readonly endpoint: Endpoint;
+  readonly tls: TlsOptions;
+  /** A user to log in as, or a token to send as it is. With an empty string, requests carry no token. */
+  readonly login: { readonly name: string; readonly password: string } | string;
+  /** Metadata that every request carries. */
+  readonly metadata: CallOptions['metadata'];
+  /** With 0, only the timeout of the request limits the time to connect. */
+  readonly dialTimeoutMs: number;
+  readonly loginTimeoutMs: number;
+  readonly requestTimeoutMs: number;
+  /** The interval between pings while a request is pending, and the wait for their answer. With 0, each is unlimited. */
+  readonly keepaliveTimeMs: number;
+  readonly keepaliveTimeoutMs: number;
+  readonly clock: Pick<Clock, 'after'>;
+}
+
+/** One of the client's own timeouts has expired. */
+export class TimeoutError extends Error {}
+
+/** Returns which of etcd's errors the server has sent, or undefined for any other failure. */
+export const wireKeyOf = (error: unknown): WireErrorKey | undefined =>
+  error instanceof StatusError ? findWireErrorKey(error.message) : undefined;
+
+/** Calls one endpoint. It never repeats a request, because only its caller knows whether that is safe. */
+export class GrpcClient {
+  /** Undefined until the next login, and empty if none is needed. Reset it when the server rejects the token. */
+  token: string | undefined;
+  readonly #options: GrpcClientOptions;
+  #channel: Channel | undefined;
+  #isClosed = false;
+
+  constructor(options: GrpcClientOptions) {
+    this.#options = options;
+  }
+
+  get isConnected(): boolean {
+    return this.#channel?.isReady === true;
+  }
+
+  /**
+   * Makes one attempt to connect, so that the caller can try another endpoint at once after a refusal. Requests connect by themselves. A
+   * caller that connects first can tell the failures after which nothing was sent from those that may hide a success.
+   */
+  async connect(signal?: AbortSignal): Promise<Channel> {
+    if (this.#channel?.isReady === true) return this.#channel;
+    if (this.#isClosed) throw new Error('the client is closed');
+    this.#channel?.close();
+    const { endpoint, tls, dialTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs } = this.#options;
+    const failed = new AbortController();
+    const channel = proxyAwareTransport.channel(endpoint, {
+      tls,
+      keepAliveMs: keepaliveTimeMs || NEVER_MS,
+      keepAliveTimeoutMs: keepaliveTimeoutMs || NEVER_MS,
+      receiveBytesMax: RESPONSE_BYTES_MAX,
+      onState: (state) => {
+        if (state.kind === 'failed') failed.abort(state.error);
+      },
+    });
+    this.#channel = channel;
+    await this.#within(dialTimeoutMs || NEVER_MS, 'no connection to', (late) =>
+      channel.whenReady(AbortSignal.any([signal ?? late, late, failed.signal])),
+    );
+    return channel;
+  }
+
+  /** Resolves with the token, which is empty while the server has authentication disabled. */
+  async logIn(): Promise<string> {
+    const { login, loginTimeoutMs } = this.#options;
+    if (typeof login === 'string') return login;
+    const request = AuthenticateRequest.create(login);
+    this.token ??= await this.#unary(authService.authenticate, request, '', loginTimeoutMs).then(
+      ({ token }) => token,
+      (error: unknown) => {
+        if (wireKeyOf(error) === 'authNotEnabled') return '';
+        throw error;
+      },
+    );
+    return this.token;
+  }
+
+  async call<Q, R>(method: UnaryMethod<Q, R>, request: Q): Promise<R> {
+    return this.#unary(method, request, await this.logIn(), this.#options.requestTimeoutMs);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#channel?.close();
+  }
+
+  #unary<Q, R>(method: UnaryMethod<Q, R>, request: Q, token: string, timeoutMs: number): Promise<R> {
+    const common = this.#options.metadata;
+    const metadata = token === '' ? common : [...common, ['token', token] as const];
+    return this.#within(timeoutMs, 'no response from', async (signal) => {
+      const channel = await this.connect(signal);
+      const bytes = method.request.encode(request);
+      const options = { metadata, signal, timeoutMs };
+      return method.response.decode(await channel.unary(method.path, bytes, options));
+    });
+  }
+
+  async #within<T>(ms: number, what: string, run: (late: AbortSignal) => Promise<T>): Promise<T> {
+    const { clock, endpoint } = this.#options;
+    const late = new AbortController();
+    const timer = clock.after(ms, () => {
+      late.abort(new TimeoutError(`${what} ${endpoint.text} within ${ms} ms`));
+    });
+    try {
+      return await run(late.signal);
+    } finally {
+      timer.cancel();
+    }
+  }
+}
