@@ -14,6 +14,8 @@ export type {
   UnaryCall,
   UnaryHandler,
 } from './server/handler.js';
+export { StreamCallWrapper, UnaryCallWrapper } from './server/call-wrappers.js';
+export { TransportCall } from './server/transport-call.js';
 export { consume } from './server/consume.js';
 export { acceptBursts } from './server/accept-bursts.js';
 export { MemoryBudget } from './server/memory-budget.js';

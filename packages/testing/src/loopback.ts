@@ -3,8 +3,8 @@
  * alive.
  */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { Http2Transport, RpcCode, RpcError } from '@kv/rpc';
-import type { Method, Service, TransportLimits, UnaryCall } from '@kv/rpc';
+import { Http2Transport, RpcCode, RpcError, UnaryCallWrapper, replyInParts } from '@kv/rpc';
+import type { Method, PartialReply, Service, TransportLimits, UnaryCall } from '@kv/rpc';
 import { Expectations } from './clock/expectations.js';
 import type { VirtualClock } from './clock/virtual-clock.js';
 import {
@@ -156,13 +156,12 @@ export class Loopback {
 }
 
 /** A call whose response is expected, so that virtual time may advance for it. */
-class ExpectedCall implements UnaryCall {
-  readonly #inner: UnaryCall;
+class ExpectedCall extends UnaryCallWrapper {
   readonly #answered: () => void;
   #onCancel: () => void = () => undefined;
 
   constructor(inner: UnaryCall, answered: () => void) {
-    this.#inner = inner;
+    super(inner);
     this.#answered = answered;
     inner.onCancel(() => {
       answered();
@@ -170,37 +169,26 @@ class ExpectedCall implements UnaryCall {
     });
   }
 
-  get metadata(): UnaryCall['metadata'] {
-    return this.#inner.metadata;
-  }
-
-  get peer(): UnaryCall['peer'] {
-    return this.#inner.peer;
-  }
-
-  get deadlineMs(): number | undefined {
-    return this.#inner.deadlineMs;
-  }
-
   get request(): Uint8Array {
-    return this.#inner.request;
+    return this.inner.request;
   }
 
-  get cancelled(): boolean {
-    return this.#inner.cancelled;
-  }
-
-  reply(response: Uint8Array): void {
+  override reply(response: Uint8Array): void {
     this.#answered();
-    this.#inner.reply(response);
+    this.inner.reply(response);
   }
 
-  fail(error: RpcError): void {
+  /** Collects the parts, so that virtual time does not pass while a real client reads them. */
+  override replyInParts(byteLength: number): PartialReply {
+    return replyInParts({ reply: this.reply.bind(this) }, byteLength);
+  }
+
+  override fail(error: RpcError): void {
     this.#answered();
-    this.#inner.fail(error);
+    this.inner.fail(error);
   }
 
-  onCancel(callback: () => void): void {
+  override onCancel(callback: () => void): void {
     this.#onCancel = callback;
   }
 }

@@ -1,5 +1,5 @@
 /** Wraps a gRPC service so that each call starts a tracing span, and ends it with the call's status. */
-import { replyInParts, RpcCode } from '@kv/rpc';
+import { RpcCode, StreamCallWrapper, UnaryCallWrapper } from '@kv/rpc';
 import type { Method, PartialReply, RpcError, Service, StreamCall, UnaryCall } from '@kv/rpc';
 import type { Span } from './opentelemetry.js';
 import type { StartSpan } from './tracing.js';
@@ -50,52 +50,28 @@ function tracedMethod(method: Method, start: (parent: string | undefined) => Spa
   };
 }
 
-/**
- * The common part of traced unary and streaming calls. It delegates to the wrapped call, and ends the span when the
- * call ends.
- */
-abstract class TracedCall<T extends UnaryCall | StreamCall> {
-  protected readonly call: T;
+/** The span of one call. It ends once, when the handler ends the call or when the call is cancelled. */
+class CallSpan {
+  readonly #call: UnaryCall | StreamCall;
   readonly #span: Span;
   #ended = false;
   #onCancel: (() => void) | undefined;
 
-  constructor(call: T, span: Span) {
-    this.call = call;
+  constructor(call: UnaryCall | StreamCall, span: Span) {
+    this.#call = call;
     this.#span = span;
     call.onCancel(() => {
-      this.ended(RpcCode.cancelled);
+      this.end(RpcCode.cancelled);
       this.#onCancel?.();
     });
   }
 
-  get metadata(): T['metadata'] {
-    return this.call.metadata;
-  }
-
-  get peer(): T['peer'] {
-    return this.call.peer;
-  }
-
-  get deadlineMs(): number | undefined {
-    return this.call.deadlineMs;
-  }
-
-  get cancelled(): boolean {
-    return this.call.cancelled;
-  }
-
   onCancel(callback: () => void): void {
-    if (this.call.cancelled && this.#onCancel === undefined) callback();
+    if (this.#call.cancelled && this.#onCancel === undefined) callback();
     else this.#onCancel = callback;
   }
 
-  fail(error: RpcError): void {
-    this.call.fail(error);
-    this.ended(error.code, error.message);
-  }
-
-  protected ended(code: RpcCode, message?: string): void {
+  end(code: RpcCode, message?: string): void {
     if (this.#ended) return;
     this.#ended = true;
     this.#span.setAttribute('rpc.response.status_code', CODE_NAMES.get(code) ?? `CODE(${code})`);
@@ -106,24 +82,40 @@ abstract class TracedCall<T extends UnaryCall | StreamCall> {
   }
 }
 
-class TracedUnaryCall extends TracedCall<UnaryCall> implements UnaryCall {
+class TracedUnaryCall extends UnaryCallWrapper {
+  readonly #span: CallSpan;
+
+  constructor(inner: UnaryCall, span: Span) {
+    super(inner);
+    this.#span = new CallSpan(inner, span);
+  }
+
+  override onCancel(callback: () => void): void {
+    this.#span.onCancel(callback);
+  }
+
+  override fail(error: RpcError): void {
+    this.inner.fail(error);
+    this.#span.end(error.code, error.message);
+  }
+
   get request(): Uint8Array {
-    return this.call.request;
+    return this.inner.request;
   }
 
-  reply(response: Uint8Array): void {
-    this.call.reply(response);
-    this.ended(RpcCode.ok);
+  override reply(response: Uint8Array): void {
+    this.inner.reply(response);
+    this.#span.end(RpcCode.ok);
   }
 
-  replyInParts(byteLength: number): PartialReply {
-    const reply = replyInParts(this.call, byteLength);
+  override replyInParts(byteLength: number): PartialReply {
+    const reply = super.replyInParts(byteLength);
     let missingBytes = byteLength;
     return {
       write: (part) => {
         missingBytes -= part.length;
         const hasRoom = reply.write(part);
-        if (missingBytes === 0) this.ended(RpcCode.ok);
+        if (missingBytes === 0) this.#span.end(RpcCode.ok);
         return hasRoom;
       },
       onDrain: (callback) => {
@@ -133,37 +125,25 @@ class TracedUnaryCall extends TracedCall<UnaryCall> implements UnaryCall {
   }
 }
 
-class TracedStreamCall extends TracedCall<StreamCall> implements StreamCall {
-  get bufferedBytes(): number {
-    return this.call.bufferedBytes;
+class TracedStreamCall extends StreamCallWrapper {
+  readonly #span: CallSpan;
+
+  constructor(inner: StreamCall, span: Span) {
+    super(inner);
+    this.#span = new CallSpan(inner, span);
   }
 
-  onMessage(callback: (message: Uint8Array) => void): void {
-    this.call.onMessage(callback);
+  override onCancel(callback: () => void): void {
+    this.#span.onCancel(callback);
   }
 
-  onHalfClose(callback: () => void): void {
-    this.call.onHalfClose(callback);
+  override fail(error: RpcError): void {
+    this.inner.fail(error);
+    this.#span.end(error.code, error.message);
   }
 
-  pause(): void {
-    this.call.pause();
-  }
-
-  resume(): void {
-    this.call.resume();
-  }
-
-  write(message: Uint8Array): boolean {
-    return this.call.write(message);
-  }
-
-  onDrain(callback: () => void): void {
-    this.call.onDrain(callback);
-  }
-
-  end(): void {
-    this.call.end();
-    this.ended(RpcCode.ok);
+  override end(): void {
+    this.inner.end();
+    this.#span.end(RpcCode.ok);
   }
 }

@@ -5,12 +5,13 @@
  */
 import type { Metadata as GrpcMetadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { systemClock } from '@kv/base';
-import { RpcCode, RpcError, StreamBuffer, openStreamAccount } from '@kv/rpc';
+import { RpcCode, StreamBuffer, TransportCall, openStreamAccount } from '@kv/rpc';
 import type {
   MemoryBudget,
   Metadata,
   MethodObserver,
   Peer,
+  RpcError,
   StreamCall,
   StreamHandler,
   UnaryCall,
@@ -31,7 +32,6 @@ export interface MethodContext {
 }
 
 const noMetadata: Metadata = { get: () => undefined, getBinary: () => undefined };
-const internalError = (): RpcError => new RpcError(RpcCode.internal, 'internal error');
 
 function metadataOf(received: GrpcMetadata): Metadata {
   return {
@@ -60,19 +60,18 @@ function deadlineOf(call: ServerInterceptingCallInterface): number | undefined {
   return systemClock.monotonicMs() + (Number(deadline) - systemClock.wallMs());
 }
 
-/** The common part of unary and streaming calls. It ensures that a call ends exactly once. */
-abstract class GrpcJsCall {
+/** The common part of unary and streaming calls. */
+abstract class GrpcJsCall extends TransportCall {
   readonly peer: Peer;
   readonly deadlineMs: number | undefined;
   metadata: Metadata = noMetadata;
   protected readonly wire: ServerInterceptingCallInterface;
   protected readonly context: MethodContext;
   readonly #sendStatus: (status: GrpcStatus) => void;
-  #state: 'open' | 'ended' | 'cancelled' = 'open';
-  #onCancel: (() => void) | undefined;
   #startedMs = 0;
 
   constructor(wire: ServerInterceptingCallInterface, context: MethodContext) {
+    super();
     this.wire = wire;
     this.context = context;
     this.peer = peerOf(wire);
@@ -87,27 +86,12 @@ abstract class GrpcJsCall {
     };
   }
 
-  get open(): boolean {
-    return this.#state === 'open';
-  }
-
-  get cancelled(): boolean {
-    return this.#state === 'cancelled';
-  }
-
-  onCancel(callback: () => void): void {
-    if (this.cancelled) callback();
-    else this.#onCancel = callback;
-  }
-
   fail(error: RpcError): void {
     this.finish(statusOf(error));
   }
 
-  /** Reports an exception from the handler and fails the call with INTERNAL. Other calls are not affected. */
-  handlerThrew(error: unknown): void {
+  protected report(error: unknown): void {
     this.context.onHandlerError(this.context.path, error);
-    this.fail(internalError());
   }
 
   /**
@@ -125,19 +109,9 @@ abstract class GrpcJsCall {
   }
 
   protected finish(status: GrpcStatus): void {
-    if (this.#state !== 'open') return;
-    this.#state = 'ended';
-    this.#onCancel = undefined;
+    if (!this.markEnded()) return;
     this.#reportEnd(rpcCodeOf(status));
     this.#sendStatus(status);
-  }
-
-  protected run(code: () => void): void {
-    try {
-      code();
-    } catch (error) {
-      this.handlerThrew(error);
-    }
   }
 
   #reportEnd(code: RpcCode): void {
@@ -176,12 +150,9 @@ abstract class GrpcJsCall {
    * a cancellation, even if the handler ended it (invariant T2).
    */
   #cancel(code: RpcCode): void {
-    if (this.#state !== 'open') return;
-    this.#state = 'cancelled';
-    this.#reportEnd(code);
-    const callback = this.#onCancel;
-    this.#onCancel = undefined;
-    if (callback !== undefined) this.run(callback);
+    this.markCancelled(() => {
+      this.#reportEnd(code);
+    });
   }
 }
 
@@ -230,7 +201,7 @@ export class GrpcJsUnaryCall extends GrpcJsCall implements UnaryCall {
 export class GrpcJsStreamCall extends GrpcJsCall implements StreamCall {
   readonly #handler: StreamHandler;
   readonly #requestStream: boolean;
-  readonly #buffer: StreamBuffer;
+  readonly buffer: StreamBuffer;
   #only: Uint8Array | undefined;
   #reading = false;
   #wantsMore = false;
@@ -244,7 +215,7 @@ export class GrpcJsStreamCall extends GrpcJsCall implements StreamCall {
     super(wire, context);
     this.#handler = handler;
     this.#requestStream = requestStream;
-    this.#buffer = new StreamBuffer(this, context.bufferedBytesMax);
+    this.buffer = new StreamBuffer(this, context.bufferedBytesMax);
   }
 
   serve(): void {
@@ -252,11 +223,11 @@ export class GrpcJsStreamCall extends GrpcJsCall implements StreamCall {
       this.#requestStream
         ? {
             onReceiveMessage: (message: Uint8Array) => {
-              this.#buffer.receive(message);
+              this.buffer.receive(message);
               this.readMore();
             },
             onReceiveHalfClose: () => {
-              this.#buffer.receiveEnd();
+              this.buffer.receiveEnd();
             },
           }
         : {
@@ -272,42 +243,22 @@ export class GrpcJsStreamCall extends GrpcJsCall implements StreamCall {
 
   protected override ready(): void {
     const { budget } = this.context;
-    this.#buffer.account = budget && openStreamAccount(budget, this.peer.address, this);
+    this.buffer.account = budget && openStreamAccount(budget, this.peer.address, this);
     if (this.#requestStream && this.open) this.#start();
     this.readMore();
   }
 
   protected override release(): void {
-    this.#buffer.account?.close();
+    this.buffer.account?.close();
   }
 
   get bufferedBytes(): number {
-    return this.#buffer.bufferedBytes;
-  }
-
-  onMessage(callback: (message: Uint8Array) => void): void {
-    this.#buffer.onMessage = callback;
-  }
-
-  onHalfClose(callback: () => void): void {
-    this.#buffer.onHalfClose = callback;
-  }
-
-  onDrain(callback: () => void): void {
-    this.#buffer.onDrain = callback;
-  }
-
-  pause(): void {
-    this.#buffer.pause();
-  }
-
-  resume(): void {
-    this.#buffer.resume();
+    return this.buffer.bufferedBytes;
   }
 
   write(message: Uint8Array): boolean {
     if (!this.open) return false;
-    const buffer = this.#buffer;
+    const buffer = this.buffer;
     const bytes = message.length;
     this.context.observer?.sent(bytes);
     const takesMore = buffer.wrote(buffer.bufferedBytes + bytes);
@@ -318,7 +269,7 @@ export class GrpcJsStreamCall extends GrpcJsCall implements StreamCall {
   }
 
   readMore(): void {
-    if (this.#buffer.isReading()) this.#read();
+    if (this.buffer.isReading()) this.#read();
   }
 
   end(): void {
@@ -367,7 +318,7 @@ export class GrpcJsStreamCall extends GrpcJsCall implements StreamCall {
     }
     this.#only = undefined;
     this.#start();
-    this.#buffer.deliver(message);
-    this.#buffer.deliverEnd();
+    this.buffer.deliver(message);
+    this.buffer.deliverEnd();
   }
 }

@@ -1,4 +1,5 @@
 /** A unary call between a client and a member of the same process. Bytes are copied, so the two share no memory. */
+import { TransportCall } from '@kv/rpc';
 import type { Metadata, Peer, RpcError, UnaryCall } from '@kv/rpc';
 
 /** Receives the outcome of the call, once. */
@@ -13,46 +14,45 @@ export interface CallStart {
   readonly deadlineMs: number | undefined;
 }
 
-/** The member's end. */
-export class InProcessUnary implements UnaryCall {
+/** The member's end of any call. */
+export abstract class MemberEnd extends TransportCall {
   readonly metadata: Metadata;
   readonly peer: Peer;
   readonly deadlineMs: number | undefined;
-  readonly request: Uint8Array;
-  cancelled = false;
-  #onCancel: () => void = () => undefined;
-  #listener: UnaryListener | undefined;
 
-  constructor(request: Uint8Array, start: CallStart, listener: UnaryListener) {
-    this.request = request.slice();
+  constructor(start: CallStart) {
+    super();
     this.metadata = start.metadata;
     this.peer = start.peer;
     this.deadlineMs = start.deadlineMs;
+  }
+
+  /** A test must see what a handler throws. */
+  protected report(error: unknown): void {
+    throw error;
+  }
+}
+
+export class InProcessUnary extends MemberEnd implements UnaryCall {
+  readonly request: Uint8Array;
+  readonly #listener: UnaryListener;
+
+  constructor(request: Uint8Array, start: CallStart, listener: UnaryListener) {
+    super(start);
+    this.request = request.slice();
     this.#listener = listener;
   }
 
   /** The client has cancelled the call or has gone away. */
   cancel(): void {
-    if (this.#end() === undefined) return;
-    this.cancelled = true;
-    this.#onCancel();
+    this.markCancelled();
   }
 
   reply(response: Uint8Array): void {
-    this.#end()?.answered(response.slice());
+    if (this.markEnded()) this.#listener.answered(response.slice());
   }
 
   fail(error: RpcError): void {
-    this.#end()?.failed(error);
-  }
-
-  onCancel(callback: () => void): void {
-    this.#onCancel = callback;
-  }
-
-  #end(): UnaryListener | undefined {
-    const listener = this.#listener;
-    this.#listener = undefined;
-    return listener;
+    if (this.markEnded()) this.#listener.failed(error);
   }
 }

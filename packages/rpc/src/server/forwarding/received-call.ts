@@ -1,5 +1,5 @@
-/** Calls as handlers see them whose sockets are in another thread: how they end, and are cancelled (rules 2, 3 and 5 of `handler.ts`). */
-import { RpcCode, RpcError } from '../../errors.js';
+/** Calls as handlers see them whose sockets are in another thread. */
+import type { RpcError } from '../../errors.js';
 import { freeBytes, isSingleUse } from '../../http2/single-use.js';
 import type { Route } from '../grpc/routes.js';
 import { MESSAGE_BYTES, shedError } from '../budget/costs.js';
@@ -13,6 +13,7 @@ import type {
 } from '../handler.js';
 import { ReplyWriter } from '../partial-reply.js';
 import { StreamBuffer } from '../stream-buffer.js';
+import { TransportCall } from '../transport-call.js';
 import type { Link } from './link.js';
 import { RecordKind } from './records.js';
 
@@ -47,18 +48,17 @@ interface Outflow {
   isHeldBack: boolean;
 }
 
-export abstract class ReceivedCall {
+export abstract class ReceivedCall extends TransportCall {
   readonly metadata: Metadata;
   readonly peer: Peer;
   readonly deadlineMs: number | undefined;
   protected readonly id: number;
   protected readonly context: ReceivingContext;
   readonly #route: Route;
-  #state: 'open' | 'ended' | 'cancelled' = 'open';
-  #onCancel: (() => void) | undefined;
   #outflow: Outflow | undefined;
 
   constructor(head: CallHead, context: ReceivingContext) {
+    super();
     this.id = head.id;
     this.metadata = head.metadata;
     this.peer = head.peer;
@@ -67,47 +67,13 @@ export abstract class ReceivedCall {
     this.context = context;
   }
 
-  get open(): boolean {
-    return this.#state === 'open';
-  }
-
-  get cancelled(): boolean {
-    return this.#state === 'cancelled';
-  }
-
-  onCancel(callback: () => void): void {
-    if (this.open) this.#onCancel = callback;
-    else if (this.cancelled) callback();
-  }
-
   fail(error: RpcError): void {
-    if (!this.#end()) return;
-    const text = Buffer.from(error.message);
-    const { out } = this.context.link;
-    const batch = out.begin(RecordKind.fail, this.id, 1 + text.length);
-    const at = out.bodyAt(1 + text.length);
-    batch[at] = error.code;
-    batch.set(text, at + 1);
-    this.context.link.send();
+    if (this.#end()) this.#writeFailure(error);
   }
 
   /** The client, its deadline or its connection ended the call. */
   cancel(): void {
-    if (!this.open) return;
-    this.#state = 'cancelled';
-    const callback = this.#onCancel;
-    this.#onCancel = undefined;
-    try {
-      callback?.();
-    } catch (error) {
-      this.context.onHandlerError(this.#route.path, error);
-    }
-  }
-
-  /** What a handler throws ends this call and nothing else. */
-  handlerThrew(error: unknown): void {
-    this.context.onHandlerError(this.#route.path, error);
-    this.fail(new RpcError(RpcCode.internal, 'internal error'));
+    this.markCancelled();
   }
 
   /** The other thread has passed `bytes` on, of which the client holds back `heldBytes`, and wants no more while `isHeldBack`. */
@@ -119,6 +85,10 @@ export abstract class ReceivedCall {
     outflow.isHeldBack = isHeldBack;
     // The other thread decides about what it holds, and notifies us again only if it is blocked.
     outflow.buffer.taken(outflow.sentBytes, isHeldBack);
+  }
+
+  protected report(error: unknown): void {
+    this.context.onHandlerError(this.#route.path, error);
   }
 
   protected get outflowBytes(): number {
@@ -141,14 +111,6 @@ export abstract class ReceivedCall {
     return outflow.buffer.wrote(this.outflowBytes, outflow.isHeldBack);
   }
 
-  protected run(code: () => void): void {
-    try {
-      code();
-    } catch (error) {
-      this.handlerThrew(error);
-    }
-  }
-
   /** Ends the call by its handler, with this record. */
   protected endWith(kind: typeof RecordKind.reply | typeof RecordKind.end, body: Uint8Array): void {
     if (this.#mayWrite(body) && this.#end()) this.#write(kind, body);
@@ -157,11 +119,25 @@ export abstract class ReceivedCall {
   #mayWrite({ length }: Uint8Array): boolean {
     if (!this.open) return false;
     if (!this.context.link.isOverrunBy(this.peer.address, length)) return true;
-    const onCancel = this.#onCancel;
-    this.fail(shedError);
-    this.#state = 'cancelled';
-    if (onCancel !== undefined) this.run(onCancel);
+    this.#shed();
     return false;
+  }
+
+  #shed(): void {
+    this.markCancelled(() => {
+      this.context.onEnd(this.id);
+      this.#writeFailure(shedError);
+    });
+  }
+
+  #writeFailure(error: RpcError): void {
+    const text = Buffer.from(error.message);
+    const { out } = this.context.link;
+    const batch = out.begin(RecordKind.fail, this.id, 1 + text.length);
+    const at = out.bodyAt(1 + text.length);
+    batch[at] = error.code;
+    batch.set(text, at + 1);
+    this.context.link.send();
   }
 
   #write(kind: RecordKind, body: Uint8Array): void {
@@ -173,9 +149,7 @@ export abstract class ReceivedCall {
   }
 
   #end(): boolean {
-    if (!this.open) return false;
-    this.#state = 'ended';
-    this.#onCancel = undefined;
+    if (!this.markEnded()) return false;
     this.context.onEnd(this.id);
     return true;
   }
@@ -228,7 +202,7 @@ export class ReceivedStream extends ReceivedCall implements StreamCall {
   /** Whether the client may send more than one message. */
   readonly #requestStream: boolean;
   /** The other thread counts the messages that wait here, and sends no more than a bound of them. */
-  readonly #buffer = this.openBuffer();
+  readonly buffer: StreamBuffer = this.openBuffer();
   #consumedBytes = 0;
 
   constructor(head: CallHead, context: ReceivingContext, requestStream: boolean) {
@@ -246,26 +220,6 @@ export class ReceivedStream extends ReceivedCall implements StreamCall {
     return this.outflowBytes;
   }
 
-  onMessage(callback: (message: Uint8Array) => void): void {
-    this.#buffer.onMessage = callback;
-  }
-
-  onHalfClose(callback: () => void): void {
-    this.#buffer.onHalfClose = callback;
-  }
-
-  onDrain(callback: () => void): void {
-    this.#buffer.onDrain = callback;
-  }
-
-  pause(): void {
-    this.#buffer.pause();
-  }
-
-  resume(): void {
-    this.#buffer.resume();
-  }
-
   write(message: Uint8Array): boolean {
     return this.send(message);
   }
@@ -277,13 +231,13 @@ export class ReceivedStream extends ReceivedCall implements StreamCall {
   /** A message of the client, borrowed. */
   take(message: Uint8Array): void {
     // The one message of a client that sends one comes with its end, paused or not (rule 6).
-    if (this.#requestStream) this.#buffer.receive(message);
-    else this.#buffer.deliver(message);
+    if (this.#requestStream) this.buffer.receive(message);
+    else this.buffer.deliver(message);
   }
 
   takeEnd(): void {
-    if (this.#requestStream) this.#buffer.receiveEnd();
-    else this.#buffer.deliverEnd();
+    if (this.#requestStream) this.buffer.receiveEnd();
+    else this.buffer.deliverEnd();
   }
 
   delivered(bytes: number): void {

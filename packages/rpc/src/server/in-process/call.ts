@@ -1,7 +1,8 @@
-/** What calls inside the process have in common, unary or not: how one begins, ends, and is cancelled (rules 2, 3 and 5 of `handler.ts`). */
+/** What calls inside the process have in common, unary or not: how one begins, ends, and is cancelled. */
 import { RpcCode, RpcError } from '../../errors.js';
 import type { Metadata, Peer } from '../handler.js';
 import type { Route } from '../grpc/routes.js';
+import { TransportCall } from '../transport-call.js';
 
 /** Who calls, and how long the answer is worth waiting for. */
 export interface InProcessOptions {
@@ -24,19 +25,18 @@ const CONTEXT_CANCELED = 'context canceled';
 
 export const cancelledError = (): RpcError => new RpcError(RpcCode.cancelled, CONTEXT_CANCELED);
 
-export abstract class InProcessCall {
+export abstract class InProcessCall extends TransportCall {
   readonly metadata: Metadata;
   readonly peer: Peer;
   readonly deadlineMs: number | undefined;
   protected readonly route: Route;
   readonly #signal: AbortSignal | undefined;
   readonly #onHandlerError: OnHandlerError;
-  #state: 'open' | 'ended' | 'cancelled' = 'open';
-  #onCancel: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #stopListening: (() => void) | undefined;
 
   constructor(route: Route, options: InProcessOptions, onHandlerError: OnHandlerError) {
+    super();
     this.metadata = options.metadata;
     this.peer = options.peer;
     this.deadlineMs = options.deadlineMs;
@@ -44,19 +44,6 @@ export abstract class InProcessCall {
     this.#signal = options.signal;
     this.#onHandlerError = onHandlerError;
     route.observer?.started();
-  }
-
-  get open(): boolean {
-    return this.#state === 'open';
-  }
-
-  get cancelled(): boolean {
-    return this.#state === 'cancelled';
-  }
-
-  onCancel(callback: () => void): void {
-    if (this.open) this.#onCancel = callback;
-    else if (this.cancelled) callback();
   }
 
   fail(error: RpcError): void {
@@ -75,34 +62,18 @@ export abstract class InProcessCall {
 
   /** Ends the call for both sides, for a reason that is not its handler's. */
   protected cancelWith(error: RpcError): void {
-    if (!this.open) return;
-    const callback = this.#onCancel;
-    this.#end('cancelled', error);
-    if (callback === undefined) return;
-    try {
-      callback();
-    } catch (thrown) {
-      this.#onHandlerError(this.route.path, thrown);
-    }
+    this.markCancelled(() => {
+      this.#release(error);
+    });
   }
 
   /** Ends the call by its handler; undefined is OK. */
   protected settle(error: RpcError | undefined): void {
-    if (this.open) this.#end('ended', error);
+    if (this.markEnded()) this.#release(error);
   }
 
-  /** What a handler throws ends this call and nothing else. */
-  handlerThrew(thrown: unknown): void {
-    this.#onHandlerError(this.route.path, thrown);
-    this.fail(new RpcError(RpcCode.internal, 'internal error'));
-  }
-
-  protected run(code: () => void): void {
-    try {
-      code();
-    } catch (thrown) {
-      this.handlerThrew(thrown);
-    }
+  protected report(error: unknown): void {
+    this.#onHandlerError(this.route.path, error);
   }
 
   /** Begins to look for reasons to end, once the handler has not answered at once: most calls need no timer and no listener. */
@@ -139,9 +110,7 @@ export abstract class InProcessCall {
   /** The call is over: the caller is to hear how. */
   protected abstract over(error: RpcError | undefined): void;
 
-  #end(state: 'ended' | 'cancelled', error: RpcError | undefined): void {
-    this.#state = state;
-    this.#onCancel = undefined;
+  #release(error: RpcError | undefined): void {
     clearTimeout(this.#timer);
     this.#stopListening?.();
     this.route.observer?.handled(error?.code ?? RpcCode.ok);

@@ -31,7 +31,7 @@ export interface InProcessStreamKind {
 
 export class InProcessStream extends InProcessCall implements StreamCall, CallerStream {
   readonly #kind: InProcessStreamKind;
-  readonly #buffer: StreamBuffer;
+  readonly buffer: StreamBuffer;
   readonly #outgoing: Outgoing;
   /** The messages of a caller that may send only one, until its half-close. */
   #only: Uint8Array[] = [];
@@ -47,10 +47,10 @@ export class InProcessStream extends InProcessCall implements StreamCall, Caller
   ) {
     super(route, options, onHandlerError);
     this.#kind = kind;
-    this.#buffer = new StreamBuffer(this, kind.bufferedBytesMax);
-    this.#outgoing = new Outgoing(this.#buffer);
+    this.buffer = new StreamBuffer(this, kind.bufferedBytesMax);
+    this.#outgoing = new Outgoing(this.buffer);
     if (kind.budget !== undefined) {
-      this.#buffer.account = openStreamAccount(kind.budget, options.peer.address, this);
+      this.buffer.account = openStreamAccount(kind.budget, options.peer.address, this);
     }
     if (this.isWanted() && kind.requestStream) this.#start();
     this.watch();
@@ -66,9 +66,9 @@ export class InProcessStream extends InProcessCall implements StreamCall, Caller
       return Promise.resolve();
     }
     this.route.observer?.received(message.length);
-    if (this.#started) this.#buffer.receive(message);
+    if (this.#started) this.buffer.receive(message);
     else this.#only.push(message);
-    if (this.#started && !this.#buffer.hasUnread) return Promise.resolve();
+    if (this.#started && !this.buffer.hasUnread) return Promise.resolve();
     return new Promise((resolve) => {
       this.#senders.push(resolve);
     });
@@ -76,7 +76,7 @@ export class InProcessStream extends InProcessCall implements StreamCall, Caller
 
   finish(): void {
     if (!this.open) return;
-    if (this.#started) this.#buffer.receiveEnd();
+    if (this.#started) this.buffer.receiveEnd();
     else this.#startWithOnly();
   }
 
@@ -94,27 +94,7 @@ export class InProcessStream extends InProcessCall implements StreamCall, Caller
   // The handler's end.
 
   get bufferedBytes(): number {
-    return this.#buffer.bufferedBytes;
-  }
-
-  onMessage(callback: (message: Uint8Array) => void): void {
-    this.#buffer.onMessage = callback;
-  }
-
-  onHalfClose(callback: () => void): void {
-    this.#buffer.onHalfClose = callback;
-  }
-
-  onDrain(callback: () => void): void {
-    this.#buffer.onDrain = callback;
-  }
-
-  pause(): void {
-    this.#buffer.pause();
-  }
-
-  resume(): void {
-    this.#buffer.resume();
+    return this.buffer.bufferedBytes;
   }
 
   write(message: Uint8Array): boolean {
@@ -128,7 +108,7 @@ export class InProcessStream extends InProcessCall implements StreamCall, Caller
   }
 
   delivered(): void {
-    if (!this.#buffer.hasUnread) this.#wakeSenders();
+    if (!this.buffer.hasUnread) this.#wakeSenders();
   }
 
   readMore(): void {
@@ -137,7 +117,7 @@ export class InProcessStream extends InProcessCall implements StreamCall, Caller
 
   protected override over(error: RpcError | undefined): void {
     this.#only = [];
-    this.#buffer.dropUnread();
+    this.buffer.dropUnread();
     this.#wakeSenders();
     this.#outgoing.end(error);
   }
@@ -158,8 +138,8 @@ export class InProcessStream extends InProcessCall implements StreamCall, Caller
       return;
     }
     this.#start();
-    this.#buffer.receive(message);
-    this.#buffer.receiveEnd();
+    this.buffer.receive(message);
+    this.buffer.receiveEnd();
   }
 
   #wakeSenders(): void {
