@@ -161,8 +161,9 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     ...['testing', 'index.ts'],
   ],
   '@kv/mvcc': [
-    ...['model.ts', 'errors.ts', 'formats', 'codec', 'backend', 'key-range.ts', 'index', '*'],
-    ...['offline', 'testing', 'index.ts'],
+    ...['model.ts', 'errors.ts', 'formats', 'codec', 'backend', 'key-range.ts', 'index'],
+    ...['api', 'records', 'state', 'core', 'reads', 'writes', 'maintenance', 'recovery', 'copies'],
+    ...['store.ts', 'copying.ts', 'offline', 'testing', 'index.ts'],
   ],
   '@kv/rpc': [
     'errors.ts',

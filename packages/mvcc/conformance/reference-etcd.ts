@@ -8,7 +8,7 @@ import { Buffer } from 'node:buffer';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import type { KeyValueHash } from '../src/options.js';
+import type { KeyValueHash } from '../src/api/options.js';
 import type { Revision } from '../src/model.js';
 
 const folder = process.env['REF'] ?? join(homedir(), 'ref');

@@ -5,11 +5,11 @@
  */
 import type { VerifyDatabase } from './backend/image-form.js';
 import { SqliteSource } from './backend/sqlite/sqlite-source.js';
-import { verifyStore } from './verification.js';
+import { verifyStore } from './state/verification.js';
 
 export { SqliteSource };
-export { StoreContents } from './store-contents.js';
-export { streamDatabase, streamedSource } from './stream-database.js';
+export { StoreContents } from './state/store-contents.js';
+export { streamDatabase, streamedSource } from './copies/stream-database.js';
 
 /**
  * Verifies every record and row of a copy that is an SQLite database. The worker thread loads this function through

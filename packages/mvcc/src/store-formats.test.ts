@@ -6,7 +6,7 @@ import { bytes, finish, inMemory, key, NO_LEASE, request, rev, scratch } from '.
 import type { Backend } from './backend/backend.js';
 import { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
 import { newestFormat } from './formats/formats.js';
-import type { MvccLimits } from './limits.js';
+import type { MvccLimits } from './api/limits.js';
 import type { Revision } from './model.js';
 import { MvccStore } from './store.js';
 import { MemoryBackend } from './testing/memory-backend.js';

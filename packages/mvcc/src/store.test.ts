@@ -16,9 +16,9 @@ import {
   textOf,
   viewOf,
 } from '../test/scratch.js';
-import type { ReadView } from './api.js';
+import type { ReadView } from './api/api.js';
 import { MvccError } from './errors.js';
-import type { MvccLimits } from './limits.js';
+import type { MvccLimits } from './api/limits.js';
 import type { LeaseId } from './model.js';
 import type { BackendOperation } from './testing/memory-backend.js';
 import { MemoryBackend } from './testing/memory-backend.js';

@@ -1,6 +1,6 @@
 /**
  * `MvccStore`, the public face of the store. It owns one backend and the key index, and delegates reads, writes,
- * compaction, hashes and history to the other files of this folder.
+ * compaction, hashes and history to the folders beside this file.
  *
  * Its methods are synchronous, except for those that open, checkpoint, copy, defragment, replace or close the database.
  * A store has a single owner, and must not be shared between threads.
@@ -13,25 +13,24 @@ import type {
   BucketReader,
   HistoryCursor,
   HistoryQuery,
-  PausableTxn,
   Pin,
   ReadView,
   RevisionTimes,
-} from './api.js';
+} from './api/api.js';
 import type { Backend, BackendSize } from './backend/backend.js';
 import type { ImageForm } from './backend/image-form.js';
-import { Bucket } from './bucket.js';
-import { Compactor } from './compaction.js';
-import type { CompactProgress } from './compaction.js';
-import type { ContentSummary } from './content-digest.js';
+import { Bucket } from './state/bucket.js';
+import { Compactor } from './maintenance/compaction.js';
+import type { CompactProgress } from './maintenance/compaction.js';
+import type { ContentSummary } from './state/content-digest.js';
 import { MvccError } from './errors.js';
-import { FixedView } from './fixed-view.js';
-import { hashAllTask, hashKvTask } from './hash.js';
+import { FixedView } from './reads/fixed-view.js';
+import { hashAllTask, hashKvTask } from './maintenance/hash.js';
 import { newerFormatError } from './formats/formats.js';
-import { RecordHistory } from './history.js';
-import { compactionMark, removeIndexFile, writeIndexFile } from './index-file.js';
+import { RecordHistory } from './reads/history.js';
+import { compactionMark, removeIndexFile, writeIndexFile } from './recovery/index-file.js';
 import { rangeEnd } from './key-range.js';
-import { defaultMvccLimits } from './limits.js';
+import { defaultMvccLimits } from './api/limits.js';
 import type { Key, KeyRange, LeaseId, Revision, StoredKeyValue, StoreEvent } from './model.js';
 import type {
   ConsistentIndex,
@@ -42,19 +41,19 @@ import type {
   StoreCounts,
   StoreImage,
   StoreWork,
-} from './options.js';
-import { PreparedStore, recoverVerified } from './prepared-store.js';
-import { NewestView, PastView, RevisionPin } from './read-view.js';
-import { raiseFormat } from './raise-format.js';
-import { visitRecordSizes, type SizeVisitor } from './record-sizes.js';
-import { recover, hasRecords } from './recovery.js';
-import { StoreScrub, type ScrubPass } from './scrub.js';
-import { confStateKey, StoreCore } from './store-core.js';
-import { StoreContents } from './store-contents.js';
-import { exportStoreImage } from './store-image.js';
-import type { TableName, TableReader } from './tables.js';
-import type { Steps } from './work-meter.js';
-import { BatchTxn } from './write-txn.js';
+} from './api/options.js';
+import { PreparedStore, recoverVerified } from './copies/prepared-store.js';
+import { NewestView, PastView, RevisionPin } from './reads/read-view.js';
+import { raiseFormat } from './writes/raise-format.js';
+import { visitRecordSizes, type SizeVisitor } from './reads/record-sizes.js';
+import { recover, hasRecords } from './recovery/recovery.js';
+import { StoreScrub, type ScrubPass } from './maintenance/scrub.js';
+import { confStateKey, StoreCore } from './core/store-core.js';
+import { StoreContents } from './state/store-contents.js';
+import { exportStoreImage } from './copies/store-image.js';
+import type { TableName, TableReader } from './api/tables.js';
+import type { Steps } from './api/work-meter.js';
+import { BatchTxn, type PausableTxn } from './writes/write-txn.js';
 
 /**
  * Defragmentation runs a checkpoint whenever the backend's write-ahead log reaches this size. The limit is small

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { SqliteBackend } from '../src/backend/sqlite/sqlite-backend.js';
 import type { StoreSource } from '../src/backend/image-form.js';
 import { MvccError } from '../src/errors.js';
-import { StoreContents } from '../src/store-contents.js';
+import { StoreContents } from '../src/state/store-contents.js';
 
 /** Returns a SHA-256 of the store's consistent index and revisions, its auth and lease rows, and its records. */
 export function digestOf(source: StoreSource): string {

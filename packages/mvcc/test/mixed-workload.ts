@@ -1,6 +1,6 @@
 /** A seeded workload with leases, compactions, and values of all sizes that compress well, badly or not at all. */
 import { createHash } from 'node:crypto';
-import { COMPRESSION_FEATURE } from '../src/compression.js';
+import { COMPRESSION_FEATURE } from '../src/state/compression.js';
 import { encodeFeatureSet, featureSetKey } from '../src/formats/feature-set.js';
 import { featureSetFormat } from '../src/formats/formats.js';
 import type { LeaseId } from '../src/model.js';

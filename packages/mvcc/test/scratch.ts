@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { afterAll } from 'vitest';
 import type { Key, KeyRange, LeaseId, Revision, StoredKeyValue } from '../src/model.js';
 import { valueOf } from '../src/codec/record.js';
-import type { ReadView, WriteTxn } from '../src/api.js';
+import type { ReadView, WriteTxn } from '../src/api/api.js';
 import type { Backend } from '../src/backend/backend.js';
-import type { RevisionProblem, SlicedTask } from '../src/options.js';
+import type { RevisionProblem, SlicedTask } from '../src/api/options.js';
 import { MemoryBackend } from '../src/testing/memory-backend.js';
 
 export const EVERYTHING: KeyRange = { type: 'all' };

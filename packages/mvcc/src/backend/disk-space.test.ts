@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { bytes, key, NO_LEASE, request, scratch } from '../../test/scratch.js';
-import type { StoreImage } from '../options.js';
+import type { StoreImage } from '../api/options.js';
 import { MvccStore } from '../store.js';
 import { SqliteBackend } from './sqlite/sqlite-backend.js';
 

@@ -8,11 +8,11 @@ import type { Backend } from '../backend/backend.js';
 import { HeadReader, RecordEncoder } from '../codec/record.js';
 import { usersFormat } from '../formats/formats.js';
 import type { Key, LeaseId } from '../model.js';
-import { RecordRun } from '../record-run.js';
-import { keyOf } from '../store-core.js';
-import { STATE_BUCKET, stateKey } from '../store-state.js';
+import { RecordRun } from '../records/record-run.js';
+import { keyOf } from '../core/store-core.js';
+import { STATE_BUCKET, stateKey } from '../state/store-state.js';
 import type { MvccStore } from '../store.js';
-import { readState } from '../verification.js';
+import { readState } from '../state/verification.js';
 import { applyEntries } from './workload.js';
 
 /** Returns a whole number in `[0, bound)`. */

@@ -1,6 +1,6 @@
 /** The contract tests of the scrub, which reads a backend in its own way: in slices, between the writes of an open store. */
 import { ok, strictEqual, throws } from 'node:assert/strict';
-import type { ScrubPass } from '../scrub.js';
+import type { ScrubPass } from '../maintenance/scrub.js';
 import { MvccStore } from '../store.js';
 import type { ContractCase } from './backend-harness.js';
 import { damageStore, type DamageKind } from './damage.js';

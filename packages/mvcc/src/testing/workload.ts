@@ -2,7 +2,7 @@
  * A deterministic workload, in which each log index stands for fixed operations. The crash tests apply it both to the
  * store that is killed and to the model that checks what survived.
  */
-import type { WriteTxn } from '../api.js';
+import type { WriteTxn } from '../api/api.js';
 import type { NaiveModel } from './naive-model.js';
 import type { Key, LeaseId, Revision } from '../model.js';
 

@@ -28,7 +28,7 @@ import {
   viewOf,
 } from '../../../test/scratch.js';
 import { MvccError } from '../../errors.js';
-import type { MvccLimits } from '../../limits.js';
+import type { MvccLimits } from '../../api/limits.js';
 import { MvccStore } from '../../store.js';
 import { DRIVE_CACHE_SETTINGS } from './drive-cache.js';
 import { checkEngineVersion, checkNodeVersion } from './engine-version.js';

@@ -1,0 +1,248 @@
+/**
+ * The hashes that members compare: `HashKV` at a revision, which equals etcd's bit for bit, and `Hash` over all
+ * buckets. Both are computed in steps, because hashing a whole store would block the event loop for too long.
+ *
+ * Source: etcd v3.7.1 server/storage/mvcc/hash.go, server/storage/backend/backend.go (Hash), and the semantics of
+ * `Keep` in key_index.go.
+ */
+import { Buffer } from 'node:buffer';
+import type { BucketName } from '../api/api.js';
+import { Bucket } from '../state/bucket.js';
+import { crc32c } from '@kv/wire/crc32c';
+import { writeUint53 } from '../codec/fixed-integers.js';
+import { doubtfulTimesKey } from '../formats/doubtful-times.js';
+import { joinChecksums } from '../records/join-checksums.js';
+import type { Key, Revision } from '../model.js';
+import type { KeyValueHash, SlicedTask } from '../api/options.js';
+import type { RecordRun } from '../records/record-run.js';
+import { keyOf } from '../core/store-core.js';
+import type { StoreCore } from '../core/store-core.js';
+
+/** The most records and bytes that one step hashes, which takes about two milliseconds. */
+const STEP_RECORDS_MAX = 2000;
+const STEP_BYTES_MAX = 1024 * 1024;
+
+const UNDERSCORE = 0x5f;
+const TOMBSTONE_MARK = 0x74;
+
+/**
+ * etcd's buckets, in the order in which its `Hash` reads them. Every etcd store has all of them, even if they are
+ * empty.
+ */
+const BUCKETS_IN_ORDER: readonly (BucketName | 'key')[] = [
+  'alarm',
+  'auth',
+  'authRoles',
+  'authUsers',
+  'cluster',
+  'key',
+  'lease',
+  'members',
+  'members_removed',
+  'meta',
+];
+/** The rows of the bucket `meta` that `Hash` skips, because they legitimately differ between members. */
+const IGNORED_META: ReadonlySet<string> = new Set([
+  'consistent_index',
+  'term',
+  'storageVersion',
+  Buffer.from(doubtfulTimesKey).toString('latin1'),
+]);
+
+/**
+ * Wraps a generator that yields after each step as a `SlicedTask`. `release` is called when the task finishes, fails or
+ * is closed.
+ */
+class GeneratorTask<T> implements SlicedTask<T> {
+  readonly #steps: Generator<undefined, T>;
+  readonly #release: () => void;
+
+  constructor(steps: Generator<undefined, T>, release: () => void) {
+    this.#steps = steps;
+    this.#release = release;
+  }
+
+  step(): T | undefined {
+    try {
+      const { done, value } = this.#steps.next();
+      if (done !== true) return undefined;
+      this.#release();
+      return value;
+    } catch (error) {
+      this.#release();
+      throw error;
+    }
+  }
+
+  close(): void {
+    this.#release();
+  }
+}
+
+/** Computes a CRC-32C over records, laid out as etcd stores them: the revision key, then the KeyValue. */
+export class RecordHasher {
+  #crc = 0;
+  readonly #key = new Uint8Array(18);
+
+  constructor() {
+    this.#key[8] = UNDERSCORE;
+    this.#key[17] = TOMBSTONE_MARK;
+  }
+
+  name(name: string): void {
+    this.bytes(Buffer.from(name, 'latin1'));
+  }
+
+  bytes(bytes: Uint8Array): void {
+    this.#crc = crc32c(bytes, 0, bytes.length, this.#crc);
+  }
+
+  /** Adds the record that the cursor is on to the hash. `bytes` is the buffer that the cursor iterates over. */
+  record({ head }: RecordRun, bytes: Uint8Array): void {
+    writeUint53(this.#key, 0, head.main);
+    writeUint53(this.#key, 9, head.sub);
+    this.#crc = crc32c(this.#key, 0, head.isTombstone ? 18 : 17, this.#crc);
+    this.#crc = crc32c(bytes, head.keyValueStart, head.headEnd, this.#crc);
+    // Combine the stored checksum of the record's value and lease into the hash, instead of reading the value again.
+    this.#crc = joinChecksums(this.#crc, head.tailChecksum, head.tailBytes);
+  }
+
+  get value(): number {
+    return this.#crc;
+  }
+}
+
+/**
+ * Starts a `HashKV` at `revision`, against the current compact revision. It pins that compact revision, so a later
+ * compaction removes nothing until the hash is done.
+ */
+export function hashKvTask(core: StoreCore, revision: number): SlicedTask<KeyValueHash> {
+  const compactRevision = core.state.scheduledCompactRevision;
+  return new GeneratorTask(hashKvSteps(core, revision, compactRevision), core.pin(compactRevision));
+}
+
+function* hashKvSteps(
+  core: StoreCore,
+  revision: number,
+  compactRevision: number,
+): Generator<undefined, KeyValueHash> {
+  const hasher = new RecordHasher();
+  hasher.name('key');
+  // Of the records at or below the compact revision, etcd hashes only those in its "keep set": those that a compaction
+  // at `revision` would retain. If that set is empty, etcd skips nothing, and so hashes all that the compaction at
+  // `compactRevision` has left. We hash those same records, whether or not our removal has finished.
+  const keepAt = compactRevision >= 0 && anyKeyAt(core, revision) ? revision : compactRevision;
+  for (let after = 0; ;) {
+    const bytes = core.backend.scanRecords(after + 1, STEP_RECORDS_MAX, STEP_BYTES_MAX);
+    if (bytes.length === 0) break;
+    const run = core.records(bytes, after);
+    let past = false;
+    while (run.next()) {
+      const { head } = run;
+      past = head.main > revision;
+      if (past) break;
+      if (head.main <= compactRevision && !keeps(core, bytes, run, keepAt)) continue;
+      hasher.record(run, bytes);
+    }
+    if (past) break;
+    after = run.seq;
+    yield undefined;
+    core.guard();
+  }
+  return {
+    hash: hasher.value,
+    compactRevision: compactRevision as Revision,
+    hashRevision: revision as Revision,
+  };
+}
+
+/**
+ * Whether the current record of the cursor `run` is the put that a read of its key at revision `at` would return. It is
+ * never true of a tombstone. A tombstone at exactly the compact revision stays in the store, but etcd leaves it out of
+ * the hash too.
+ */
+function keeps(core: StoreCore, bytes: Uint8Array, run: RecordRun, at: number): boolean {
+  const entry = core.index.find(keyOf(run.head, bytes));
+  return entry > 0 && core.index.seqAt(entry, at) === run.seq;
+}
+
+/**
+ * Whether any key exists at `revision`. The search stops at the first one, so it takes O(n) only if nearly all keys are
+ * deleted.
+ */
+function anyKeyAt(core: StoreCore, revision: number): boolean {
+  const matches = { seqs: [], slots: [] };
+  core.index.collect('' as Key, undefined, revision, 1, Infinity, matches);
+  return matches.seqs.length > 0;
+}
+
+/**
+ * Starts a `Hash` of all buckets and records. As in etcd, it is meant for tests. Changes made between its steps may or
+ * may not be included.
+ */
+export function hashAllTask(core: StoreCore): SlicedTask<number> {
+  return new GeneratorTask(hashAllSteps(core), core.pin(core.state.scheduledCompactRevision));
+}
+
+function* hashAllSteps(core: StoreCore): Generator<undefined, number> {
+  const hasher = new RecordHasher();
+  for (const name of BUCKETS_IN_ORDER) {
+    hasher.name(name);
+    if (name === 'key') yield* feedRecords(core, hasher);
+    else if (name === 'meta') feedMeta(core, hasher);
+    else {
+      for (const [key, value] of new Bucket(core, name).entries()) {
+        hasher.bytes(key);
+        hasher.bytes(value);
+      }
+    }
+    yield undefined;
+    core.guard();
+  }
+  return hasher.value;
+}
+
+function* feedRecords(core: StoreCore, hasher: RecordHasher): Generator<undefined, void> {
+  for (let after = 0; ;) {
+    core.guard();
+    const bytes = core.backend.scanRecords(after + 1, STEP_RECORDS_MAX, STEP_BYTES_MAX);
+    if (bytes.length === 0) return;
+    const run = core.records(bytes, after);
+    while (run.next()) {
+      hasher.record(run, bytes);
+    }
+    after = run.seq;
+    yield undefined;
+  }
+}
+
+/**
+ * Hashes the bucket `meta` as etcd would store it: our rows of that bucket, plus the scheduled and finished compact
+ * revisions, which this store keeps elsewhere (in its state row).
+ */
+function feedMeta(core: StoreCore, hasher: RecordHasher): void {
+  const entries = new Map<string, Uint8Array>();
+  for (const [key, value] of new Bucket(core, 'meta').entries()) {
+    const name = Buffer.from(key).toString('latin1');
+    if (!IGNORED_META.has(name)) entries.set(name, value);
+  }
+  const { scheduledCompactRevision, finishedCompactRevision } = core.state;
+  if (scheduledCompactRevision >= 0) {
+    entries.set('scheduledCompactRev', revisionKey(scheduledCompactRevision));
+  }
+  if (finishedCompactRevision >= 0) {
+    entries.set('finishedCompactRev', revisionKey(finishedCompactRevision));
+  }
+  for (const name of [...entries.keys()].sort()) {
+    hasher.name(name);
+    hasher.bytes(entries.get(name) ?? new Uint8Array(0));
+  }
+}
+
+/** Encodes a main revision with sub-revision 0 as etcd's 17-byte revision key. */
+function revisionKey(main: number): Uint8Array {
+  const bytes = new Uint8Array(17);
+  writeUint53(bytes, 0, main);
+  bytes[8] = UNDERSCORE;
+  return bytes;
+}

@@ -1,0 +1,258 @@
+/**
+ * A view of a state that later writes do not change: a whole revision, or the state between two changes of one request.
+ *
+ * Sequence numbers of records rise with (revision, sub-revision), so one sequence number identifies the state that an
+ * operation of a transaction saw. Creating a view reads nothing and holds nothing. To use it in a later event-loop
+ * iteration, pin it in the iteration in which it was created.
+ */
+import type { Pin } from '../api/api.js';
+import type { IndexMatches } from '../index/key-index.js';
+import { rangeEnd, rangeStart } from '../key-range.js';
+import type { Key, KeyRange, Revision, StoredKeyValue } from '../model.js';
+import type { RangeCount } from '../core/range-counts.js';
+import { keyOnly, RevisionPin } from './read-view.js';
+import type { StoreCore } from '../core/store-core.js';
+import { COST_US, type Steps, type WorkMeter } from '../api/work-meter.js';
+
+/** The numeric fields of a key-value pair that the in-memory index holds: version, create revision and mod revision. */
+export type Counter = 'version' | 'create' | 'mod';
+
+/**
+ * Reads a state of the store that later writes do not change. Its methods identify a record by its key's entry in the
+ * key index and by its sequence number. Pinning the view keeps compaction from invalidating either.
+ */
+export class FixedView {
+  /** The newest revision that the view shows completely. */
+  readonly revision: Revision;
+  readonly #core: StoreCore;
+  /**
+   * The view shows the records below this sequence number. It is Infinity if the view shows the state at `revision`.
+   */
+  readonly #belowSeq: number;
+
+  constructor(core: StoreCore, revision: number, belowSeq: number) {
+    this.#core = core;
+    this.revision = revision as Revision;
+    this.#belowSeq = belowSeq;
+  }
+
+  pin(): Pin {
+    this.#core.guard();
+    return new RevisionPin(this.#core, this.revision);
+  }
+
+  /**
+   * Returns the number of keys in the range if nothing was written after the state that this view shows, because the
+   * key index can then count them without visiting each. Otherwise returns undefined.
+   */
+  quickCount(range: KeyRange): number | undefined {
+    const { index, state, isPaused } = this.#core;
+    const isNewest =
+      this.#belowSeq === Infinity
+        ? this.revision === state.revision && !isPaused
+        : this.#belowSeq === state.nextSeq;
+    return isNewest ? index.countNewest(range) : undefined;
+  }
+
+  /** The count that {@link rememberCount} was last given for this state and a range with this end. */
+  recallCount(end: Key | undefined): RangeCount | undefined {
+    return this.#isPast ? this.#core.rangeCounts.get(this.revision, end) : undefined;
+  }
+
+  rememberCount(end: Key | undefined, count: RangeCount): void {
+    if (this.#isPast) this.#core.rangeCounts.set(this.revision, end, count);
+  }
+
+  /** Whether the view shows a whole revision to which no running request can add. */
+  get #isPast(): boolean {
+    return this.#belowSeq === Infinity && this.revision < this.#core.state.revision;
+  }
+
+  get(key: Key, meter: WorkMeter): StoredKeyValue | undefined {
+    const entry = this.#find(key, meter);
+    const seq = entry === 0 ? 0 : this.#seqOf(entry);
+    return seq === 0 ? undefined : this.load(entry, seq, meter);
+  }
+
+  /** Returns the version, create revision or mod revision of a key, or 0 if the key does not exist. */
+  counterOfKey(key: Key, counter: Counter, meter: WorkMeter): number {
+    const entry = this.#find(key, meter);
+    const seq = entry === 0 ? 0 : this.#seqOf(entry);
+    return seq === 0 ? 0 : this.counterOf(entry, seq, counter, meter);
+  }
+
+  /**
+   * Whether `test` accepts the version, create revision or mod revision of every key in the range. Returns undefined if
+   * the range is empty.
+   */
+  *everyCounter(
+    range: KeyRange,
+    counter: Counter,
+    test: (value: number) => boolean,
+    meter: WorkMeter,
+  ): Steps<boolean | undefined> {
+    const found: { holds?: boolean } = {};
+    const visit = (entry: number, seq: number): boolean =>
+      (found.holds = test(this.counterOf(entry, seq, counter, meter)));
+    const end = rangeEnd(range);
+    for (let position: Key | undefined = rangeStart(range); ;) {
+      position = this.walk(position, end, meter, visit);
+      if (position === undefined || found.holds === false) return found.holds;
+      yield;
+    }
+  }
+
+  /**
+   * Visits the keys of `[start, end)` that exist in this view, until `visit` returns false or `meter` has used up the
+   * CPU time allowed for one step. Returns the key at which to continue, or undefined at the end. If `visit` refused a
+   * key, that key is returned. Unless `visit` refuses it, each call gets past at least one key, so a walk always makes
+   * progress.
+   */
+  walk(
+    start: Key,
+    end: Key | undefined,
+    meter: WorkMeter,
+    visit: (entry: number, seq: number) => boolean,
+  ): Key | undefined {
+    this.#assertUsable();
+    const { index } = this.#core;
+    let resume: Key | undefined;
+    let isFirst = true;
+    meter.spend(COST_US.lookup);
+    index.walk(start, end, (entry) => {
+      if (isFirst || !meter.isSpent) {
+        isFirst = false;
+        meter.spend(COST_US.visit);
+        const seq = this.#seqOf(entry);
+        if (seq === 0 || visit(entry, seq)) return true;
+      }
+      resume = index.key(entry);
+      return false;
+    });
+    return resume;
+  }
+
+  /**
+   * Like `walk`, but appends up to `matchesMax` records to `into`, which takes half as long as visiting them. The key that it returns
+   * may be one that does not exist in this view.
+   */
+  collect(
+    start: Key,
+    end: Key | undefined,
+    meter: WorkMeter,
+    matchesMax: number,
+    { seqs, slots }: IndexMatches,
+  ): Key | undefined {
+    this.#assertUsable();
+    const { index } = this.#core;
+    meter.spend(COST_US.lookup);
+    const visitsMax = Math.max(1, meter.leftUs / COST_US.visit);
+    let visits = 0;
+    let resume: Key | undefined;
+    index.walk(start, end, (entry) => {
+      if (visits >= visitsMax || seqs.length === matchesMax) {
+        resume = index.key(entry);
+        return false;
+      }
+      visits++;
+      const seq = this.#seqOf(entry);
+      if (seq > 0) {
+        seqs.push(seq);
+        slots.push(entry);
+      }
+      return true;
+    });
+    meter.spend(visits * COST_US.visit);
+    return resume;
+  }
+
+  /** Whether the store has any record of 16 KiB or more. */
+  get hasLargeRecords(): boolean {
+    return !this.#core.large.isEmpty;
+  }
+
+  counterOf(entry: number, seq: number, counter: Counter, meter: WorkMeter): number {
+    const { index } = this.#core;
+    if (index.isNewest(entry, seq)) {
+      if (counter === 'mod') return index.main(entry);
+      return counter === 'create' ? index.created(entry) : index.version(entry);
+    }
+    // Load the record, because the index holds the revisions and the version only for the newest record of a key.
+    const kv = this.load(entry, seq, meter);
+    if (counter === 'mod') return kv.modRevision;
+    return counter === 'create' ? kv.createRevision : kv.version;
+  }
+
+  /**
+   * Returns the length of the record's encoded KeyValue if the record is large (16 KiB or more), and otherwise
+   * undefined.
+   */
+  largeBytesOf(seq: number): number | undefined {
+    return this.#core.large.bytesOf(seq);
+  }
+
+  /**
+   * Returns the length of the record's encoded KeyValue if that is known without reading it: if the record is large, or
+   * is the newest of its key.
+   */
+  knownBytesOf(entry: number, seq: number): number | undefined {
+    return this.#core.index.bytesOf(entry, seq) || this.largeBytesOf(seq);
+  }
+
+  load(entry: number, seq: number, meter: WorkMeter): StoredKeyValue {
+    this.#assertUsable();
+    const kv = this.#core.load(seq, this.#core.index.key(entry));
+    meter.spend(COST_US.record + kv.encoded.length * COST_US.byte);
+    return kv;
+  }
+
+  /**
+   * Loads the key-value pairs of several records. With `mayCache`, they are added to the read cache if the same records
+   * were also read together recently.
+   */
+  loadGroup({ seqs, slots }: IndexMatches, mayCache: boolean, meter: WorkMeter): StoredKeyValue[] {
+    this.#assertUsable();
+    const { index } = this.#core;
+    const kvs: StoredKeyValue[] = [];
+    const keys = { at: (i: number) => index.key(slots[i] ?? 0) };
+    const cached = this.#core.loadMany(seqs, keys, kvs, mayCache ? slots[0] : undefined);
+    let bytes = 0;
+    for (const kv of kvs) bytes += kv.encoded.length;
+    // Cached pairs are neither read nor verified, but only copied into the response.
+    const byteUs = cached === kvs.length ? COST_US.byte / 2 : COST_US.byte;
+    meter.spend(cached * COST_US.cached + (kvs.length - cached) * COST_US.record + bytes * byteUs);
+    return kvs;
+  }
+
+  /** Loads a pair without its value and lease. For the newest record of a key, this needs only the index. */
+  loadKey(entry: number, seq: number, meter: WorkMeter): StoredKeyValue {
+    this.#assertUsable();
+    const { index } = this.#core;
+    if (!index.isNewest(entry, seq)) {
+      const kv = this.load(entry, seq, meter);
+      return keyOnly(kv.key, kv.createRevision, kv.modRevision, kv.version);
+    }
+    const key = index.key(entry);
+    meter.spend(COST_US.lookup + key.length * COST_US.byte);
+    return keyOnly(key, index.created(entry), index.main(entry), index.version(entry));
+  }
+
+  #find(key: Key, meter: WorkMeter): number {
+    this.#assertUsable();
+    meter.spend(COST_US.lookup);
+    return this.#core.index.find(key);
+  }
+
+  /** Returns the sequence number of the key's record in this state, or 0 if the key does not exist in it. */
+  #seqOf(entry: number): number {
+    const { index } = this.#core;
+    return this.#belowSeq === Infinity
+      ? index.seqAt(entry, this.revision)
+      : index.seqBelow(entry, this.#belowSeq);
+  }
+
+  #assertUsable(): void {
+    this.#core.guard();
+    this.#core.assertReadable(this.revision);
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * Goal: a range of many groups gives the pairs, the count and `more` of a plain model, wherever its groups and steps end.
+ * Method: a seed chooses deletions, revisions, limits around the size of a group, the length of a step, and whether pairs may be kept.
+ */
+import { expect, it } from 'vitest';
+import { key, NO_LEASE, request, rev } from '../../test/scratch.js';
+import { seededRandom } from '../../test/seeded-random.js';
+import { RangeReader } from './range-reader.js';
+import { MvccStore } from '../store.js';
+import { MemoryBackend } from '../testing/memory-backend.js';
+import { WorkMeter } from '../api/work-meter.js';
+
+const KEYS = 700;
+const name = (n: number) => key(String(n).padStart(4, '0'));
+const PLAIN = {
+  sortTarget: 'key',
+  sortOrder: 'none',
+  keysOnly: false,
+  countOnly: false,
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
+} as const;
+
+it.each([10, 3000, 20_000])('reads ranges of values of up to %i bytes', async (valueBytesMax) => {
+  const random = seededRandom(valueBytesMax);
+  const store = await MvccStore.open(new MemoryBackend());
+  const live = new Map<number, number>();
+  const states: { revision: number; live: Map<number, number> }[] = [];
+  for (let round = 0; round < 60; round++) {
+    const [first, isDeletion] = [round === 0 ? 0 : random(KEYS), round % 3 === 2];
+    const last = round === 0 ? KEYS : first + random(200);
+    const txn = store.begin();
+    request(txn, () => {
+      for (let n = first; n < last; n++) {
+        if (isDeletion) txn.deleteRange({ type: 'single', key: name(n) });
+        else txn.put(name(n), new Uint8Array(random(valueBytesMax)), NO_LEASE);
+      }
+    });
+    txn.end();
+    for (let n = first; n < last; n++) {
+      if (isDeletion) live.delete(n);
+      else live.set(n, store.revision);
+    }
+    states.push({ revision: store.revision, live: new Map(live) });
+
+    const state = states[random(2) === 0 ? round : random(round + 1)] ?? expect.unreachable();
+    const [start, end] = [random(100), KEYS + 200 - random(400)];
+    const all = [...state.live].filter(([n]) => n >= start && n < end).sort(([a], [b]) => a - b);
+    const around = [128, 256, all.length][random(3)] ?? 0;
+    const limit = random(3) === 0 ? 0 : Math.max(1, around - 1 + random(3));
+    const mayKeep = random(2) === 0;
+    const reader = new RangeReader(
+      store.fixView(rev(state.revision)),
+      { ...PLAIN, range: { type: 'range', start: name(start), end: name(end) }, limit },
+      { reserve: () => true, keep: () => mayKeep, drop: () => undefined },
+    );
+    const stepUs = [0.01, 3, 400, Infinity][random(4)] ?? 0;
+    const meter = new WorkMeter(stepUs);
+    for (const _ of reader.measure(meter)) meter.refill(stepUs);
+    const expected = limit === 0 ? all : all.slice(0, limit);
+    expect([reader.pairCount, reader.count, reader.more]).toEqual([
+      expected.length,
+      all.length,
+      expected.length < all.length,
+    ]);
+    const pairs = [];
+    while (!reader.done) pairs.push(...reader.next(new WorkMeter(stepUs), 100_000));
+    expect(pairs.map((kv) => [Number(kv.key), kv.modRevision])).toEqual(expected);
+  }
+});

@@ -1,0 +1,357 @@
+/**
+ * Reads the result of a RangeRequest from a fixed view in steps and in bounded memory. It can be read twice: once to compute the size of
+ * the response, and once to send it. The result is that of `runRangeQuery`, including etcd's quirks.
+ */
+import { lengthFieldSize } from '@kv/wire';
+import type { FixedView } from './fixed-view.js';
+import type { IndexMatches } from '../index/key-index.js';
+import { rangeEnd, rangeStart } from '../key-range.js';
+import { LARGE_RECORD_BYTES } from '../records/large-records.js';
+import type { Key, StoredKeyValue } from '../model.js';
+import { hasFilter, readsKeysOnly, withoutValue, type RangeQuery } from '../api/range-query.js';
+import { RecordGroup } from './record-group.js';
+import { SortedReferences } from './sorted-references.js';
+import { COST_US, type Steps, type WorkMeter } from '../api/work-meter.js';
+
+/** Decides how much memory a range reader may hold between its steps. */
+export interface ReaderMemory {
+  /**
+   * Requests memory without which the read cannot continue, such as that for sorting. Returns false if it is refused.
+   */
+  reserve(bytes: number): boolean;
+  /**
+   * Requests optional memory for keeping pairs, which saves reading them a second time. Returns false if it is refused.
+   */
+  keep(bytes: number): boolean;
+  /** The most that `keep` grants in total. A result that is known to be larger is not kept in part. */
+  readonly keptBytesMax?: number;
+  /** Releases memory that `keep` granted for holding key-value pairs. */
+  drop(bytes: number): void;
+  /**
+   * Reports that the reader has loaded this many bytes without keeping them, so that the caller can schedule a garbage
+   * collection.
+   */
+  addGarbage?(bytes: number): void;
+}
+
+/** The estimated memory of a pair's objects, in addition to its bytes. */
+const PAIR_OVERHEAD_BYTES = 240;
+
+/**
+ * The protobuf field number that is assumed when the size of the pairs is computed. Any number below 16 gives the same
+ * size, because its tag takes one byte, as the tag of the pairs does in every response.
+ */
+const PAIR_FIELD = 2;
+
+export class RangeReader {
+  /** Whether the limit cut the result short. It is known once all pairs have been read or measured. */
+  more = false;
+  /** The number of pairs in the result, and their size as a repeated protobuf field. Set by `measure`. */
+  pairCount = 0;
+  fieldBytes = 0;
+  readonly #view: FixedView;
+  readonly #query: RangeQuery;
+  readonly #memory: ReaderMemory;
+  readonly #end: Key | undefined;
+  readonly #isFiltered: boolean;
+  #count: number | undefined;
+  /** The key at which the walk of the index continues, or undefined at the end of the range. */
+  #position: Key | undefined;
+  /** How many keys of the range have been visited so far, and how many of those passed the revision filters. */
+  #walked = 0;
+  #matched = 0;
+  #isWalkOver = false;
+  #sorted: SortedReferences | undefined;
+  /**
+   * The number of pairs that `next` has returned from the sorted result (`#sorted`) or from the pairs that `measure`
+   * kept in memory (`#kept`).
+   */
+  #returned = 0;
+  #kept: (StoredKeyValue | undefined)[] | undefined;
+  #isMeasured = false;
+  /**
+   * The size to assume for a record below 16 KiB when deciding how many records to load next: the average size in the
+   * previous load.
+   */
+  #smallBytes = 2048;
+
+  constructor(view: FixedView, query: RangeQuery, memory: ReaderMemory) {
+    this.#view = view;
+    this.#query = query;
+    this.#memory = memory;
+    this.#end = rangeEnd(query.range);
+    this.#isFiltered = hasFilter(query);
+    this.#count = view.quickCount(query.range);
+    this.#rewind();
+  }
+
+  /** The number of keys in the range, before filters and limit. Known after `measure` or `finishCount`. */
+  get count(): number {
+    return this.#count ?? 0;
+  }
+
+  /** All pairs of the result, if `measure` was allowed to keep them and `next` has not been called. */
+  get keptPairs(): readonly StoredKeyValue[] | undefined {
+    return this.#kept as readonly StoredKeyValue[] | undefined;
+  }
+
+  /** Whether `next` has returned all pairs. */
+  get done(): boolean {
+    if (this.#kept !== undefined) return this.#returned === this.pairCount;
+    return this.#sorted === undefined ? this.#isWalkOver : this.#returned === this.#sorted.length;
+  }
+
+  /**
+   * The first pass: sorts if necessary, and computes the counts and the encoded size of the result. Returns false if
+   * the memory for sorting was refused.
+   */
+  *measure(meter: WorkMeter): Steps<boolean> {
+    const { sortTarget, sortOrder } = this.#query;
+    const isSorted = sortTarget !== 'key' || sortOrder === 'descend';
+    if (isSorted && !(yield* this.#sort(meter))) return false;
+    let kept: StoredKeyValue[] | undefined = this.#isTooLargeToKeep() ? undefined : [];
+    let keptBytes = 0;
+    while (!this.done) {
+      if (meter.isSpent) yield;
+      const bytes = this.#measureGroup(kept, meter);
+      if (kept === undefined) this.#memory.addGarbage?.(bytes);
+      else if (this.#memory.keep(bytes)) keptBytes += bytes;
+      else {
+        this.#memory.drop(keptBytes);
+        kept = undefined;
+      }
+    }
+    if (this.#count === undefined) yield* this.finishCount(meter);
+    this.#kept = kept;
+    this.#isMeasured = true;
+    this.#rewind();
+    return true;
+  }
+
+  /**
+   * Returns the next pairs of the result: about `bytesMax` at most, unless a single pair is larger. The array can be
+   * empty before the end is reached. Unless `measure` has run first, pairs come in key order, whatever order the query
+   * asks for.
+   */
+  next(meter: WorkMeter, bytesMax: number, pairsMax: number = Infinity): StoredKeyValue[] {
+    if (this.#kept !== undefined) return this.#takeKept(this.#kept, bytesMax);
+    // Do not cache the pairs if `measure` has already read this range. The cache would mistake this second pass for a
+    // repeated request.
+    const kvs = this.#load(this.#nextGroup(meter, bytesMax, pairsMax), !this.#isMeasured, meter);
+    this.#memory.addGarbage?.(kvs.reduce((bytes, kv) => bytes + kv.encoded.length, 0));
+    return kvs;
+  }
+
+  /**
+   * Completes `count` by counting the keys of the range that have not been visited, for example because of the limit.
+   */
+  *finishCount(meter: WorkMeter): Steps<void> {
+    if (this.#count !== undefined) return;
+    const position = this.#position;
+    const end = this.#end;
+    if (position === undefined || (end !== undefined && position >= end)) {
+      this.#count = this.#walked;
+      return;
+    }
+    const known = this.#view.recallCount(end);
+    let rest: number;
+    if (known === undefined) rest = yield* this.#countKeys(position, end, meter);
+    else if (known.start <= position) {
+      rest = known.count - (yield* this.#countKeys(known.start, position, meter));
+    } else rest = known.count + (yield* this.#countKeys(position, known.start, meter));
+    this.#view.rememberCount(end, { start: position, count: rest });
+    this.#position = undefined;
+    this.#count = this.#walked + rest;
+  }
+
+  *#countKeys(start: Key, end: Key | undefined, meter: WorkMeter): Steps<number> {
+    let count = 0;
+    const visit = (): boolean => {
+      count++;
+      return true;
+    };
+    for (let position: Key | undefined = start; position !== undefined;) {
+      if (meter.isSpent) yield;
+      position = this.#view.walk(position, end, meter, visit);
+    }
+    return count;
+  }
+
+  /**
+   * Returns whether the number of pairs alone shows that they cannot be kept. Trying would load thousands of them
+   * twice.
+   */
+  #isTooLargeToKeep(): boolean {
+    const { limit, countOnly } = this.#query;
+    if (countOnly || this.#isFiltered) return false;
+    const pairs = limit > 0 ? Math.min(limit, this.count) : this.count;
+    return pairs * PAIR_OVERHEAD_BYTES > (this.#memory.keptBytesMax ?? Infinity);
+  }
+
+  #rewind(): void {
+    this.#position = rangeStart(this.#query.range);
+    this.#walked = 0;
+    this.#matched = 0;
+    this.#returned = 0;
+    this.#isWalkOver = this.#query.countOnly || this.#count === 0;
+  }
+
+  *#sort(meter: WorkMeter): Steps<boolean> {
+    const { limit, sortOrder } = this.#query;
+    const sorted = new SortedReferences(this.#view, this.#query, (bytes) =>
+      this.#memory.reserve(bytes),
+    );
+    // With sort order `none` and no filters, etcd sorts only the first `limit + 1` keys.
+    const cutsEarly = limit > 0 && sortOrder === 'none' && !this.#isFiltered;
+    const add = (entry: number, seq: number): boolean => sorted.add(entry, seq, meter);
+    while (!this.#isWalkOver) {
+      if (meter.isSpent) yield;
+      if (sorted.isFull && !(yield* sorted.makeRoom(meter))) return false;
+      this.#walk(cutsEarly ? limit + 1 : Infinity, meter, add);
+    }
+    yield* sorted.sort(meter);
+    this.more = limit > 0 && sorted.length > limit;
+    if (this.more) sorted.length = limit;
+    this.#sorted = sorted;
+    return true;
+  }
+
+  /**
+   * Passes the keys that match the filters to `take`. It stops when `take` refuses a key, `meter` has used up the CPU
+   * time allowed for one step, or more than `matchesMax` keys have matched.
+   */
+  #walk(matchesMax: number, meter: WorkMeter, take: (entry: number, seq: number) => boolean): void {
+    if (this.#position === undefined) return;
+    this.#position = this.#view.walk(this.#position, this.#end, meter, (entry, seq) => {
+      if (!this.#isFiltered || this.#passes(entry, seq, meter)) {
+        if (this.#matched === matchesMax) {
+          this.more = true;
+          this.#isWalkOver = true;
+          return false;
+        }
+        if (!take(entry, seq)) return false;
+        this.#matched++;
+      }
+      this.#walked++;
+      return true;
+    });
+    if (this.#position === undefined) this.#isWalkOver = true;
+  }
+
+  #passes(entry: number, seq: number, meter: WorkMeter): boolean {
+    const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = this.#query;
+    const mod = this.#view.counterOf(entry, seq, 'mod', meter);
+    if (!isWithin(mod, minModRevision, maxModRevision)) return false;
+    const created = this.#view.counterOf(entry, seq, 'create', meter);
+    return isWithin(created, minCreateRevision, maxCreateRevision);
+  }
+
+  #nextGroup(meter: WorkMeter, bytesMax: number, pairsMax: number): RecordGroup {
+    const group = new RecordGroup(this.#view, bytesMax, this.#smallBytes, pairsMax);
+    const sorted = this.#sorted;
+    const { limit } = this.#query;
+    if (sorted !== undefined) this.#returned = sorted.fill(group, this.#returned, sorted.length);
+    else if (!this.#isWalkOver) {
+      this.#walk(limit > 0 ? limit : Infinity, meter, (entry, seq) => group.add(entry, seq));
+    }
+    return group;
+  }
+
+  /**
+   * Returns the next group without examining each record, if that is possible: none can be filtered out, lie beyond the limit, or be too
+   * large for the group. `next` does not use this, because a stream's last chunk depends on finding the end with the last pair.
+   */
+  #nextPlainGroup(meter: WorkMeter): IndexMatches | undefined {
+    const view = this.#view;
+    const start = this.#position;
+    const isPlain = this.#sorted === undefined && !this.#isFiltered && !view.hasLargeRecords;
+    if (!isPlain || start === undefined) return undefined;
+    const { limit } = this.#query;
+    const group = new RecordGroup(view, Infinity, this.#smallBytes);
+    if (limit > 0 && this.#matched + group.smallRecordsMax >= limit) return undefined;
+    this.#position = view.collect(start, this.#end, meter, group.smallRecordsMax, group);
+    this.#matched += group.seqs.length;
+    this.#walked += group.seqs.length;
+    this.#isWalkOver = this.#position === undefined;
+    return group;
+  }
+
+  /**
+   * Adds the next group of records to the computed size of the response, and appends their pairs to `kept` if that is
+   * given. Returns the memory that the loaded pairs take.
+   */
+  #measureGroup(kept: StoredKeyValue[] | undefined, meter: WorkMeter): number {
+    let group = this.#nextPlainGroup(meter) ?? this.#nextGroup(meter, Infinity, Infinity);
+    this.pairCount += group.seqs.length;
+    if (kept === undefined && !this.#query.keysOnly) group = this.#measureKnown(group, meter);
+    const kvs = this.#load(group, kept !== undefined, meter);
+    let fieldBytes = 0;
+    let memoryBytes = 0;
+    for (const kv of kvs) {
+      fieldBytes += lengthFieldSize(PAIR_FIELD, kv.encoded.length);
+      memoryBytes += memoryOf(kv);
+    }
+    this.fieldBytes += fieldBytes;
+    kept?.push(...kvs);
+    return memoryBytes;
+  }
+
+  /**
+   * Adds to the computed size of the response those records whose size is known without reading them, and returns the
+   * others.
+   */
+  #measureKnown({ seqs, slots }: IndexMatches, meter: WorkMeter): IndexMatches {
+    meter.spend(seqs.length * COST_US.size);
+    const unknown: IndexMatches = { seqs: [], slots: [] };
+    for (const [i, seq] of seqs.entries()) {
+      const entry = slots[i] ?? 0;
+      const bytes = this.#view.knownBytesOf(entry, seq);
+      if (bytes !== undefined) this.fieldBytes += lengthFieldSize(PAIR_FIELD, bytes);
+      else {
+        unknown.seqs.push(seq);
+        unknown.slots.push(entry);
+      }
+    }
+    return unknown;
+  }
+
+  #load(group: IndexMatches, mayCache: boolean, meter: WorkMeter): StoredKeyValue[] {
+    const view = this.#view;
+    const query = this.#query;
+    const { seqs, slots } = group;
+    if (seqs.length === 0) return [];
+    if (readsKeysOnly(query)) return seqs.map((seq, i) => view.loadKey(slots[i] ?? 0, seq, meter));
+    const kvs =
+      query.range.type === 'single'
+        ? [view.load(slots[0] ?? 0, seqs[0] ?? 0, meter)]
+        : view.loadGroup(group, mayCache, meter);
+    let smallBytes = 0;
+    for (const { encoded } of kvs) {
+      if (encoded.length < LARGE_RECORD_BYTES) smallBytes += encoded.length;
+    }
+    if (smallBytes > 0) this.#smallBytes = smallBytes / kvs.length;
+    return query.keysOnly ? kvs.map(withoutValue) : kvs;
+  }
+
+  #takeKept(kept: (StoredKeyValue | undefined)[], bytesMax: number): StoredKeyValue[] {
+    const kvs: StoredKeyValue[] = [];
+    let memoryBytes = 0;
+    for (let kv = kept[this.#returned]; kv !== undefined; kv = kept[this.#returned]) {
+      if (kvs.length > 0 && memoryBytes + kv.encoded.length > bytesMax) break;
+      kvs.push(kv);
+      memoryBytes += memoryOf(kv);
+      kept[this.#returned++] = undefined;
+    }
+    this.#memory.drop(memoryBytes);
+    return kvs;
+  }
+}
+
+function memoryOf(kv: StoredKeyValue): number {
+  return kv.encoded.length + kv.key.length + PAIR_OVERHEAD_BYTES;
+}
+
+/** Whether a revision is within a filter's bounds. Both bounds are inclusive, and 0 disables a bound. */
+function isWithin(value: number, min: number, max: number): boolean {
+  return (min === 0 || value >= min) && (max === 0 || value <= max);
+}
