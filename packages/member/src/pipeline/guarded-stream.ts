@@ -2,17 +2,16 @@
  * Wraps a stream so that the member can abort it. A transport supports only one cancellation callback per stream; this
  * wrapper notifies both the handler and the code that tracks open streams.
  */
-import type { Metadata, Peer, RpcError, StreamCall } from '@kv/rpc';
+import { StreamCallWrapper, type RpcError, type StreamCall } from '@kv/rpc';
 
-export class GuardedStream implements StreamCall {
-  readonly #inner: StreamCall;
+export class GuardedStream extends StreamCallWrapper {
   readonly #onEnd: (stream: GuardedStream) => void;
   #handlerCancel: () => void = () => undefined;
   #ended = false;
 
   /** `onEnd` is called exactly once, whether the stream ends, fails, is aborted or is cancelled by the client. */
   constructor(inner: StreamCall, onEnd: (stream: GuardedStream) => void) {
-    this.#inner = inner;
+    super(inner);
     this.#onEnd = onEnd;
     inner.onCancel(() => {
       if (!this.#finish()) return;
@@ -24,69 +23,41 @@ export class GuardedStream implements StreamCall {
   abort(error: RpcError): void {
     if (!this.#finish()) return;
     this.#handlerCancel();
-    this.#inner.fail(error);
+    this.inner.fail(error);
   }
 
-  get metadata(): Metadata {
-    return this.#inner.metadata;
+  override get cancelled(): boolean {
+    return this.#ended || this.inner.cancelled;
   }
 
-  get peer(): Peer {
-    return this.#inner.peer;
-  }
-
-  get deadlineMs(): number | undefined {
-    return this.#inner.deadlineMs;
-  }
-
-  get cancelled(): boolean {
-    return this.#ended || this.#inner.cancelled;
-  }
-
-  get bufferedBytes(): number {
-    return this.#inner.bufferedBytes;
-  }
-
-  onCancel(callback: () => void): void {
+  override onCancel(callback: () => void): void {
     this.#handlerCancel = callback;
   }
 
-  onMessage(callback: (message: Uint8Array) => void): void {
-    this.#inner.onMessage((message) => {
+  override onMessage(callback: (message: Uint8Array) => void): void {
+    this.inner.onMessage((message) => {
       if (!this.#ended) callback(message);
     });
   }
 
-  onHalfClose(callback: () => void): void {
-    this.#inner.onHalfClose(() => {
+  override onHalfClose(callback: () => void): void {
+    this.inner.onHalfClose(() => {
       if (!this.#ended) callback();
     });
   }
 
-  onDrain(callback: () => void): void {
-    this.#inner.onDrain(() => {
+  override onDrain(callback: () => void): void {
+    this.inner.onDrain(() => {
       if (!this.#ended) callback();
     });
   }
 
-  pause(): void {
-    this.#inner.pause();
+  override end(): void {
+    if (this.#finish()) this.inner.end();
   }
 
-  resume(): void {
-    this.#inner.resume();
-  }
-
-  write(message: Uint8Array): boolean {
-    return this.#inner.write(message);
-  }
-
-  end(): void {
-    if (this.#finish()) this.#inner.end();
-  }
-
-  fail(error: RpcError): void {
-    if (this.#finish()) this.#inner.fail(error);
+  override fail(error: RpcError): void {
+    if (this.#finish()) this.inner.fail(error);
   }
 
   /** Marks the stream as ended and calls `onEnd`. Returns false if the stream had already ended. */

@@ -3,8 +3,7 @@
  * cached, the handler gets the original call object at almost no cost. Otherwise the request waits in a {@link
  * WaitingCall} until its token is verified.
  */
-import { replyInParts } from '@kv/rpc';
-import type { Metadata, PartialReply, Peer, RpcError, UnaryCall, UnaryHandler } from '@kv/rpc';
+import { UnaryCallWrapper, type UnaryCall, type UnaryHandler } from '@kv/rpc';
 import type { Caller } from '../../requests/caller.js';
 import { readRequest } from '../request-bytes.js';
 import { rpcErrorOf } from '../status.js';
@@ -45,14 +44,13 @@ export function identified(access: Access, rule: Rule, handler: UnaryHandler): U
  * A call that waits for its token to be verified. It copies the request, because the transport's bytes are no longer
  * valid by the time the user is known.
  */
-class WaitingCall implements UnaryCall, Identifiable {
+class WaitingCall extends UnaryCallWrapper<Call> implements Identifiable {
   readonly request: Uint8Array;
-  readonly #inner: Call;
   #stopWaiting = NOTHING_TO_CANCEL;
   #handlerCancel = NOTHING_TO_CANCEL;
 
   constructor(inner: Call) {
-    this.#inner = inner;
+    super(inner);
     this.request = Uint8Array.from(inner.request);
     inner.onCancel(() => {
       this.#stopWaiting();
@@ -72,7 +70,7 @@ class WaitingCall implements UnaryCall, Identifiable {
       },
     });
     account.hold(WAITING_BYTES + 2 * this.request.length);
-    const stop = access.identities.find(this.#inner, (identity) => {
+    const stop = access.identities.find(this.inner, (identity) => {
       account.close();
       then(this, identity);
     });
@@ -83,42 +81,14 @@ class WaitingCall implements UnaryCall, Identifiable {
   }
 
   get caller(): Caller | undefined {
-    return this.#inner.caller;
+    return this.inner.caller;
   }
 
   set caller(caller: Caller | undefined) {
-    this.#inner.caller = caller;
+    this.inner.caller = caller;
   }
 
-  get metadata(): Metadata {
-    return this.#inner.metadata;
-  }
-
-  get peer(): Peer {
-    return this.#inner.peer;
-  }
-
-  get deadlineMs(): number | undefined {
-    return this.#inner.deadlineMs;
-  }
-
-  get cancelled(): boolean {
-    return this.#inner.cancelled;
-  }
-
-  onCancel(callback: () => void): void {
+  override onCancel(callback: () => void): void {
     this.#handlerCancel = callback;
-  }
-
-  reply(response: Uint8Array): void {
-    this.#inner.reply(response);
-  }
-
-  replyInParts(byteLength: number): PartialReply {
-    return replyInParts(this.#inner, byteLength);
-  }
-
-  fail(error: RpcError): void {
-    this.#inner.fail(error);
   }
 }

@@ -4,8 +4,7 @@
  */
 import { counterFromInt64 } from '@kv/base';
 import { AuthEnableResponse } from '@kv/proto';
-import { replyInParts, RpcCode } from '@kv/rpc';
-import type { Metadata, PartialReply, Peer, RpcError, UnaryCall } from '@kv/rpc';
+import { RpcCode, UnaryCallWrapper, type PartialReply, type RpcError, type UnaryCall } from '@kv/rpc';
 import { WireReader } from '@kv/wire';
 import type { AuditLog } from '../../ports/audit.js';
 import type { Caller, Identifiable } from '../caller.js';
@@ -24,59 +23,38 @@ export function isRefusal(error: RpcError): boolean {
   );
 }
 
-export class AuditedCall implements UnaryCall, Identifiable {
+export class AuditedCall extends UnaryCallWrapper implements Identifiable {
   readonly request: Uint8Array;
   /** The authenticated user. Access control sets it once it has identified the caller. */
   caller: Caller | undefined;
-  readonly #inner: UnaryCall;
   readonly #method: string;
   readonly #rule: AuditRule;
   readonly #log: AuditLog;
   #hasResponded = false;
 
   constructor(inner: UnaryCall, method: string, rule: AuditRule, log: AuditLog) {
-    this.#inner = inner;
+    super(inner);
     this.#method = method;
     this.#rule = rule;
     this.#log = log;
     this.request = Uint8Array.from(inner.request);
   }
 
-  get metadata(): Metadata {
-    return this.#inner.metadata;
-  }
-
-  get peer(): Peer {
-    return this.#inner.peer;
-  }
-
-  get deadlineMs(): number | undefined {
-    return this.#inner.deadlineMs;
-  }
-
-  get cancelled(): boolean {
-    return this.#inner.cancelled;
-  }
-
-  onCancel(callback: () => void): void {
-    this.#inner.onCancel(callback);
-  }
-
   /**
    * Records the response and passes it on. This also runs after the client has disconnected, because a proposed write
    * takes effect regardless.
    */
-  reply(response: Uint8Array): void {
+  override reply(response: Uint8Array): void {
     this.#recordResponse(response);
-    this.#inner.reply(response);
+    this.inner.reply(response);
   }
 
   /**
    * Records a response that is sent in parts. The record is made from the first part, which always holds the whole
    * response header.
    */
-  replyInParts(byteLength: number): PartialReply {
-    const inner = replyInParts(this.#inner, byteLength);
+  override replyInParts(byteLength: number): PartialReply {
+    const inner = super.replyInParts(byteLength);
     return {
       write: (part) => {
         this.#recordResponse(part);
@@ -88,12 +66,12 @@ export class AuditedCall implements UnaryCall, Identifiable {
     };
   }
 
-  fail(error: RpcError): void {
+  override fail(error: RpcError): void {
     // If the response has begun, the call is already recorded as successful. Abandoning that response must not add a
     // second record.
     if (!this.#hasResponded && (isRefusal(error) || isRecorded(this.#rule, this.request)))
       this.#record(error.message, undefined);
-    this.#inner.fail(error);
+    this.inner.fail(error);
   }
 
   /**

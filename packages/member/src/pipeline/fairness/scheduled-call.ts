@@ -1,13 +1,5 @@
 /** Wraps a unary handler, so that each call runs only when the scheduler allows it. */
-import {
-  replyInParts,
-  type Metadata,
-  type PartialReply,
-  type Peer,
-  type RpcError,
-  type UnaryCall,
-  type UnaryHandler,
-} from '@kv/rpc';
+import { UnaryCallWrapper, type UnaryCall, type UnaryHandler } from '@kv/rpc';
 import type { Caller, Identifiable } from '../caller.js';
 import { rpcErrorOf } from '../status.js';
 import type { Work, WorkKind } from './client-queues.js';
@@ -55,16 +47,15 @@ export function scheduled(
  * A call that waits in a scheduler queue. It copies the request, because the transport's bytes are no longer valid by
  * the time the call runs.
  */
-class QueuedCall implements UnaryCall, Identifiable, Work {
+class QueuedCall extends UnaryCallWrapper implements Identifiable, Work {
   request: Uint8Array = NO_REQUEST;
   caller: Caller | undefined = undefined;
   readonly bytes: number;
-  readonly #inner: UnaryCall;
   readonly #handler: UnaryHandler;
   #parked: ParkedBytes;
 
   constructor(inner: UnaryCall, handler: UnaryHandler) {
-    this.#inner = inner;
+    super(inner);
     this.#handler = handler;
     this.#parked = park(inner.request);
     this.bytes = QUEUED_BYTES + inner.request.length;
@@ -79,37 +70,5 @@ class QueuedCall implements UnaryCall, Identifiable, Work {
 
   refuse(): void {
     this.fail(rpcErrorOf('tooManyRequests'));
-  }
-
-  get metadata(): Metadata {
-    return this.#inner.metadata;
-  }
-
-  get peer(): Peer {
-    return this.#inner.peer;
-  }
-
-  get deadlineMs(): number | undefined {
-    return this.#inner.deadlineMs;
-  }
-
-  get cancelled(): boolean {
-    return this.#inner.cancelled;
-  }
-
-  onCancel(callback: () => void): void {
-    this.#inner.onCancel(callback);
-  }
-
-  reply(response: Uint8Array): void {
-    this.#inner.reply(response);
-  }
-
-  replyInParts(byteLength: number): PartialReply {
-    return replyInParts(this.#inner, byteLength);
-  }
-
-  fail(error: RpcError): void {
-    this.#inner.fail(error);
   }
 }

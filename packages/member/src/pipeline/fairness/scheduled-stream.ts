@@ -3,7 +3,7 @@
  * queued, the stream is paused, and HTTP/2 flow control holds back the rest. The handler may therefore get those few
  * messages after it has paused the stream itself.
  */
-import type { Metadata, Peer, RpcError, StreamCall } from '@kv/rpc';
+import { StreamCallWrapper, type RpcError, type StreamCall } from '@kv/rpc';
 import { rpcErrorOf } from '../status.js';
 import type { Entry, Work, WorkKind, WorkQueue } from './client-queues.js';
 import { QUEUED_BYTES, type HandlerFailed } from './scheduled-call.js';
@@ -16,8 +16,7 @@ import type { Scheduler } from './scheduler.js';
  */
 const WAITING_BYTES_MAX: number = 16 * 1024;
 
-export class ScheduledStream implements StreamCall {
-  readonly #inner: StreamCall;
+export class ScheduledStream extends StreamCallWrapper {
   readonly #scheduler: Scheduler;
   readonly #kind: WorkKind;
   readonly #failed: HandlerFailed;
@@ -34,14 +33,14 @@ export class ScheduledStream implements StreamCall {
   #entries: (Entry | undefined)[] | undefined;
 
   constructor(inner: StreamCall, scheduler: Scheduler, kind: WorkKind, failed: HandlerFailed) {
-    this.#inner = inner;
+    super(inner);
     this.#scheduler = scheduler;
     this.#kind = kind;
     this.#failed = failed;
   }
 
-  onMessage(callback: (message: Uint8Array) => void): void {
-    this.#inner.onMessage((message) => {
+  override onMessage(callback: (message: Uint8Array) => void): void {
+    this.inner.onMessage((message) => {
       const startedMs = this.#scheduler.begin(this.#kind, this.peer);
       if (startedMs !== undefined) {
         callback(message);
@@ -55,21 +54,21 @@ export class ScheduledStream implements StreamCall {
     });
   }
 
-  onHalfClose(callback: () => void): void {
-    this.#inner.onHalfClose(() => {
+  override onHalfClose(callback: () => void): void {
+    this.inner.onHalfClose(() => {
       if (this.#waitingBytes === 0) callback();
       else this.#postpone(QUEUED_BYTES, callback);
     });
   }
 
-  pause(): void {
+  override pause(): void {
     this.#isPausedByHandler = true;
-    this.#inner.pause();
+    this.inner.pause();
   }
 
-  resume(): void {
+  override resume(): void {
     this.#isPausedByHandler = false;
-    if (this.#waitingBytes === 0) this.#inner.resume();
+    if (this.#waitingBytes === 0) this.inner.resume();
   }
 
   #postpone(bytes: number, deliver: () => void): void {
@@ -90,9 +89,9 @@ export class ScheduledStream implements StreamCall {
     if (this.#entries !== undefined) this.#entries.push(this.#queue.newest);
     else {
       this.#entries = [this.#queue.newest];
-      this.#inner.onCancel(this.#onCancel.bind(this));
+      this.inner.onCancel(this.#onCancel.bind(this));
     }
-    if (this.#waitingBytes >= WAITING_BYTES_MAX) this.#inner.pause();
+    if (this.#waitingBytes >= WAITING_BYTES_MAX) this.inner.pause();
   }
 
   /** Most streams are idle most of the time, so they keep nothing for waiting messages while they have none. */
@@ -100,7 +99,7 @@ export class ScheduledStream implements StreamCall {
     this.#entries?.shift();
     if (this.#entries?.length !== 0) return;
     this.#entries = undefined;
-    if (this.#handlerCancel !== undefined) this.#inner.onCancel(this.#handlerCancel);
+    if (this.#handlerCancel !== undefined) this.inner.onCancel(this.#handlerCancel);
   }
 
   #onCancel(): void {
@@ -120,7 +119,7 @@ export class ScheduledStream implements StreamCall {
     } catch (error) {
       this.#failed(this, error);
     }
-    if (this.#waitingBytes === 0 && !this.#isPausedByHandler) this.#inner.resume();
+    if (this.#waitingBytes === 0 && !this.#isPausedByHandler) this.inner.resume();
   }
 
   /** Fails the whole stream when a queued message is refused, because a stream must not skip a message. */
@@ -130,49 +129,25 @@ export class ScheduledStream implements StreamCall {
     this.#handlerCancel?.();
   }
 
-  get metadata(): Metadata {
-    return this.#inner.metadata;
+  override get cancelled(): boolean {
+    return this.#hasEnded || this.inner.cancelled;
   }
 
-  get peer(): Peer {
-    return this.#inner.peer;
-  }
-
-  get deadlineMs(): number | undefined {
-    return this.#inner.deadlineMs;
-  }
-
-  get cancelled(): boolean {
-    return this.#hasEnded || this.#inner.cancelled;
-  }
-
-  get bufferedBytes(): number {
-    return this.#inner.bufferedBytes;
-  }
-
-  onCancel(callback: () => void): void {
+  override onCancel(callback: () => void): void {
     this.#handlerCancel = callback;
     // While messages wait, the inner call has a callback that drops them first.
-    if (this.#entries === undefined) this.#inner.onCancel(callback);
+    if (this.#entries === undefined) this.inner.onCancel(callback);
   }
 
-  onDrain(callback: () => void): void {
-    this.#inner.onDrain(callback);
-  }
-
-  write(message: Uint8Array): boolean {
-    return this.#inner.write(message);
-  }
-
-  end(): void {
+  override end(): void {
     this.#hasEnded = true;
     this.#dropWaiting();
-    this.#inner.end();
+    this.inner.end();
   }
 
-  fail(error: RpcError): void {
+  override fail(error: RpcError): void {
     this.#hasEnded = true;
     this.#dropWaiting();
-    this.#inner.fail(error);
+    this.inner.fail(error);
   }
 }
