@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
-it('loads grpc-js, YAML, WebSockets, tokens and bcrypt only on demand', () => {
+it('loads the gRPC client, grpc-js, YAML, WebSockets, tokens and bcrypt only on demand', () => {
   const program = `
     import { registerHooks } from 'node:module';
     registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });
@@ -14,5 +14,6 @@ it('loads grpc-js, YAML, WebSockets, tokens and bcrypt only on demand', () => {
     encoding: 'utf8',
   });
   expect(loaded).toContain('/node_modules/prom-client/');
+  expect(loaded).not.toContain('/grpc-client.js');
   expect(/node_modules\/(@grpc|yaml|ws|jose|@node-rs)\//.exec(loaded)?.[1]).toBeUndefined();
 });
