@@ -16,8 +16,8 @@ import type { TxnCommand } from '../requests/command.js';
 import type { TxnOutcome } from '../requests/outcome.js';
 import { KeyAccess } from '../pipeline/access/key-access.js';
 import { ResponseHeaders } from '../context/header.js';
-import { KvReader } from '../services/kv/kv-reader.js';
-import { LongReads } from '../services/kv/long-reads.js';
+import { ReadHandlers } from '../services/kv/read-handlers.js';
+import { SharedReadLimits } from '../services/kv/shared-read-limits.js';
 import type { RangeStreamPorts } from '../services/kv/range-stream.js';
 import { Traffic } from '../pipeline/traffic/traffic.js';
 import { loadReplicatedState } from '../state/replicated-state.js';
@@ -33,15 +33,15 @@ export class ReaderBench {
   });
   /** The steps of long reads that are waiting to run. This list stands in for the scheduler. */
   readonly steps: (() => void)[] = [];
-  readonly reads: LongReads;
-  readonly reader: KvReader;
+  readonly limits: SharedReadLimits;
+  readonly reader: ReadHandlers;
   readonly streamPorts: RangeStreamPorts;
 
   private constructor(store: MvccStore, limitBytes: number) {
     const { clock, headers } = this;
     this.store = store;
     this.budget = new MemoryBudget({ limitBytes });
-    this.reads = new LongReads({
+    this.limits = new SharedReadLimits({
       store,
       budget: this.budget,
       scheduler: {
@@ -60,8 +60,8 @@ export class ReaderBench {
     const access = new KeyAccess(state, { known: () => undefined });
     const metrics = new RequestMetrics(clock, silentLogger, noMetrics, Infinity);
     const traffic = new Traffic(clock, () => 0);
-    this.reader = new KvReader(this.reads, headers, metrics, access, traffic);
-    this.streamPorts = { reads: this.reads, headers, access, traffic, chunkBytes: 64 * 1024 };
+    this.reader = new ReadHandlers(this.limits, headers, metrics, access, traffic);
+    this.streamPorts = { limits: this.limits, headers, access, traffic, chunkBytes: 64 * 1024 };
   }
 
   /** The store caches next to nothing, so that a record that was removed too early cannot be read from memory. */
@@ -129,6 +129,6 @@ export class ReaderBench {
   /** The resources that reads currently hold. All are zero once every read has finished. */
   get held(): { readonly pins: number; readonly budgetBytes: number; readonly keptBytes: number } {
     const { pins } = this.store.counts;
-    return { pins, budgetBytes: this.budget.usedBytes, keptBytes: this.reads.keptBytes };
+    return { pins, budgetBytes: this.budget.usedBytes, keptBytes: this.limits.keptBytes };
   }
 }

@@ -32,11 +32,14 @@ const HELD_PIECE_BYTES_MAX = 64 * 1024;
 /** The estimated memory of one `RangeReader` and its segments. */
 const READER_BYTES = 1024;
 
+/** Called once the size of a response is known. Without `success`, the call has been failed instead. */
+export type Measured = (success: boolean, response: DeferredResponse) => void;
+
 export class DeferredResponse {
   readonly #read: LongRead;
   readonly #call: UnaryCall;
   readonly #headers: ResponseHeaders;
-  readonly #outcome: FullOpOutcome;
+  readonly outcome: FullOpOutcome;
   readonly #readers = new Map<DeferredRead, RangeReader>();
 
   /**
@@ -47,7 +50,7 @@ export class DeferredResponse {
     this.#read = read;
     this.#call = call;
     this.#headers = headers;
-    this.#outcome = outcome;
+    this.outcome = outcome;
     this.#addReaders(outcome);
   }
 
@@ -55,9 +58,9 @@ export class DeferredResponse {
    * Computes the size of the response, then sends it. `measured` is called between the two, so that latency metrics do
    * not include the time that a slow client takes.
    */
-  *measureAndSend(measured?: (success: boolean) => void): Steps<void> {
+  *measureAndSend(measured: Measured): Steps<void> {
     const success = yield* this.#measure();
-    measured?.(success);
+    measured(success, this);
     if (success) yield* this.#send();
   }
 
@@ -95,12 +98,12 @@ export class DeferredResponse {
     }
     if (isKept) read.unpin();
     if (isKept && pairBytes <= this.#partBytesMax()) {
-      const outcome = this.#withPairs(this.#outcome);
+      const outcome = this.#withPairs(this.outcome);
       const size = responseSize(this.#headers, outcome);
       this.#call.reply(encodeResponse(this.#headers, outcome, size));
       return;
     }
-    const layout = new ResponseLayout(this.#headers, this.#outcome, this.#readers);
+    const layout = new ResponseLayout(this.#headers, this.outcome, this.#readers);
     if (layout.byteLength > MESSAGE_BYTES_MAX) {
       read.fail(RpcCode.resourceExhausted, tooLarge(layout.byteLength));
     } else yield* this.#sendParts(layout);

@@ -25,8 +25,8 @@ import type { Traffic } from '../../pipeline/traffic/traffic.js';
 import { countTraffic } from './count-traffic.js';
 import { encodePutResponse } from './kv-encode.js';
 import { readRequest } from '../../pipeline/request-bytes.js';
-import { KvReader } from './kv-reader.js';
-import { LongReads, type LongReadPorts } from './long-reads.js';
+import { ReadHandlers } from './read-handlers.js';
+import { SharedReadLimits, type LongReadPorts } from './shared-read-limits.js';
 import { streamRange, type RangeStreamPorts } from './range-stream.js';
 import { quotaError, rpcErrorOf } from '../../pipeline/status.js';
 import { CompactionResponse } from '@kv/proto';
@@ -60,15 +60,15 @@ export interface KvServiceParts extends LongReadPorts {
 
 export class KvService {
   readonly #parts: KvServiceParts;
-  readonly #reader: KvReader;
+  readonly #reader: ReadHandlers;
   readonly #streamPorts: RangeStreamPorts;
 
   constructor(parts: KvServiceParts) {
     this.#parts = parts;
     const { headers, access, metrics, traffic } = parts;
-    const reads = new LongReads(parts);
-    this.#reader = new KvReader(reads, headers, metrics, access, traffic);
-    this.#streamPorts = { reads, headers, access, traffic, chunkBytes: parts.maxRequestBytes };
+    const limits = new SharedReadLimits(parts);
+    this.#reader = new ReadHandlers(limits, headers, metrics, access, traffic);
+    this.#streamPorts = { limits, headers, access, traffic, chunkBytes: parts.maxRequestBytes };
   }
 
   readonly range = (call: UnaryCall): void => {

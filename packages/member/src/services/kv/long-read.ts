@@ -15,7 +15,7 @@ import {
   STEP_US,
 } from '../../ports/request-limits.js';
 import { isReplaced, rpcErrorOf } from '../../pipeline/status.js';
-import type { LongReads } from './long-reads.js';
+import type { LongReadPorts, SharedReadLimits } from './shared-read-limits.js';
 
 type Call = Pick<UnaryCall, 'metadata' | 'peer' | 'cancelled' | 'onCancel' | 'fail'>;
 
@@ -34,10 +34,20 @@ const ROOM_WAIT_MS_MAX = 1000;
 /** How often a read that is blocked on a slow client checks whether it must be aborted. */
 const STALL_CHECK_MS = 1000;
 
+/**
+ * Fails a call after the store has thrown. Both errors have the code UNAVAILABLE, so they are safe for a committed write. Unless a snapshot
+ * merely replaced the store, the member must stop, because it cannot read its data.
+ */
+export function failAfterStoreError(call: Call, error: unknown, ports: LongReadPorts): void {
+  const wasReplaced = isReplaced(error);
+  call.fail(rpcErrorOf(wasReplaced ? 'leaderChanged' : 'stopped'));
+  if (!wasReplaced) ports.onError(error);
+}
+
 export class LongRead implements ReaderMemory {
   readonly meter: WorkMeter = new WorkMeter();
   readonly keptBytesMax: number = KEPT_BYTES_MAX;
-  readonly #reads: LongReads;
+  readonly #limits: SharedReadLimits;
   readonly #call: Call;
   readonly #isCommitted: boolean;
   #steps: Steps<void> | undefined;
@@ -56,14 +66,14 @@ export class LongRead implements ReaderMemory {
   #hasEnded = false;
 
   /** Set `isCommitted` if this read builds the response to a write that has already been applied. */
-  constructor(reads: LongReads, call: Call, isCommitted = false) {
-    this.#reads = reads;
+  constructor(limits: SharedReadLimits, call: Call, isCommitted = false) {
+    this.#limits = limits;
     this.#call = call;
     this.#isCommitted = isCommitted;
   }
 
   get isBudgetTight(): boolean {
-    return this.#reads.ports.budget.isTight;
+    return this.#limits.ports.budget.isTight;
   }
 
   /**
@@ -96,21 +106,21 @@ export class LongRead implements ReaderMemory {
 
   keep(bytes: number): boolean {
     const total = this.#keptBytes + bytes;
-    if (total > SMALL_BYTES && (total > KEPT_BYTES_MAX || !this.#reads.hasRoomToKeep(bytes))) {
+    if (total > SMALL_BYTES && (total > KEPT_BYTES_MAX || !this.#limits.hasRoomToKeep(bytes))) {
       return false;
     }
     this.#keptBytes = total;
-    this.#reads.keptBytes += bytes;
+    this.#limits.keptBytes += bytes;
     return true;
   }
 
   drop(bytes: number): void {
     this.#keptBytes -= bytes;
-    this.#reads.keptBytes -= bytes;
+    this.#limits.keptBytes -= bytes;
   }
 
   addGarbage(bytes: number): void {
-    this.#reads.addGarbage(bytes);
+    this.#limits.addGarbage(bytes);
   }
 
   reserve(bytes: number): boolean {
@@ -128,9 +138,9 @@ export class LongRead implements ReaderMemory {
     this.#steps = steps;
     this.#onCancel = onCancel;
     if (!this.#isCommitted) this.#step();
-    else if (this.#reads.mayStartAtOnce) {
+    else if (this.#limits.mayStartAtOnce) {
       this.#step();
-      this.#reads.startedAtOnce(STEP_US - this.meter.leftUs);
+      this.#limits.startedAtOnce(STEP_US - this.meter.leftUs);
     } else this.#pause();
   }
 
@@ -181,11 +191,7 @@ export class LongRead implements ReaderMemory {
     try {
       return this.#steps?.next().done === false && !this.#hasEnded;
     } catch (error) {
-      // Both errors have the code UNAVAILABLE, so they are safe for a committed write. Unless a snapshot merely
-      // replaced the store, the member must stop, because it cannot read its data.
-      const wasReplaced = isReplaced(error);
-      this.#call.fail(rpcErrorOf(wasReplaced ? 'leaderChanged' : 'stopped'));
-      if (!wasReplaced) this.#reads.ports.onError(error);
+      failAfterStoreError(this.#call, error, this.#limits.ports);
       return false;
     } finally {
       this.#isRunning = false;
@@ -193,7 +199,7 @@ export class LongRead implements ReaderMemory {
   }
 
   #pause(): void {
-    const { scheduler, clock, budget } = this.#reads.ports;
+    const { scheduler, clock, budget } = this.#limits.ports;
     if (this.#call.cancelled) {
       this.#end();
       return;
@@ -224,16 +230,16 @@ export class LongRead implements ReaderMemory {
 
   #checkStall(waitedMs: number): void {
     if (this.#abandonIfOverdue()) return;
-    const { store, budget } = this.#reads.ports;
+    const { store, budget } = this.#limits.ports;
     const isInTheWay = budget.isTight || this.#pinnedRevision < store.compactRevision;
     if (waitedMs < (isInTheWay ? READER_STALL_MS : READER_STALL_MS_MAX)) return;
     this.#abandon(`the client has read nothing, or very little, for ${waitedMs / 1000} s`);
   }
 
   #abandonIfOverdue(): boolean {
-    if (!this.#reads.isOverdue(this.#pinnedRevision)) return false;
+    if (!this.#limits.isOverdue(this.#pinnedRevision)) return false;
     this.#abandon(
-      this.#reads.ports.isOutOfSpace()
+      this.#limits.ports.isOutOfSpace()
         ? 'this read has held back compaction while the store is out of space; retry it'
         : `slow readers have held back compaction for ${COMPACTION_HOLD_MS_MAX / 1000} s; read faster or use a limit`,
     );
@@ -242,7 +248,7 @@ export class LongRead implements ReaderMemory {
 
   #continue(): void {
     this.#stopWaiting();
-    this.#reads.ports.scheduler.step(this.#call, this.#step);
+    this.#limits.ports.scheduler.step(this.#call, this.#step);
   }
 
   #stopWaiting(): void {
@@ -254,7 +260,7 @@ export class LongRead implements ReaderMemory {
   }
 
   #openAccount(): BudgetAccount {
-    return (this.#account ??= this.#reads.ports.budget.open({
+    return (this.#account ??= this.#limits.ports.budget.open({
       client: this.#call.peer.address,
       what: 'a read in progress',
       shed: () => {
@@ -264,7 +270,7 @@ export class LongRead implements ReaderMemory {
   }
 
   #abandon(reason: string): void {
-    this.#reads.ports.logger.log('warn', 'abandoned a response', {
+    this.#limits.ports.logger.log('warn', 'abandoned a response', {
       remote: this.#call.peer.address,
       reason,
     });

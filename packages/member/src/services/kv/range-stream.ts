@@ -14,7 +14,7 @@ import { TIGHT_PART_BYTES_MAX } from './deferred-response.js';
 import { encodeRangeChunk } from './kv-encode.js';
 import { revisionProblem } from './kv-reader.js';
 import { LongRead } from './long-read.js';
-import type { LongReads } from './long-reads.js';
+import type { SharedReadLimits } from './shared-read-limits.js';
 
 /**
  * The number of pairs in the first chunk (etcd's `rangeStreamInitialLimit`). Later chunks double or halve the number to
@@ -27,7 +27,7 @@ const CHUNK_KEYS_MAX = 2000;
 const PAIR_OVERHEAD_BYTES = 240;
 
 export interface RangeStreamPorts {
-  readonly reads: LongReads;
+  readonly limits: SharedReadLimits;
   readonly headers: ResponseHeaders;
   readonly access: KeyAccess;
   readonly traffic: Traffic;
@@ -41,8 +41,8 @@ export function streamRange(
   command: RangeCommand,
   ports: RangeStreamPorts,
 ): void {
-  const { access, reads } = ports;
-  const { store } = reads.ports;
+  const { access, limits } = ports;
+  const { store } = limits.ports;
   const { query } = command;
   const problem = access.range(call, query.range) ?? revisionProblem(store, command);
   if (problem !== undefined) {
@@ -51,7 +51,7 @@ export function streamRange(
   }
   const { revision } = store;
   const view = store.fixView(command.revision > 0 ? (command.revision as Revision) : revision);
-  const read = new LongRead(reads, call);
+  const read = new LongRead(limits, call);
   read.pin(view);
   call.onDrain(() => {
     read.drained();

@@ -27,7 +27,7 @@ const IMMEDIATE_US_MAX = 2000;
 /** A minor garbage collection is triggered each time reads have loaded and discarded this many bytes. */
 const GARBAGE_BYTES_MAX = 8 * 1024 * 1024;
 
-export class LongReads {
+export class SharedReadLimits {
   readonly ports: LongReadPorts;
   /**
    * The bytes of key-value pairs that reads have cached while measuring their responses, so that they need not load the
