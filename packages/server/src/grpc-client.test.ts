@@ -64,7 +64,12 @@ function clientOf(port: number, options: Partial<GrpcClientOptions> = {}): GrpcC
   const host = '127.0.0.1';
   const client = new GrpcClient({
     ...TIMES,
-    endpoint: { text: 'there', secure: false, address: { kind: 'tcp', host, port }, authority: host },
+    endpoint: {
+      text: 'there',
+      secure: false,
+      address: { kind: 'tcp', host, port },
+      authority: host,
+    },
     tls: {},
     login: { name: 'root', password: 'secret' },
     metadata: [],
@@ -118,7 +123,10 @@ it('gives up on a request when its timer fires', async () => {
     return stoppedClock.after();
   };
   const { port, seen } = await serve(() => timers[0]?.());
-  const response = clientOf(port, { login: 'given', clock: { after } }).call(kvService.range, RANGE);
+  const response = clientOf(port, { login: 'given', clock: { after } }).call(
+    kvService.range,
+    RANGE,
+  );
   await expect(response).rejects.toBeInstanceOf(TimeoutError);
   await expect(response).rejects.toThrow('no response from there within 600000 ms');
   expect(seen).toEqual(['range given']);

@@ -103,7 +103,12 @@ export class GrpcClient {
     this.#channel?.close();
   }
 
-  #unary<Q, R>(method: UnaryMethod<Q, R>, request: Q, token: string, timeoutMs: number): Promise<R> {
+  #unary<Q, R>(
+    method: UnaryMethod<Q, R>,
+    request: Q,
+    token: string,
+    timeoutMs: number,
+  ): Promise<R> {
     const common = this.#options.metadata;
     const metadata = token === '' ? common : [...common, ['token', token] as const];
     return this.#within(timeoutMs, 'no response from', async (signal) => {

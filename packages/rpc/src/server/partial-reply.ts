@@ -5,7 +5,10 @@ import type { PartialReply, UnaryCall } from './handler.js';
 import type { StreamBuffer } from './stream-buffer.js';
 
 /** Begins a response of exactly `byteLength` bytes. For a transport that cannot send parts, they are collected and sent together. */
-export function replyInParts(call: Pick<UnaryCall, 'reply' | 'replyInParts'>, byteLength: number): PartialReply {
+export function replyInParts(
+  call: Pick<UnaryCall, 'reply' | 'replyInParts'>,
+  byteLength: number,
+): PartialReply {
   if (call.replyInParts !== undefined) return call.replyInParts(byteLength);
   const parts: Uint8Array[] = [];
   let written = 0;

@@ -4,7 +4,13 @@
  */
 import { counterFromInt64 } from '@kv/base';
 import { AuthEnableResponse } from '@kv/proto';
-import { RpcCode, UnaryCallWrapper, type PartialReply, type RpcError, type UnaryCall } from '@kv/rpc';
+import {
+  RpcCode,
+  UnaryCallWrapper,
+  type PartialReply,
+  type RpcError,
+  type UnaryCall,
+} from '@kv/rpc';
 import { WireReader } from '@kv/wire';
 import type { AuditLog } from '../../ports/audit.js';
 import type { Caller, Identifiable } from '../caller.js';

@@ -41,7 +41,9 @@ export class KvReader {
   /** Responds to a Range whose revision can be read. */
   range(call: UnaryCall, command: RangeCommand, measured: Measured): void {
     const { revision } = this.#store;
-    const view = this.#store.fixView(command.revision > 0 ? (command.revision as Revision) : revision);
+    const view = this.#store.fixView(
+      command.revision > 0 ? (command.revision as Revision) : revision,
+    );
     const outcome = deferredRange(revision, { view, query: command.query });
     const read = new LongRead(this.#limits, call);
     read.run(new DeferredResponse(read, call, this.#headers, outcome).measureAndSend(measured));
@@ -95,7 +97,9 @@ export class KvReader {
 /** Returns the key if the Range asks for nothing but the newest pair of one key, and otherwise undefined. */
 export function keyToLookUp(command: RangeCommand): Key | undefined {
   const { range } = command.query;
-  return command.revision <= 0 && range.type === 'single' && isPlain(command) ? range.key : undefined;
+  return command.revision <= 0 && range.type === 'single' && isPlain(command)
+    ? range.key
+    : undefined;
 }
 
 /** Returns the reason why the revision that a Range or RangeStream asks for cannot be read, or undefined if it can. */

@@ -94,7 +94,8 @@ export class ReadHandlers {
     if (key !== undefined) {
       const bytes = this.#reader.lookUp(call, key);
       if (this.#traffic.isOn) this.#traffic.count('read', call, range, 1, bytes);
-      if (bytes >= LARGE_PAIR_BYTES) this.#ports.scheduler.addResponseTime(bytes / SENT_BYTES_PER_MS);
+      if (bytes >= LARGE_PAIR_BYTES)
+        this.#ports.scheduler.addResponseTime(bytes / SENT_BYTES_PER_MS);
       return this.#metrics.read('Range', true, arrivedMs, startedMs, call, command);
     }
     this.#reader.range(call, command, (success, response) => {
