@@ -1,7 +1,7 @@
 /** Tests the client for other clusters, and discovery on top of it, against a server whose responses each test scripts. */
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Clock } from '@kv/member';
+import type { Clock } from '@kv/base';
 import { AuthenticateResponse, RangeRequest, kvService } from '@kv/proto';
 import { Http2Transport, RpcCode, RpcError, type Method, type UnaryCall } from '@kv/rpc';
 import { DiscoveryClient } from './discovery/discovery-client.js';
