@@ -22,7 +22,7 @@ export function encodeStatusMessage(message: string): string {
     .join('');
 }
 
-/** Of what {@link encodeStatusMessage} made; a sequence that encodes nothing stays as it is. */
+/** Reverses {@link encodeStatusMessage}. An invalid escape sequence is left unchanged. */
 export function decodeStatusMessage(text: string): string {
   if (!text.includes('%')) return text;
   const bytes = text.replace(/%([0-9a-fA-F]{2})/g, (_, digits: string) =>

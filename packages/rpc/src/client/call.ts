@@ -11,24 +11,27 @@ import { MessageReader, frameMessage } from './message.js';
 import type { Stream, StreamEvents } from './stream.js';
 import { PACKAGE_VERSION } from './version.js';
 
-/** What becomes of a call; the implementation is a unary call or a stream. */
+/** Receives the results of a call. Unary calls and streams each implement it. */
 export interface CallSink {
   message(bytes: Uint8Array): void;
-  /** The last thing: `undefined` is status OK. */
+  /** Called last. `undefined` means the status OK. */
   end(error: StatusError | undefined): void;
 }
 
-/** Where a call goes, and what all calls that go there have in common. */
+/** The connection of a call, and the settings that all calls on it share. */
 export interface CallTarget {
   readonly connection: Http2Connection;
   readonly authority: string;
   readonly secure: boolean;
   readonly receiveBytesMax: number;
-  /** As many as the API has methods. */
+  /** The cached request headers, with one entry for each method. */
   readonly heads: Map<string, RequestHead>;
 }
 
-/** Encoded headers: those that all calls of a method share, and all those of its last call, which often are those of the next. */
+/**
+ * The encoded headers of a method: the part that all its calls share, and the whole block of its last call, which the
+ * next one can often reuse.
+ */
 export interface RequestHead {
   readonly shared: Uint8Array;
   readonly timeout: string | undefined;
@@ -50,7 +53,10 @@ const CODE_OF_RESET: ReadonlyMap<number, number> = new Map([
   [ErrorCode.enhanceYourCalm, RpcCode.resourceExhausted],
   [ErrorCode.inadequateSecurity, RpcCode.permissionDenied],
 ]);
-/** HTTP statuses of answers without a gRPC status, from proxies mostly (grpc http-grpc-status-mapping). */
+/**
+ * The gRPC codes for HTTP responses without a gRPC status, which mostly come from proxies (grpc
+ * http-grpc-status-mapping).
+ */
 const CODE_OF_HTTP: ReadonlyMap<string, number> = new Map([
   ['400', RpcCode.internal],
   ['401', RpcCode.unauthenticated],
@@ -70,9 +76,12 @@ export class Call implements StreamEvents {
   readonly #autoCredit: boolean;
   #httpStatus = '';
   #isEnded = false;
-  /** Whole messages that the caller has not read yet. While there are some, nothing of what follows them is given back to the window. */
+  /**
+   * The number of complete messages that the caller has not read yet. While there are any, further bytes are not
+   * credited to the window.
+   */
   #unreadCount = 0;
-  /** What has come and was not given back. */
+  /** The bytes that were received and not yet credited to the window. */
   #heldBytes = 0;
   /** Until it has been called, or the response has turned out to be small. */
   #onLargeResponse: CallOptions['onLargeResponse'];
@@ -81,7 +90,7 @@ export class Call implements StreamEvents {
   #missingBytes = 0;
   #isPaused = false;
 
-  /** `autoCredit` false: the window of a message is given back when it has been read ({@link consumed}). */
+  /** With `autoCredit` false, a message is credited to the window only once it has been read ({@link consumed}). */
   constructor(
     target: CallTarget,
     method: string,
@@ -132,7 +141,7 @@ export class Call implements StreamEvents {
       return;
     }
     for (const { name, value } of fields) if (name === ':status') this.#httpStatus = value;
-    // 1xx are announcements; the answer is still to come.
+    // A 1xx status is informational, and the real response is still to come.
     if (!endStream && this.#httpStatus.startsWith('1')) return;
     if (!endStream && this.#httpStatus === '200' && foreignType(fields) === undefined) return;
     if (!endStream) this.#stream.reset(ErrorCode.cancel);
@@ -149,7 +158,7 @@ export class Call implements StreamEvents {
         this.#httpStatus === '200' && type !== undefined
           ? `transport: received unexpected content-type "${type}"`
           : `unexpected HTTP status code received from server: ${this.#httpStatus}`;
-      // The word of a proxy or a login page, not of the server that was asked.
+      // This response comes from a proxy or a login page, so it says nothing about what the server did.
       return new StatusError(code, text, { isLocal: true });
     }
     if (status === '0') {
@@ -183,7 +192,7 @@ export class Call implements StreamEvents {
   #collect(bytes: Uint8Array, endStream: boolean): void {
     const messages = this.#reader.push(bytes);
     if (!this.#autoCredit) this.#unreadCount += messages.length;
-    // A message in pieces must not starve for window, however long it is.
+    // An incomplete message must get more window, or one that is larger than the window could never arrive.
     if (!endStream && this.#unreadCount === 0) this.#giveBack(this.#heldBytes);
     for (const message of messages) this.#sink.message(message);
     if (messages.length > 0) this.#onLargeResponse = undefined;
@@ -245,7 +254,7 @@ function valueOf(fields: readonly HeaderField[], name: string): string | undefin
   return fields.find((field) => field.name === name)?.value;
 }
 
-/** The type of an answer that is not gRPC. Some servers name none. */
+/** Returns the content type of a response that is not gRPC. Some gRPC servers send no content type. */
 function foreignType(fields: readonly HeaderField[]): string | undefined {
   const type = valueOf(fields, 'content-type');
   return type?.startsWith('application/grpc') === true ? undefined : type;
@@ -276,7 +285,7 @@ function sharedFields(target: CallTarget, method: string): readonly Field[] {
   ];
 }
 
-/** At most eight digits and a unit. */
+/** Formats a timeout for `grpc-timeout`, as at most eight digits and a unit. */
 export function grpcTimeout(milliseconds: number): string {
   const whole = Math.max(0, Math.ceil(milliseconds));
   if (whole < 100_000_000) return `${whole}m`;

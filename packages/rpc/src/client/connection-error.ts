@@ -1,25 +1,25 @@
 /** Why a connection could not be made, distinguished as far as a user can act on it. */
 import { brandError } from '@kv/wire';
 
-/** Why there is no connection to any endpoint; nothing was sent. */
+/** The reason why a connection could not be established. Nothing was sent. */
 export type ConnectionErrorCode =
-  /** The host answers, but nothing listens at the port. */
+  /** The host responds, but nothing listens on the port. */
   | 'connectionRefused'
   /** The host's name has no address. */
   | 'hostNotFound'
-  /** The member speaks TLS, and we do not. */
+  /** The member uses TLS, and the client does not. */
   | 'tlsRequired'
-  /** We speak TLS, and the member does not. */
+  /** The client uses TLS, and the member does not. */
   | 'tlsNotSupported'
-  /** No authority that we trust has signed the member's certificate. */
+  /** The member's certificate is not signed by a CA that the client trusts. */
   | 'certificateUntrusted'
   | 'certificateExpired'
   /** The member's certificate is for another name. */
   | 'certificateNameMismatch'
-  /** The member refused our certificate, or misses one. */
+  /** The member has refused the client's certificate, or requires one. */
   | 'clientCertificateRefused';
 
-/** `code` is undefined where the reason has no name of its own. */
+/** A failure to connect. `code` is undefined if the reason is none of the known ones. */
 export class ConnectionError extends Error {
   static {
     brandError(this, '@kv/client.ConnectionError');
@@ -58,20 +58,23 @@ const BY_NODE_CODE: Readonly<Record<string, ConnectionErrorCode>> = {
 const REFUSED_CLIENT =
   /alert (certificate required|bad certificate|unknown ca|certificate unknown|unsupported certificate|certificate expired|access denied|handshake failure)/i;
 
-/** What an error of a socket means. */
+/** Classifies the error of a socket. */
 export function connectionError(error: unknown): ConnectionError {
   if (error instanceof ConnectionError) return error;
   const cause = isError(error) ? error : new Error(String(error));
   return new ConnectionError(codeOf(cause), messageOf(cause), { cause });
 }
 
-/** Node gives an error for each address of a host, in one that says nothing itself. */
+/** For a host with several addresses, Node reports an aggregate error whose own message is empty. */
 function messageOf(error: Error): string {
   if (!isAggregate(error) || error.message !== '') return error.message;
   return error.errors.map((each) => (isError(each) ? each.message : String(each))).join(', ');
 }
 
-/** Not `instanceof`: jest runs tests in a world of their own, and errors of sockets come from outside. */
+/**
+ * This avoids `instanceof`, because jest runs tests in a separate realm, and the errors of sockets come from outside
+ * it.
+ */
 function isError(error: unknown): error is Error {
   return typeof error === 'object' && error !== null && 'message' in error;
 }
@@ -81,7 +84,7 @@ function isAggregate(error: Error): error is AggregateError {
 }
 
 function codeOf(error: Error): ConnectionErrorCode | undefined {
-  // With several addresses of a host: the first stands for all.
+  // If a host has several addresses, the error of the first one decides.
   if (isAggregate(error) && isError(error.errors[0])) return codeOf(error.errors[0]);
   const { code } = error as NodeJS.ErrnoException;
   const known = code === undefined ? undefined : BY_NODE_CODE[code];
@@ -90,7 +93,7 @@ function codeOf(error: Error): ConnectionErrorCode | undefined {
   return REFUSED_CLIENT.test(error.message) ? 'clientCertificateRefused' : undefined;
 }
 
-/** Waiting does not mend these: a setting or a certificate has to change. */
+/** Retrying does not help with these, because a setting or a certificate has to change. */
 const LASTING: ReadonlySet<string> = new Set<ConnectionErrorCode>([
   'tlsRequired',
   'tlsNotSupported',

@@ -1,9 +1,9 @@
 /**
- * The client's side of one HTTP/2 connection (RFC 9113): streams, flow control, settings, pings. No sockets: bytes come in by
- * `receive`, go out by the given function.
+ * The client's side of one HTTP/2 connection (RFC 9113): streams, flow control, settings and pings. It has no socket:
+ * the owner passes bytes to `receive`, and writes those of `output`.
  *
- * Kept small by what a gRPC client does not need: no push (refused in our SETTINGS), no priorities, no CONNECT, no
- * request trailers.
+ * It omits what a gRPC client does not need: push (which our SETTINGS refuse), priorities, CONNECT and request
+ * trailers.
  */
 import { HpackDecoder } from '../hpack/decoder.js';
 import { TableSize } from '../hpack/encoder.js';
@@ -33,29 +33,32 @@ import { Stream, type Opening, type StreamEvents } from './stream.js';
 import { WaitingRoom } from './waiting-room.js';
 
 export interface ConnectionEvents {
-  /** There is output to take at the end of this turn. */
+  /** There is output to write at the end of this event-loop iteration. */
   output(): void;
   /** The peer's first SETTINGS arrived: it speaks HTTP/2. */
   ready(): void;
-  /** No new streams here: the peer goes away, or the connection ended. */
+  /** The connection accepts no new streams, because the peer has sent GOAWAY or the connection has ended. */
   draining(reason: Error): void;
-  /** It was draining, and its last stream is over: the socket can be closed. */
+  /** The last stream of a draining connection has ended, so the socket can be closed. */
   drained(): void;
-  /** A stream waits: the peer takes no more at a time. */
+  /** A stream has to wait, because the peer's limit on concurrent streams is reached. */
   full?(): void;
   /** The last stream is over. */
   quiet?(): void;
-  /** Broken beyond repair; the socket should be destroyed. Its streams have ended. */
+  /** The connection has failed and its streams have ended. The owner must destroy the socket. */
   failed(reason: Error): void;
 }
 
-/** Receive windows: of a stream, what may wait unread; of the connection, enough for many of those. */
+/** The receive window of a stream bounds its unread data. That of the connection has room for many such streams. */
 const STREAM_WINDOW_BYTES = 1 << 20;
 const CONNECTION_WINDOW_BYTES = 1 << 26;
 const STREAM_ID_MAX = 0x7fffffff;
 /** A header block may be spread over CONTINUATION frames; this bounds it (CVE-2024-27316 and its kin). */
 const HEADER_BLOCK_LIMITS = { headerBlockBytesMax: 64 * 1024, continuationFramesMax: 32 };
-/** Bounds of HPACK: the protocol's default table, and more than a block of the size above can say without repeating itself. */
+/**
+ * The limits of HPACK: the protocol's default table size, and a header list size that a block of the size above exceeds
+ * only by repeating fields.
+ */
 const HEADER_LIMITS = { tableBytesMax: 4096, listBytesMax: 256 * 1024 };
 const NO_BYTES = new Uint8Array(0);
 
@@ -73,7 +76,7 @@ export class Http2Connection {
   );
   readonly #headerBlock = new HeaderBlock(HEADER_BLOCK_LIMITS);
   readonly #hpack = new HpackDecoder(HEADER_LIMITS);
-  /** Our header blocks put nothing into the peer's table, but have to say so when it shrinks. */
+  /** Our header blocks put nothing into the peer's table, but must still acknowledge a smaller table size. */
   readonly #peerTable = new TableSize(0);
   readonly #streams = new Map<number, Stream>();
   readonly #waiting = new WaitingRoom();
@@ -81,7 +84,7 @@ export class Http2Connection {
   #sendWindow = WINDOW_BYTES_DEFAULT;
   #peerInitialWindow = WINDOW_BYTES_DEFAULT;
   #peerFrameMax = FRAME_PAYLOAD_BYTES_MAX;
-  /** Streams that the peer takes at a time. */
+  /** The peer's limit on concurrent streams. */
   #peerStreamsMax = Infinity;
   readonly #receiveWindow = new ReceiveWindow(CONNECTION_WINDOW_BYTES);
   #isReady = false;
@@ -89,7 +92,7 @@ export class Http2Connection {
   #isOver = false;
   #pingAnswer: (() => void) | undefined;
 
-  /** `firstId`: of streams, odd; for tests that come to the last one. */
+  /** `firstId` is the first stream ID, and must be odd. Tests set it to reach the last ID. */
   constructor(events: ConnectionEvents, firstId = 1) {
     this.#events = events;
     this.#nextId = firstId;
@@ -100,12 +103,12 @@ export class Http2Connection {
     return this.#isOpen && this.#isReady;
   }
 
-  /** Those that wait for room included. */
+  /** The number of streams, including those that wait to be opened. */
   get streamCount(): number {
     return this.#streams.size + this.#waiting.size;
   }
 
-  /** Says hello. */
+  /** Sends the client preface and our settings. */
   start(): void {
     this.output.append(CLIENT_PREFACE, 0, CLIENT_PREFACE.length);
     const settings = settingsPayload([
@@ -130,8 +133,8 @@ export class Http2Connection {
   }
 
   /**
-   * Opens a stream with an encoded header block (hpack/encoder.ts); `body` (optional) and the end of the stream go out in the same write where the windows allow.
-   * While the peer takes no more streams it waits its turn.
+   * Opens a stream with an encoded header block (hpack/encoder.ts). If the windows allow it, `body` and the end of the
+   * stream are sent in the same write. The stream waits while the peer's limit on concurrent streams is reached.
    */
   open(
     block: Uint8Array,
@@ -164,7 +167,7 @@ export class Http2Connection {
     return this.#waiting.size;
   }
 
-  /** Takes over what waits for room on another connection, as far as there is room here. */
+  /** Takes over the streams that wait on another connection, as far as this one has room. */
   relieve(other: Http2Connection): void {
     while (this.hasRoom) {
       const next = other.#waiting.next();
@@ -191,7 +194,7 @@ export class Http2Connection {
     if (this.#nextId > STREAM_ID_MAX) this.#drain(new Error('all stream numbers are used up'));
   }
 
-  /** Puts on the wire what waits, as far as the peer has room. */
+  /** Opens waiting streams, as far as the peer's limit allows. */
   #launchWaiting(): void {
     while (this.hasRoom) {
       const next = this.#waiting.next();
@@ -200,7 +203,7 @@ export class Http2Connection {
     }
   }
 
-  /** No new streams here from now on. Those that wait were never sent. */
+  /** Stops accepting streams. The waiting ones fail as unprocessed, because they were never sent. */
   #drain(reason: Error): void {
     this.#isOpen = false;
     this.#dismissWaiting(reason);
@@ -208,13 +211,13 @@ export class Http2Connection {
     this.#tellIfDrained();
   }
 
-  /** They were never sent. */
+  /** Fails the waiting streams as unprocessed, because they were never sent. */
   #dismissWaiting(reason: Error): void {
     for (let next = this.#waiting.next(); next !== undefined; next = this.#waiting.next())
       next[0].events.closed(reason, true);
   }
 
-  /** A stream is over: its room is another's. */
+  /** Removes a stream that has ended, which makes room for a waiting one. */
   #forget(stream: Stream): void {
     this.#streams.delete(stream.id);
     this.#launchWaiting();
@@ -267,7 +270,7 @@ export class Http2Connection {
     this.#forget(stream);
   }
 
-  /** Asks for a sign of life; `onAnswer` is called when it comes. */
+  /** Sends a ping, and calls `onAnswer` when it is acknowledged. */
   ping(onAnswer: () => void): void {
     this.#pingAnswer = onAnswer;
     this.#write(FrameType.ping, 0, 0, new Uint8Array(8));
@@ -292,7 +295,7 @@ export class Http2Connection {
     this.#events.failed(reason);
   }
 
-  /** The socket is gone, or will be: every stream ends. Idempotent. */
+  /** Ends every stream, because the socket is closed or about to be. It is safe to call this again. */
   end(reason: Error): void {
     this.#isOpen = false;
     this.#isOver = true;
@@ -351,7 +354,7 @@ export class Http2Connection {
     const update = this.#receiveWindow.consume(length);
     if (update > 0) this.#writeNumber(FrameType.windowUpdate, 0, update);
     const stream = this.#streams.get(id);
-    if (stream === undefined) return; // Reset by us, and the peer did not know yet.
+    if (stream === undefined) return; // We have reset the stream, and the peer did not know that yet.
     // The window is what bounds the messages that the caller has not read yet.
     if (!stream.receiveWindow.receive(length)) {
       const text = `more data on stream ${id} than its window allows`;
@@ -386,7 +389,7 @@ export class Http2Connection {
 
   #onSettings(bytes: Buffer, start: number, end: number): void {
     const settings = readSettings(bytes, start, end);
-    // The acknowledgement goes before what the settings let out (§6.5.3: immediately).
+    // The acknowledgement must precede any data that the new settings allow (§6.5.3).
     this.#write(FrameType.settings, Flag.ack, 0, NO_BYTES);
     if (settings.headerTableBytes !== undefined) this.#peerTable.limit(settings.headerTableBytes);
     this.#peerStreamsMax = settings.concurrentStreamsMax ?? this.#peerStreamsMax;

@@ -1,12 +1,12 @@
-/** What is said when a connection ends: by the server, and by us. */
+/** The GOAWAY that a server sends, and the error code for our own. */
 import { HpackError } from '../hpack/decoder.js';
 import { ConnectionError, ErrorCode } from '../http2/frame.js';
 
 export class GoneAway extends Error {
-  /** It was pinged more often than it allows. */
+  /** Whether the server was pinged more often than it allows. */
   readonly isTooManyPings: boolean;
 
-  /** An HTTP/2 error code, and the text beside it, which is for people and for this. */
+  /** `errorCode` and `debugData` are those of the GOAWAY frame. */
   constructor(errorCode: number, debugData: string) {
     super(`server went away (HTTP/2 error ${errorCode})`);
     this.isTooManyPings =
@@ -14,7 +14,7 @@ export class GoneAway extends Error {
   }
 }
 
-/** What our GOAWAY says of an error. */
+/** Returns the HTTP/2 error code for our GOAWAY after this error. */
 export function codeOf(error: unknown): number {
   if (error instanceof ConnectionError) return error.code;
   return error instanceof HpackError ? ErrorCode.compressionError : ErrorCode.internalError;

@@ -1,8 +1,13 @@
-/** Watches over one connection: after a silence with calls open a ping, and without an answer the end. */
+/**
+ * Detects a dead connection. It pings after a silence with open calls, and ends the connection if no response arrives.
+ */
 
 /** Largest delay of `setTimeout`; a longer one would fire at once. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
-/** Longest wait for an answer where a call has just begun on a connection of which nothing was heard for long: there is time for another one. */
+/**
+ * The time limit of the ping that a new call sends on a long-silent connection. It is short, so that the call has time
+ * for another connection.
+ */
 const FRESH_ANSWER_MS_MAX = 2_000;
 
 export interface KeepAliveOptions {
@@ -11,13 +16,13 @@ export interface KeepAliveOptions {
   readonly keepAliveTimeoutMs: number;
 }
 
-/** What it looks after. */
+/** The connection that is monitored. */
 export interface PingedConnection {
   readonly streamCount: number;
   ping(onAnswer: () => void): void;
 }
 
-/** Its timers do not keep the process alive; `stop` must follow all the same. */
+/** Its timers do not keep the process alive, but the owner must still call `stop`. */
 export class KeepAlive {
   readonly #options: KeepAliveOptions;
   readonly #connection: PingedConnection;
@@ -25,9 +30,9 @@ export class KeepAlive {
   readonly #silence: NodeJS.Timeout;
   #answer: NodeJS.Timeout | undefined;
   #onAnswer: (() => void) | undefined;
-  /** Whether nothing was heard for so long that the next call should ask. */
+  /** Whether the connection has been silent for so long that the next call should ping. */
   isSilent = false;
-  /** Rises with all that is heard. */
+  /** Increases whenever anything is received. */
   heardCount = 0;
 
   constructor(
@@ -39,7 +44,7 @@ export class KeepAlive {
     this.#connection = connection;
     this.#onSilent = onSilent;
     this.#silence = timer(options.keepAliveMs, () => {
-      // The server forbids pings without calls (`too_many_pings`): the next call asks.
+      // The server forbids pings without calls (`too_many_pings`), so the next call sends the ping.
       if (this.#connection.streamCount > 0) this.ask();
       else this.isSilent = true;
       this.#silence.refresh();
@@ -66,7 +71,7 @@ export class KeepAlive {
     this.ask(Math.min(FRESH_ANSWER_MS_MAX, this.#options.keepAliveTimeoutMs));
   }
 
-  /** Asks for a sign of life now, unless that has been done; `onAnswer` hears of one. */
+  /** Sends a ping unless one is pending. `onAnswer` is called when the peer responds. */
   ask(answerMs: number = this.#options.keepAliveTimeoutMs, onAnswer?: () => void): void {
     this.#onAnswer = onAnswer ?? this.#onAnswer;
     if (this.#answer !== undefined) return;

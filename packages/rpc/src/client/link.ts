@@ -4,12 +4,18 @@ import { Http2Connection } from './connection.js';
 import { KeepAlive, type KeepAliveOptions } from './keep-alive.js';
 import { Outbox } from './outbox.js';
 
-/** Longest wait for TCP, and for TLS and the server's SETTINGS after it. A lost SYN is sent again after ever longer pauses: a new socket is quicker. */
+/**
+ * The time limits for the TCP connection, and then for TLS and the server's SETTINGS. The retransmission of a lost SYN
+ * backs off, so a new socket is faster.
+ */
 const TCP_MS_MAX = 5_000;
 const SETTINGS_MS_MAX = 20_000;
-/** Between probes of the system on an idle connection: balancers and NATs forget those that are silent for minutes. */
+/** The interval of TCP keep-alive probes. Load balancers and NATs drop connections that are silent for minutes. */
 const TCP_KEEP_ALIVE_MS = 30_000;
-/** How long after its last call a connection still keeps the process alive: letting go for each call would cost more than the call's bookkeeping. */
+/**
+ * How long after its last call a connection still keeps the process alive. Calling `unref` after each call would cost
+ * more than the rest of the call's bookkeeping.
+ */
 const LINGER_MS = 100;
 
 /** The part of `net.Socket` that a connection uses. */
@@ -27,11 +33,11 @@ export interface LinkSocket extends Duplex {
 export interface LinkEvents {
   /** The peer speaks HTTP/2: calls may begin. */
   ready(link: Link): void;
-  /** A call waits because the peer takes no more at a time. */
+  /** A call has to wait, because the peer's limit on concurrent streams is reached. */
   full(link: Link): void;
-  /** No calls for a moment. */
+  /** The connection has had no calls for a moment. */
   quiet(link: Link): void;
-  /** No new calls here. */
+  /** The connection accepts no new calls. */
   draining(link: Link, reason: Error): void;
   closed(link: Link, reason: Error): void;
 }
@@ -48,7 +54,7 @@ export class Link {
   #isHeld: boolean;
   #lingering: NodeJS.Timeout | undefined;
   readonly #events: LinkEvents;
-  /** Whether a call in vain has made somebody doubt that there is still a peer. */
+  /** Whether a call has timed out in complete silence, so that the peer may be gone. */
   isDoubtful = false;
 
   /** `socket` may still be connecting. */
@@ -125,12 +131,12 @@ export class Link {
     if (this.#keepAlive?.isSilent === true) this.#keepAlive.began();
   }
 
-  /** Rises with all that is heard. */
+  /** Increases whenever anything is received. */
   get heardCount(): number {
     return this.#keepAlive?.heardCount ?? 0;
   }
 
-  /** Asks whether anybody is there; without an answer in time it closes. */
+  /** Pings the peer, and closes the connection if it does not respond in time. */
   ask(onAnswer: () => void): void {
     this.#keepAlive?.ask(undefined, onAnswer);
   }
@@ -145,7 +151,10 @@ export class Link {
     }, LINGER_MS).unref();
   }
 
-  /** Every call ends with the reason. What was written may still arrive; what the peer does not take would hold the process. */
+  /**
+   * Ends every call with the reason. Data that was already written may still arrive, but unsent data is dropped so that
+   * it cannot keep the process alive.
+   */
   close(reason: Error): void {
     const isIdle = this.connection.isOpen && this.#socket.writableLength === 0;
     this.connection.end(reason);
@@ -162,7 +171,7 @@ function limit(socket: LinkSocket, limitMs: number, what: string): void {
   });
 }
 
-/** One call of the system for all pieces. */
+/** Writes all pieces with one system call. */
 function writeAll(socket: LinkSocket, pieces: readonly Uint8Array[]): void {
   if (!socket.writable) return;
   if (pieces.length > 1) socket.cork();

@@ -33,7 +33,7 @@ export class MessageReader {
     return this.#nextLength() ?? 0;
   }
 
-  /** Gives up the message that has begun, and returns what has arrived of it. Its length must be known. */
+  /** Removes the incomplete message, and returns the part of it that has arrived. Its length must be known. */
   takeBegun(): Uint8Array {
     const bytes = this.#joined(this.#have).subarray(PREFIX_BYTES);
     this.#parts = [];
@@ -41,7 +41,10 @@ export class MessageReader {
     return bytes;
   }
 
-  /** Whole messages in `chunk` and what came before it; views of the chunk where they lie in one. Throws `StatusError`. */
+  /**
+   * Returns the messages that `chunk` completes. A message that lies within one chunk is a view of it. Throws
+   * `StatusError`.
+   */
   push(chunk: Uint8Array): Uint8Array[] {
     // Empty frames are not limited by flow control.
     if (chunk.length > 0) this.#parts.push(chunk);

@@ -1,20 +1,20 @@
 /**
- * Makes one write to the socket of what is put out within one turn of the loop.
+ * Combines all output of one event-loop iteration into one write to the socket.
  *
- * A write of its own is a quarter of the cost of a small call: with many in flight, whose answers come in one chunk and whose
- * successors begin in the same turn, they share one. A call alone waits for no timer: the write happens as soon as the code that is
- * running returns, and the promises that it settled are done.
+ * A write is a quarter of the cost of a small call. With many calls in flight, their responses arrive in one chunk, and
+ * the calls that follow them share one write. A single call waits for no timer: the write is scheduled with
+ * `process.nextTick`.
  */
 export class Outbox {
   readonly #write: () => void;
   #isDue = false;
 
-  /** `write` takes all that has been put out. */
+  /** `write` writes all pending output. */
   constructor(write: () => void) {
     this.#write = write;
   }
 
-  /** There is something to write at the end of this turn. */
+  /** Schedules the write, unless it is already scheduled. */
   schedule(): void {
     if (this.#isDue) return;
     this.#isDue = true;

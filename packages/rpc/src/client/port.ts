@@ -1,19 +1,20 @@
 /**
- * What the client needs from a transport: connections that carry gRPC calls, bytes in and bytes out.
+ * The interface of a transport: connections that carry gRPC calls as encoded messages.
  *
- * The contract (`testing/call-contract.ts` tries what concerns calls):
+ * A transport must keep this contract; `testing/call-contract.ts` tests the part that concerns calls.
  *
- * 1. A channel opens no socket before it is first needed, and leaves none after `close`.
+ * 1. A channel opens no socket before it is first needed, and leaves none open after `close`.
  * 2. `whenReady` keeps trying, with backoff, until it succeeds, the signal aborts or the channel closes.
- * 3. A call is made on a ready channel only. Whatever goes wrong after that, the request may have left.
- * 4. A call that fails rejects with `StatusError`; one whose signal aborts rejects with the signal's reason and
- *    is cancelled at the server.
- * 5. Messages of a stream arrive in order; while the caller does not read, the transport stops reading from the peer.
+ * 3. Calls are made only on a ready channel. After any later failure, the request may have been sent.
+ * 4. A call that fails rejects with `StatusError`. One whose signal aborts rejects with the signal's reason, and is
+ *    cancelled at the server.
+ * 5. The messages of a stream arrive in order. While the caller does not read them, the transport stops reading from
+ *    the peer.
  */
 
 /** Where a member listens for clients. */
 export interface Endpoint {
-  /** As the caller wrote it. */
+  /** The endpoint as the caller wrote it. */
   readonly text: string;
   /** Whether the connection is encrypted. */
   readonly secure: boolean;
@@ -31,29 +32,35 @@ export interface UnixAddress {
   readonly path: string;
 }
 
-/** PEM texts, read by the caller. */
+/** TLS settings. Certificates and keys are in PEM format, as text or bytes. */
 export interface TlsOptions {
+  /** The certificates of the CAs to trust. By default the system's CAs are trusted. */
   readonly ca?: Uint8Array | string;
+  /** The client certificate, for a server that requires one. */
   readonly cert?: Uint8Array | string;
+  /** The private key of `cert`. */
   readonly key?: Uint8Array | string;
-  /** Name that the server's certificate must carry, when it is not the endpoint's host. */
+  /** The name that the server's certificate must have. Default: the endpoint's host. */
   readonly serverName?: string;
-  /** True accepts any certificate: for tests only. */
+  /** If true, any server certificate is accepted. Use it only in tests. Default false. */
   readonly insecureSkipVerify?: boolean;
 }
 
 export interface ChannelOptions {
   readonly tls: TlsOptions;
-  /** Idle time before a ping while calls are open, and the wait for its answer; milliseconds. */
+  /** The idle time before a ping while calls are open, and the time limit for its response, in milliseconds. */
   readonly keepAliveMs: number;
   readonly keepAliveTimeoutMs: number;
-  /** In [0, 1), for pauses that should differ between clients. Default `Math.random`. */
+  /** Returns a number in [0, 1), which adds jitter to the delays between attempts. Default `Math.random`. */
   readonly random?: () => number;
-  /** Whether the process may end while this channel connects: the owner keeps it alive for those who wait. Default false. */
+  /**
+   * Whether the process may exit while this channel connects. The owner must then keep it alive for callers that wait.
+   * Default false.
+   */
   readonly isBackground?: boolean;
-  /** Largest message taken from the server, bytes. */
+  /** The maximum size of a message from the server, in bytes. */
   readonly receiveBytesMax: number;
-  /** Told when the connection changes; `failed` comes with each attempt that did not succeed. */
+  /** Called when the connection's state changes, and with `failed` after each unsuccessful attempt to connect. */
   readonly onState?: (state: ChannelState) => void;
 }
 
@@ -62,18 +69,21 @@ export type ChannelState =
   | { readonly kind: 'disconnected'; readonly error: Error }
   | { readonly kind: 'failed'; readonly error: Error };
 
-/** Makes connections. */
+/** Carries a client's requests. It creates one channel for each endpoint. */
 export interface Transport {
   channel(endpoint: Endpoint, options: ChannelOptions): Channel;
 }
 
 export interface CallOptions {
-  /** Request metadata: lower-case names, ASCII values. Never changed: calls that say the same may give the same list. */
+  /**
+   * The request metadata, with lower-case names and ASCII values. The transport must not modify it, because calls may
+   * share one list.
+   */
   readonly metadata: readonly (readonly [name: string, value: string])[];
   readonly signal: AbortSignal;
-  /** Told to the server as `grpc-timeout`; the signal is what ends the call here. */
+  /** Sent to the server as `grpc-timeout`. On the client's side, only the signal ends the call. */
   readonly timeoutMs?: number;
-  /** Set by a transport that knows it when the signal has ended a call: nothing of it has left. */
+  /** The transport sets this if the signal has ended a call of which nothing was sent. */
   neverSent?: boolean;
   /** For unary calls. A transport may ignore it, and then delivers the response whole. */
   onLargeResponse?: LargeResponseListener;
@@ -89,12 +99,13 @@ export type LargeResponseListener = (
   resume: () => void,
 ) => ((part: Uint8Array) => boolean) | undefined;
 
-/** One connection to one endpoint, made again when it breaks. */
+/** A connection to one endpoint, which is re-established when it breaks. */
 export interface Channel {
   readonly endpoint: Endpoint;
   readonly isReady: boolean;
   /**
-   * Why the last attempt to connect failed, as a `ConnectionError` where that can be said; undefined while ready or before the first attempt.
+   * Why the last attempt to connect has failed, as a `ConnectionError` if possible. It is undefined while the channel
+   * is ready, and before the first attempt.
    */
   readonly lastError: Error | undefined;
   /** What an attempt to connect is still waiting for, if that explains a timeout better than the endpoint does. */
@@ -102,17 +113,20 @@ export interface Channel {
   whenReady(signal: AbortSignal): Promise<void>;
   /** If `whenReady` is pausing between two attempts, makes the next one now. An attempt that is under way is left alone. */
   skipBackoff?(): void;
-  /** `request` is given: the caller does not change it afterwards. The answer is the caller's own, a view of what was received. */
+  /**
+   * Makes a unary call. The caller must not modify `request` afterwards. The response belongs to the caller, and may be
+   * a view of the receive buffer.
+   */
   unary(method: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array>;
   stream(method: string, options: CallOptions): StreamCall;
   /** Ends every call with a `StatusError` of code cancelled. */
   close(): void;
 }
 
-/** An open stream. Reading it to its end, or `cancel`, frees it. One reader only. */
+/** An open stream with one reader. Read it to its end or call `cancel` to free it. */
 export interface StreamCall extends AsyncIterable<Uint8Array> {
   send(message: Uint8Array): void;
-  /** No more messages from this side. */
+  /** Tells the server that no more messages follow. */
   finish(): void;
   cancel(): void;
 }

@@ -1,6 +1,7 @@
 /**
- * Finds out why an endpoint cannot be used, by connecting as a transport would and looking at the first bytes. For transports that do not learn the
- * reason: grpc-js keeps it, and a server that wants TLS closes plaintext connections without a word.
+ * Finds out why an endpoint cannot be used, by connecting as a transport would and looking at the first bytes.
+ * Transports do not always learn the reason: grpc-js hides it, and a server that requires TLS just closes a plaintext
+ * connection.
  */
 import { connect, type Socket } from 'node:net';
 import { FrameType, CLIENT_PREFACE } from '../http2/frame.js';
@@ -9,7 +10,7 @@ import { ConnectionError, connectionError } from './connection-error.js';
 import type { Endpoint, TlsOptions } from './port.js';
 import { connectTls } from './tls.js';
 
-/** Longest probe. */
+/** The time limit of a probe. */
 const PROBE_MS_MAX = 2_000;
 /** HTTP/2 preface and empty SETTINGS (RFC 9113 §3.4): what a server waits for before it speaks. */
 const greeting = Buffer.concat([
@@ -17,7 +18,7 @@ const greeting = Buffer.concat([
   Buffer.from([0, 0, 0, FrameType.settings, 0, 0, 0, 0, 0]),
 ]);
 
-/** Undefined when the server answers in HTTP/2 after all. */
+/** Resolves with undefined if the server does respond in HTTP/2. */
 export async function probe(
   endpoint: Endpoint,
   tls: TlsOptions,
@@ -29,7 +30,7 @@ export async function probe(
     : await firstAnswer(plain(), 'connect');
   if (problem === undefined || problem.code !== undefined) return problem;
   if (endpoint.secure) {
-    // A server that does not know what a handshake is hangs up as well.
+    // A server without TLS also closes the connection when it gets a handshake.
     const speaksPlainly = (await firstAnswer(plain(), 'connect')) === undefined;
     return speaksPlainly
       ? new ConnectionError('tlsNotSupported', 'the server does not speak TLS', { cause: problem })
@@ -53,7 +54,7 @@ export function addressOf({
 const secure = (endpoint: Endpoint, tls: TlsOptions): Socket =>
   withLookup((lookup) => connectTls({ ...addressOf(endpoint), ...lookup }, endpoint, tls));
 
-/** Whether a TLS handshake gets anywhere; whose certificate it is does not matter here. */
+/** Whether the endpoint responds to a TLS handshake. Its certificate is not verified. */
 export async function speaksTls(endpoint: Endpoint): Promise<boolean> {
   const socket = secure(endpoint, { insecureSkipVerify: true });
   return new Promise((resolve) => {
@@ -68,7 +69,7 @@ export async function speaksTls(endpoint: Endpoint): Promise<boolean> {
       finish(true);
     });
     socket.once('error', (error) => {
-      // A server that wants our certificate has shown its own: that was TLS.
+      // A server that refuses our certificate has already spoken TLS.
       finish(connectionError(error).code === 'clientCertificateRefused');
     });
     socket.once('close', () => {

@@ -7,13 +7,16 @@ export interface StreamControl {
   send(message: Uint8Array): void;
   finish(): void;
   cancel(): void;
-  /** The reader took this message: its room may be given to the server again. */
+  /** Called when the reader has taken this message, so that its size can be credited to the server's window. */
   consumed(message: Uint8Array): void;
 }
 
 type End = { readonly error: unknown } | { readonly error?: undefined };
 
-/** Holds unread messages; the transport bounds them by the window that it gives. */
+/**
+ * Adapts a transport's pushed messages to an async iterator. It buffers unread messages, which the transport must bound
+ * with its flow-control window.
+ */
 export class PulledStream implements StreamCall {
   readonly #control: StreamControl;
   readonly #signal: AbortSignal;

@@ -1,7 +1,7 @@
-/** How a call ended on the wire when it did not end well: a gRPC code and the server's text. */
+/** The failure of a call at the transport: a gRPC status code and the server's message. */
 import { brandError } from '@kv/wire';
 
-/** Internal to the transports and what stands directly on them; users see `KvError`. */
+/** The error with which a transport fails a call. The client converts it, so applications see a `KvError`. */
 export class StatusError extends Error {
   static {
     brandError(this, '@kv/client.StatusError');
@@ -9,9 +9,9 @@ export class StatusError extends Error {
 
   /** A code of grpc/statuscodes, 1 to 16 (a server may send others). */
   readonly grpcCode: number;
-  /** The server said that it never looked at the request: sending it again repeats nothing. */
+  /** Whether the server is known not to have processed the request, so that it is safe to send again. */
   readonly unprocessed: boolean;
-  /** Made up at this end: the code says what happened here, and nothing of what the server did. */
+  /** Whether the client has created this status itself. It then says nothing about what the server did. */
   readonly isLocal: boolean;
 
   constructor(grpcCode: number, message: string, options?: StatusErrorOptions) {

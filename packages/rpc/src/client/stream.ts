@@ -1,15 +1,17 @@
-/** Our half of one HTTP/2 stream: what waits for the peer's window, and what window the peer has here. */
+/**
+ * The client's side of one HTTP/2 stream: the data that waits for the peer's window, and the window that the peer has.
+ */
 import type { DecodedBlock } from '../hpack/decoder.js';
 import { ReceiveWindow } from '../http2/receive-window.js';
 
-/** What happens to a stream. After `closed` nothing more. */
+/** The events of a stream. None follows `closed`. */
 export interface StreamEvents {
-  /** `fields` are undefined when they are too many to hold. */
+  /** `fields` is undefined if the headers exceed the size limit. */
   headers(fields: DecodedBlock, endStream: boolean): void;
   /** `bytes` are a view of what was received, which does not change any more. */
   data(bytes: Uint8Array, endStream: boolean): void;
   reset(errorCode: number): void;
-  /** The connection ended. `unprocessed`: the server never looked at this stream. */
+  /** The connection has ended. `unprocessed` means that the server has not processed this stream. */
   closed(reason: Error, unprocessed: boolean): void;
 }
 
@@ -20,11 +22,11 @@ export interface StreamConnection {
   reset(stream: Stream, errorCode: number): void;
 }
 
-/** How it opens: an encoded header block, and whether anything follows. */
+/** The request headers of a stream, and whether a body follows. */
 export interface Opening {
   readonly block: Uint8Array;
   readonly endStream: boolean;
-  /** Whether it ends with one answer. */
+  /** Whether it is a unary call. */
   readonly isCall: boolean;
 }
 
@@ -36,7 +38,7 @@ export interface Windows {
 
 /** Its queue is bounded by the callers: requests have a size limit. */
 export class Stream {
-  /** 0 until it is on the wire. */
+  /** The stream ID, or 0 until the stream is opened. */
   id = 0;
   readonly events: StreamEvents;
   sendWindow: number;
@@ -54,7 +56,7 @@ export class Stream {
     this.events = events;
   }
 
-  /** To another connection, as long as nothing of it has been sent. */
+  /** Moves the stream to another connection. Nothing of it must have been sent yet. */
   moveTo(connection: StreamConnection): void {
     this.#connection = connection;
   }

@@ -1,4 +1,4 @@
-/** Mistakes in certificates and keys that can be told before anybody connects. */
+/** Finds mistakes in certificates and keys without connecting. */
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls'; // In a browser, import '@kv/client/browser'.
 import type { TlsOptions } from './port.js';
@@ -6,7 +6,7 @@ import type { TlsOptions } from './port.js';
 const CERTIFICATE =
   /-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----[^-]*-----END (?:X509 |TRUSTED )?CERTIFICATE-----/g;
 
-/** Of `tls` of a client, with the name of the option; undefined when all is well. */
+/** Describes what is wrong with a client's option `tls`, or returns undefined if it is valid. */
 export function problemOf({ ca, cert, key }: TlsOptions): string | undefined {
   if (cert === undefined && key !== undefined) return '`tls.key` without `tls.cert`';
   if (key === undefined && cert !== undefined) return '`tls.cert` without `tls.key`';
@@ -23,7 +23,7 @@ export function problemOf({ ca, cert, key }: TlsOptions): string | undefined {
   }
 }
 
-/** OpenSSL passes over what it cannot read, and the server is not trusted then. */
+/** OpenSSL silently skips what it cannot parse, and the server would then just appear to be untrusted. */
 function problemOfPem(name: string, pem: Uint8Array | string | undefined): string | undefined {
   if (pem === undefined) return undefined;
   const blocks = Buffer.from(pem).toString('latin1').match(CERTIFICATE) ?? [];

@@ -1,9 +1,10 @@
 /**
- * gRPC over HTTP/2 written on plain sockets: the default transport, for programs that run for milliseconds or make many calls.
+ * The default transport, which implements gRPC over HTTP/2 on plain sockets. It suits programs that run for
+ * milliseconds or make many calls.
  *
- * Loading `node:http2` takes about 20 ms and grpc-js 40, longer than a whole put. This loads in two. It speaks plaintext over TCP and
- * Unix sockets, and TLS through `node:tls`, which it imports only then. What it leaves to grpc-js: compression,
- * load balancing, channelz.
+ * Loading `node:http2` takes about 20 ms and grpc-js 40 ms, which is longer than a whole put; this loads in 2 ms. It
+ * supports TCP and Unix sockets, and imports `node:tls` only for TLS. It has no compression, load balancing or
+ * channelz.
  */
 import type {
   CallOptions,
@@ -23,12 +24,22 @@ import { Link, type LinkSocket } from './link.js';
 import { openSocket, proxyOf } from './open-socket.js';
 import { PulledStream } from './pulled-stream.js';
 
-/** Pause before connecting again: doubles from the first to the last, give or take a fifth (gRPC's connection-backoff has 1 s to 120 s; a command has 5 s). */
+/**
+ * The delay before reconnecting doubles from the first value to the last, with 20% jitter. gRPC's own backoff of 1 s to
+ * 120 s is too slow for a command with a limit of 5 s.
+ */
 const BACKOFF_FIRST_MS = 100;
 const BACKOFF_LAST_MS = 5_000;
-/** Connections to one endpoint at a time: each is opened because the peer takes no more calls on the others. */
+/**
+ * The limit on connections to one endpoint. Another is opened when the peer accepts no more streams on the existing
+ * ones.
+ */
 const LINKS_MAX = 256;
 
+/**
+ * The default transport: a built-in HTTP/2 client, with or without TLS. It connects directly, and ignores proxy
+ * variables.
+ */
 export const wireTransport: Transport = {
   channel: (endpoint, options) => new WireChannel(endpoint, options, 'direct'),
 };
@@ -52,8 +63,8 @@ interface Waiter {
 }
 
 /**
- * New calls go to `#current`. Another connection takes its place when it breaks, when the server goes away, when it is full, and when a call ran
- * into its limit without a sign of life; it then lives on for the calls that it has.
+ * New calls go to `#current`. Another connection replaces it when it breaks, gets GOAWAY or is full, or when a call
+ * times out with nothing received on it. The old connection stays open for its remaining calls.
  */
 class WireChannel implements Channel {
   readonly endpoint: Endpoint;
@@ -64,7 +75,7 @@ class WireChannel implements Channel {
   /** Whether the last attempt went to the endpoint's own address. Only then may a probe connect there too. */
   #isDirect = false;
   readonly #waiters = new Set<Waiter>();
-  /** All that have a socket. */
+  /** All connections that have a socket. */
   readonly #links = new Set<Link>();
   readonly #heads = new Map<string, RequestHead>();
   #current: Link | undefined;
@@ -76,7 +87,7 @@ class WireChannel implements Channel {
   /** What a probe has found last. While it is the last error, a failure without a reason does not replace it. */
   #explained: Error | undefined;
   #failures = 0;
-  /** Grows when a server complains. */
+  /** The ping interval, which grows when a server responds with `too_many_pings`. */
   #keepAliveMs: number;
 
   constructor(endpoint: Endpoint, options: ChannelOptions, route: Route) {
@@ -135,14 +146,14 @@ class WireChannel implements Channel {
     this.#connect();
   }
 
-  /** Whether somebody needs a connection that there is not. */
+  /** Whether a caller or a stream is waiting for a new connection. */
   get #isWanted(): boolean {
     if (this.#waiters.size > 0) return true;
     for (const { connection } of this.#links) if (connection.waitingCount > 0) return true;
     return false;
   }
 
-  /** Nobody waits any more: no further attempts. */
+  /** Cancels the next attempt if no caller is waiting any more. */
   #stopWaiting(): void {
     if (this.#isWanted) return;
     clearTimeout(this.#retry);
@@ -213,7 +224,7 @@ class WireChannel implements Channel {
     this.#isConnecting = false;
     this.#failures = 0;
     this.#use(link);
-    // What found no room elsewhere; the rest needs yet another one.
+    // Take over the streams that wait on full connections. If some still wait, another connection is needed.
     for (const other of this.#links) {
       if (other === link) continue;
       link.connection.relieve(other.connection);
@@ -231,7 +242,7 @@ class WireChannel implements Channel {
     for (const waiter of [...this.#waiters]) waiter.resolve();
   }
 
-  /** It takes no new calls. */
+  /** Stops using the connection for new calls. */
   #replace(link: Link): void {
     if (link !== this.#current) return;
     this.#current = undefined;
@@ -248,7 +259,10 @@ class WireChannel implements Channel {
     this.#options.onState?.({ kind: 'disconnected', error: this.#lastError });
   }
 
-  /** A call ran into its limit, and nothing at all was heard since it began: the next one goes elsewhere, unless the server answers a ping before. */
+  /**
+   * A call has timed out with nothing received since it began. The next call uses another connection, unless the server
+   * responds to a ping first.
+   */
   #doubt(link: Link): void {
     if (link !== this.#current) return;
     link.isDoubtful = true;
@@ -265,7 +279,7 @@ class WireChannel implements Channel {
     if (this.#isClosed) return;
     const reason = connectionError(error);
     if (!this.isReady) {
-      // The server accepts and hangs up before HTTP/2 begins: it wants TLS, or does not know it.
+      // A server that closes the connection before HTTP/2 begins either requires TLS or does not support it.
       const isVague = reason.code === undefined && this.#isDirect;
       const explained = this.#lastError === this.#explained ? this.#explained : undefined;
       this.#showFailure(isVague ? (explained ?? reason) : reason);
@@ -290,7 +304,10 @@ class WireChannel implements Channel {
     this.#options.onState?.({ kind: 'failed', error });
   }
 
-  /** Shows a better reason than this one if there is one, else this one; unless something has happened meanwhile. */
+  /**
+   * Probes the endpoint for a better reason, and reports that or else this one. It does nothing if the state has
+   * changed meanwhile.
+   */
   #explain(reason: Error): void {
     const shown = this.#lastError;
     explainFailure(this.endpoint, this.#options.tls)
@@ -354,7 +371,7 @@ class WireChannel implements Channel {
     return pulled;
   }
 
-  /** Where a call begins: a connection with room, if there is one. */
+  /** Returns the connection for a new call, preferring one with room for another stream. */
   #open(): Link | undefined {
     let link = this.#current;
     if (link?.connection.isOpen !== true) return undefined;
@@ -394,20 +411,26 @@ class WireChannel implements Channel {
   }
 }
 
-/** Of a call, or of a signal of the caller's (`AbortSignal.timeout`). */
+/** Whether the abort reason is a timeout, of the call or of the caller's `AbortSignal.timeout`. */
 function isTimeLimit(reason: unknown): boolean {
   return (
     reason instanceof Error && (reason.name === 'DeadlineReached' || reason.name === 'TimeoutError')
   );
 }
 
-/** What is wrong with certificates and key, as far as it shows without a connection; undefined when nothing is. */
+/**
+ * Describes what is wrong with the certificates and key, as far as that shows without a connection. Resolves with
+ * undefined if they are valid.
+ */
 export async function tlsProblem(options: TlsOptions): Promise<string | undefined> {
   const { problemOf } = await import('./tls-problem.js');
   return problemOf(options);
 }
 
-/** Why an endpoint cannot be used, found out by a connection of its own; undefined when it can be after all. */
+/**
+ * Probes an endpoint on a separate connection, and resolves with the reason why it cannot be used, or with undefined if
+ * it can.
+ */
 export async function explainFailure(
   endpoint: Endpoint,
   tls: TlsOptions,

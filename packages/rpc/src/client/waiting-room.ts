@@ -1,4 +1,7 @@
-/** Streams for which the peer has no room yet: calls of one answer first, since streams may last for days. Bounded by the callers: each is a call under way. */
+/**
+ * The streams that wait until the peer accepts more. Unary calls go first, because streaming calls may last for days.
+ * The callers bound its size, since each entry is one of their calls.
+ */
 import type { Opening, Stream } from './stream.js';
 
 export class WaitingRoom {
@@ -13,12 +16,12 @@ export class WaitingRoom {
     (opening.isCall ? this.#calls : this.#streams).set(stream, opening);
   }
 
-  /** False when it does not wait here. */
+  /** Returns false if the stream is not waiting here. */
   delete(stream: Stream): boolean {
     return this.#calls.delete(stream) || this.#streams.delete(stream);
   }
 
-  /** The next in turn, which leaves. */
+  /** Removes and returns the next stream. */
   next(): readonly [Stream, Opening] | undefined {
     for (const waiting of [this.#calls, this.#streams]) {
       for (const entry of waiting) {

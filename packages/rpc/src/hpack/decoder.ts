@@ -1,17 +1,22 @@
 /**
- * Decoding of header blocks (RFC 7541 §3 and §6), with a cache of whole blocks: a client that repeats itself sends the same few
- * bytes for every call, all of them references, and gets the same decoded value back without any of them being looked at.
+ * Decodes header blocks (RFC 7541 §3 and §6), and caches whole blocks. A client with constant headers sends the same
+ * few table references for every call, and the cache returns the decoded fields without parsing them again.
  */
 import { DynamicTable, fieldBytes, staticTable, STATIC_TABLE_LENGTH } from './tables.js';
 import { huffmanDecode } from './huffman.js';
 import type { HeaderField } from './tables.js';
 
-/** Why a block is not valid: a connection error COMPRESSION_ERROR, since the tables of both sides may now differ. */
+/**
+ * An invalid header block. It is a connection error COMPRESSION_ERROR, because the tables of the two sides may now
+ * differ.
+ */
 export class HpackError extends Error {
   override readonly name = 'HpackError';
 }
 
-/** The fields of a block; `undefined` when together they exceed the limit (the tables are right all the same). */
+/**
+ * The fields of a block, or `undefined` if their total size exceeds the limit. The tables are updated in either case.
+ */
 export type DecodedBlock = readonly HeaderField[] | undefined;
 
 export interface HpackDecoderOptions {
@@ -96,7 +101,7 @@ export class HpackDecoder {
     this.#mayRecur = true;
     const fields = this.#decode(block, start, end);
     if (this.#isWorthKeeping) {
-      // Not a `Buffer`: that would keep the pool which its bytes are from.
+      // This is not a `Buffer`, which would keep its whole allocation pool alive.
       this.#cache.push({ bytes: new Uint8Array(block.subarray(start, end)), fields });
     }
     return fields;
@@ -133,7 +138,7 @@ export class HpackDecoder {
     while (this.#at < end) {
       const first = block[this.#at] ?? 0;
       if ((first & 0xe0) === 0x20) {
-        // §4.2: a change of the table's size stands at the beginning of a block.
+        // §4.2: a change of the table's size must be at the beginning of a block.
         if (fieldSeen) throw new HpackError('table size update after a field');
         this.#resize(this.#integer(5));
         continue;

@@ -1,4 +1,6 @@
-/** Encoding of header blocks (RFC 7541 §4.2, §5, §6). Strings go plain: what both ends send is short. */
+/**
+ * Encodes header blocks (RFC 7541 §4.2, §5, §6). Strings are not Huffman-coded, because both ends send only short ones.
+ */
 import { staticTable } from './tables.js';
 
 /** Size of a dynamic table until its owner says otherwise (RFC 9113 §6.5.2). */
@@ -9,7 +11,7 @@ const SHORT_STRING_MAX = 126;
 
 type Fields = readonly (readonly [name: string, value: string])[];
 
-/** An integer behind the bits of `pattern` that its first octet has left (§5.1). */
+/** Appends an integer, whose first octet starts with the bits of `pattern` (§5.1). */
 export function pushInteger(
   out: number[],
   pattern: number,
@@ -43,7 +45,8 @@ for (const [index, { name, value }] of staticTable.entries()) {
 }
 
 /**
- * A header block without indexing of its own: whole static entries by number, all else as literals. Such blocks may be joined, and kept.
+ * Encodes a header block without using the dynamic table: entries of the static table by index, and the rest as
+ * literals. Such blocks can be concatenated and cached.
  */
 export function encodeHeaders(fields: Fields): Uint8Array {
   return Uint8Array.from(octetsOf(fields));
@@ -102,7 +105,7 @@ function octetsOf(fields: Fields): number[] {
 export class TableSize {
   readonly #neededBytes: number;
   #bytes = TABLE_BYTES_DEFAULT;
-  /** What the encoder needs has room. */
+  /** Whether the table is large enough for what the encoder needs. */
   suffices = true;
   /** The next block has to begin with what {@link announce} puts there. */
   updateDue = false;
@@ -113,8 +116,8 @@ export class TableSize {
   }
 
   /**
-   * SETTINGS_HEADER_TABLE_SIZE of the peer. The size goes down at once to what is needed, or to nothing, and never up again: so one
-   * update is enough for whatever the peer announces between two blocks.
+   * Applies the peer's SETTINGS_HEADER_TABLE_SIZE. The size drops at once to what is needed, or to zero, and never
+   * increases again. One update is therefore enough for whatever the peer announces between two blocks.
    */
   limit(peerBytes: number): void {
     if (peerBytes >= this.#bytes) return;

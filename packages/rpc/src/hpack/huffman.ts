@@ -4,8 +4,8 @@
  */
 
 /**
- * Lengths in bits of the codes of bytes 0 to 255, then of the end of string. The code is canonical (shorter codes first, then
- * by symbol), so the lengths say it all.
+ * Lengths in bits of the codes of bytes 0 to 255, then of the end of string. The code is canonical (shorter codes
+ * first, then by symbol), so the lengths determine it.
  */
 const CODE_LENGTHS: readonly number[] = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28,

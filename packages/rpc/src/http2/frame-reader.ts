@@ -1,6 +1,6 @@
 /**
- * Cuts the bytes of a connection into frames, whatever pieces they come in. A frame that lies whole in a chunk is handed on in
- * place; one that is split is put together in a buffer of its size, which lives no longer than that: a connection at rest holds nothing.
+ * Splits the bytes of a connection into frames, however they are chunked. A frame that lies within one chunk is passed
+ * on without a copy. One that is split is assembled in a temporary buffer, so an idle connection holds no memory.
  */
 import {
   ConnectionError,
@@ -25,7 +25,7 @@ export interface FrameSink {
 export class FrameReader {
   readonly #sink: FrameSink;
   #prefaceAt: number;
-  /** A frame whose rest has not come yet: room for all of it once its length is known, for its header before. */
+  /** The buffer of an incomplete frame. It has the size of a frame header until the frame's length is known. */
   #partial: Buffer | undefined;
   #partialBytes = 0;
 

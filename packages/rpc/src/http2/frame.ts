@@ -84,7 +84,7 @@ const isError = (code: ErrorCode, message: string): never => {
 };
 
 /**
- * What both ends ask of the order of frames: SETTINGS come first (RFC 9113 §3.4), and nothing stands inside of a header block (§4.3).
+ * Checks the order of frames: SETTINGS come first (RFC 9113 §3.4), and no other frame interrupts a header block (§4.3).
  * Throws {@link ConnectionError}.
  */
 export function checkOrder(type: number, settingsSeen: boolean, blockOpen: boolean): void {
@@ -135,20 +135,20 @@ export function checkFrame(type: number, flags: number, id: number, length: numb
       if (length !== 4) isError(ErrorCode.frameSizeError, 'WINDOW_UPDATE is 4 bytes');
       return;
     default:
-      // CONTINUATION is its header block's business, and unknown types may be anything (§4.1).
+      // The header block checks CONTINUATION, and frames of unknown types are unrestricted (§4.1).
       return;
   }
 }
 
-/** Of one setting (§6.5.1). */
+/** The size of one setting (§6.5.1). */
 const SETTING_BYTES = 6;
 
-/** What of the peer's settings concerns its other end. */
+/** The peer's settings that affect this end. */
 export interface PeerSettings {
   headerTableBytes?: number;
   initialWindowBytes?: number;
   framePayloadBytesMax?: number;
-  /** Of a server: streams that it takes at a time. */
+  /** A server's limit on concurrent streams. */
   concurrentStreamsMax?: number;
 }
 

@@ -5,7 +5,7 @@ const PRIORITY_BYTES = 5;
 const noBytes = Buffer.alloc(0);
 
 export interface HeaderBlockLimits {
-  /** Of a block, encoded, over all its frames. */
+  /** The limit on the encoded size of a block, over all its frames. */
   readonly headerBlockBytesMax: number;
   /** CONTINUATION frames of one block. */
   readonly continuationFramesMax: number;
@@ -54,7 +54,7 @@ export class HeaderBlock {
     this.endStream = (flags & Flag.endStream) !== 0;
     this.#continuations = 0;
     this.open = (flags & Flag.endHeaders) === 0;
-    // A block that goes on must outlive the chunk that brought its beginning.
+    // An incomplete block is copied, because it must outlive the chunk that it came in.
     this.#bytes = this.open ? Buffer.from(bytes.subarray(first, last)) : bytes;
     this.#start = this.open ? 0 : first;
     this.#end = this.open ? last - first : last;
@@ -80,7 +80,7 @@ export class HeaderBlock {
   /** Decodes the complete block, once. */
   decode<T>(hpack: { decode(block: Buffer, start: number, end: number): T }): T {
     const bytes = this.#bytes;
-    // The chunk that brought the block would live as long as the connection.
+    // Drop the reference, or the chunk would live as long as the connection.
     this.#bytes = noBytes;
     return hpack.decode(bytes, this.#start, this.#end);
   }

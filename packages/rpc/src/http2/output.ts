@@ -1,6 +1,6 @@
 /**
- * What a connection will write next: frames packed into chunks, so that all answers of one turn leave in one write. Small payloads
- * are copied next to each other; large ones are passed on as they are.
+ * The pending output of a connection. Frames are packed into chunks, so that all responses of one event-loop iteration
+ * leave in one write. Small payloads are copied next to each other, and large ones are passed on without a copy.
  */
 import { FrameType, FRAME_HEADER_BYTES } from './frame.js';
 import { isSingleUse, SINGLE_USE_BYTES_MIN } from './single-use.js';
@@ -9,18 +9,21 @@ const CHUNK_BYTES_MIN = 512;
 const CHUNK_BYTES_MAX = 64 * 1024;
 /** A payload from this size on is not copied. */
 const PASSED_BYTES_MIN = 4096;
-/** So few are copied sooner by a loop than by a call: the header blocks of most answers. */
+/** Up to this size, a loop copies faster than a call. That covers the header blocks of most responses. */
 const LOOPED_BYTES_MAX = 8;
 const noChunk = Buffer.alloc(0);
 
-/** A connection at rest holds no chunk: thousands of them would hold more than all work that is under way. */
+/**
+ * An idle connection holds no chunk, because those of thousands of connections would take more memory than all active
+ * work.
+ */
 export class Output {
   #chunk: Buffer = noChunk;
   /** `#chunk[#start, #at)` is written and not yet taken. */
   #start = 0;
   #at = 0;
   #complete: Uint8Array[] = [];
-  /** Payloads for one use of which everything was appended. */
+  /** The single-use payloads that have been appended completely. */
   #used: Uint8Array[] = [];
   #bytes = 0;
   /** The DATA frame that is last in the output, and so can still become longer; stream 0 when there is none. */
@@ -29,9 +32,12 @@ export class Output {
   /** Where its header is: in a chunk that is not taken yet. */
   #dataChunk: Buffer = noChunk;
   #dataAt = 0;
-  /** All of the output up to here can wait for more. */
+  /** The number of leading bytes that are not urgent, and may wait for more output. */
   #calmBytes = 0;
-  /** Size of the next chunk: what the last two turns would have needed, so that one is enough also where short and long ones alternate. */
+  /**
+   * The size of the next chunk. It is what the last two writes needed, so that one chunk is enough even if short and
+   * long writes alternate.
+   */
   #chunkBytes = CHUNK_BYTES_MIN;
   /** What was taken the last time. */
   #takenBytes = 0;
@@ -46,7 +52,7 @@ export class Output {
     return this.#calmBytes === this.#bytes;
   }
 
-  /** Says that what was added to the first `before` bytes is not urgent. */
+  /** Marks the output that was added after the first `before` bytes as not urgent. */
   calmSince(before: number): void {
     if (this.#calmBytes === before) this.#calmBytes = this.#bytes;
   }
@@ -66,8 +72,9 @@ export class Output {
   }
 
   /**
-   * Room for `length` bytes of DATA, which are appended next: in the frame before, if it is DATA of the same stream and stays
-   * within `payloadBytesMax`, else in a frame of their own. Many small messages of a turn cost the peer one frame.
+   * Makes room for `length` bytes of DATA, which are appended next. They extend the previous frame if that is DATA of
+   * the same stream and stays within `payloadBytesMax`, and otherwise start a new one. Many small messages then cost
+   * the peer only one frame.
    */
   data(length: number, streamId: number, payloadBytesMax: number): void {
     if (this.#dataStreamId === streamId && this.#dataBytes + length <= payloadBytesMax) {
@@ -144,7 +151,7 @@ export class Output {
     return taken;
   }
 
-  /** Payloads whose memory can go when everything taken so far is written. */
+  /** Returns the payloads whose memory can be freed once everything taken so far has been written. */
   takeUsed(): readonly Uint8Array[] {
     const used = this.#used;
     if (used.length > 0) this.#used = [];
@@ -163,7 +170,7 @@ export class Output {
   #reserve(bytes: number): void {
     if (this.#chunk.length - this.#at >= bytes) return;
     this.#seal();
-    // The chunk of this turn was too small: the next one, in this turn or a later one, is not.
+    // The current chunk was too small, so the next one is larger.
     if (this.#chunk.length > 0) this.#chunkBytes = Math.min(CHUNK_BYTES_MAX, this.#chunkBytes * 2);
     this.#chunk = Buffer.allocUnsafe(Math.max(this.#chunkBytes, bytes));
     this.#start = 0;
@@ -177,7 +184,7 @@ export class Output {
   }
 }
 
-/** Buffer's own method checks its arguments, for longer than it writes. Returns the place behind the number. */
+/** Buffer's own method spends longer checking its arguments than writing. Returns the offset after the number. */
 function writeUint32(chunk: Buffer, at: number, value: number): number {
   chunk[at] = value >>> 24;
   writeLength(chunk, at + 1, value);

@@ -1,14 +1,14 @@
 /**
- * Large messages whose memory is given back as soon as the socket has taken them. Left to the garbage collector, a stream of hundreds of
- * mebibytes would make it look through the whole heap every few dozen of them.
+ * Frees the memory of large messages as soon as the socket has taken them. Otherwise a stream of hundreds of mebibytes
+ * would trigger a full garbage collection every few dozen mebibytes.
  */
 
-/** Smaller ones are not looked up. */
+/** Smaller messages are not checked for the mark. */
 export const SINGLE_USE_BYTES_MIN: number = 16_384;
 
 const marked = new WeakSet<Uint8Array>();
 
-/** Says that nobody looks at `message` again once it is written. It has its memory for itself. Returns it. */
+/** Marks `message` as unused once it has been written, and returns it. It must not share its buffer. */
 export function singleUse(message: Uint8Array): Uint8Array {
   marked.add(message);
   return message;
@@ -16,7 +16,7 @@ export function singleUse(message: Uint8Array): Uint8Array {
 
 export const isSingleUse = (message: Uint8Array): boolean => marked.has(message);
 
-/** Gives the memory of `bytes` back now, if nothing else is in it. They are empty afterwards. */
+/** Frees the memory of the bytes now, unless they share their buffer. They are empty afterwards. */
 export function freeBytes({ buffer, length }: Uint8Array): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === length) buffer.transfer(0);
 }
