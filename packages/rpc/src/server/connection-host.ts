@@ -1,4 +1,4 @@
-/** What a connection needs around it: who serves its requests, and who moves its bytes. */
+/** The interfaces around a connection: the one that serves its requests, and the one that owns its socket. */
 import type { DecodedBlock } from '../hpack/decoder.js';
 import type { ConnectionError } from '../http2/frame.js';
 import type { Connection } from './connection.js';
@@ -8,17 +8,17 @@ import type { ConnectionLimits } from './limits.js';
 import type { Http2Stream } from './stream.js';
 import type { Backlog } from './transport.js';
 
-/** Who serves the requests of a connection. */
+/** Serves the requests of a connection. */
 export interface RequestSink {
-  /** A request: returns its stream, or undefined when it was refused by `connection.resetForPeer`. */
+  /** Returns the stream for a new request, or undefined if it was refused with `connection.resetForPeer`. */
   openStream(connection: Connection, id: number, fields: DecodedBlock): Http2Stream | undefined;
   /** Checks the client's trailers; returns what is wrong. */
   checkTrailers(fields: DecodedBlock): string | undefined;
 }
 
-/** Who moves the bytes of a connection. */
+/** Owns the socket of a connection. */
 export interface ConnectionHost {
-  /** There is output to take at the end of this turn. */
+  /** There is output to write at the end of this event-loop iteration. */
   onOutput(): void;
   /** Write what is left of the output, then close the socket. `reason` is undefined when all ended well. */
   onEnd(reason: ConnectionError | undefined): void;

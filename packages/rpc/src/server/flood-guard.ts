@@ -1,4 +1,7 @@
-/** What a client may do that costs it nothing and us something: allowances that answers and time give back. */
+/**
+ * Limits the frames that are cheap for a client to send but cost the server work. Responses and the passing of time
+ * replenish the allowances.
+ */
 import type { ConnectionLimits } from './limits.js';
 import { ConnectionError, ErrorCode } from '../http2/frame.js';
 
@@ -18,7 +21,7 @@ export class FloodGuard {
     this.#slowSinceMs = nowMs;
   }
 
-  /** A frame that asks for work and brings none. */
+  /** Counts a frame that causes work but carries no request. */
   idleFrame(): void {
     this.#idleFrames += 1;
     if (this.#idleFrames > this.#limits.idleFramesMax) {
@@ -34,13 +37,13 @@ export class FloodGuard {
     }
   }
 
-  /** Clients measure the bandwidth by a PING, and may change SETTINGS, after what we send. */
+  /** After we send data, a client may measure the bandwidth with a PING, and change its SETTINGS. */
   dataSent(): void {
     this.#windowUpdates -= 2;
     this.#idleFrames = 0;
   }
 
-  /** The client took a call back, or opened one above the limit. */
+  /** Counts a call that the client has cancelled, or has opened above the limit. */
   reset(): void {
     this.#resets += 1;
     if (this.#resets > this.#limits.resetsMax) {
@@ -48,7 +51,7 @@ export class FloodGuard {
     }
   }
 
-  /** A call was answered. */
+  /** Records that a call has got its response. */
   finished(): void {
     this.#idleFrames = 0;
     if (this.#resets > 0) this.#resets -= 1;
@@ -62,7 +65,7 @@ export class FloodGuard {
     if (this.#windowUpdates > 0) this.#windowUpdates = Math.max(0, this.#windowUpdates - forgiven);
   }
 
-  /** Whether something that should be quick has been under way for too long (seen from tick to tick). */
+  /** Whether a handshake or a header block has been in progress for too long. It is sampled once per tick. */
   tooSlow(underWay: boolean, nowMs: number): boolean {
     if (!underWay) this.#slowSinceMs = undefined;
     else this.#slowSinceMs ??= nowMs;

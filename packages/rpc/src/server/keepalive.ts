@@ -1,17 +1,20 @@
-/** Pings both ways: ours to find dead peers, and theirs, which must not come too often (grpc-go keepalive, ServerParameters and EnforcementPolicy). */
+/**
+ * Pings in both directions: the server's, which detect dead peers, and the client's, which must not come too often
+ * (grpc-go keepalive, ServerParameters and EnforcementPolicy).
+ */
 
 export interface KeepaliveLimits {
   /** Silence after which we ping; 0 turns it off. */
   readonly keepaliveIntervalMs: number;
   /** Silence after our ping that ends the connection. */
   readonly keepaliveTimeoutMs: number;
-  /** Least time between two pings of the client while calls are open; 0 allows all. */
+  /** The minimum time between two pings of a client with open calls. 0 allows any rate. */
   readonly keepaliveMinTimeMs: number;
 }
 
-/** Least time between pings of a client that has no call open (grpc-go: two hours). */
+/** The minimum time between two pings of a client without open calls, as in grpc-go. */
 const IDLE_MIN_TIME_MS = 2 * 3_600_000;
-/** Pings that come too early and are forgiven. */
+/** How many pings may come too early before the connection is closed. */
 const STRIKES_MAX = 2;
 
 export class Keepalive {

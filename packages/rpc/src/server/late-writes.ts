@@ -1,11 +1,11 @@
 /**
- * Output that can wait for more: the answer to a ping, or what a connection begins with, while a call runs. Clients of grpc-go and gRPC
- * Core send a ping with nearly every request, to learn the bandwidth, and a write of its own for each answer would double what a small
- * call costs in system calls.
+ * Delays output that is not urgent while a call runs, such as the acknowledgement of a ping or a connection's first
+ * frames. Clients of grpc-go and gRPC Core send a ping with nearly every request to measure the bandwidth. A separate
+ * write for each acknowledgement would double the system calls of a small call.
  */
 import type { SocketSession } from './socket-session.js';
 
-/** How long an answer to a ping waits at least for company, and half of what it waits at most. */
+/** Delayed output waits between one and two times this long for other output to join it. */
 const PATIENCE_MS = 50;
 
 export class LateWrites {
@@ -20,7 +20,7 @@ export class LateWrites {
     if (this.#sessions.size > 0) this.#arm();
   };
 
-  /** Writes what this session holds back, unless it leaves with something else before. */
+  /** Schedules a write of the session's delayed output, unless it is sent with other output first. */
   add(session: SocketSession): void {
     this.#sessions.add(session);
     if (this.#timer === undefined) this.#arm();

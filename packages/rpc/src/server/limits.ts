@@ -1,47 +1,64 @@
 /**
- * Every bound of a connection that HTTP/2 leaves to the server, with its default, its reason, and what happens at it. Bounds that
- * users set (message size, streams, keepalive) are `TransportLimits`.
+ * The limits of a connection that HTTP/2 leaves to the server, and what happens at each. The limits that users set,
+ * such as message size, streams and keepalive, are in `TransportLimits`.
  */
 
 export interface ConnectionLimits {
-  /** Window of each stream, bytes: what a client may send on a stream that is not being read. */
+  /** The receive window of each stream, which is what a client may send on a stream that is not being read. */
   readonly streamWindowBytes: number;
-  /** Window of a connection, bytes: data in flight from one client. */
+  /** The receive window of a connection, which bounds the data in flight from one client. */
   readonly connectionWindowBytes: number;
-  /** A header block, encoded, over all its CONTINUATION frames. Over it: GOAWAY ENHANCE_YOUR_CALM (CONTINUATION flood). */
+  /**
+   * The encoded size of a header block, over all its frames. Above it, the server sends GOAWAY ENHANCE_YOUR_CALM,
+   * against a CONTINUATION flood.
+   */
   readonly headerBlockBytesMax: number;
-  /** CONTINUATION frames of one block. Over it: GOAWAY ENHANCE_YOUR_CALM (empty CONTINUATION frames). */
+  /**
+   * The number of CONTINUATION frames of one block, which may be empty. Above it, the server sends GOAWAY
+   * ENHANCE_YOUR_CALM.
+   */
   readonly continuationFramesMax: number;
-  /** A header block, decoded, as SETTINGS_MAX_HEADER_LIST_SIZE counts. Over it: RST_STREAM (HPACK bomb). */
+  /**
+   * The decoded size of a header block, as SETTINGS_MAX_HEADER_LIST_SIZE counts it. Above it, the server sends
+   * RST_STREAM, against an HPACK bomb.
+   */
   readonly headerListBytesMax: number;
-  /** Dynamic table of the peer's encoder, bytes; announced. */
+  /** The size of the dynamic table that the server offers to the peer's encoder. */
   readonly headerTableBytes: number;
   /**
-   * Bytes of incomplete and unread messages on a connection. From a quarter of it on, or sooner if the memory budget is small, large
-   * requests take turns. Over it, which takes a client that ignores its windows or many paused streams: RST_STREAM ENHANCE_YOUR_CALM.
+   * The size of all incomplete and unread messages on a connection. From a quarter of it on, or sooner if the memory
+   * budget is small, large requests take turns. Only a client that ignores its windows or has many paused streams can
+   * exceed it, and then gets RST_STREAM ENHANCE_YOUR_CALM.
    */
   readonly heldBytesMax: number;
   /**
-   * Bytes ready for the socket above which answers wait in their streams, and bytes that the socket does not take above which the
-   * connection is not read (a client that asks and never reads).
+   * Once this many bytes are ready for the socket, further responses wait in their streams. Once the socket has this
+   * many unsent bytes, the connection is no longer read, which stops a client that sends requests and never reads.
    */
   readonly outputBytesMax: number;
-  /** A socket that has not taken what it was given for this long is cut. */
+  /** A socket that has not accepted its pending output for this long is closed. */
   readonly stalledMs: number;
   /** Bytes of unread responses of one connection above which its new unary calls wait. Less if the memory budget is small. */
   readonly waitingBytesMax: number;
   /** For a transport that is given no memory budget: the limit of its own budget for the bytes in transit of all its connections. */
   readonly waitingBytesTotalMax: number;
   /**
-   * Frames that cost the server something and the client nothing (PING, SETTINGS, PRIORITY, empty DATA, unknown types), in a row;
-   * answers and time forgive them. The same for WINDOW_UPDATE beyond two for each DATA frame that we sent. Over it: GOAWAY ENHANCE_YOUR_CALM (floods).
+   * The number of consecutive frames that are free for the client but cost the server work: PING, SETTINGS, PRIORITY,
+   * empty DATA and unknown types. The same limit applies to WINDOW_UPDATE beyond two for each DATA frame that the
+   * server has sent. Responses and time replenish it. Above it, the server sends GOAWAY ENHANCE_YOUR_CALM.
    */
   readonly idleFramesMax: number;
-  /** Calls that a client takes back, or makes us take back by breaking the rules, beyond those that it let finish. Over it: GOAWAY ENHANCE_YOUR_CALM (rapid reset). */
+  /**
+   * The number of calls that a client cancels, or that the server resets for protocol errors, beyond those that the
+   * client lets finish. Above it, the server sends GOAWAY ENHANCE_YOUR_CALM, against a rapid reset attack.
+   */
   readonly resetsMax: number;
-  /** Both allowances above come back at this rate, per second. */
+  /** The rate per second at which the two allowances above are replenished. */
   readonly forgivenPerSecond: number;
-  /** Time for the preface, and for a header block to end; then the connection is cut (slow loris). */
+  /**
+   * The time limit for the preface and for each header block, after which the connection is closed, against a slow
+   * loris attack.
+   */
   readonly handshakeMs: number;
 }
 

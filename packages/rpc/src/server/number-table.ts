@@ -1,13 +1,13 @@
 /**
- * Values by number, for what comes and goes a hundred thousand times a second: open addressing (Knuth, TAOCP 3, §6.4, algorithms L
- * and R) in two arrays that stay where they are.
+ * A hash table by number, for entries that come and go a hundred thousand times a second. It uses open addressing
+ * (Knuth, TAOCP 3, §6.4, algorithms L and R) in two long-lived arrays.
  *
- * A `Map` of V8 replaces its table now and then as entries are deleted, and the old table refers to the new one. Once an old table is
- * among the old objects, whatever is in the tables after it survives every collection of the young ones: calls that ended long ago
- * are copied, kept, and make the heap twice as large. DESIGN.md has the figures.
+ * V8's `Map` regularly replaces its table as entries are deleted, and the old table refers to the new one. Once an old
+ * table has been promoted to the old generation, the contents of all later tables survive every young collection. Calls
+ * that ended long ago are then copied and kept, which doubles the heap. DESIGN.md has the figures.
  *
- * Invariants: N1 at least half of the places are empty. N2 between the place where a number belongs and the one where it stands no
- * place is empty.
+ * Invariant N1: at least half of the places are empty. N2: no place is empty between a number's home and its actual
+ * place.
  */
 
 const PLACES_MIN = 8;
@@ -48,7 +48,7 @@ export class NumberTable<T extends object> {
     if (values[hole] === undefined) return false;
     values[hole] = undefined;
     this.#size -= 1;
-    // Whoever stands behind the hole, and belongs at or before it, moves into it (N2).
+    // A later entry whose home is at or before the hole moves into it (N2).
     for (let place = (hole + 1) & mask; values[place] !== undefined; place = (place + 1) & mask) {
       const moved = this.#numbers[place] ?? 0;
       const distance = (place - homeOf(moved, mask)) & mask;
@@ -72,7 +72,7 @@ export class NumberTable<T extends object> {
     this.#size = 0;
   }
 
-  /** Where the number stands, or where it would be put. */
+  /** Returns the place that has the number, or where it would be inserted. */
   #placeOf(number: number): number {
     const values = this.#values;
     const mask = values.length - 1;
@@ -94,17 +94,17 @@ export class NumberTable<T extends object> {
       this.#numbers[place] = number;
       this.#values[place] = value;
     }
-    // The old array may outlive this by a while, and must keep nobody alive.
+    // The old array may live on for a while, and must not keep the values alive.
     values.fill(undefined);
   }
 }
 
-/** Where a number belongs among `mask` + 1 places. */
+/** Returns the home place of a number in a table of `mask` + 1 places. */
 function homeOf(number: number, mask: number): number {
   return (Math.imul(number, SPREAD) >>> 8) & mask;
 }
 
-/** Made by pushing: `new Array` of many places is a dictionary. */
+/** The array is built by pushing, because V8 stores a large `new Array(n)` as a dictionary. */
 function filled<T>(places: number, value: T): T[] {
   const array: T[] = [];
   for (let i = 0; i < places; i += 1) array.push(value);

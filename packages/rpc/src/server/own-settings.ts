@@ -2,7 +2,7 @@
 import { SettingId, FRAME_PAYLOAD_BYTES_MAX, settingsPayload } from '../http2/frame.js';
 import type { ConnectionLimits } from './limits.js';
 
-/** From here on a number of streams is no limit: SETTINGS have room for no more. */
+/** This is the largest value that SETTINGS can carry, and counts as no limit. */
 const STREAMS_UNLIMITED = 2 ** 32 - 1;
 
 export function ownSettings(limits: ConnectionLimits, concurrentStreamsMax: number): Buffer {

@@ -1,7 +1,7 @@
 /**
- * The header blocks that a gRPC server sends, as ready bytes. Two fields recur in every answer (the content type and status 0); each
- * enters the peer's dynamic table with its first use and is one byte from then on. Nothing else ever enters the
- * table, so its state is two facts.
+ * The header blocks that a gRPC server sends, already encoded. Two fields recur in every response: the content type and
+ * status 0. Each enters the peer's dynamic table at its first use, and takes one byte from then on. No other field ever
+ * enters the table, so two variables describe its state.
  */
 import { TableSize, encodeHeaders, pushInteger, pushString } from '../hpack/encoder.js';
 import { encodeStatusMessage } from '../errors.js';
@@ -30,10 +30,10 @@ function literal(
   return out;
 }
 
-/** Leaves the table alone. */
+/** A field that is not added to the dynamic table. */
 const plain = (name: string, value: string, nameIndex = 0): number[] =>
   literal(0, 4, nameIndex, name, value);
-/** Enters the table. */
+/** A field that is added to the dynamic table. */
 const remembered = (name: string, value: string, nameIndex = 0): number[] =>
   literal(0x40, 6, nameIndex, name, value);
 
@@ -55,7 +55,7 @@ const SECOND_NEWEST_OK = Buffer.from([0x80 | (NEWEST + 1)]);
 /** One per connection. Blocks must be written in the order in which they were asked for. */
 export class ResponseHeaders {
   readonly #table = new TableSize(TABLE_BYTES_NEEDED);
-  /** Which of the two fields entered the table last; undefined fields have not entered it. */
+  /** The position of each of the two fields in the dynamic table. */
   #head: 'absent' | 'newest' | 'second' = 'absent';
   #ok: 'absent' | 'newest' | 'second' = 'absent';
 
@@ -106,7 +106,7 @@ export class ResponseHeaders {
     return this.#complete(Buffer.from(block));
   }
 
-  /** Fields of an answer that is no gRPC; they leave the table alone. */
+  /** The fields of a response that is not gRPC. They are not added to the dynamic table. */
   others(fields: readonly (readonly [name: string, value: string])[]): Uint8Array {
     return this.#complete(encodeHeaders(fields));
   }

@@ -1,7 +1,8 @@
 /**
- * The sending half of a connection: what may leave under the windows of the peer and the pace of the socket, and what waits.
+ * The sending half of a connection. It writes what the peer's windows and the socket allow, and queues the rest.
  *
- * Invariants: S1 a stream with a queue is in `#waiting`, unless its own window is exhausted. S2 `#waitingBytes` is the sum over all queues.
+ * Invariant S1: a stream with a queue is in `#waiting`, unless its own window is exhausted. S2: `#waitingBytes` is the
+ * sum over all queues.
  */
 import type { ConnectionLimits } from './limits.js';
 import { Flag, FrameType, WINDOW_BYTES_DEFAULT, WINDOW_BYTES_MAX } from '../http2/frame.js';
@@ -12,9 +13,9 @@ import { SendQueue, END_OF_DATA } from './stream.js';
 import type { FinalStatus, Http2Stream } from './stream.js';
 
 export interface SenderEvents {
-  /** There is output; take it at the end of this turn. */
+  /** There is output to write at the end of this event-loop iteration. */
   onOutput(): void;
-  /** A frame of an answer was written: HEADERS or DATA. */
+  /** A HEADERS or DATA frame of a response was written. */
   onAnswer(data: boolean): void;
   /** Our half of a stream has been closed by what was just written. */
   onLocalEnd(stream: Http2Stream): void;
@@ -60,7 +61,7 @@ export class Sender {
     if (takes) this.pump();
   }
 
-  /** Takes over what the peer's SETTINGS say. False when the window of one of its open streams would overflow. */
+  /** Applies the peer's SETTINGS. Returns false if the window of an open stream would overflow. */
   apply(settings: PeerSettings, open: Iterable<Http2Stream>): boolean {
     if (settings.headerTableBytes !== undefined) {
       this.headers.setTableBytes(settings.headerTableBytes);
@@ -80,7 +81,7 @@ export class Sender {
     this.#headers(stream, Flag.endHeaders, this.headers.head());
   }
 
-  /** One gRPC message; the bytes are given. Afterwards the stream has a queue if not all of it could leave. */
+  /** Sends one gRPC message, and takes ownership of its bytes. What cannot be sent now stays in the stream's queue. */
   message(stream: Http2Stream, message: Uint8Array): void {
     const length = message.length + 5;
     const fits =
@@ -112,14 +113,14 @@ export class Sender {
     else stream.queue.end = status;
   }
 
-  /** The whole answer of a call that failed before anything was sent. */
+  /** Sends the trailers-only response of a call that has failed before anything was sent. */
   refuse(stream: Http2Stream, httpStatus: number, status: FinalStatus): void {
     const block = this.headers.failureOnly(httpStatus, status.code, status.message);
     this.#headers(stream, Flag.endHeaders | Flag.endStream, block);
     this.#events.onLocalEnd(stream);
   }
 
-  /** Status and fields of an answer that is no gRPC. */
+  /** Sends the status and fields of a response that is not gRPC. */
   fields(
     stream: Http2Stream,
     fields: readonly (readonly [name: string, value: string])[],
@@ -130,7 +131,7 @@ export class Sender {
     if (endStream) this.#events.onLocalEnd(stream);
   }
 
-  /** Bytes of a body or of a message; they are given. */
+  /** Sends bytes of a body or a message, and takes ownership of them. */
   data(stream: Http2Stream, bytes: Uint8Array): void {
     this.#push(stream, bytes);
     this.#waiting.add(stream);
@@ -138,7 +139,7 @@ export class Sender {
     stream.queue?.detachLast();
   }
 
-  /** Its end, after everything that waits. */
+  /** Ends the body after all queued data. */
   endData(stream: Http2Stream): void {
     if (stream.queue === undefined) this.#emptyEnd(stream);
     else stream.queue.end = END_OF_DATA;
@@ -192,7 +193,7 @@ export class Sender {
     return true;
   }
 
-  /** Lets out what may leave: one frame from each waiting stream in turn. */
+  /** Sends what the windows allow, one frame from each waiting stream in turn. */
   pump(): void {
     for (const stream of this.#waiting) {
       if (this.#windowBytes <= 0 || !this.#mayWrite()) return;
@@ -221,7 +222,7 @@ export class Sender {
     });
     this.#events.onOutput();
     if (queue.bytes > 0) {
-      // Behind the others that wait (S1).
+      // The stream goes to the back of the waiting ones (S1).
       if (stream.sendWindowBytes > 0) this.#waiting.add(stream);
     } else {
       stream.queue = undefined;

@@ -2,8 +2,8 @@
 import type { Socket } from 'node:net';
 
 /**
- * `10.0.0.1:4711`, `[fd00::1]:4711`; undefined for sockets of the file system, and for connections that are closed. Where both families
- * come to one socket, the system writes IPv4 addresses as `::ffff:10.0.0.1`.
+ * Returns an address such as `10.0.0.1:4711` or `[fd00::1]:4711`, or undefined for a Unix socket or a closed
+ * connection. A dual-stack socket reports IPv4 addresses in the form `::ffff:10.0.0.1`.
  */
 export function remoteAddressOf(socket: Partial<Socket>): string | undefined {
   const { remoteAddress, remotePort } = socket;

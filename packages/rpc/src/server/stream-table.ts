@@ -13,7 +13,7 @@ export class StreamTable {
   readonly #open = new NumberTable<Http2Stream>();
   /** Ids of T3, oldest first. */
   readonly #forgotten = new Set<number>();
-  /** Streams whose answer is complete while their client still sends. */
+  /** The streams whose response is complete while their client is still sending. */
   #lingering: Http2Stream[] = [];
   #lastId = 0;
 

@@ -9,7 +9,7 @@ export interface FinalStatus {
   readonly message: string;
 }
 
-/** The end of an answer that has no trailers. */
+/** Marks the end of a response that has no trailers. */
 export const END_OF_DATA = 'endOfData';
 
 /** Once a queue has this many parts, further small ones are copied together: an object for each would weigh far more than its bytes. */
@@ -17,7 +17,7 @@ const LOOSE_PARTS_MAX = 4;
 const PACKED_PART_BYTES_MAX = 1024;
 const PACK_BYTES = 4096;
 
-/** Bytes that the windows or the socket did not let out yet, and what ends the stream behind them. */
+/** The bytes that are waiting for the windows or the socket, and what ends the stream after them. */
 export class SendQueue {
   readonly #parts: Uint8Array[] = [];
   /** Position in `#parts[0]`. */

@@ -1,9 +1,11 @@
 /**
- * Slows down a client that sends many large requests at once, so that they complete a few at a time instead of all being half-received.
+ * Slows down a client that sends many large requests at once, so that they complete a few at a time instead of all
+ * being half-received.
  *
- * Withholding the connection's window would deadlock: clients send a frame of each stream in turn, so no request would complete. Instead,
- * when a connection first exceeds its allowance, the initial window of its streams is lowered for good (RFC 9113 §6.9.2), and each stream
- * gets the difference back by WINDOW_UPDATE: a unary call when there is room for its request, any other stream at once.
+ * Withholding the connection's window would deadlock: clients send a frame of each stream in turn, so no request would
+ * complete. Instead, when a connection first exceeds its allowance, the initial window of its streams is lowered
+ * permanently (RFC 9113 §6.9.2), and each stream gets the difference back by WINDOW_UPDATE: a unary call when there is
+ * room for its request, any other stream at once.
  */
 import { FrameType, settingsPayload } from '../http2/frame.js';
 import type { Connection } from './connection.js';

@@ -1,9 +1,15 @@
-/** A made-up client, as the socket that a server would have to it. It sends what real ones send, and reads no more than how calls end. */
+/**
+ * A synthetic client, in the form of the server's socket to it. It sends what real clients send, and reads only how
+ * calls end.
+ */
 import { Duplex } from 'node:stream';
 import { pushString } from '../hpack/encoder.js';
 import { FrameType, Flag, SettingId, CLIENT_PREFACE, FRAME_HEADER_BYTES } from '../http2/frame.js';
 
-/** `te: trailers` for the table, its value in Huffman code: the tables for that take milliseconds to build. */
+/**
+ * The field `te: trailers`, with its value in Huffman code, so that the warm-up builds the decoder's tables, which
+ * takes milliseconds.
+ */
 const HUFFMAN_FIELD = Buffer.from('40027465864d833505b11f', 'hex');
 /** `:method: POST` and `:scheme: http` of the static table (RFC 7541 appendix A). */
 const STATIC_FIELDS = [0x83, 0x86];
@@ -101,7 +107,7 @@ export class WarmUpClient extends Duplex {
   override _write(chunk: Buffer, _encoding: string, written: () => void): void {
     const bytes = this.#unread.length === 0 ? chunk : Buffer.concat([this.#unread, chunk]);
     let at = 0;
-    // Not by a FrameReader: V8 would compile it for two kinds of owners.
+    // This avoids `FrameReader`, or V8 would optimize that class for two kinds of sink.
     while (at + FRAME_HEADER_BYTES <= bytes.length) {
       const end = at + FRAME_HEADER_BYTES + bytes.readUIntBE(at, 3);
       if (end > bytes.length) break;

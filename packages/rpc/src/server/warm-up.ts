@@ -1,6 +1,7 @@
 /**
- * Serves clients that are made up, so that V8 has compiled the way of a call before the first real one comes. Otherwise a thousand
- * clients that connect right after a start wait for one another while their calls run in the interpreter.
+ * Serves synthetic clients, so that V8 has compiled the path of a call before the first real one arrives. Otherwise a
+ * thousand clients that connect right after a start would wait for one another while their calls run in the
+ * interpreter.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Http2Transport } from './http2-transport.js';
@@ -9,7 +10,7 @@ import { WarmUpClient } from './warm-up-client.js';
 /** A unary method, and how to call it. Requests and answers are shorter than a frame. */
 export interface WarmUpMethod {
   readonly path: string;
-  /** Of the nth call of the warm-up. */
+  /** Returns the request of the nth call of the warm-up. */
   readonly request: (n: number) => Uint8Array;
 }
 
@@ -21,9 +22,9 @@ export interface WarmUpTarget {
 }
 
 export interface WarmUpOptions {
-  /** How many calls to make at least, a few at a time, between which everything else goes on. */
+  /** The minimum number of calls. They are made a few at a time, so that other work runs in between. */
   readonly calls: number;
-  /** Ends it before, on a machine that is slow or busy. */
+  /** The time limit, which ends the warm-up early on a slow or busy machine. */
   readonly durationMsMax: number;
   /** Ends the warm-up as soon as this returns true, but not before each method has been called. */
   readonly isInTheWay?: () => boolean;

@@ -1,9 +1,12 @@
-/** The authorities of a client that names none: those that Node brings, and those that this machine trusts, where a company puts its own. */
+/**
+ * The CAs that a client trusts by default: those that Node bundles, and those of the machine, where a company installs
+ * its own.
+ */
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import * as tls from 'node:tls';
 
-/** The places that Go knows (crypto/x509 root_linux.go); the first one that is there counts. */
+/** The bundle files that Go looks for (crypto/x509 root_linux.go). The first one that exists is used. */
 const BUNDLES: readonly string[] = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -49,7 +52,7 @@ function systemText({ SSL_CERT_FILE: file, SSL_CERT_DIR: directories }: Authorit
   return (directories ?? '/etc/ssl/certs:/etc/pki/tls/certs').split(':').map(readDirectory).join();
 }
 
-/** PEM, each once. */
+/** Returns the certificates in PEM format, without duplicates. */
 export function readAuthorities(places: AuthorityPlaces): readonly string[] {
   const extra = places.NODE_EXTRA_CA_CERTS ? (read(places.NODE_EXTRA_CA_CERTS) ?? '') : '';
   const found = `${extra}\n${systemText(places)}`.match(CERTIFICATE) ?? [];
@@ -59,7 +62,7 @@ export function readAuthorities(places: AuthorityPlaces): readonly string[] {
 
 let known: string[] | undefined;
 
-/** As `ca` of `node:tls`; read once. */
+/** Returns the value for the option `ca` of `node:tls`. The files are read only once. */
 export function systemAuthorities(): string[] {
   known ??= [...readAuthorities(process.env)];
   return known;

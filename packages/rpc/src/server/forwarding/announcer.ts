@@ -1,6 +1,6 @@
 /**
- * Objects that many calls share, known to the other thread by a number: who calls, and the metadata of a client that repeats itself. They
- * cross once, as text.
+ * Assigns numbers to objects that many calls share, such as the peer and repeated metadata. Each object is sent to the
+ * other thread once, as text, and records then refer to its number.
  */
 import type { BatchWriter, RecordKind } from './records.js';
 
@@ -44,7 +44,8 @@ export class Announcer<T extends object> {
     const known = this.#byText.get(text);
     if (known !== undefined) return known;
     if (this.#byText.size >= this.#placesMax || this.#textLength > TEXT_LENGTH_MAX) {
-      // All begin anew: what is used is announced again, and the other thread forgets the rest when it sees place 0.
+      // The table starts again. Objects in use are announced again, and the other thread drops the others when it sees
+      // place 0.
       this.#textLength = 0;
       this.#byText.clear();
       this.#generation += 1;

@@ -1,8 +1,11 @@
-/** What observers of methods are to be told, summed up over a turn: they live in the other thread. */
+/**
+ * Sums up the counts for the observers of methods over one event-loop iteration, because the observers are in the other
+ * thread.
+ */
 import type { RpcCode } from '../../errors.js';
 import type { MethodObserver } from '../transport.js';
 
-/** Counts of one method, as they cross. */
+/** The counts of one method, in the form in which they are sent. */
 interface Counts {
   readonly started: number;
   readonly received: number;

@@ -1,4 +1,4 @@
-/** The end of a link that has the handlers: runs them for calls whose sockets are in another thread. */
+/** The main thread's end of a link. It runs the handlers for calls whose sockets are in another thread. */
 import type { MessagePort } from 'node:worker_threads';
 import { invariant } from '@kv/wire';
 import type { HeaderField } from '../../hpack/tables.js';
@@ -27,7 +27,7 @@ export interface ReceivingOptions extends Pick<
 export class CallReceiver {
   /** Resolves when the other thread has said that no call follows, or this end was closed. */
   readonly ended: Promise<void>;
-  /** By the number that the other end counts up to as well. */
+  /** The routes, by the number that both ends assign to them in the same order. */
   readonly #routes: readonly Route[];
   readonly #peers: Peer[] = [];
   readonly #metadata: HeaderMetadata[] = [];
@@ -99,7 +99,7 @@ export class CallReceiver {
     }
   }
 
-  /** What is under way to a call that has ended finds none. */
+  /** A record for a call that has already ended is dropped. */
   #onCallRecord(kind: number, id: number, bytes: Buffer, start: number, end: number): void {
     const call = this.#calls.get(id);
     if (call === undefined) return;

@@ -1,13 +1,13 @@
 /**
- * What crosses between two threads: records, packed into one buffer for all of a turn. The buffer changes hands and is not copied;
- * messages are read where they lie in it.
+ * The records that two threads exchange. All records of one event-loop iteration are packed into one buffer, which is
+ * transferred without a copy, and whose messages are read in place.
  *
- * A batch begins with the number of bytes that its sender has read since its last one (8 bytes). A record is its kind (1 byte), the
- * number of its call or place (4), the length of its body (4), and the body.
+ * A batch begins with the number of bytes that its sender has read since its last one (8 bytes). A record is its kind
+ * (1 byte), the number of its call or place (4), the length of its body (4), and the body.
  */
 import { freeBytes } from '../../http2/single-use.js';
 
-/** `place` stands where a record is of no call. */
+/** A record that belongs to no call has the number of a place instead. */
 export const RecordKind = {
   /** From the thread with the sockets. */
   peer: 1,
@@ -76,7 +76,7 @@ export class BatchWriter {
     this.write(kind, place, Buffer.from(text));
   }
 
-  /** All records since the last call, to be given away. */
+  /** Returns all records since the last call, in a buffer that can be transferred. */
   take(readBytes: number): Buffer {
     const batch = this.#reserve(0);
     batch.writeDoubleLE(readBytes, 0);
@@ -95,7 +95,7 @@ export class BatchWriter {
     const needed = this.#at + bytes;
     if (batch !== undefined && batch.length >= needed) return batch;
     const size = Math.max(this.#batchBytes, ceilPower(needed));
-    // Of its own memory: it is given to another thread.
+    // The buffer must not come from Node's pool, because it is transferred to another thread.
     const wider = Buffer.from(new ArrayBuffer(size));
     if (batch !== undefined) {
       wider.set(batch.subarray(0, this.#at));
@@ -108,7 +108,10 @@ export class BatchWriter {
 
 const ceilPower = (bytes: number): number => 2 ** Math.ceil(Math.log2(bytes));
 
-/** Takes records. `bytes[start, end)` is the body; the buffer is the taker's own, but what is kept of it keeps all of it. */
+/**
+ * Receives a record, whose body is `bytes[start, end)`. The receiver owns the buffer, but keeping any view of it keeps
+ * all of it alive.
+ */
 export type RecordSink = (
   kind: number,
   place: number,

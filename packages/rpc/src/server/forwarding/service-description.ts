@@ -1,4 +1,4 @@
-/** Services without their handlers: what the thread that has the sockets is told of them. Plain data. */
+/** Services without their handlers, as plain data for the thread that has the sockets. */
 import type { Method, Service } from '../handler.js';
 
 export interface MethodDescription {

@@ -1,6 +1,7 @@
 /**
- * Deadlines of calls in buckets of some milliseconds: adding and removing is constant and allocates nothing, since nearly every
- * call ends long before its deadline. Driven by `expire`, which the owner calls when {@link Deadlines.nextMs} has come.
+ * The deadlines of calls, in buckets of a few milliseconds. Adding and removing take constant time and normally
+ * allocate nothing, because nearly every call ends long before its deadline. The owner calls `expire` at
+ * {@link Deadlines.nextMs}.
  */
 
 /** A link in the ring of one bucket. */
@@ -19,7 +20,7 @@ class Ring implements DeadlineNode {
   previousInBucket: DeadlineNode = this;
 
   onDeadline(): void {
-    // The head of a ring is no call.
+    // The head of a ring is not a call.
   }
 }
 
@@ -93,7 +94,10 @@ export class Deadlines {
     for (const bucket of this.#buckets.keys()) this.#next = Math.min(this.#next, bucket);
   }
 
-  /** Drops buckets that calls have left, before they could outnumber those in use: far deadlines would keep them for years. */
+  /**
+   * Drops empty buckets before they can outnumber those in use. Otherwise the buckets of distant deadlines would stay
+   * for years.
+   */
   #sweep(): void {
     if (this.#buckets.size < this.#sweepAt) return;
     for (const [bucket, ring] of this.#buckets) {

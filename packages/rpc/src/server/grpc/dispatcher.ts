@@ -1,4 +1,4 @@
-/** Makes calls of the header blocks of one connection, or the answers that refuse them. */
+/** Turns the header blocks of one connection into calls, or into the responses that refuse them. */
 import type { DecodedBlock } from '../../hpack/decoder.js';
 import { RpcCode } from '../../errors.js';
 import type { Connection } from '../connection.js';
@@ -20,10 +20,10 @@ import type { WebContext } from '../web/web-stream.js';
 /** Enough for the usual headers with a signed token. */
 const REMEMBERED_BYTES_MAX = 2048;
 
-/** What header blocks ask for; all connections of a transport may share it. */
+/** Parses and caches request headers. All connections of a transport may share one instance. */
 export class RequestHeads {
   readonly #routes: Routes;
-  /** By the decoded block, which is the same array for a client that repeats itself. */
+  /** Keyed by the decoded block, which is the same array each time that a client sends the same headers. */
   readonly #known = new WeakMap<NonNullable<DecodedBlock>, RequestHead>();
 
   constructor(routes: Routes) {
@@ -40,14 +40,14 @@ export class RequestHeads {
 }
 
 export interface DispatcherContext extends CallContext {
-  /** Who answers what is no gRPC; it is refused without. */
+  /** Serves the requests that are not gRPC. Without it, they are refused. */
   readonly web?: WebContext | undefined;
 }
 
 export class Dispatcher implements RequestSink {
   readonly #heads: RequestHeads;
   readonly #context: DispatcherContext;
-  /** The block of the last call, and what it asks for: most clients repeat themselves. */
+  /** The block of the last call and its parsed form, because most clients send the same headers again. */
   #lastFields: DecodedBlock;
   #lastHead: RequestHead | undefined;
   readonly #timed = new TimedHeads();
@@ -81,7 +81,7 @@ export class Dispatcher implements RequestSink {
     if (fields === this.#lastFields && this.#lastHead !== undefined) return this.#lastHead;
     const known = this.#timed.find(fields);
     const head = known ?? this.#heads.of(fields);
-    // What is remembered stays as long as the connection and is not counted, so it must be small.
+    // A cached block stays as long as the connection and is not charged to the budget, so it must be small.
     if (known === undefined && fieldsBytes(fields) > REMEMBERED_BYTES_MAX) return head;
     if (known === undefined) this.#timed.add(fields, head);
     this.#lastFields = fields;

@@ -1,17 +1,18 @@
 /**
- * Length-prefixed messages out of DATA (gRPC over HTTP/2, "Length-Prefixed-Message"), whatever pieces they come in. A message that
- * lies whole in a frame is handed on in place; the size is judged by the prefix, and memory follows the bytes that have come.
+ * Reads length-prefixed messages from DATA frames (gRPC over HTTP/2, "Length-Prefixed-Message"), however they are
+ * split. A message within one frame is passed on without a copy. The size limit is checked from the prefix, and memory
+ * is allocated only as bytes arrive.
  */
 import { RpcCode, RpcError } from '../../errors.js';
 import { freeBytes } from '../../http2/single-use.js';
 
 export interface MessageSink {
-  /** A message, borrowed; false stops the reading behind it. */
+  /** Receives a message, which is borrowed. Returning false stops the reading after it. */
   messageRead(compressed: boolean, message: Buffer): boolean;
   messageFailed(problem: RpcError): void;
 }
 
-/** Why a message of this length is not taken, in the words of grpc-go. */
+/** Returns grpc-go's error if a message of this length is too large. */
 export function refusalOfSize(length: number, messageBytesMax: number): RpcError | undefined {
   if (length <= messageBytesMax) return undefined;
   const text = `grpc: received message larger than max (${String(length)} vs. ${String(messageBytesMax)})`;
@@ -46,7 +47,10 @@ export class MessageReader {
     return this.#piece?.body?.length ?? 0;
   }
 
-  /** Reads `bytes[start, end)`; returns how far it came before the sink stopped it, or a problem. */
+  /**
+   * Reads `bytes[start, end)`. Returns the offset at which it stopped, which is before `end` if the sink or an error
+   * has stopped it.
+   */
   read(bytes: Buffer, start: number, end: number, sink: MessageSink): number {
     let at = start;
     while (at < end) {
@@ -135,7 +139,10 @@ class Piece {
     return stop;
   }
 
-  /** The buffer of the message, with room for `more` bytes: it doubles, so that no client makes us allocate what it did not send. */
+  /**
+   * Returns the message's buffer with room for `more` bytes. It grows by doubling, so a client cannot make the server
+   * allocate much more than it has sent.
+   */
   #room(more: number): Buffer {
     const needed = this.#bodyLength + more;
     const { body } = this;

@@ -1,4 +1,7 @@
-/** Request metadata over the decoded header fields: a scan, since a request has a dozen of them and most calls ask for two. */
+/**
+ * Request metadata on top of the decoded header fields. A lookup scans them, because a request has about a dozen and
+ * most calls look up two.
+ */
 import type { HeaderField } from '../../hpack/tables.js';
 import type { Metadata } from '../handler.js';
 

@@ -1,13 +1,16 @@
-/** What the header block of a request asks for: a method with its metadata, or why it gets none (gRPC over HTTP/2, "Requests"). */
+/**
+ * Parses the header block of a request into a method and its metadata, or into the reason for refusing it (gRPC over
+ * HTTP/2, "Requests").
+ */
 import type { HeaderField } from '../../hpack/tables.js';
 import { RpcCode } from '../../errors.js';
 import { HeaderMetadata, isBase64 } from './metadata.js';
 import { parseTimeoutMs } from './timeout.js';
 import type { Route, Routes } from './routes.js';
 
-/** Answered with trailers only. */
+/** A request that gets a trailers-only response. */
 export interface Refusal {
-  /** `web`: no gRPC at all, so that somebody else may have an answer. */
+  /** `web` means that the request is not gRPC, so the HTTP handler may serve it. */
   readonly type: 'refused' | 'web';
   readonly httpStatus: number;
   readonly code: RpcCode;

@@ -35,7 +35,7 @@ export class Routes {
     return this.#byPath.values();
   }
 
-  /** The route, or grpc-go's words for why there is none (server.go, handleStream). */
+  /** Returns the route, or grpc-go's message for an unknown method (server.go, handleStream). */
   find(path: string): Route | string {
     const route = this.#byPath.get(path);
     if (route !== undefined) return route;

@@ -1,4 +1,4 @@
-/** Calls as handlers see them, on a stream of HTTP/2: how a call begins, ends, and is cancelled. */
+/** The base of calls on an HTTP/2 stream, as handlers see them: their start, their end and their cancellation. */
 import { RpcCode, RpcError } from '../../errors.js';
 import { shedError } from '../budget/costs.js';
 import type { HeaderMetadata } from './metadata.js';
@@ -29,19 +29,19 @@ const OK = { code: RpcCode.ok, message: '' };
 /** The text of grpc-go for a deadline that has passed. */
 export const DEADLINE_EXCEEDED = 'context deadline exceeded';
 
-/** A stream that has been answered before it became a call. What still comes on it is ignored. */
+/** A stream that was refused before it became a call. Further frames on it are ignored. */
 export class RefusedStream extends Http2Stream {
   override onData(_bytes: Buffer, start: number, end: number): void {
     this.connection.consumed(this, end - start);
   }
   override onRemoteEnd(): void {
-    // Answered already.
+    // The response has already been sent.
   }
   override onAbort(): void {
-    // Nobody waits.
+    // No handler is waiting.
   }
   override onQueueShorter(): void {
-    // Nothing was queued but the end.
+    // Only the end of the stream was queued.
   }
 }
 
@@ -56,12 +56,12 @@ export abstract class ServerCall extends Http2Stream implements DeadlineNode, Me
   readonly #encoding: string;
   readonly #contentBytes: number | undefined;
   #receivedBytes = 0;
-  /** What of {@link heldBytes} is in the sum of the connection. */
+  /** The part of {@link heldBytes} that is included in the connection's total. */
   #countedBytes = 0;
   #state: 'open' | 'ended' | 'cancelled' = 'open';
   #headSent = false;
   #onCancel: (() => void) | undefined;
-  /** Of the monotonic clock; 0 where nobody measures. */
+  /** On the monotonic clock, or 0 if durations are not measured. */
   readonly #startedMs: number;
 
   constructor(
@@ -166,12 +166,12 @@ export abstract class ServerCall extends Http2Stream implements DeadlineNode, Me
 
   /** DATA while the call is open; {@link read} it now or later. */
   protected abstract takeData(bytes: Buffer, start: number, end: number): void;
-  /** A whole message, borrowed; false stops the reading behind it. */
+  /** Receives a complete message, which is borrowed. Returning false stops the reading after it. */
   protected abstract takeMessage(message: Buffer): boolean;
   /** The client's half-close, while the call is open. */
   protected abstract takeEnd(): void;
 
-  /** Reads messages out of DATA and gives the bytes back to the window of the client. Returns how far it came. */
+  /** Reads messages from DATA, and credits the bytes to the client's window. Returns the offset at which it stopped. */
   protected read(bytes: Buffer, start: number, end: number): number {
     const at = this.reader.read(bytes, start, end, this);
     this.connection.consumed(this, at - start);
@@ -219,7 +219,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineNode, Me
     this.finish(OK.code, OK.message);
   }
 
-  /** Ends the call by its handler. */
+  /** Ends the call on behalf of its handler. */
   protected finish(code: RpcCode, message: string): void {
     if (this.#state !== 'open') return;
     this.#state = 'ended';
@@ -229,7 +229,8 @@ export abstract class ServerCall extends Http2Stream implements DeadlineNode, Me
   }
 
   #abandon(code: RpcCode, message: string): void {
-    // The trailers wait behind nothing. A client that gets them in the middle of a message reports an error.
+    // Drop the queued data, so that the trailers are sent at once. A client that gets them in the middle of a message
+    // reports an error.
     this.connection.sender.drop(this);
     const callback = this.#cancel(code);
     this.#sendStatus(code, message);
@@ -281,7 +282,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineNode, Me
     this.releaseHeld();
   }
 
-  /** The call is over: let go of what was held for its handler. */
+  /** Releases what was held for the handler, once the call has ended. */
   protected abstract releaseHeld(): void;
 
   #run(callback: (() => void) | undefined): void {

@@ -1,6 +1,7 @@
 /**
- * Header blocks that differ from an earlier one only by their timeout or their idempotency key. A client with deadlines, Kubernetes for one,
- * sends the time that is left, so no two of its blocks are equal; to check each field anew would cost more than the rest of a small read.
+ * Caches header blocks that differ from an earlier one only in their timeout or idempotency key. A client with
+ * deadlines, such as Kubernetes, sends the remaining time, so no two of its blocks are equal. Checking every field
+ * again would cost more than the rest of a small read.
  */
 import type { HeaderField } from '../../hpack/tables.js';
 import { HeaderMetadata } from './metadata.js';
@@ -11,7 +12,7 @@ type CallHead = RequestHead & { type: 'call' };
 
 const TIMEOUT_NAME = 'grpc-timeout';
 const KEY_NAME = 'idempotency-key';
-/** Of one connection: more than the methods that a client calls often. */
+/** The cache size per connection, which exceeds the number of methods that a client calls often. */
 const KNOWN_MAX = 8;
 
 interface Known {

@@ -1,6 +1,6 @@
 /**
- * Bytes that came while nobody read, packed: a client that sends them one by one makes us hold no more than if it sent them
- * together (one object for each byte would cost a hundred times what the window allows).
+ * Buffers the bytes that arrive while a stream is paused. They are packed into chunks, because one object for each tiny
+ * frame could cost a hundred times what the window allows.
  */
 
 import { freeBytes } from '../../http2/single-use.js';

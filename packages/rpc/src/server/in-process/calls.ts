@@ -1,7 +1,6 @@
 /**
- * Calls of services from inside their process: bytes and metadata in; a reply, messages or an error out; no socket and no framing
- * between. What serves other protocols (JSON, plain HTTP) makes its calls with this, so that they meet the same checks and are counted
- * like all others.
+ * Calls services from inside their own process, without a socket or framing. The servers of other protocols, such as
+ * JSON and plain HTTP, use it, so that their requests get the same checks and metrics as all others.
  */
 import { RpcCode, RpcError } from '../../errors.js';
 import { refusalOfSize } from '../grpc/message-reader.js';
@@ -31,7 +30,7 @@ export class InProcessCalls {
     this.#options = options;
   }
 
-  /** Bytes of a request message. */
+  /** The size limit of a request message. */
   get receiveMessageBytesMax(): number {
     return this.#options.limits.receiveMessageBytesMax;
   }
@@ -42,8 +41,8 @@ export class InProcessCalls {
   }
 
   /**
-   * One request, one answer. The request is lent until this returns, the answer is the caller's own. Rejects with `RpcError`, also
-   * when the deadline passes or the signal aborts.
+   * Makes a unary call. The request is borrowed until this returns, and the response belongs to the caller. Rejects
+   * with `RpcError`, also when the deadline passes or the signal aborts.
    */
   unary(path: string, request: Uint8Array, options: InProcessOptions): Promise<Uint8Array> {
     return new Promise((replied, failed) => {
@@ -80,7 +79,10 @@ export class InProcessCalls {
     });
   }
 
-  /** Any number of messages, or one and `finish`. Reading throws the `RpcError` with which the call ended. */
+  /**
+   * Opens a stream. The caller sends any number of messages, or one message and then `finish`. Reading throws the
+   * `RpcError` with which the call has ended.
+   */
   stream(path: string, options: InProcessOptions): CallerStream {
     const route = this.#find(path);
     const { method } = route;

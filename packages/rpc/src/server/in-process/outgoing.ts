@@ -22,7 +22,7 @@ export class Outgoing {
     return this.#buffer.wrote(this.#bytes);
   }
 
-  /** Nothing follows. The caller still gets what waits, and the account stays open until then. */
+  /** Ends the output. The caller still gets the buffered items, and the account stays open until it has. */
   end(error: RpcError | undefined): void {
     this.#isOver = true;
     this.#error = error;

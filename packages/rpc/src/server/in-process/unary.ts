@@ -1,11 +1,11 @@
-/** One request and its answer inside the process. */
+/** A unary call inside the process. */
 import type { RpcError } from '../../errors.js';
 import type { UnaryCall, UnaryHandler } from '../handler.js';
 import type { Route } from '../grpc/routes.js';
 import { InProcessCall } from './call.js';
 import type { InProcessOptions, OnHandlerError } from './call.js';
 
-/** What becomes of the call, once. */
+/** Receives the outcome of the call, once. */
 export interface UnaryOutcome {
   replied(response: Uint8Array): void;
   failed(error: RpcError): void;

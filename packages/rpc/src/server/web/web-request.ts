@@ -1,31 +1,37 @@
 /**
- * The port by which requests that are no gRPC leave the transport: whoever serves HTTP answers them. Nothing of it is on the path
- * of a call.
+ * The port through which the transport passes requests that are not gRPC to the HTTP server. None of it is on the path
+ * of a gRPC call.
  */
 import type { HeaderField } from '../../hpack/tables.js';
 import type { Peer } from '../handler.js';
 
-/** A request of HTTP/2 and its answer. */
+/** An HTTP/2 request and its response. */
 export interface WebRequest {
-  /** As they came, pseudo-headers first; shared by equal requests, so not to be changed. */
+  /** The header fields in their order, pseudo-headers first. Equal requests share the array, so do not modify it. */
   readonly fields: readonly HeaderField[];
   readonly peer: Peer;
   /** Whether the connection is encrypted. */
   readonly secure: boolean;
-  /** The next piece of the body, given; undefined at its end. Rejects when the client is gone. One at a time. */
+  /**
+   * Resolves with the next piece of the body, which the caller then owns, or with undefined at its end. Rejects if the
+   * client has gone. Only one read may be pending.
+   */
   read(): Promise<Uint8Array | undefined>;
-  /** Sends status and fields; names are in lower case. `last`: no body follows. Once, before `write` and `end`. */
+  /**
+   * Sends the status and the fields, whose names must be in lower case. `last` means that no body follows. Call it
+   * once, before `write` and `end`.
+   */
   respond(status: number, fields: readonly (readonly [string, string])[], last: boolean): void;
-  /** Queues bytes, which are given. False: the peer does not keep up; write no more until `onDrain`. */
+  /** Queues bytes, and takes ownership of them. If it returns false, write no more until `onDrain`. */
   write(bytes: Uint8Array): boolean;
   /** At most one callback. */
   onDrain(callback: () => void): void;
   end(): void;
-  /** Ends the answer so that the client sees that something is missing. */
+  /** Aborts the response, so that the client sees that it is incomplete. */
   cut(): void;
-  /** At most one callback: the client is gone before the answer has ended. */
+  /** Sets the callback for a client that goes away before the response has ended. There is at most one. */
   onGone(callback: () => void): void;
 }
 
-/** Called in a turn of the transport; nothing is to be thrown. */
+/** Handles a request. The transport calls it synchronously, and it must not throw. */
 export type WebHandler = (request: WebRequest) => void;
