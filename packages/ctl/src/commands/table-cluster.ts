@@ -104,7 +104,7 @@ export const featureCommand: CommandEntry = {
       short: 'Turns a feature off and deletes its data, regardless of the flags of the members',
       long:
         'Turns a feature off and deletes its data, regardless of the flags of the members. Waits until no log holds its entries, after which\n' +
-        'members can be exported for etcd. Once a feature was disabled, members cannot go back to release 0.2.0 or older.',
+        'members can be exported for etcd. This raises the data format to 4 for good, which can prevent a return to an older release.',
       flags: [
         {
           name: 'wait',

@@ -132,14 +132,14 @@ export const MEMBER_FLAGS = [
     type: 'duration',
     default: '0s',
     text: 'In etcd, the longest time before a storage transaction is committed.',
-    noEffect: 'each batch of applied log entries is one storage transaction',
+    noEffect: 'the store decides when to commit, and the WAL makes each write durable',
   },
   {
     name: 'backend-batch-limit',
     type: 'int',
     default: '0',
     text: 'In etcd, the number of operations after which a storage transaction is committed.',
-    noEffect: 'each batch of applied log entries is one storage transaction',
+    noEffect: 'the store decides when to commit, and the WAL makes each write durable',
   },
   {
     name: 'max-txn-ops',
