@@ -6,6 +6,7 @@
 //   npm run sim [-- flags]     simulates a cluster from a seed
 //   npm run operator [-- ...]  lets a careless operator loose on real members
 //   npm run package            makes archives and images that run without Node
+//   npm run site               builds the manual and the API reference as a static site
 //   npm run check:artifacts    packs, and uses every artifact as a user would
 //   npm run check:arm64        runs the archive for arm64 under emulation
 //   npm run check:systemd      runs the systemd unit in an emulated Debian
@@ -18,6 +19,7 @@ import {
   checkOptions,
   packageOptions,
   releaseOptions,
+  siteOptions,
   systemdOptions,
 } from './package/options.mjs';
 import { ensureToolchain, nodeBin, root, toolchainEnv } from './toolchain.mjs';
@@ -83,6 +85,11 @@ switch (command) {
     build();
     become(nodeBin, [join(root, 'scripts', 'package', 'main.mjs'), ...args], toolchainEnv());
     break;
+  case 'site':
+    siteOptions(args);
+    build();
+    become(nodeBin, [join(root, 'site', 'main.mjs'), ...args], toolchainEnv());
+    break;
   case 'check-artifacts':
     checkOptions(args);
     build();
@@ -105,7 +112,7 @@ switch (command) {
     break;
   default:
     process.stderr.write(
-      'usage: node scripts/workspace.mjs start|test|build|bench|sim|operator|package|check-artifacts|check-arm64|check-systemd|release [arguments]\n',
+      'usage: node scripts/workspace.mjs start|test|build|bench|sim|operator|package|site|check-artifacts|check-arm64|check-systemd|release [arguments]\n',
     );
     process.exit(2);
 }

@@ -8,21 +8,11 @@ import { unpackLibraries } from './debian.mjs';
 import { packEmbedded } from './embedded.mjs';
 import { writeImage } from './image.mjs';
 import { writeLibrary } from './library.mjs';
+import { writeManual } from './manual.mjs';
 import { packageOptions } from './options.mjs';
 import { BILL, makeProgramFolder } from './program-folder.mjs';
 import { has } from './programs.mjs';
 import { archiveFolder, commitSeconds, run } from './run.mjs';
-
-/** What the archive contains beside the programs. */
-const DOCUMENTS = [
-  'CHANGELOG.md',
-  'LICENSE',
-  'NOTICE',
-  'README.md',
-  'SECURITY.md',
-  'deploy',
-  'docs',
-];
 
 const options = packageOptions(process.argv.slice(2));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -44,8 +34,7 @@ function packForProcessor(arch, seconds) {
     const libraries = unpackLibraries(system, join(work, 'debian'), arch);
     makeProgramFolder({ folder, system, libraries, work: join(work, 'npm'), arch });
     if (options.only.includes('archive')) {
-      for (const path of DOCUMENTS)
-        cpSync(join(root, path), join(folder, path), { recursive: true });
+      writeManual(folder);
       const compress = !options['no-compress'];
       const archive = join(out, `${name}.tar${compress ? '.gz' : ''}`);
       archiveFolder(work, archive, seconds, [name], compress);

@@ -1,4 +1,5 @@
 // The command lines of the packaging commands. This module runs on any Node >= 20, so arguments are checked before anything is built.
+import { posix } from 'node:path';
 import { parseArgs } from 'node:util';
 import { architectures } from './run.mjs';
 
@@ -54,6 +55,14 @@ Takes the steps version, test, pack, check, sign and tag, as docs/releasing.md d
   --arch=ARCH         Pack only for x64 or arm64. Repeatable. Default: both.
   --dry-run           Take only the steps test, pack and check, which leave the repository unchanged.
   -h, --help          Show this text.
+`;
+
+const SITE_USAGE = `Usage: npm run site [-- OPTION...]
+
+Builds the manual and the API reference as a static site with search, and writes it to site/dist/html.
+
+  --base=PATH     The path at which the site will be served, such as /kv/. Default: /.
+  -h, --help      Show this text.
 `;
 
 const DRY_STEPS = ['test', 'pack', 'check'];
@@ -113,6 +122,11 @@ export function arm64Options(args) {
     only: anyOf('sqlite', 'rocksdb', 'leveldb'),
     from: { type: 'string' },
   });
+}
+
+export function siteOptions(args) {
+  const { base } = parse(args, SITE_USAGE, { base: { type: 'string', default: '/' } });
+  return { base: posix.join('/', base, '/') };
 }
 
 export function systemdOptions(args) {

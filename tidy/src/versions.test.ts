@@ -27,6 +27,13 @@ it.each(Object.entries({ ...manifest.dependencies, ...manifest.devDependencies }
   },
 );
 
+it.each(['typedoc', 'typescript'])('the site has the %s of the catalog', (name) => {
+  const site = JSON.parse(
+    readFileSync(join(root, 'site', 'package.json'), 'utf8'),
+  ) as typeof manifest;
+  expect(site.devDependencies[name]).toBe(catalog.get(name));
+});
+
 it('has the version of the packages', () => {
   const others = readPackages().filter(
     ({ manifest: { private: unpublished } }) => unpublished !== true,
