@@ -709,6 +709,28 @@ importers:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
 
+  packages/load:
+    dependencies:
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kv/wire':
+        specifier: workspace:*
+        version: link:../wire
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.6
+      '@typescript/native':
+        specifier: 'catalog:'
+        version: typescript@7.1.2
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+
   packages/member:
     dependencies:
       '@kv/auth':
@@ -720,6 +742,9 @@ importers:
       '@kv/lease':
         specifier: workspace:*
         version: link:../lease
+      '@kv/load':
+        specifier: workspace:*
+        version: link:../load
       '@kv/mvcc':
         specifier: workspace:*
         version: link:../mvcc
@@ -803,6 +828,9 @@ importers:
       '@kv/client':
         specifier: workspace:*
         version: link:../client
+      '@kv/load':
+        specifier: workspace:*
+        version: link:../load
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
@@ -850,6 +878,9 @@ importers:
 
   packages/rpc:
     dependencies:
+      '@kv/load':
+        specifier: workspace:*
+        version: link:../load
       '@kv/wire':
         specifier: workspace:*
         version: link:../wire
@@ -887,6 +918,9 @@ importers:
       '@kv/lease':
         specifier: workspace:*
         version: link:../lease
+      '@kv/load':
+        specifier: workspace:*
+        version: link:../load
       '@kv/member':
         specifier: workspace:*
         version: link:../member

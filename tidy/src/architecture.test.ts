@@ -21,7 +21,8 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/lease': [],
   '@kv/auth': [],
   '@kv/bolt': [],
-  '@kv/rpc': [],
+  '@kv/load': ['@kv/base'],
+  '@kv/rpc': ['@kv/load'],
   '@kv/wal': ['@kv/raft'],
   '@kv/watch': ['@kv/mvcc'],
   '@kv/snapshot': ['@kv/threads', '@kv/bolt', '@kv/mvcc'],
@@ -29,6 +30,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/engine-rocksdb': ['@kv/engine'],
   '@kv/engine-leveldb': ['@kv/engine'],
   '@kv/member': [
+    '@kv/load',
     '@kv/base',
     '@kv/raft',
     '@kv/snapshot',
@@ -61,6 +63,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/rpc/network',
   ],
   '@kv/server': [
+    '@kv/load',
     '@kv/base',
     '@kv/threads',
     '@kv/member',
@@ -76,6 +79,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/ctl': ['@kv/cli', '@kv/client', '@kv/proto', '@kv/auth', '@kv/rpc/network'],
   '@kv/console': ['@kv/client/browser', '@kv/client/browser-admin', '@kv/ctl/browser', '@kv/proto'],
   '@kv/proxy': [
+    '@kv/load',
     '@kv/base',
     '@kv/cli',
     '@kv/client',
@@ -165,6 +169,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     ...['api', 'records', 'state', 'core', 'reads', 'writes', 'maintenance', 'recovery', 'copies'],
     ...['store.ts', 'copying.ts', 'offline', 'testing', 'index.ts'],
   ],
+  '@kv/load': ['identity.ts', 'budget', 'queue', 'iteration', 'schedulers', 'index.ts'],
   '@kv/rpc': [
     'errors.ts',
     'tls',

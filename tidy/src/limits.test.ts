@@ -49,19 +49,13 @@ it.each([
   ['a large response', minutes(constant(REQUESTS, 'READER_STALL_MS_MAX'))],
   ['a large response', seconds(constant(REQUESTS, 'READER_STALL_MS'))],
   ['a read that holds back', minutes(constant(REQUESTS, 'COMPACTION_HOLD_MS_MAX'))],
-  [
-    'writes of a member',
-    count(constant('member/pipeline/fairness/window-size', 'WINDOW_PROPOSALS_MAX')),
-  ],
-  [
-    'writes of a member',
-    mib(constant('member/pipeline/fairness/proposal-window', 'WINDOW_BYTES_MAX')),
-  ],
+  ['writes of a member', count(constant('load/schedulers/window-size', 'WINDOW_PROPOSALS_MAX'))],
+  ['writes of a member', mib(constant('load/schedulers/proposal-window', 'WINDOW_BYTES_MAX'))],
   ['streams of all clients', kib(constant('rpc/server/budget/costs', 'STREAM_BYTES'))],
   ['watchers on one stream', count(constant('watch/limits', 'watchersPerStreamMax'))],
   ['watchers of all clients', count(constant('watch/stream-memory', 'WATCHER_BYTES'))],
   ['events that wait', mib(constant('watch/limits', 'outboxBytesMax'))],
-  ['logins that wait', count(constant('server/auth/hash-queue', 'PER_CONNECTION_MAX'))],
+  ['logins that wait', count(constant('load/schedulers/hash-queue', 'PER_CONNECTION_MAX'))],
   [
     'snapshots at a time',
     count(constant('member/services/maintenance/maintenance-service', 'SNAPSHOTS_MAX')),

@@ -17,9 +17,8 @@ export type {
 export { StreamCallWrapper, UnaryCallWrapper } from './server/call-wrappers.js';
 export { TransportCall } from './server/transport-call.js';
 export { consume } from './server/consume.js';
-export { acceptBursts } from './server/accept-bursts.js';
-export { MemoryBudget } from './server/memory-budget.js';
-export type { BudgetAccount, BudgetHolder, MemoryBudgetOptions } from './server/memory-budget.js';
+export { MemoryBudget, ThreadBudget, acceptBursts, mirrorBudget } from '@kv/load';
+export type { BudgetAccount, BudgetHolder, MemoryBudgetOptions } from '@kv/load';
 export { openStreamAccount } from './server/budget/stream-account.js';
 export type { SheddableCall } from './server/budget/stream-account.js';
 export { StreamBuffer } from './server/stream-buffer.js';
@@ -34,7 +33,6 @@ export { CallForwarder } from './server/forwarding/call-forwarder.js';
 export type { ForwardingOptions } from './server/forwarding/call-forwarder.js';
 export { CallReceiver } from './server/forwarding/call-receiver.js';
 export type { ReceivingOptions } from './server/forwarding/call-receiver.js';
-export { ThreadBudget, mirrorBudget } from './server/forwarding/thread-budget.js';
 export { describeServices } from './server/forwarding/service-description.js';
 export type {
   MethodDescription,

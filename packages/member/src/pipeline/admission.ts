@@ -5,6 +5,7 @@
  */
 import type { AuthState } from '@kv/auth';
 import { errorOf, type Clock, type Counter, type Logger, type Metrics, type Timer } from '@kv/base';
+import type { Scheduler, WorkKind } from '@kv/load';
 import { IDEMPOTENCY_KEY } from '@kv/proto/idempotency';
 import {
   RpcCode,
@@ -27,10 +28,8 @@ import { identified } from './access/identified-call.js';
 import { IdentifiedStream } from './access/identified-stream.js';
 import type { MemberContext } from '../context/context.js';
 import type { BoundRpc, BoundService } from './declare-service.js';
-import type { WorkKind } from './fairness/client-queues.js';
 import { scheduled, type HandlerFailed } from './fairness/scheduled-call.js';
 import { ScheduledStream } from './fairness/scheduled-stream.js';
-import type { Scheduler } from './fairness/scheduler.js';
 import type { GuardedStream } from './guarded-stream.js';
 import { rpcErrorOf } from './status.js';
 

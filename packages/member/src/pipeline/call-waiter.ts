@@ -2,6 +2,7 @@
  * Objects that represent a unary call while it waits for its proposal or its read index. They are classes so that each
  * call allocates one object and no closures.
  */
+import type { Scheduler, Work } from '@kv/load';
 import type { StreamCall, UnaryCall } from '@kv/rpc';
 import { offerSpecimen } from '@kv/wire';
 import type { TxnOp } from '../requests/command.js';
@@ -9,9 +10,7 @@ import type { Outcome } from '../requests/outcome.js';
 import type { ProposalFailure, Waiter } from '../requests/proposal.js';
 import type { ProposalRenewal } from './access/renewed-proposal.js';
 import type { Reader, ReadFailure } from '../replication/read-index-rounds.js';
-import type { Work } from './fairness/client-queues.js';
 import { QUEUED_BYTES } from './fairness/scheduled-call.js';
-import type { Scheduler } from './fairness/scheduler.js';
 import { notExecutedError, rpcErrorOf } from './status.js';
 
 /**

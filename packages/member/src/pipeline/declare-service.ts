@@ -3,12 +3,12 @@
  * Admission, access control, the scheduler, the audit log and the JSON gateway all read these declarations. The rules have no defaults,
  * so a method or a rule that is left out is a compile error.
  */
+import type { WorkKind } from '@kv/load';
 import type { MethodDescriptor, MethodKind, ServiceDescriptor } from '@kv/proto';
 import type { Method, StreamHandler, UnaryHandler } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import type { AuditRule, BidiAuditRule, ServerStreamAuditRule } from './audit/audit-rule.js';
 import type { Rule } from './access/access-rules.js';
-import type { WorkKind } from './fairness/client-queues.js';
 
 /** The rules of one gRPC method: access, admission, scheduling, auditing and gateway paths. */
 export interface RpcRules {

@@ -3,6 +3,7 @@
  * members one read. A write through this proxy invalidates the affected entries. Other writes become visible when an
  * entry expires.
  */
+import { openPinned } from '@kv/load';
 import type { BudgetAccount, MemoryBudget } from '@kv/rpc';
 import { keyWithin, type KeySpan } from './key-span.js';
 
@@ -33,12 +34,7 @@ export class RangeCache {
 
   constructor(nowMs: () => number, budget: MemoryBudget) {
     this.#bytesMax = BUDGET_PART * budget.limitBytes;
-    this.#account = budget.open({
-      client: 'all clients',
-      what: 'cached responses',
-      isPinned: true,
-      shed: () => undefined,
-    });
+    this.#account = openPinned(budget, 'cached responses');
     this.#nowMs = nowMs;
   }
 

@@ -3,6 +3,7 @@
  * sockets, with the handlers in the same thread and behind a link, and a small budget that must be empty afterwards.
  */
 import { MessageChannel } from 'node:worker_threads';
+import { MemoryBudget, ThreadBudget, mirrorBudget } from '@kv/load';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { RpcCode, RpcError } from '../errors.js';
 import { TransportBench, BIDI_PATH, UNARY_PATH } from '../testing/bench.js';
@@ -23,10 +24,8 @@ import { unary } from '../testing/unary-checks.js';
 import { CallForwarder } from './forwarding/call-forwarder.js';
 import { CallReceiver } from './forwarding/call-receiver.js';
 import { describeServices } from './forwarding/service-description.js';
-import { ThreadBudget, mirrorBudget } from './forwarding/thread-budget.js';
 import type { StreamCall, UnaryCall } from './handler.js';
 import { Http2Transport } from './http2-transport.js';
-import { MemoryBudget } from './memory-budget.js';
 import { replyInParts } from './partial-reply.js';
 
 const KIB = 1024;

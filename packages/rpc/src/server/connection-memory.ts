@@ -4,9 +4,9 @@
  *
  * The connection has one account for all bytes in transit, updated once per read and per write, so a small call pays nothing for it.
  */
+import type { BudgetAccount, BudgetHolder, MemoryBudget } from '@kv/load';
 import { CONNECTION_BYTES, CONNECTION_PART, MESSAGE_PART } from './budget/costs.js';
 import type { Connection } from './connection.js';
-import type { BudgetAccount, BudgetHolder, MemoryBudget } from './memory-budget.js';
 
 export interface ConnectionBudgets {
   /** The client's remote address. */

@@ -5,6 +5,7 @@
  * Invariants: C1 after `end` nothing is read and every stream has been aborted. C2 every header block is decoded, also those of streams that
  * are refused: the tables of both sides stay equal. (T1 to T3 are the stream table's, S1 and S2 the sender's.)
  */
+import { MemoryBudget } from '@kv/load';
 import { HpackDecoder, HpackError } from '../hpack/decoder.js';
 import type { DecodedBlock } from '../hpack/decoder.js';
 import type { ConnectionLimits } from './limits.js';
@@ -27,7 +28,6 @@ import { ReceiveWindow } from '../http2/receive-window.js';
 import type { ConnectionHost, ConnectionOptions, RequestSink } from './connection-host.js';
 import { CallQueue } from './call-queue.js';
 import { ConnectionMemory } from './connection-memory.js';
-import { MemoryBudget } from './memory-budget.js';
 import { UploadGate } from './upload-gate.js';
 import { ownSettings } from './own-settings.js';
 import { Sender } from './sender.js';

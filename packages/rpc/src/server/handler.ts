@@ -20,23 +20,10 @@
  * 7. `onMessage`, `onHalfClose` and `onDrain` are called in turns of the transport, never from inside `resume` or `write`. After
  *    the call has ended or was cancelled none of them is called.
  */
+import type { Metadata, Peer } from '@kv/load';
 import type { RpcError } from '../errors.js';
 
-/** Request metadata. Keys are lower case. Only the first value of a key counts (etcd reads no other). */
-export interface Metadata {
-  /** First value of an ASCII key, or undefined. */
-  get(key: string): string | undefined;
-  /** First value of a key ending in `-bin`, decoded. */
-  getBinary(key: string): Uint8Array | undefined;
-}
-
-/** What is known of the caller. */
-export interface Peer {
-  /** Remote address for logs, such as `127.0.0.1:51234` or `unix`. */
-  readonly address: string;
-  /** Common name of a verified client certificate. */
-  readonly commonName?: string;
-}
+export type { Metadata, Peer };
 
 interface CallBase {
   readonly metadata: Metadata;

@@ -2,15 +2,14 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { InputPacer, MemoryBudget } from '@kv/load';
 import type { Peer } from './handler.js';
 import { Deadlines } from './grpc/deadlines.js';
 import { Dispatcher, RequestHeads } from './grpc/dispatcher.js';
 import { Routes } from './grpc/routes.js';
-import { InputPacer } from './input-pacer.js';
 import { LateWrites } from './late-writes.js';
 import { defaultConnectionLimits } from './limits.js';
 import type { ConnectionLimits } from './limits.js';
-import { MemoryBudget } from './memory-budget.js';
 import { remoteAddressOf } from './socket-address.js';
 import { SocketSession, type SessionEvents } from './socket-session.js';
 import type { Backlog, Transport, TransportOptions } from './transport.js';

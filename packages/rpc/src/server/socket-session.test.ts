@@ -3,12 +3,12 @@
  * and time that the test tells.
  */
 import { Duplex } from 'node:stream';
+import { InputPacer } from '@kv/load';
 import { expect, it, vi } from 'vitest';
 import { CLIENT_PREFACE } from '../http2/frame.js';
 import { singleUse } from '../http2/single-use.js';
 import type { Connection } from './connection.js';
 import type { RequestSink } from './connection-host.js';
-import { InputPacer } from './input-pacer.js';
 import { Http2Stream } from './stream.js';
 import { defaultConnectionLimits } from './limits.js';
 import type { ConnectionLimits } from './limits.js';

@@ -8,12 +8,12 @@
  */
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { InputPacer, PacedInput } from '@kv/load';
 import { Connection } from './connection.js';
 import type { ConnectionHost, ConnectionOptions, RequestSink } from './connection-host.js';
 import type { ConnectionError } from '../http2/frame.js';
 import type { Backlog } from './transport.js';
 import { freeBytes } from '../http2/single-use.js';
-import { InputPacer, PacedInput } from './input-pacer.js';
 
 export interface SessionEvents {
   /** The peer broke the protocol or a limit; the connection ends. */

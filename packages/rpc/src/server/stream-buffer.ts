@@ -2,8 +2,8 @@
  * The buffering of one call, shared by all transports: the handler's callbacks, the messages that wait while it has paused, the decision
  * when it must stop writing and may go on (rule 7 of `handler.ts`), and the count of both directions in the memory budget.
  */
+import type { BudgetAccount } from '@kv/load';
 import { MESSAGE_BYTES, UNCOUNTED_BYTES } from './budget/costs.js';
-import type { BudgetAccount } from './memory-budget.js';
 
 /** The transport's side of a {@link StreamBuffer}. */
 export interface StreamBufferHost {

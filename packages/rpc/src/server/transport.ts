@@ -5,9 +5,9 @@
  * whoever listens decides by the first bytes whom a socket belongs to.
  */
 import type { Duplex } from 'node:stream';
+import type { MemoryBudget } from '@kv/load';
 import type { RpcCode } from '../errors.js';
 import type { Service } from './handler.js';
-import type { MemoryBudget } from './memory-budget.js';
 import type { WebHandler } from './web/web-request.js';
 
 /** Bounds of a transport. Each is per connection or per call; what a whole server bears is the listener's business. */

@@ -5,11 +5,12 @@
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { systemClock } from '@kv/base';
+import { HashQueue } from '@kv/load';
 import type { HashRequester, PasswordHasher } from '@kv/member';
 import { RequestThread } from '@kv/threads';
 import type { BcryptTask } from './bcrypt-thread.js';
-import { HashQueue } from './hash-queue.js';
 import { KnownPasswords } from './known-passwords.js';
+import { rpcErrorOf } from './wire-error.js';
 
 /** The most threads that compute hashes. They also never take more than half of the CPU cores, but there is at least one. */
 const THREADS_MAX = 2;
@@ -24,10 +25,11 @@ const HASH_CHARACTERS = 53;
 export function bcryptHasher(cost: number = COST): PasswordHasher {
   const queue = new HashQueue(
     Math.max(1, Math.min(THREADS_MAX, Math.floor(availableParallelism() / 2))),
+    () => rpcErrorOf('tooManyRequests'),
   );
   const threads = new BcryptThreads();
   const run = (task: BcryptTask, requester?: HashRequester): Promise<unknown> =>
-    queue.run(() => threads.run(task), requester);
+    queue.run(() => threads.run(task), requester?.peer, requester?.signal);
   const known = new KnownPasswords(() => systemClock.monotonicMs());
   // A login without a stored hash is compared with this dummy, so that its duration does not reveal whether the user exists.
   const decoy = Buffer.from(`$2a$${String(cost).padStart(2, '0')}$${'.'.repeat(HASH_CHARACTERS)}`);

@@ -7,9 +7,9 @@
  * the parser calls `resume`. This class uses that rule to control when the parser gets input, and how much.
  */
 import type { Socket } from 'node:net';
+import { httpWork } from '@kv/load';
 import type { MemoryBudget } from '@kv/rpc';
 import { HeldBytes, SMALL_REQUEST_BYTES } from './held-bytes.js';
-import { httpWork } from './work-queue.js';
 
 /**
  * Input of up to this size is parsed immediately. A health probe thus gets the event-loop time that the work queue

@@ -2,11 +2,11 @@
  * Keeps the handler of one request within its share of event-loop time and of the memory budget. It works the same for
  * every HTTP version.
  */
+import { httpWork } from '@kv/load';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { BudgetHolder, MemoryBudget } from '@kv/rpc';
 import type { HttpReply, HttpRequest } from './exchange.js';
 import { HeldBytes, SMALL_REQUEST_BYTES } from './held-bytes.js';
-import { httpWork } from './work-queue.js';
 
 /** The number of response bytes that are converted to text in one step of the work queue. */
 export const STEP_BYTES: number = 64 * 1024;
@@ -86,7 +86,7 @@ export class Pacer implements BudgetHolder {
    * Await this before each step of work on `bytes` bytes; it waits for a slot in the work queue. Throws or rejects if
    * the request has ended.
    */
-  step(bytes: number): Promise<void> | undefined {
+  step(bytes: number): Promise<unknown> | undefined {
     if (this.#isClosed) throw new RpcError(RpcCode.unavailable, 'the request was ended');
     const share = bytes <= SMALL_STEP_BYTES ? 'requests' : 'bulk';
     return httpWork.mayRunNow(share) ? undefined : httpWork.turn(share, this.#request);

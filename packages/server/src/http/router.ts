@@ -2,12 +2,11 @@
  * Builds one handler from a table of routes. For each request it finds the route, applies the route's access rules, and
  * runs the route's handler within its share of event-loop time.
  */
+import { httpWork, type HttpWorkKind } from '@kv/load';
 import type { Access, Guard } from './access.js';
 import { notFound, replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';
 import { cleanPath, hasBrokenEscape, redirect, unescaped, withCurrentPrefix } from './paths.js';
-import { httpWork } from './work-queue.js';
-import type { Share } from './work-queue.js';
 
 export interface Route {
   /** The path to match. A path that ends with a slash matches every path that starts with it. */
@@ -19,7 +18,7 @@ export interface Route {
    * The kind of work as which the handler is scheduled; each kind has its own share of event-loop time. The default is
    * `requests`.
    */
-  readonly share?: Share;
+  readonly share?: HttpWorkKind;
   /** If set, the route matches only requests that have this query parameter. */
   readonly parameter?: string;
   /**

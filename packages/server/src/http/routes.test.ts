@@ -2,6 +2,7 @@
  * Tests which handler serves each path on each listener, and which requests are let through. The requests are made in
  * memory.
  */
+import { HTTP_SLICE_MS } from '@kv/load';
 import { expect, it } from 'vitest';
 import { noMetrics, silentLogger } from '@kv/base';
 import { guarded } from './access.js';
@@ -10,7 +11,6 @@ import { Health } from './health.js';
 import { PrometheusMetrics } from './prometheus.js';
 import { clientHandler, clientRoutes, metricsHandler } from './routes.js';
 import { answerInMemory, callInMemory } from './testing/memory-call.js';
-import { SHARE_MS } from './work-queue.js';
 
 const view = { leaderId: 1n, isLearner: false, alarms: [] };
 const member = {
@@ -133,7 +133,7 @@ it('a flood of scrapes is served a few at a time, and a health check passes it',
   let scrapes = 0;
   // Make each scrape take longer than the time that the work queue allows for diagnostics in one event-loop iteration.
   metrics.gaugeOf('slow', 'Slow.', () => {
-    for (const untilMs = performance.now() + SHARE_MS; performance.now() <= untilMs;);
+    for (const untilMs = performance.now() + HTTP_SLICE_MS; performance.now() <= untilMs;);
     return (scrapes += 1);
   });
   const handler = clientHandler({ ...parts, metrics });

@@ -5,13 +5,13 @@
  * Like etcd, this endpoint never responds in OpenMetrics. That format writes the bucket `le="1"` as `le="1.0"`, which
  * Prometheus 2 stores as a different series, so queries that were written for etcd would find nothing.
  */
+import { httpWork } from '@kv/load';
 import type { MemoryBudget } from '@kv/rpc';
 import type { HttpHandler } from './exchange.js';
 import { CONTENT_TYPES } from './exposition-format.js';
 import { GzipPieces, readsGzip } from './gzip-pieces.js';
 import { Pacer } from './pacer.js';
 import { PrometheusMetrics } from './prometheus.js';
-import { httpWork } from './work-queue.js';
 
 /**
  * The estimated memory that a scrape holds while it waits for a slow client: the process metrics and one chunk of text.

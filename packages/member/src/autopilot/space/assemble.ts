@@ -1,6 +1,6 @@
 /** Builds the tasks that look after the store's space. They have no timers, and run on the member's tick. */
+import type { Scheduler } from '@kv/load';
 import type { MemberContext } from '../../context/context.js';
-import type { Scheduler } from '../../pipeline/fairness/scheduler.js';
 import { AlarmClearer } from './alarm-clearer.js';
 import { SpaceKeeper } from './space-keeper.js';
 import { SpaceWarning } from './space-warning.js';

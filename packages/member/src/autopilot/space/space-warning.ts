@@ -1,8 +1,8 @@
 /** Warns in the log and in metrics before the store reaches its quota, and names the prefixes that grow. It changes nothing. */
 import { formatDuration, loggedBytes } from '@kv/base';
+import type { Client, Scheduler } from '@kv/load';
 import type { Steps } from '@kv/mvcc';
 import type { MemberContext } from '../../context/context.js';
-import type { Client, Scheduler } from '../../pipeline/fairness/scheduler.js';
 import { isReplaced } from '../../pipeline/status.js';
 import { DEFAULT_GROUPING } from '../../pipeline/traffic/grouping.js';
 import { measureSpace } from '../../services/top/space.js';

@@ -3,7 +3,7 @@
  * table has its own limit in bytes, and also counts against the member's memory budget. When there is no room, the
  * table evicts an entry instead of refusing a new one: a client that loses its token can always log in again.
  */
-import type { BudgetAccount, MemoryBudget } from '@kv/rpc';
+import { openPinned, type BudgetAccount, type MemoryBudget } from '@kv/load';
 
 /** The largest fraction of the member's memory budget that one table may take. */
 const BUDGET_PART = 1 / 16;
@@ -21,12 +21,7 @@ export class Allowance {
   constructor(what: string, bytesMax: number, budget?: MemoryBudget) {
     const share = (budget?.limitBytes ?? Infinity) * BUDGET_PART;
     this.#bytesMax = Math.max(GUARANTEED_BYTES, Math.min(bytesMax, share));
-    this.#account = budget?.open({
-      client: 'all clients',
-      what,
-      isPinned: true,
-      shed: () => undefined,
-    });
+    this.#account = budget && openPinned(budget, what);
   }
 
   /** Reserves memory for an entry of the table. Returns false, and reserves nothing, if there is no room. */

@@ -1,9 +1,7 @@
 /** Builds the scheduler, which shares the main thread fairly among clients, and the window that limits the proposals in flight. */
+import { ProposalWindow, Scheduler, WindowSize } from '@kv/load';
 import type { Access } from '../access/access.js';
 import type { MemberContext } from '../../context/context.js';
-import { ProposalWindow } from './proposal-window.js';
-import { Scheduler } from './scheduler.js';
-import { WindowSize } from './window-size.js';
 
 export interface FairnessParts {
   readonly scheduler: Scheduler;

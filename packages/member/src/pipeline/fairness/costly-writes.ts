@@ -4,15 +4,14 @@
  * minutes. The time to apply each is estimated before it is proposed, and counts against its client's share in the
  * scheduler. Only a limited amount of such work is in the log at a time.
  */
+import type { ProposalWindow, Scheduler } from '@kv/load';
 import { COST_US, type KeyRange, type MvccStore } from '@kv/mvcc';
 import type { RpcError, UnaryCall } from '@kv/rpc';
 import type { Draft, Proposer } from '../../replication/proposer.js';
 import type { DeleteRangeCommand, TxnCommand, TxnOp } from '../../requests/command.js';
 import type { Waiter } from '../../requests/proposal.js';
 import { tooManyComparedKeys } from '../status.js';
-import type { ProposalWindow } from './proposal-window.js';
 import { QUEUED_BYTES } from './scheduled-call.js';
-import type { Scheduler } from './scheduler.js';
 
 /** A write whose estimated time to apply is below this is not paced. The transactions of Kubernetes stay below it. */
 const COSTLY_US = 200;

@@ -1,10 +1,9 @@
 /** Wraps a unary handler, so that each call runs only when the scheduler allows it. */
+import type { Scheduler, Work, WorkKind } from '@kv/load';
 import { UnaryCallWrapper, type UnaryCall, type UnaryHandler } from '@kv/rpc';
 import type { Caller, Identifiable } from '../caller.js';
 import { rpcErrorOf } from '../status.js';
-import type { Work, WorkKind } from './client-queues.js';
 import { park, unpark, type ParkedBytes } from './parked-bytes.js';
-import type { Scheduler } from './scheduler.js';
 
 /**
  * The estimated memory of a queued request, excluding its encoded bytes. The transport accounts for its own objects

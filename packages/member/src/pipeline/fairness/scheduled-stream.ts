@@ -3,12 +3,11 @@
  * queued, the stream is paused, and HTTP/2 flow control holds back the rest. The handler may therefore get those few
  * messages after it has paused the stream itself.
  */
+import type { Entry, Scheduler, Work, WorkKind, WorkQueue } from '@kv/load';
 import { StreamCallWrapper, type RpcError, type StreamCall } from '@kv/rpc';
 import { rpcErrorOf } from '../status.js';
-import type { Entry, Work, WorkKind, WorkQueue } from './client-queues.js';
 import { QUEUED_BYTES, type HandlerFailed } from './scheduled-call.js';
 import { park, unpark } from './parked-bytes.js';
-import type { Scheduler } from './scheduler.js';
 
 /**
  * The stream is paused once this many bytes of its messages are queued, which is about 60 small messages. With room for

@@ -1,5 +1,6 @@
 /** The `etcdserverpb.Cluster` service: lists, adds, removes, updates and promotes members. */
 import { hexOf, parseEtcdUrl, utf8, type Clock, type Logger } from '@kv/base';
+import type { Scheduler } from '@kv/load';
 import {
   MemberAddRequest,
   MemberAddResponse,
@@ -28,7 +29,6 @@ import type { ReadIndexRounds } from '../../replication/read-index-rounds.js';
 import type { Identifiable } from '../../pipeline/caller.js';
 import { tokenOf } from '../../pipeline/access/identities.js';
 import { CallReader } from '../../pipeline/call-waiter.js';
-import type { Scheduler } from '../../pipeline/fairness/scheduler.js';
 import type { ResponseHeaders } from '../../context/header.js';
 import { readRequest } from '../../pipeline/request-bytes.js';
 import { rpcErrorOf, type CallProblem } from '../../pipeline/status.js';

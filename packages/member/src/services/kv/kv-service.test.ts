@@ -1,6 +1,7 @@
 /**
  * Tests edge cases of KV requests, and the exact form of their responses, through the services of a complete member.
  */
+import { Scheduler } from '@kv/load';
 import {
   AlarmRequest,
   AlarmRequest_AlarmAction as AlarmAction,
@@ -29,7 +30,6 @@ import {
   text,
   txnOp,
 } from '../../testing/requests.js';
-import { Scheduler } from '../../pipeline/fairness/scheduler.js';
 
 const IA = 3;
 const NF = 5;

@@ -3,6 +3,7 @@
  * responds.
  */
 import { bufferOver } from '@kv/base';
+import type { Scheduler } from '@kv/load';
 import type { StreamCall, UnaryCall } from '@kv/rpc';
 import { assertNever, invariant, unreachable } from '@kv/wire';
 import { withoutKey, type TxnCommand, type TxnOp } from '../../requests/command.js';
@@ -18,7 +19,6 @@ import { CallReader, CallWaiter, type AnswerOutcome } from '../../pipeline/call-
 import type { KeyAccess } from '../../pipeline/access/key-access.js';
 import type { ProposalRenewal } from '../../pipeline/access/renewed-proposal.js';
 import type { CostlyWrites } from '../../pipeline/fairness/costly-writes.js';
-import type { Scheduler } from '../../pipeline/fairness/scheduler.js';
 import type { ResponseHeaders } from '../../context/header.js';
 import type { KeyedWrites } from '../../pipeline/keyed-writes.js';
 import type { Traffic } from '../../pipeline/traffic/traffic.js';

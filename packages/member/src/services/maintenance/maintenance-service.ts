@@ -3,6 +3,7 @@
  * downgrade. Most of its methods concern only the member that receives the request.
  */
 import { counterFromInt64, errorOf, int64FromCounter, type Clock, type Logger } from '@kv/base';
+import type { Scheduler } from '@kv/load';
 import type { MvccStore, SlicedTask } from '@kv/mvcc';
 import {
   AlarmRequest,
@@ -40,7 +41,6 @@ import type { ResponseHeaders } from '../../context/header.js';
 import type { CompactionDriver } from '../../tasks/compaction/driver.js';
 import type { MaintenanceMetrics } from './maintenance-metrics.js';
 import { draftRequest, readRequest } from '../../pipeline/request-bytes.js';
-import type { Scheduler } from '../../pipeline/fairness/scheduler.js';
 import { CallLimit } from './call-limit.js';
 import { streamSnapshot, type SnapshotSource } from './snapshot-stream.js';
 import { isReplaced, rpcErrorOf } from '../../pipeline/status.js';

@@ -1,6 +1,6 @@
 /** The account of one open stream, for all transports. */
+import type { BudgetAccount, BudgetHolder, MemoryBudget } from '@kv/load';
 import type { RpcError } from '../../errors.js';
-import type { BudgetAccount, BudgetHolder, MemoryBudget } from '../memory-budget.js';
 import { STREAM_BYTES, noRoomError, shedError } from './costs.js';
 
 /** A call that the budget can end. */

@@ -1,11 +1,11 @@
 /** Goal: what two threads hold for each other is bounded. Method: one end of a link alone, or both with calls that a test makes itself. */
 import { MessageChannel } from 'node:worker_threads';
+import { MemoryBudget } from '@kv/load';
 import { afterEach, expect, it } from 'vitest';
 import { RpcCode } from '../../errors.js';
 import type { RpcError } from '../../errors.js';
 import { HeaderMetadata } from '../grpc/metadata.js';
 import type { Metadata, Method, Peer, StreamCall, UnaryCall } from '../handler.js';
-import { MemoryBudget } from '../memory-budget.js';
 import { CallForwarder } from './call-forwarder.js';
 import { CallReceiver } from './call-receiver.js';
 import { Link } from './link.js';

@@ -6,10 +6,10 @@
  * while the other thread is `LINK_UNREAD_BYTES_MAX` behind.
  */
 import type { MessagePort } from 'node:worker_threads';
+import type { BudgetAccount, MemoryBudget } from '@kv/load';
 import { RpcCode, RpcError } from '../../errors.js';
 import { CallHolder } from '../budget/stream-account.js';
 import { MESSAGE_BYTES } from '../budget/costs.js';
-import type { BudgetAccount, MemoryBudget } from '../memory-budget.js';
 import { replyInParts } from '../partial-reply.js';
 import { TELL_CONSUMED_BYTES } from './received-call.js';
 import { singleUse, SINGLE_USE_BYTES_MIN } from '../../http2/single-use.js';

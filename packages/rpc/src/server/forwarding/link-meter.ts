@@ -1,6 +1,6 @@
 /** Counts the messages that wait in a link for the other thread, by client. They cannot be taken back, so their accounts are pinned. */
+import { openPinned, type BudgetAccount, type MemoryBudget } from '@kv/load';
 import { CONNECTION_PART } from '../budget/costs.js';
-import type { BudgetAccount, MemoryBudget } from '../memory-budget.js';
 
 interface Tally {
   readonly client: string;
@@ -18,8 +18,6 @@ interface Entry {
 /** The link is full at this part of the budget, which is all that the other thread may hold. */
 const LINK_PART = 1 / 2;
 const LITTLE_BYTES = 64 * 1024;
-
-const nothing = (): void => undefined;
 
 export class LinkMeter {
   readonly #budget: MemoryBudget;
@@ -66,8 +64,8 @@ export class LinkMeter {
   }
 
   #open(client: string): Tally {
-    const holder = { client, what: 'messages between threads', isPinned: true, shed: nothing };
-    const tally = { client, account: this.#budget.open(holder), bytes: 0 };
+    const account = openPinned(this.#budget, 'messages between threads', client);
+    const tally = { client, account, bytes: 0 };
     this.#tallies.set(client, tally);
     return tally;
   }

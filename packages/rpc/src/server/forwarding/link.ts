@@ -3,8 +3,8 @@
  * more than a call does.
  */
 import type { MessagePort } from 'node:worker_threads';
+import type { MemoryBudget } from '@kv/load';
 import { MESSAGE_BYTES } from '../budget/costs.js';
-import type { MemoryBudget } from '../memory-budget.js';
 import { LinkMeter } from './link-meter.js';
 import { BatchWriter, readBatch } from './records.js';
 import type { RecordSink } from './records.js';

@@ -1,9 +1,9 @@
 /** A streaming call: messages to callbacks, with back pressure both ways. */
+import type { BudgetAccount } from '@kv/load';
 import { RpcCode } from '../../errors.js';
 import type { StreamCall, StreamHandler } from '../handler.js';
 import type { Connection } from '../connection.js';
 import { openStreamAccount } from '../budget/stream-account.js';
-import type { BudgetAccount } from '../memory-budget.js';
 import { StreamBuffer } from '../stream-buffer.js';
 import type { RequestHead } from './request-head.js';
 import { ServerCall } from './server-call.js';

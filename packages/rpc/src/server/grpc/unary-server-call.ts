@@ -1,4 +1,5 @@
 /** A unary call. Its handler runs on the bytes as they came, as soon as the message is complete, unless the connection must slow down. */
+import type { BudgetAccount } from '@kv/load';
 import { RpcCode } from '../../errors.js';
 import type { RpcError } from '../../errors.js';
 import { CALL_BYTES, shedError } from '../budget/costs.js';
@@ -6,7 +7,6 @@ import { openStreamAccount } from '../budget/stream-account.js';
 import type { CallQueue } from '../call-queue.js';
 import type { PartialReply, UnaryCall, UnaryHandler } from '../handler.js';
 import type { Connection } from '../connection.js';
-import type { BudgetAccount } from '../memory-budget.js';
 import { ReplyWriter, abandonedCode } from '../partial-reply.js';
 import { StreamBuffer } from '../stream-buffer.js';
 import type { RequestHead } from './request-head.js';

@@ -1,9 +1,9 @@
 /** Goal: a caller in the same process reads a large response at its own pace, and never takes a part of one for the whole. */
+import { MemoryBudget } from '@kv/load';
 import { expect, it } from 'vitest';
 import { RpcCode, RpcError } from '../../errors.js';
 import { HeaderMetadata } from '../grpc/metadata.js';
 import type { UnaryHandler } from '../handler.js';
-import { MemoryBudget } from '../memory-budget.js';
 import { replyInParts } from '../partial-reply.js';
 import { InProcessCalls } from './calls.js';
 import type { ResponseParts } from './parted-unary.js';

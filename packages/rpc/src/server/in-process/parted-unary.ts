@@ -1,9 +1,9 @@
 /** A unary call inside the process whose caller reads the response in parts, at its own pace. */
+import type { MemoryBudget } from '@kv/load';
 import type { RpcError } from '../../errors.js';
 import { CallHolder } from '../budget/stream-account.js';
 import type { Route } from '../grpc/routes.js';
 import type { PartialReply } from '../handler.js';
-import type { MemoryBudget } from '../memory-budget.js';
 import { ReplyWriter, abandonedError } from '../partial-reply.js';
 import { StreamBuffer } from '../stream-buffer.js';
 import type { InProcessOptions, OnHandlerError } from './call.js';

@@ -1,9 +1,9 @@
 /** A streaming call inside the process: the handler's end, and the caller's, with back pressure both ways. */
+import type { MemoryBudget } from '@kv/load';
 import { RpcCode, RpcError } from '../../errors.js';
 import type { StreamCall, StreamHandler } from '../handler.js';
 import type { Route } from '../grpc/routes.js';
 import { openStreamAccount } from '../budget/stream-account.js';
-import type { MemoryBudget } from '../memory-budget.js';
 import { StreamBuffer } from '../stream-buffer.js';
 import { Outgoing } from './outgoing.js';
 import { InProcessCall } from './call.js';

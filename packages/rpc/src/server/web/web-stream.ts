@@ -2,6 +2,7 @@
  * A request that is no gRPC, on its stream. What has a known, short body is handed on when it is complete: a malformed one then has
  * had no effect (RFC 9113 §8.1.1), and streams that are opened together count together.
  */
+import type { BudgetAccount } from '@kv/load';
 import type { HeaderField } from '../../hpack/tables.js';
 import { ErrorCode } from '../../http2/frame.js';
 import type { Connection } from '../connection.js';
@@ -10,7 +11,6 @@ import type { Peer } from '../handler.js';
 import { STREAM_BYTES } from '../budget/costs.js';
 import { CallHolder } from '../budget/stream-account.js';
 import { fieldsBytes } from '../grpc/metadata.js';
-import type { BudgetAccount } from '../memory-budget.js';
 import { StreamBuffer } from '../stream-buffer.js';
 import { Http2Stream } from '../stream.js';
 import type { WebHandler, WebRequest } from './web-request.js';

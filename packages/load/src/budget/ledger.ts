@@ -1,5 +1,6 @@
 /** What a memory budget records about each account, and about the connection and the host that the account belongs to. */
 import { LinkedList, type Link } from '@kv/wire';
+import { hostOf } from '../identity.js';
 
 /** Something that holds memory for a client. */
 export interface BudgetHolder {
@@ -61,13 +62,12 @@ export class Clients {
   of(address: string): Client {
     const known = this.#byAddress.get(address);
     if (known !== undefined) return known;
-    const portAt = address.lastIndexOf(':');
-    const name = portAt < 0 ? address : address.slice(0, portAt);
+    const name = hostOf(address);
     const host = this.hosts.get(name) ?? { name, reservedBytes: 0, idleBytes: 0, clients: 0 };
     this.hosts.set(name, host);
     host.clients += 1;
     const client: Client = {
-      address: portAt < 0 ? undefined : address,
+      address: address.includes(':') ? address : undefined,
       host,
       ledgers: new LinkedList(),
       heldBytes: 0,

@@ -8,18 +8,18 @@
  * there is work that it could do.
  */
 import type { Clock, Timer } from '@kv/base';
-import { acceptBursts, type MemoryBudget, type Peer, type UnaryCall } from '@kv/rpc';
-import { ClientQueues, type Work, type WorkKind, type WorkQueue } from './client-queues.js';
-import { SLICE_MS, SliceLength } from './slice-length.js';
+import type { MemoryBudget } from '../budget/memory-budget.js';
+import { identityOf, type Metadata, type Peer } from '../identity.js';
+import { NextSlice, SLICE_MS, URGENT_SLICE_MS } from '../iteration/slices.js';
+import { FairQueue, noCounts } from '../queue/fair-queue.js';
+import type { Work, WorkKind, WorkQueue } from '../queue/fair-queue.js';
+import { SliceLength } from './slice-length.js';
 
 /** The fields of a gRPC call that identify the client for which work is done. */
-export type Client = Pick<UnaryCall, 'metadata' | 'peer'>;
-
-/**
- * The time per event-loop iteration for lease renewals and health checks. No other work can use this time, and they get
- * no more than it.
- */
-export const URGENT_SLICE_MS = 1;
+export interface Client {
+  readonly metadata: Metadata;
+  readonly peer: Peer;
+}
 
 /**
  * A write is charged this multiple of its handler's run time, because most of its cost comes later: writing the log,
@@ -85,16 +85,11 @@ export class Scheduler {
    */
   startedMs = 0;
   readonly #parts: SchedulerParts;
-  readonly #waiting: Record<WorkKind, number> = {
-    urgent: 0,
-    write: 0,
-    costly: 0,
-    short: 0,
-    step: 0,
-  };
+  readonly #waiting = noCounts();
+  readonly #next: NextSlice;
   readonly #sliceLength = new SliceLength();
-  readonly #urgent: ClientQueues;
-  readonly #ordinary: ClientQueues;
+  readonly #urgent: FairQueue;
+  readonly #ordinary: FairQueue;
   /**
    * The queues whose writes wait for room in the proposal window. `#ordinary` skips them until they are woken again.
    */
@@ -109,7 +104,6 @@ export class Scheduler {
   #addedMs = 0;
   /** The time that `addResponseTime` has reported for that work. */
   #responseMs = 0;
-  #isSliceDue = false;
   #hasSkipped = false;
   /** Whether a request has run on arrival since the thread last yielded its core. */
   #hasAnswered = false;
@@ -118,8 +112,9 @@ export class Scheduler {
 
   constructor(parts: SchedulerParts) {
     this.#parts = parts;
-    this.#urgent = new ClientQueues(parts.budget, this.#waiting);
-    this.#ordinary = new ClientQueues(parts.budget, this.#waiting);
+    this.#next = new NextSlice(parts.clock, this.#slice);
+    this.#urgent = new FairQueue(this.#waiting, identityOf, parts.budget);
+    this.#ordinary = new FairQueue(this.#waiting, identityOf, parts.budget);
   }
 
   /** The number of queued requests, stream messages and steps of long requests. */
@@ -164,7 +159,7 @@ export class Scheduler {
     // Schedule a reset of the used time once half a slice is used. Otherwise a lightly loaded member would use up a
     // whole slice over many iterations, and queue requests needlessly.
     if (2 * this.#usedMs >= SLICE_MS || 2 * this.#urgentUsedMs >= URGENT_SLICE_MS) {
-      this.#sliceSoon();
+      this.#next.request();
     }
     return nowMs;
   }
@@ -200,12 +195,16 @@ export class Scheduler {
     queue.add(work, isWrite(kind) ? this.#parts.clock.monotonicMs() : 0);
     if (kind === 'step' || kind === 'costly') this.#sliceLength.noteOtherWork();
     queue.wake();
-    this.#sliceSoon();
+    this.#next.request();
     return queue;
   }
 
   /** Queues the work of a call, and drops it without running it if the call is cancelled first. This replaces the call's cancel callback. */
-  enqueueCall(call: Client & Pick<UnaryCall, 'onCancel'>, kind: WorkKind, work: Work): void {
+  enqueueCall(
+    call: Client & { onCancel(callback: () => void): void },
+    kind: WorkKind,
+    work: Work,
+  ): void {
     const queue = this.enqueue(call, kind, work);
     const entry = queue.newest;
     call.onCancel(() => {
@@ -223,7 +222,7 @@ export class Scheduler {
 
   /** Called when proposals have ended, so that writes that wait for room in the proposal window are tried again. */
   unblock(): void {
-    if (this.#hasBlocked) this.#sliceSoon();
+    if (this.#hasBlocked) this.#next.request();
   }
 
   get #hasBlocked(): boolean {
@@ -235,14 +234,6 @@ export class Scheduler {
     const extraMs = OVERHEAD_MS + this.#responseMs;
     this.#responseMs = 0;
     return (kind === 'write' ? WRITE_COST_FACTOR * tookMs : tookMs) + extraMs;
-  }
-
-  #sliceSoon(): void {
-    if (this.#isSliceDue) return;
-    this.#isSliceDue = true;
-    this.#parts.clock.soon(() => {
-      acceptBursts.after(this.#slice);
-    });
   }
 
   readonly #slice = (): void => {
@@ -261,10 +252,7 @@ export class Scheduler {
       this.#letLocalClientRun();
       this.#serve(this.#ordinary, this.#sliceLength.ms);
     }
-    // Clear the flag only now, so that the next time slice is scheduled after the Raft loop, which the work above may
-    // have woken.
-    this.#isSliceDue = false;
-    if (this.#urgent.isBusy || this.#ordinary.isBusy) this.#sliceSoon();
+    this.#next.end(this.#urgent.isBusy || this.#ordinary.isBusy);
     this.#watchBlocked();
     this.#forgetIdle();
   };
@@ -294,7 +282,7 @@ export class Scheduler {
     clock.yieldCore?.();
   }
 
-  #serve(queues: ClientQueues, sliceMs: number): void {
+  #serve(queues: FairQueue, sliceMs: number): void {
     const { clock, isBlocked } = this.#parts;
     const waiting = this.#waiting;
     this.startedMs = clock.monotonicMs();
@@ -358,7 +346,7 @@ export class Scheduler {
           if (queue.isEmpty) blocked.delete(queue);
         }
       }
-      this.#sliceSoon();
+      this.#next.request();
     });
   }
 

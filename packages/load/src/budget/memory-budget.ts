@@ -7,14 +7,14 @@
  *   the budget is tight, holders apply backpressure. When it is exceeded, the account that has made no progress for longest is shed.
  * - `reserve` counts standing state, such as a stream or a watcher. A watcher of a quiet key makes no progress although nothing is wrong
  *   with it, so standing state is never shed for bytes in transit. It has a share of the budget. When that is full, idle state makes
- *   room, then the clients that `budget/eviction.ts` chooses; if there are none, the reservation is refused.
+ *   room, then the clients that `eviction.ts` chooses; if there are none, the reservation is refused.
  */
 import type { Link } from '@kv/wire';
-import { victimsFor } from './budget/eviction.js';
-import { Clients } from './budget/ledger.js';
-import type { BudgetHolder, Client, Ledger } from './budget/ledger.js';
+import { victimsFor } from './eviction.js';
+import { Clients } from './ledger.js';
+import type { BudgetHolder, Client, Ledger } from './ledger.js';
 
-export type { BudgetHolder } from './budget/ledger.js';
+export type { BudgetHolder };
 
 export interface MemoryBudgetOptions {
   readonly limitBytes: number;
@@ -397,4 +397,13 @@ export class MemoryBudget {
   protected setTightElsewhere(isTight: boolean): void {
     this.#books.setTightElsewhere(isTight);
   }
+}
+
+/** Opens an account for memory that cannot be shed, such as a table or proposals. It causes backpressure for the other accounts. */
+export function openPinned(
+  budget: MemoryBudget,
+  what: string,
+  client = 'all clients',
+): BudgetAccount {
+  return budget.open({ client, what, isPinned: true, shed: () => undefined });
 }

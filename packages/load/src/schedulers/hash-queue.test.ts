@@ -2,22 +2,27 @@
  * Goal: hosts and connections are served round-robin, and a full queue rejects a login of the connection that has the
  * most requests waiting.
  */
-import type { HashRequester } from '@kv/member';
 import { expect, it } from 'vitest';
+import type { Peer } from '../identity.js';
 import { HashQueue } from './hash-queue.js';
+
+interface HashRequester {
+  readonly peer: Peer;
+  readonly signal?: AbortSignal;
+}
 
 /**
  * Queues one task for each requester behind a running task. Returns the requesters' addresses in the order in which
  * their tasks ran, and the addresses of those that were refused.
  */
 async function run(requesters: readonly HashRequester[], meanwhile = (): void => undefined) {
-  const queue = new HashQueue(1);
+  const queue = new HashQueue(1, () => new Error('too many'));
   const [ran, refused]: [string[], string[]] = [[], []];
   const running = queue.run(() => Promise.resolve());
   const tasks = requesters.map((requester) => {
     const { address } = requester.peer;
     return queue
-      .run(() => Promise.resolve(ran.push(address)), requester)
+      .run(() => Promise.resolve(ran.push(address)), requester.peer, requester.signal)
       .catch(() => refused.push(address));
   });
   meanwhile();

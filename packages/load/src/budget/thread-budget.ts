@@ -6,8 +6,7 @@
  * reservation at once; if the main thread then has no room, the account is shed.
  */
 import type { MessagePort } from 'node:worker_threads';
-import { MemoryBudget } from '../memory-budget.js';
-import type { BudgetAccount, BudgetHolder } from '../memory-budget.js';
+import { MemoryBudget, type BudgetAccount, type BudgetHolder } from './memory-budget.js';
 
 type HolderName = Pick<BudgetHolder, 'client' | 'what'>;
 

@@ -1,9 +1,7 @@
-/**
- * The scheduler's queues of waiting work. They are grouped by the client's identity (user, certificate name or host),
- * then by connection, then by kind of work.
- */
-import type { BudgetAccount, MemoryBudget, Peer } from '@kv/rpc';
-import { Share } from './fair-queue.js';
+/** Queues waiting work by the client's identity, then by connection, then by kind of work. `share.ts` decides which queue goes next. */
+import type { BudgetAccount, MemoryBudget } from '../budget/memory-budget.js';
+import { connectionOf, type Peer } from '../identity.js';
+import { Share } from './share.js';
 
 /**
  * The kinds of work. Each connection has a queue for each kind, so that a small write does not wait behind the large
@@ -16,6 +14,11 @@ import { Share } from './fair-queue.js';
  * - `step`: one step of a long request.
  */
 export type WorkKind = 'urgent' | 'write' | 'costly' | 'short' | 'step';
+
+/** The number of queued work items of each kind. The queues keep it up to date. */
+export type Counts = Record<WorkKind, number>;
+
+export const noCounts = (): Counts => ({ urgent: 0, write: 0, costly: 0, short: 0, step: 0 });
 
 export interface Work {
   /** The memory, in bytes, that this work holds while it waits in a queue. */
@@ -37,15 +40,15 @@ export interface Entry {
 /** The work of one kind from one connection, in the order of its arrival. */
 export class WorkQueue extends Share {
   readonly kind: WorkKind;
-  readonly #connection: Connection;
-  readonly #waiting: Record<WorkKind, number>;
+  readonly connection: Connection;
+  readonly #waiting: Counts;
   #first: Entry | undefined;
   #last: Entry | undefined;
 
-  constructor(connection: Connection, kind: WorkKind, waiting: Record<WorkKind, number>) {
+  constructor(connection: Connection, kind: WorkKind, waiting: Counts) {
     super(connection);
     this.kind = kind;
-    this.#connection = connection;
+    this.connection = connection;
     this.#waiting = waiting;
   }
 
@@ -69,7 +72,7 @@ export class WorkQueue extends Share {
     else previous.next = entry;
     this.#last = entry;
     this.#waiting[this.kind] += 1;
-    this.#connection.count(work.bytes);
+    this.connection.count(1, work.bytes);
   }
 
   take(): Work | undefined {
@@ -93,7 +96,7 @@ export class WorkQueue extends Share {
     entry.previous = undefined;
     entry.next = undefined;
     this.#waiting[this.kind] -= 1;
-    this.#connection.count(-entry.work.bytes);
+    this.connection.count(-1, -entry.work.bytes);
   }
 
   /** Refuses the work that was queued at or before this time. Work that cannot be refused stays, in its order. */
@@ -119,22 +122,24 @@ const UNCOUNTED_BYTES_MAX = 1024;
 
 class Connection extends Share {
   readonly queues: Partial<Record<WorkKind, WorkQueue>> = {};
-  readonly #budget: MemoryBudget;
-  readonly #address: string;
+  readonly identity: Identity;
+  readonly peer: Peer;
+  /** The number of queued work items. */
+  size = 0;
+  readonly #budget: MemoryBudget | undefined;
   #account: BudgetAccount | undefined;
   #bytes = 0;
 
-  constructor(identity: Share, budget: MemoryBudget, address: string) {
+  constructor(identity: Identity, peer: Peer, budget: MemoryBudget | undefined) {
     super(identity);
+    this.identity = identity;
+    this.peer = peer;
     this.#budget = budget;
-    this.#address = address;
   }
 
-  get isIdle(): boolean {
-    return !this.isBusy && Object.values(this.queues).every((queue) => queue.isEmpty);
-  }
-
-  count(bytes: number): void {
+  count(items: number, bytes: number): void {
+    this.size += items;
+    this.identity.size += items;
     if (bytes === 0) return;
     this.#bytes += bytes;
     if (this.#bytes === 0) {
@@ -143,34 +148,47 @@ class Connection extends Share {
       return;
     }
     if (this.#account === undefined && this.#bytes <= UNCOUNTED_BYTES_MAX) return;
-    this.#account ??= this.#budget.open({
-      client: this.#address,
+    this.#account ??= this.#budget?.open({
+      client: this.peer.address,
       what: 'requests that wait for their turn',
       shed: () => {
         for (const queue of Object.values(this.queues)) queue.refuseUntil(Infinity);
       },
     });
-    this.#account.hold(this.#bytes);
-    if (bytes < 0) this.#account.progress();
+    this.#account?.hold(this.#bytes);
+    if (bytes < 0) this.#account?.progress();
   }
 }
 
 class Identity extends Share {
-  readonly connections = new Map<string | Peer, Connection>();
+  readonly connections: Map<string | Peer, Connection> = new Map();
+  readonly name: string;
+  size = 0;
+
+  constructor(root: Share, name: string) {
+    super(root);
+    this.name = name;
+  }
 }
 
-export class ClientQueues {
+export class FairQueue {
   readonly #root = new Share();
-  readonly #budget: MemoryBudget;
-  readonly #waiting: Record<WorkKind, number>;
+  readonly #waiting: Counts;
+  readonly #identityOf: (peer: Peer, user: string | undefined) => string;
+  readonly #budget: MemoryBudget | undefined;
   readonly #identities = new Map<string, Identity>();
   /** Caches the most recently looked-up connection, because a busy client sends many requests in a row. */
   #latest: { peer: Peer; user: string | undefined; connection: Connection } | undefined;
 
-  /** `waiting` holds the number of queued work items of each kind. The queues keep those counts up to date. */
-  constructor(budget: MemoryBudget, waiting: Record<WorkKind, number>) {
-    this.#budget = budget;
+  /** Without a budget, the memory of queued work is not counted. */
+  constructor(
+    waiting: Counts,
+    identityOf: (peer: Peer, user: string | undefined) => string,
+    budget?: MemoryBudget,
+  ) {
     this.#waiting = waiting;
+    this.#identityOf = identityOf;
+    this.#budget = budget;
   }
 
   get isBusy(): boolean {
@@ -193,34 +211,52 @@ export class ClientQueues {
     return share instanceof WorkQueue ? share : undefined;
   }
 
+  /** Returns a queue of the connection with the most work, within the identity with the most. Of equal ones it takes the newest. */
+  busiest(kind: WorkKind): WorkQueue | undefined {
+    return largest(largest(this.#identities)?.connections)?.queues[kind];
+  }
+
   /** Forgets the clients that have no queued work, including how much main-thread time they have used. */
   forgetIdle(): void {
-    this.#latest = undefined;
-    for (const [name, { connections }] of this.#identities) {
-      for (const [key, connection] of connections) if (connection.isIdle) connections.delete(key);
-      if (connections.size === 0) this.#identities.delete(name);
+    for (const { connections } of this.#identities.values()) {
+      for (const connection of connections.values()) {
+        if (!connection.isBusy && connection.size === 0) this.#forget(connection);
+      }
     }
   }
 
+  /** Forgets the queue's connection at once if it has no work. This is only fair if no work is charged any time. */
+  forgetIfEmpty(queue: WorkQueue): void {
+    if (queue.connection.size > 0) return;
+    queue.sleep();
+    this.#forget(queue.connection);
+  }
+
+  #forget({ identity, peer }: Connection): void {
+    this.#latest = undefined;
+    identity.connections.delete(connectionOf(peer));
+    if (identity.connections.size === 0) this.#identities.delete(identity.name);
+  }
+
   #connectionOf(peer: Peer, user: string | undefined): Connection {
-    const portAt = peer.address.lastIndexOf(':');
-    const name = identityName(user, peer, portAt);
+    const name = this.#identityOf(peer, user);
     let identity = this.#identities.get(name);
-    if (identity === undefined) this.#identities.set(name, (identity = new Identity(this.#root)));
-    // Identify a connection by its address, because the JSON gateway creates a new `Peer` object for each request.
-    // Clients of a Unix socket have no such address, so their `Peer` object is the key.
-    const key = portAt < 0 ? peer : peer.address;
+    if (identity === undefined)
+      this.#identities.set(name, (identity = new Identity(this.#root, name)));
+    const key = connectionOf(peer);
     let connection = identity.connections.get(key);
     if (connection === undefined) {
-      connection = new Connection(identity, this.#budget, peer.address);
+      connection = new Connection(identity, peer, this.#budget);
       identity.connections.set(key, connection);
     }
     return connection;
   }
 }
 
-function identityName(user: string | undefined, peer: Peer, portAt: number): string {
-  if (user !== undefined) return `user ${user}`;
-  if (peer.commonName !== undefined) return `certificate ${peer.commonName}`;
-  return `address ${portAt < 0 ? peer.address : peer.address.slice(0, portAt)}`;
+function largest<T extends { readonly size: number }>(
+  all: Map<unknown, T> | undefined,
+): T | undefined {
+  let found: T | undefined;
+  for (const each of all?.values() ?? []) if (each.size >= (found?.size ?? 0)) found = each;
+  return found;
 }

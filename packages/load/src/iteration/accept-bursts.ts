@@ -1,13 +1,15 @@
 /**
- * Lets a burst of new connections go ahead of queued work.
+ * Lets a burst of new connections go ahead of other work.
  *
  * libuv accepts one connection per event-loop iteration. On a saturated member that is a few dozen connections a second, so a client that
- * opens thousands keeps all others in the kernel's queue for many seconds. Therefore queued work waits for as long as each iteration
- * accepts a connection, up to a limit. Those iterations are short, and accept many connections. Raft and timers do not wait.
+ * opens thousands keeps all others in the kernel's queue for many seconds. While each iteration accepts a connection, iterations are therefore
+ * kept short: queued work waits (`AcceptBursts`), and so do the new connections (`Arrivals`). Raft and timers do not wait.
  */
 
 /** The longest time that work waits for one burst. After that, all waiting work runs once before the next burst begins. */
 export const ACCEPT_BURST_MS = 10;
+/** The longest time that a new connection is held back while further ones keep arriving. */
+const DELAY_MS_MAX = 100;
 
 export class AcceptBursts {
   readonly #now: () => number;
@@ -61,3 +63,39 @@ export const acceptBursts: AcceptBursts = new AcceptBursts(
   () => performance.now(),
   (callback) => setImmediate(callback),
 );
+
+/** Holds the new connections of one listener until no more arrive, and then starts them in batches. */
+export class Arrivals<T> {
+  readonly #begin: (arrived: T) => void;
+  readonly #batchMax: number;
+  #waiting: T[] = [];
+  /** The time at which the first of the waiting connections arrived. */
+  #sinceMs = 0;
+  /** The number of connections that were waiting in the previous event-loop iteration. */
+  #previousCount = 0;
+  readonly #onIteration = (): void => {
+    const { length } = this.#waiting;
+    const isBurstOver = length === this.#previousCount;
+    if (isBurstOver || performance.now() - this.#sinceMs >= DELAY_MS_MAX) {
+      for (const arrived of this.#waiting.splice(0, this.#batchMax)) this.#begin(arrived);
+    }
+    this.#previousCount = this.#waiting.length;
+    if (this.#previousCount > 0) setImmediate(this.#onIteration);
+  };
+
+  /**
+   * `begin` starts serving a connection. That takes time too, so it is called for at most `batchMax` connections per
+   * event-loop iteration.
+   */
+  constructor(batchMax: number, begin: (arrived: T) => void) {
+    this.#batchMax = batchMax;
+    this.#begin = begin;
+  }
+
+  add(arrived: T): void {
+    this.#waiting.push(arrived);
+    if (this.#waiting.length > 1) return;
+    this.#sinceMs = performance.now();
+    setImmediate(this.#onIteration);
+  }
+}

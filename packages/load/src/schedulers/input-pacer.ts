@@ -6,9 +6,8 @@
  * Connections that send little wait only for a burst of new connections, which lasts a few milliseconds: hundreds of them
  * could otherwise make each iteration so long that the burst is never accepted.
  */
-import { acceptBursts } from './accept-bursts.js';
-
-const SLICE_MS = 4;
+import { acceptBursts } from '../iteration/accept-bursts.js';
+import { INPUT_SLICE_MS, NextSlice } from '../iteration/slices.js';
 
 /** A connection sends little while it stays within this burst and this rate. */
 const BURST_BYTES: number = 8 * 1024;
@@ -73,50 +72,40 @@ export class PacedInput {
 /** Shared by the connections of a transport. */
 export class InputPacer {
   readonly now: () => number;
-  readonly #soon: (callback: () => void) => void;
+  readonly #next: NextSlice;
   readonly #waiting = new Set<PacedInput>();
   #usedMs = 0;
-  #isSliceDue = false;
 
   constructor(
     now: () => number = () => performance.now(),
     soon: (callback: () => void) => void = setImmediate,
   ) {
     this.now = now;
-    this.#soon = soon;
+    this.#next = new NextSlice({ soon }, this.#slice);
   }
 
   get hasTime(): boolean {
-    return this.#usedMs < SLICE_MS && this.#waiting.size === 0;
+    return this.#usedMs < INPUT_SLICE_MS && this.#waiting.size === 0;
   }
 
   spend(tookMs: number): void {
     this.#usedMs += tookMs;
     // The sum is reset early, so that light traffic does not reach the end of a slice over many iterations.
-    if (2 * this.#usedMs >= SLICE_MS) this.#sliceSoon();
+    if (2 * this.#usedMs >= INPUT_SLICE_MS) this.#next.request();
   }
 
   wait(input: PacedInput): void {
     this.#waiting.add(input);
-    this.#sliceSoon();
-  }
-
-  #sliceSoon(): void {
-    if (this.#isSliceDue) return;
-    this.#isSliceDue = true;
-    this.#soon(() => {
-      acceptBursts.after(this.#slice);
-    });
+    this.#next.request();
   }
 
   readonly #slice = (): void => {
     this.#usedMs = 0;
     for (const input of this.#waiting) {
-      if (this.#usedMs >= SLICE_MS) break;
+      if (this.#usedMs >= INPUT_SLICE_MS) break;
       this.#waiting.delete(input);
       input.flush();
     }
-    this.#isSliceDue = false;
-    if (this.#waiting.size > 0 || 2 * this.#usedMs >= SLICE_MS) this.#sliceSoon();
+    this.#next.end(this.#waiting.size > 0 || 2 * this.#usedMs >= INPUT_SLICE_MS);
   };
 }

@@ -7,17 +7,9 @@
  * small and of one kind, and come from connections that send about equally many. It is short as soon as anything else is
  * seen.
  */
-import type { Peer } from '@kv/rpc';
-import type { WorkKind } from './client-queues.js';
-
-/**
- * The normal time slice. In one event-loop iteration, requests that run on arrival may take this long, and so may
- * queued work.
- */
-export const SLICE_MS = 4;
-
-/** The longer time slice that replaces `SLICE_MS` during a bulk load. */
-export const BULK_SLICE_MS = 16;
+import type { Peer } from '../identity.js';
+import { BULK_SLICE_MS, SLICE_MS } from '../iteration/slices.js';
+import type { WorkKind } from '../queue/fair-queue.js';
 
 /**
  * The longest time for which slices stay short after a light client was seen, so that its next request is served quickly too. The time

@@ -1,12 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { WorkKind } from './client-queues.js';
-import {
-  BULK_SLICE_MS,
-  COMPARISON_PERIOD_MS,
-  SLICE_MS,
-  SliceLength,
-  STAY_SHORT_MS,
-} from './slice-length.js';
+import { BULK_SLICE_MS, SLICE_MS } from '../iteration/slices.js';
+import type { WorkKind } from '../queue/fair-queue.js';
+import { COMPARISON_PERIOD_MS, SliceLength, STAY_SHORT_MS } from './slice-length.js';
 
 const peer = (port: number) => ({ address: `10.0.0.1:${port}` });
 

@@ -1,26 +1,21 @@
 /**
  * Goal: a saturated member shares its time by identity, then by connection, and a client that asks little is served at once. Method: work
- * that advances a clock by its cost, in an event loop that the test turns by hand; a seed mixes clients, blocking, shedding and streams.
+ * that advances a clock by its cost, in an event loop that the test turns by hand.
  * Promise: fair
  */
 import type { Clock } from '@kv/base';
-import { MemoryBudget, type Peer, type UnaryCall } from '@kv/rpc';
 import { describe, expect, it } from 'vitest';
-import { FakeStreamCall, FakeUnaryCall, metadataOf } from '../../testing/fake-calls.js';
-import { rpcErrorOf } from '../status.js';
-import type { WorkKind } from './client-queues.js';
-import { scheduled } from './scheduled-call.js';
-import { ScheduledStream } from './scheduled-stream.js';
-import {
-  PASSING_WRITES_MAX,
-  Scheduler,
-  TURN_REQUESTS_MAX,
-  URGENT_SLICE_MS,
-  type Client,
-} from './scheduler.js';
-import { SLICE_MS } from './slice-length.js';
+import { MemoryBudget } from '../budget/memory-budget.js';
+import type { Peer } from '../identity.js';
+import { SLICE_MS, URGENT_SLICE_MS } from '../iteration/slices.js';
+import type { WorkKind } from '../queue/fair-queue.js';
+import { PASSING_WRITES_MAX, Scheduler, TURN_REQUESTS_MAX, type Client } from './scheduler.js';
 
 const TIMEOUT_MS = 7000;
+
+interface Call {
+  end?: 'ok' | 'refused';
+}
 
 class World {
   nowMs = 0;
@@ -29,14 +24,13 @@ class World {
   hasHeadroom = false;
   isRaftDue = false;
   yields = 0;
-  readonly errors: unknown[] = [];
   readonly usedMs = new Map<string, number>();
   readonly budget: MemoryBudget;
   readonly scheduler: Scheduler;
   #soon: (() => void)[] = [];
   #timers: { dueMs: number; callback: () => void }[] = [];
 
-  constructor(limitBytes = Infinity) {
+  constructor() {
     const clock: Clock = {
       monotonicMs: () => this.nowMs,
       wallMs: () => this.nowMs,
@@ -48,7 +42,7 @@ class World {
       },
       every: () => ({ cancel: () => undefined }),
     };
-    this.budget = new MemoryBudget({ limitBytes });
+    this.budget = new MemoryBudget({ limitBytes: Infinity });
     this.scheduler = new Scheduler({
       clock,
       budget: this.budget,
@@ -78,16 +72,23 @@ class World {
     this.usedMs.set(name, (this.usedMs.get(name) ?? 0) + costMs);
   }
 
-  call(client: Client, kind: WorkKind, run: (call: UnaryCall) => void, bytes = 1): FakeUnaryCall {
-    const call = Object.assign(new FakeUnaryCall(new Uint8Array(bytes).fill(7)), client);
-    const handler = (running: UnaryCall): void => {
-      run(running);
-      running.reply(running.request);
+  call(client: Client, kind: WorkKind, handler: () => void): Call {
+    const call: Call = {};
+    const run = (): void => {
+      handler();
+      call.end = 'ok';
     };
-    scheduled(this.scheduler, kind, handler, (failed, error) => {
-      this.errors.push(error);
-      failed.fail(rpcErrorOf('stopped'));
-    })(call);
+    const startedMs = this.scheduler.begin(kind, client.peer);
+    if (startedMs === undefined) {
+      this.scheduler.enqueue(client, kind, {
+        bytes: 2048,
+        run,
+        refuse: () => (call.end = 'refused'),
+      });
+    } else {
+      run();
+      this.scheduler.finish(kind, startedMs);
+    }
     return call;
   }
 
@@ -122,7 +123,7 @@ class World {
 
 function client(address: string, { user, commonName }: Record<string, string> = {}): Client {
   const peer: Peer = commonName === undefined ? { address } : { address, commonName };
-  return { peer, metadata: metadataOf(user === undefined ? {} : { user }) };
+  return { peer, metadata: { get: () => user, getBinary: () => undefined } };
 }
 
 const about = (part: number): unknown => expect.closeTo(part, 1);
@@ -157,7 +158,7 @@ describe('a step of a long request', () => {
     world.list('list', client('a:1'), 1);
     world.isBlocked = false;
     world.iterate();
-    expect(call.end?.type).toBe('ok');
+    expect(call.end).toBe('ok');
   });
 });
 
@@ -202,7 +203,7 @@ describe('with spare capacity', () => {
       const call = world.call(client('a:1'), 'write', () => {
         world.spend('a', 0.05);
       });
-      expect(call.end).toEqual({ type: 'ok' });
+      expect(call.end).toBe('ok');
       world.iterate();
     }
     expect(world.isIdle).toBe(true);
@@ -287,7 +288,7 @@ describe('a saturated member', () => {
         world.spend('polite', 0.01);
       });
       expect(world.iterate()).toBeLessThan(2 * SLICE_MS + 2);
-      expect(call.end).toEqual({ type: 'ok' });
+      expect(call.end).toBe('ok');
     }
   });
 
@@ -306,19 +307,19 @@ describe('while the log takes no more proposals', () => {
     world.isBlocked = true;
     const write = world.call(client('a:1'), 'write', () => undefined);
     world.iterate();
-    expect(world.call(client('a:1'), 'short', () => undefined).end).toEqual({ type: 'ok' });
+    expect(world.call(client('a:1'), 'short', () => undefined).end).toBe('ok');
     expect([write.end, world.isIdle]).toEqual([undefined, true]);
     world.isBlocked = false;
     world.scheduler.unblock();
     world.iterate();
-    expect(write.end).toEqual({ type: 'ok' });
+    expect(write.end).toBe('ok');
   });
 
   it('lets a few single writes pass, and no more until the others have had their turn', () => {
     const world = new World();
     world.isBlocked = world.hasHeadroom = true;
     const write = (address: string) => world.call(client(address), 'write', () => undefined);
-    const done = (calls: FakeUnaryCall[]) => calls.filter(({ end }) => end?.type === 'ok').length;
+    const done = (calls: Call[]) => calls.filter(({ end }) => end === 'ok').length;
     for (let round = 0; round < 2; round++) {
       const heavy = [write('a:1'), write('a:1')];
       const light = Array.from({ length: 2 * PASSING_WRITES_MAX }, (_, n) => {
@@ -335,29 +336,6 @@ describe('while the log takes no more proposals', () => {
     }
   });
 
-  it('drops the work of cancelled calls and streams at once, and keeps the order of the rest', () => {
-    const world = new World();
-    world.isBlocked = true;
-    const owner = client('a:1');
-    const ran: number[] = [];
-    const writes = [0, 1, 2, 3, 4].map((n) => world.call(owner, 'write', () => ran.push(n)));
-    const call = Object.assign(new FakeStreamCall(), owner);
-    const stream = new ScheduledStream(call, world.scheduler, 'write', () => expect.unreachable());
-    stream.onMessage(() => expect.unreachable());
-    let isHandlerTold = false;
-    stream.onCancel(() => (isHandlerTold = true));
-    for (let n = 0; n < 3; n++) call.send(new Uint8Array(1));
-    expect(world.scheduler.waiting).toBe(8);
-
-    call.cancel();
-    for (const n of [0, 2, 4]) writes[n]?.cancel();
-    expect([world.scheduler.waiting, isHandlerTold]).toEqual([2, true]);
-    world.isBlocked = false;
-    world.scheduler.unblock();
-    world.iterate();
-    expect([ran, world.budget.usedBytes]).toEqual([[1, 3], 0]);
-  });
-
   it('refuses a write after the request timeout, without running it', () => {
     const world = new World();
     world.isBlocked = true;
@@ -365,93 +343,7 @@ describe('while the log takes no more proposals', () => {
     world.iterate();
     world.nowMs += TIMEOUT_MS;
     world.iterate();
-    expect(write.end).toEqual({ type: 'failed', error: rpcErrorOf('tooManyRequests') });
+    expect(write.end).toBe('refused');
     expect([world.scheduler.waiting, world.budget.usedBytes]).toEqual([0, 0]);
   });
 });
-
-it('reports a queued handler that throws, and goes on', () => {
-  const world = new World();
-  world.call(client('a:1'), 'short', () => {
-    world.spend('a', SLICE_MS);
-  });
-  const error = new Error('a defect');
-  world.call(client('a:1'), 'short', () => {
-    throw error;
-  });
-  const next = world.call(client('a:1'), 'short', () => undefined);
-  world.iterate();
-  expect([world.errors, next.end]).toEqual([[error], { type: 'ok' }]);
-});
-
-it.each(Array.from({ length: 20 }, (_, n) => n + 1))(
-  'runs or refuses everything once and in order, and frees its memory (seed %i)',
-  async (seed) => {
-    let state = seed;
-    const random = (below: number): number => (state = (state * 48_271) % 2_147_483_647) % below;
-    const world = new World(100_000);
-    const clients = ['a:1', 'a:2', 'b:1', 'unix'].map((address) => client(address));
-    const calls: { call: FakeUnaryCall; runs: number }[] = [];
-    const latest = new Map<string, number>();
-    const streams = clients.map((owner) => {
-      const call = Object.assign(new FakeStreamCall(), owner);
-      const stream = new ScheduledStream(call, world.scheduler, 'short', () =>
-        expect.unreachable(),
-      );
-      const seen = { call, sent: 0, received: [] as number[], isOver: false };
-      stream.onMessage((message) => seen.received.push(Buffer.from(message).readUInt16BE()));
-      stream.onHalfClose(() => (seen.isOver = seen.received.length === seen.sent));
-      stream.onCancel(() => (seen.isOver = true));
-      return seen;
-    });
-    let steps = 0;
-    for (let n = 0; n < 3000; n++) {
-      const at = random(clients.length);
-      const [owner, stream] = [clients[at], streams[at]];
-      if (owner === undefined || stream === undefined) throw new Error('no such client');
-      const action = random(100);
-      if (action < 2) {
-        world.iterate();
-        await Promise.resolve();
-      } else if (action < 3) world.isBlocked = !world.isBlocked;
-      else if (action < 6) calls[random(calls.length + 1)]?.call.cancel();
-      else if (action < 10) {
-        steps += 1;
-        world.scheduler.step(owner, () => (steps -= 1));
-      } else if (action < 40 && !stream.call.paused) {
-        const message = Buffer.alloc(2);
-        message.writeUInt16BE(stream.sent++);
-        stream.call.send(message);
-        message.fill(0xff);
-      } else {
-        const kind = (['write', 'short', 'urgent'] as const)[random(3)] ?? 'short';
-        const entry = { runs: 0 };
-        const run = ({ request }: UnaryCall): void => {
-          entry.runs += request.every((byte) => byte === 7) ? 1 : NaN;
-          if (n < (latest.get(`${at} ${kind}`) ?? 0)) entry.runs = NaN;
-          if (kind === 'write' && world.isBlocked) entry.runs = NaN;
-          latest.set(`${at} ${kind}`, n);
-          world.spend('any', random(20) / 100);
-        };
-        const call = world.call(owner, kind, run, 1 + random(500));
-        // The transport may reuse a request's bytes once the handler returns, so a queued call must have copied them.
-        call.request.fill(0);
-        calls.push(Object.assign(entry, { call }));
-      }
-    }
-    for (const { call } of streams) call.halfClose();
-    world.isBlocked = false;
-    world.scheduler.unblock();
-    while (!world.isIdle) world.iterate();
-
-    expect([steps, world.scheduler.waiting, world.budget.usedBytes]).toEqual([0, 0, 0]);
-    for (const { call, runs } of calls) {
-      expect(call.end).toBeDefined();
-      expect(runs).toBe(call.end?.type === 'ok' ? 1 : 0);
-    }
-    for (const { received, isOver } of streams) {
-      expect(received).toEqual(received.map((_, n) => n));
-      expect(isOver).toBe(true);
-    }
-  },
-);

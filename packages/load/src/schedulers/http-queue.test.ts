@@ -4,20 +4,20 @@
  */
 import { setImmediate as iteration } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { DIRECT_STEPS_MAX, SHARE_MS, WorkQueue } from './work-queue.js';
-import type { Share } from './work-queue.js';
+import { HTTP_SLICE_MS } from '../iteration/slices.js';
+import { DIRECT_STEPS_MAX, HttpQueue, type HttpWorkKind } from './http-queue.js';
 
 function setUp() {
   const clock = { nowMs: 0 };
-  const queue = new WorkQueue(() => clock.nowMs);
+  const queue = new HttpQueue(() => clock.nowMs);
   const done: string[] = [];
   /** Runs a step of one millisecond. Its work happens several microtasks after the queue has scheduled it. */
   const step = async (
-    share: Share,
+    kind: HttpWorkKind,
     remoteAddress: string,
     signal = new AbortController().signal,
   ) => {
-    await queue.turn(share, { remoteAddress, signal });
+    await queue.turn(kind, { remoteAddress, signal });
     for (let n = 0; n < 5; n += 1) await Promise.resolve();
     clock.nowMs += 1;
     done.push(remoteAddress);
@@ -30,9 +30,9 @@ it('a flood gets its share of each iteration, and a health check does not wait b
   const flood = Array.from({ length: 100 }, (_, n) => step('diagnostics', `flood:${String(n)}`));
   await iteration();
   await iteration();
-  expect(done).toHaveLength(2 * SHARE_MS);
+  expect(done).toHaveLength(2 * HTTP_SLICE_MS);
   await step('health', 'probe:1');
-  expect(done.indexOf('probe:1')).toBeLessThanOrEqual(3 * SHARE_MS);
+  expect(done.indexOf('probe:1')).toBeLessThanOrEqual(3 * HTTP_SLICE_MS);
   await Promise.all(flood);
 });
 
@@ -61,7 +61,7 @@ it('small steps run at once until their number or their time is used up', async 
   expect(count).toBe(DIRECT_STEPS_MAX);
   await iteration();
   expect([queue.mayRunNow('requests'), queue.mayRunNow('bulk')]).toEqual([true, false]);
-  clock.nowMs += SHARE_MS;
+  clock.nowMs += HTTP_SLICE_MS;
   expect(queue.mayRunNow('requests')).toBe(false);
 });
 
@@ -69,7 +69,7 @@ it('a client that leaves gives up its position', async () => {
   const { done, step } = setUp();
   const gone = new AbortController();
   const [left, stayed] = [step('bulk', 'a:1', gone.signal), step('bulk', 'a:1')];
-  gone.abort();
+  gone.abort(new Error('the client is gone'));
   await expect(left).rejects.toThrow('gone');
   await stayed;
   expect(done).toEqual(['a:1']);

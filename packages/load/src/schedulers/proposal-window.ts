@@ -3,9 +3,7 @@
  * budget. The Raft log is first come, first served, and a proposal cannot be taken back. So writes beyond the limit
  * wait in the scheduler, which can still reorder and refuse them.
  */
-import type { BudgetAccount, MemoryBudget } from '@kv/rpc';
-import type { Proposer } from '../../replication/proposer.js';
-import type { Pending } from '../../requests/pending.js';
+import { openPinned, type BudgetAccount, type MemoryBudget } from '../budget/memory-budget.js';
 import type { WriteKind } from './scheduler.js';
 import type { WindowSize } from './window-size.js';
 
@@ -27,36 +25,30 @@ const PROPOSAL_BYTES = 512;
 const COUNTED_STEP_BYTES: number = 256 * 1024;
 
 /**
- * The limit on the estimated total time to apply the pending costly writes (see `costly-writes.ts`). Every later write
+ * The limit on the estimated total time to apply the pending costly writes (see `costly-writes.ts` of `@kv/member`). Every later write
  * and linearizable read waits for them.
  */
 export const WINDOW_APPLY_MS = 100;
 
+/** The number of the member's proposals without an outcome, and the size of their log entries. */
+type Pending = Readonly<Record<'size' | 'bytes', number>>;
+type Proposer = Readonly<Record<'isBacklogged', boolean>>;
+
 export class ProposalWindow {
   /** The estimated time to apply the costly writes that have no outcome yet. `CostlyWrites` updates it. */
   applyMs = 0;
-  readonly #pending: Pick<Pending, 'size' | 'bytes'>;
-  readonly #proposer: Pick<Proposer, 'isBacklogged'>;
+  readonly #pending: Pending;
+  readonly #proposer: Proposer;
   readonly #size: WindowSize;
   readonly #bytesMax: number;
   readonly #account: BudgetAccount;
   #countedBytes = 0;
 
-  constructor(
-    pending: Pick<Pending, 'size' | 'bytes'>,
-    proposer: Pick<Proposer, 'isBacklogged'>,
-    budget: MemoryBudget,
-    size: WindowSize,
-  ) {
+  constructor(pending: Pending, proposer: Proposer, budget: MemoryBudget, size: WindowSize) {
     this.#size = size;
     this.#pending = pending;
     this.#proposer = proposer;
-    this.#account = budget.open({
-      client: 'all clients',
-      what: 'proposals',
-      isPinned: true,
-      shed: () => undefined,
-    });
+    this.#account = openPinned(budget, 'proposals');
     this.#bytesMax = Math.min(WINDOW_BYTES_MAX, BUDGET_PART * budget.limitBytes);
   }
 

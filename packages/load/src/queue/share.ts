@@ -40,6 +40,20 @@ export class Share {
     parent.wake();
   }
 
+  /** Declares that this leaf has no work any more. Its ancestors keep their positions if they have other work. */
+  sleep(): void {
+    const parent = this.#parent;
+    if (!this.#isBusy || parent === undefined) return;
+    this.#isBusy = false;
+    // Each share above this one moves down a level, which leaves the gap at the top of the heap.
+    const heap = parent.#busy;
+    for (let at = heap.indexOf(this); at > 0; at = (at - 1) >> 1) {
+      heap[at] = heap[(at - 1) >> 1] ?? this;
+    }
+    parent.#replaceFirst(undefined);
+    if (heap.length === 0) parent.sleep();
+  }
+
   /**
    * Returns the leaf to serve next, or this share if none below it has work. Call `served` on that leaf before calling
    * `next` again.

@@ -1,0 +1,13 @@
+export type { Metadata, Peer } from './identity.js';
+export { MemoryBudget, openPinned } from './budget/memory-budget.js';
+export type { BudgetAccount, BudgetHolder, MemoryBudgetOptions } from './budget/memory-budget.js';
+export { ThreadBudget, mirrorBudget } from './budget/thread-budget.js';
+export type { Entry, Work, WorkKind, WorkQueue } from './queue/fair-queue.js';
+export { Arrivals, acceptBursts } from './iteration/accept-bursts.js';
+export { HTTP_SLICE_MS, SLICE_MS } from './iteration/slices.js';
+export { HashQueue } from './schedulers/hash-queue.js';
+export { httpWork, type HttpWorkKind } from './schedulers/http-queue.js';
+export { InputPacer, PacedInput } from './schedulers/input-pacer.js';
+export { ProposalWindow } from './schedulers/proposal-window.js';
+export { Scheduler, type Client } from './schedulers/scheduler.js';
+export { WindowSize } from './schedulers/window-size.js';
