@@ -51,7 +51,11 @@ export function configOf({ pages, html, base }) {
       ],
       sidebar: { '/api/': apiSidebar(pages), '/': manualSidebar(pages) },
       outline: [2, 3],
-      search: { provider: 'local', options: { detailedView: true } },
+      search: {
+        provider: 'local',
+        // A search for an error message should find only the sections that have all its words.
+        options: { detailedView: true, miniSearch: { searchOptions: { combineWith: 'AND' } } },
+      },
     },
   };
 }

@@ -5,7 +5,7 @@ import { writeManual } from '../scripts/package/manual.mjs';
 import { siteOptions } from '../scripts/package/options.mjs';
 import { filesOf, isPage } from '../scripts/package/pages.mjs';
 import { run } from '../scripts/package/run.mjs';
-import { nodeBin, pnpmScript, toolchainEnv } from '../scripts/toolchain.mjs';
+import { nodeBin, pnpmScript, root, toolchainEnv } from '../scripts/toolchain.mjs';
 import { brokenLinks } from './links.mjs';
 
 const site = import.meta.dirname;
@@ -40,8 +40,11 @@ async function main() {
     join(pages, '.vitepress', 'config.mjs'),
     `import { configOf } from '../../../config.mjs';\nexport default configOf(${JSON.stringify({ pages, html, base })});\n`,
   );
+  cpSync(join(site, 'theme'), join(pages, '.vitepress', 'theme'), { recursive: true });
   // Without this, VitePress would take a link to such a file for a link to a page.
   process.env.VITE_EXTRA_EXTENSIONS = 'proto,service';
+  // VitePress looks for Vue in the working directory, and would otherwise link it into another node_modules.
+  process.chdir(site);
   await build(pages);
   for (const path of paths.filter((each) => !isPage(each)))
     cpSync(join(pages, path), join(html, path));
@@ -49,7 +52,7 @@ async function main() {
   const broken = brokenLinks(html, base);
   if (broken.length > 0) throw new Error(`These links lead nowhere:\n${broken.join('\n')}`);
   const count = filesOf(html).filter((path) => path.endsWith('.html')).length;
-  process.stdout.write(`${relative(process.cwd(), html)}  ${count} pages\n`);
+  process.stdout.write(`${relative(root, html)}  ${count} pages\n`);
 }
 
 try {

@@ -20,6 +20,9 @@ importers:
       vitepress:
         specifier: 1.6.4
         version: 1.6.4(@algolia/client-search@5.67.0)(@typescript/typescript6@6.0.2)(postcss@8.5.35)(search-insights@2.17.3)
+      vue:
+        specifier: 3.5.48
+        version: 3.5.48(@typescript/typescript6@6.0.2)
 
 packages:
 

@@ -34,7 +34,7 @@ export const TIERS = [
   ['packages/embedded/test/*.test.ts', 'release', 15],
   ['packages/testing/test/lifecycle.test.ts', 'release', 60],
   ['tidy/src/release.test.ts', 'release', 400],
-  ['tidy/src/site.test.ts', 'release', 90],
+  ['tidy/src/site.test.ts', 'release', 60],
 
   // These three show that the real daemon starts, serves, and survives a crash.
   ['apps/etcd/e2e/serving.test.ts', 'quick', 35],
