@@ -36,7 +36,7 @@ export class ConnectionMemory implements BudgetHolder {
   callBytes = 0;
   /** What the socket was given and has not sent, and what it has received and was not yet parsed. */
   socketBytes = 0;
-  /** Read, written or freed since the last progress. */
+  /** The bytes that were read, written or freed since progress was last reported. */
   movedBytes = 0;
   readonly #connection: Connection;
   readonly #budget: MemoryBudget;

@@ -1,9 +1,10 @@
 /**
- * One HTTP/2 connection as a state machine over bytes (RFC 9113): chunks go in by `receive`, output comes out by `sender.output`, time comes
- * in by `tick`. It knows no socket, no clock and nothing of gRPC but that a header block opens a stream.
+ * One HTTP/2 connection as a state machine (RFC 9113). The owner passes bytes to `receive` and time to `tick`, and
+ * writes `sender.output`. It has no socket or clock, and knows nothing of gRPC.
  *
- * Invariants: C1 after `end` nothing is read and every stream has been aborted. C2 every header block is decoded, also those of streams that
- * are refused: the tables of both sides stay equal. (T1 to T3 are the stream table's, S1 and S2 the sender's.)
+ * Invariant C1: after `end`, nothing is read and every stream has been aborted. C2: every header block is decoded, even
+ * that of a refused stream, so that the HPACK tables of both sides stay equal. The stream table has the invariants T1
+ * to T3, and the sender S1 and S2.
  */
 import { MemoryBudget } from '@kv/load';
 import { HpackDecoder, HpackError } from '../hpack/decoder.js';
@@ -45,7 +46,7 @@ export class Connection {
   heldBytes = 0;
   /** Memory of the unary calls that wait in a {@link CallQueue}. */
   queuedCallBytes = 0;
-  /** When the bytes came that are being read, on the caller's clock. */
+  /** When the bytes that are being read arrived, on the caller's clock. */
   nowMs: number;
   readonly #host: ConnectionHost;
   readonly #requests: RequestSink;
@@ -61,7 +62,7 @@ export class Connection {
   readonly #receiveWindow: ReceiveWindow;
   #draining = false;
   #ended = false;
-  /** All that waits to be written is the answer to one ping, or what a connection begins with. */
+  /** Set if the only pending output is the acknowledgement of one ping, or the connection's first frames. */
   #onlyControl: 'pong' | 'greeting' | undefined;
 
   constructor(host: ConnectionHost, requests: RequestSink, options: ConnectionOptions) {
@@ -124,8 +125,9 @@ export class Connection {
   }
 
   /**
-   * Whether the output can wait: it only answers a ping, and an answer of a running call will follow. A greeting waits only for calls
-   * that need nothing more from their client, which may wait for the greeting.
+   * Whether the output can be delayed, because it only acknowledges a ping and the response of a running call will
+   * follow. The first frames are delayed only for calls that need nothing more from the client, which may be waiting
+   * for those frames.
    */
   get patient(): boolean {
     if (this.#onlyControl === undefined || this.sender.output.bytes === 0) return false;
@@ -135,7 +137,10 @@ export class Connection {
     );
   }
 
-  /** Whether the output can wait for a turn: it only ends calls whose answers have left, while others run. */
+  /**
+   * Whether the output can wait for one event-loop iteration, because it only ends calls whose responses have been
+   * sent, while other calls are running.
+   */
   get calm(): boolean {
     return this.sender.output.calm && this.#streams.size > 0;
   }
@@ -188,7 +193,7 @@ export class Connection {
     this.#host.cut?.();
   }
 
-  /** Feeds what the socket read. Never throws: a peer that breaks the protocol ends the connection. */
+  /** Processes bytes from the socket. It never throws; a protocol violation ends the connection. */
   receive(chunk: Buffer, nowMs: number): void {
     if (this.#ended) return;
     this.nowMs = nowMs;
@@ -204,7 +209,7 @@ export class Connection {
     }
   }
 
-  /** Called about once a second: slow peers, silent peers, forgiveness. */
+  /** Called about once a second. It detects slow and silent peers, and replenishes the flood allowances. */
   tick(nowMs: number): void {
     if (this.#ended) return;
     this.#guard.forgive(nowMs);
@@ -219,7 +224,10 @@ export class Connection {
     else if (verdict === 'dead') this.end(undefined);
   }
 
-  /** Resets streams whose answer is complete while their client still sends. Called before output is taken. */
+  /**
+   * Resets the streams whose response is complete while their client is still sending. Call it before taking the
+   * output.
+   */
   beforeFlush(): void {
     for (const stream of this.#streams.takeLingering()) {
       this.sender.number(FrameType.rstStream, stream.id, ErrorCode.noError);
@@ -235,7 +243,7 @@ export class Connection {
     if (this.#streams.size === 0) this.end(undefined);
   }
 
-  /** Ends now: aborts all streams; what is in the output still goes out. Idempotent. */
+  /** Ends the connection and aborts all streams. Pending output is still sent. It is safe to call this again. */
   end(reason: ConnectionError | undefined): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -321,7 +329,7 @@ export class Connection {
 
   #onHeaders(): void {
     const { streamId: id, endStream, selfDependent } = this.#headerBlock;
-    // The block is decoded whatever becomes of it: the tables of both sides must stay equal.
+    // The block is decoded even if it is refused, because the HPACK tables of both sides must stay equal.
     const fields = this.#headerBlock.decode(this.#hpack);
     const known = this.#streams.get(id);
     if (known !== undefined) {
@@ -391,7 +399,7 @@ export class Connection {
       throw new ConnectionError(ErrorCode.protocolError, `DATA on idle stream ${String(id)}`);
     }
     if (!this.#streams.wasForgotten(id)) this.resetForPeer(id, ErrorCode.streamClosed);
-    // What was on its way when we reset the stream is no flood, however much it is.
+    // Data that was in flight when we reset the stream does not count as a flood, however much it is.
     else if (bytes === 0) this.#guard.idleFrame();
   }
 
@@ -425,7 +433,7 @@ export class Connection {
     this.#settingsSeen = true;
     const settings = readSettings(bytes, start, end);
     const isGreeting = this.#onlyControl === 'greeting' && this.sender.output.bytes > 0;
-    // The acknowledgement goes before what the settings let out (§6.5.3: immediately).
+    // The acknowledgement must precede any data that the new settings allow (§6.5.3).
     this.sender.control(FrameType.settings, Flag.ack, 0, noBytes);
     if (isGreeting) this.#onlyControl = 'greeting';
     if (!this.sender.apply(settings, this.#streams.values())) {

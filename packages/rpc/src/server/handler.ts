@@ -1,24 +1,27 @@
 /**
- * What a server implements, free of any transport: a method is a function of a call, a call has bytes and answers by bytes.
+ * The interface that a server implements, independent of the transport. A method is a function of a call, whose request
+ * and response are encoded messages.
  *
- * The contract that every transport keeps (the suite in `./testing` states it):
+ * Every transport keeps this contract, which the suite in `./testing` checks:
  *
- * 1. A handler runs to its first `await` in the turn in which its message was complete. Unary handlers of one connection start in
- *    the order in which their messages were complete. The exception is backpressure: while a connection has too much in transit, its
- *    unary calls wait, and keep their order only within a method.
- * 2. Exactly one of `reply` / `fail` / `end` ends a call. A second one is ignored, and so is any after cancellation: a handler
- *    need not race against the client.
- * 3. There is no signal, on purpose: a call is cancelled by `onCancel`, once, for whatever reason (reset, deadline, closing), and a
- *    unary handler that never looks at it costs nothing.
- * 4. Request bytes are *borrowed* until the handler returns: what is kept longer is copied. Reply bytes are *given*: the
- *    transport owns them from the call on, and the handler does not change them.
- * 5. A handler (or a callback that it set) that throws answers `INTERNAL` and is reported to the transport's owner; it never ends
- *    the process. An asynchronous handler catches its own rejections.
- * 6. A unary handler starts with the first message and does not wait for the client's half-close (what follows is ignored, as
- *    grpc-go does). A stream whose client sends one message starts when that message *and* the half-close have arrived, since
- *    two messages are an error. A stream whose client sends many starts with the headers.
- * 7. `onMessage`, `onHalfClose` and `onDrain` are called in turns of the transport, never from inside `resume` or `write`. After
- *    the call has ended or was cancelled none of them is called.
+ * 1. A handler runs to its first `await` in the event-loop iteration in which its message was complete. The unary
+ *    handlers of one connection start in the order in which their messages were complete. The exception is
+ *    backpressure: while a connection has too much in transit, its unary calls wait, and keep their order only within a
+ *    method.
+ * 2. Exactly one of `reply`, `fail` and `end` ends a call. A second one is ignored, and so is any after cancellation,
+ *    so a handler need not race against the client.
+ * 3. A call has no `AbortSignal`, on purpose. `onCancel` reports a cancellation once, whether by reset, deadline or
+ *    closing, and costs nothing for a unary handler that does not use it.
+ * 4. Request bytes are *borrowed* until the handler returns, so the handler must copy what it keeps. Response bytes are
+ *    *given*: the transport owns them once they are passed, and the handler must not modify them.
+ * 5. If a handler or one of its callbacks throws, the call fails with `INTERNAL`, and the error is reported to the
+ *    transport's owner. It never ends the process. An asynchronous handler must catch its own rejections.
+ * 6. A unary handler starts with the first message, and does not wait for the client's half-close. As in grpc-go,
+ *    anything that follows is ignored. A stream whose client sends one message starts when that message *and* the
+ *    half-close have arrived, because a second message is an error. A stream whose client sends many starts with the
+ *    headers.
+ * 7. The transport calls `onMessage`, `onHalfClose` and `onDrain` by itself, never from inside `resume` or `write`. It
+ *    calls none of them after the call has ended or was cancelled.
  */
 import type { Metadata, Peer } from '@kv/load';
 import type { RpcError } from '../errors.js';
@@ -31,7 +34,10 @@ interface CallBase {
   /** Milliseconds on the transport's monotonic clock (`performance.now()`); undefined when the client set no timeout. */
   readonly deadlineMs: number | undefined;
   readonly cancelled: boolean;
-  /** At most one callback; called at most once, never after the call has ended. */
+  /**
+   * Sets the callback for a cancellation. There is at most one. It is called at most once, and never after the call has
+   * ended.
+   */
   onCancel(callback: () => void): void;
 }
 
@@ -54,7 +60,10 @@ export interface UnaryCall extends CallBase {
  * and its `fail` abandons the message: the client gets an error, and never a shortened response.
  */
 export interface PartialReply {
-  /** Queues the next bytes, which are given (rule 4) and may end anywhere. False: write no more until `onDrain`. */
+  /**
+   * Queues the next bytes, which are given (rule 4) and may end anywhere. If it returns false, write no more until
+   * `onDrain`.
+   */
   write(part: Uint8Array): boolean;
   /** At most one callback. It is called each time that the client has caught up after `write` returned false (rule 7). */
   onDrain(callback: () => void): void;
@@ -69,7 +78,10 @@ export interface StreamCall extends CallBase {
   /** Stops reading from the client: its flow-control window closes. */
   pause(): void;
   resume(): void;
-  /** Queues one encoded response message. False: the peer does not keep up; write no more until `onDrain`. */
+  /**
+   * Queues one encoded response message. If it returns false, the client is not keeping up, so write no more until
+   * `onDrain`.
+   */
   write(message: Uint8Array): boolean;
   onDrain(callback: () => void): void;
   /** Bytes queued and not yet accepted by the peer's flow control. */

@@ -1,4 +1,7 @@
-/** The transport of gRPC on plain sockets: it makes sessions of sockets, keeps their time, and stops them. */
+/**
+ * The gRPC server transport on plain sockets. It creates a session for each socket, drives their timers, and stops
+ * them.
+ */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
@@ -16,9 +19,9 @@ import type { Backlog, Transport, TransportOptions } from './transport.js';
 
 export interface Http2TransportOptions extends TransportOptions {
   readonly connectionLimits?: Partial<ConnectionLimits>;
-  /** Where the handlers run in another thread: while this is long, connections that open many streams are not read. */
+  /** For handlers in another thread. While this backlog is long, connections that open many streams are not read. */
   readonly backlog?: Backlog | undefined;
-  /** A peer broke the protocol or a limit; the connection has been ended. For one log line. */
+  /** Called, for logging, when a connection was ended because its peer violated the protocol or a limit. */
   onConnectionError?(peer: Peer, message: string): void;
 }
 

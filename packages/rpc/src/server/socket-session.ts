@@ -1,10 +1,10 @@
 /**
- * One connection on its socket, and the only file that touches one: bytes in, the output of each turn of the event loop out in one
- * write, back pressure, and how it closes.
+ * Connects one HTTP/2 connection to its socket. It passes received bytes on, writes the output of each event-loop
+ * iteration at once, applies backpressure, and closes the socket.
  *
- * What the peer does not take is bounded twice. Bytes that the *socket* does not take stop the reading: a peer that reads frees
- * them. Bytes that the peer's *windows* do not let out must not, since its WINDOW_UPDATE comes in by the same socket; new
- * calls wait instead (`call-queue.ts`).
+ * Unsent output is bounded in two ways. If the *socket* does not accept it, the session stops reading until the peer
+ * reads. If the peer's *windows* hold it back, the session must keep reading, because the WINDOW_UPDATE arrives on the
+ * same socket. New calls wait instead (`call-queue.ts`).
  */
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
@@ -20,7 +20,10 @@ export interface SessionEvents {
   onProblem(session: SocketSession, message: string): void;
   /** The socket is closed; nothing follows. */
   onClose(session: SocketSession): void;
-  /** The output waits for more; {@link SocketSession.writeLate} ends that. Without this, nothing waits. */
+  /**
+   * Called when output is being delayed, until {@link SocketSession.writeLate} sends it. Without this callback, no
+   * output is delayed.
+   */
   onPatient?(session: SocketSession): void;
 }
 
@@ -49,7 +52,8 @@ export class SocketSession implements ConnectionHost {
       this.#heldSinceMs = connection.nowMs;
       this.#events.onPatient(this);
     } else if (connection.calm) {
-      // Clients that renew leases end each call in the packet that begins the next one, which is answered in this turn.
+      // Clients that renew leases end each call in the packet that begins the next one, whose response follows in this
+      // event-loop iteration.
       setImmediate(this.#writeAll);
     } else {
       this.#writeAll();
@@ -60,7 +64,7 @@ export class SocketSession implements ConnectionHost {
     this.#write();
     this.#throttle();
   };
-  /** Since when the output is held back, in the hope of more. */
+  /** Since when the output has been delayed, so that more can join it. */
   #heldSinceMs: number | undefined;
 
   /** Takes the socket over: it is ended or destroyed here, and its errors are handled. */
@@ -82,7 +86,7 @@ export class SocketSession implements ConnectionHost {
     if (!this.connection.memory.admit()) this.cut();
   }
 
-  /** Takes what was read from the socket: by this object, or by others before it was made. */
+  /** Processes bytes from the socket, including those that the listener read before this session existed. */
   receive(chunk: Buffer): void {
     // After the end the socket is read without pause. Its bytes would pile up behind the input that waits for its turn.
     if (this.connection.ended) return;
@@ -98,7 +102,7 @@ export class SocketSession implements ConnectionHost {
       this.#waitForBacklog();
     }
     this.#throttle();
-    // A call that needs more of its client has begun.
+    // A call has begun that needs more input from its client, so the output must not be delayed.
     if (this.#heldSinceMs !== undefined && !this.connection.patient) this.onOutput();
   }
 
@@ -112,7 +116,7 @@ export class SocketSession implements ConnectionHost {
     this.cut();
   }
 
-  /** Closes without waiting for anybody. */
+  /** Closes the socket at once. */
   cut(): void {
     this.connection.end(undefined);
     this.#socket.destroy();
@@ -141,11 +145,11 @@ export class SocketSession implements ConnectionHost {
     if (reason !== undefined) this.#events.onProblem(this, reason.message);
     this.#write();
     if (socket.readableEnded && socket.writableLength === 0 && !(socket instanceof TLSSocket)) {
-      // The peer has closed its side and has all that we wrote: no more words are due.
+      // The peer has closed its side and has all our output, so there is nothing left to send.
       socket.destroy();
       return;
     }
-    // Read on, so that the peer gets our last words instead of a TCP reset; but not for long.
+    // Keep reading for a short time, so that the peer gets our last frames instead of a TCP reset.
     socket.end();
     socket.resume();
     const timer = setTimeout(() => socket.destroy(), CLOSE_MS).unref();
@@ -182,7 +186,7 @@ export class SocketSession implements ConnectionHost {
       this.#input.flush();
       connection.end(undefined);
     });
-    // What a socket reports as an error is the loss of its peer; 'close' follows.
+    // An error on the socket means that the peer is lost, and 'close' follows.
     socket.on('error', () => undefined);
     socket.on('close', () => {
       connection.end(undefined);
@@ -195,7 +199,7 @@ export class SocketSession implements ConnectionHost {
     const socket = this.#socket;
     if (!socket.writable) return;
     const { sender, memory } = this.connection;
-    // What waited for room in the output follows in the same turn, as long as the socket takes it.
+    // Data that waited for room in the output follows immediately, as long as the socket accepts it.
     for (let pieces = sender.output.take(); pieces.length > 0; pieces = sender.output.take()) {
       let takes = true;
       const used = sender.output.takeUsed();
@@ -204,7 +208,8 @@ export class SocketSession implements ConnectionHost {
         memory.movedBytes += piece.length;
         takes = socket.write(piece);
       }
-      // Called behind them. A socket that was destroyed may still hold some.
+      // The callback runs after the earlier writes. A destroyed socket may still hold their buffers, so they are freed
+      // only on success.
       if (used.length > 0) {
         socket.write(NOTHING, (error) => {
           if (error === null || error === undefined) used.forEach(freeBytes);

@@ -1,8 +1,9 @@
 /**
- * What a transport is: it takes connected sockets that speak HTTP/2 and runs the handlers of services for the calls on them.
+ * The interface of a server transport. It takes connected sockets that speak HTTP/2, and runs the handlers of services
+ * for the calls on them.
  *
- * Two exist: the one of this package on plain sockets, and the server's adapter for grpc-js. Neither accepts connections:
- * whoever listens decides by the first bytes whom a socket belongs to.
+ * There are two implementations: this package's on plain sockets, and the server's adapter for grpc-js. Neither accepts
+ * connections itself, because the listener decides from the first bytes which protocol a socket speaks.
  */
 import type { Duplex } from 'node:stream';
 import type { MemoryBudget } from '@kv/load';
@@ -10,11 +11,14 @@ import type { RpcCode } from '../errors.js';
 import type { Service } from './handler.js';
 import type { WebHandler } from './web/web-request.js';
 
-/** Bounds of a transport. Each is per connection or per call; what a whole server bears is the listener's business. */
+/** The limits of a transport. Each applies per connection or per call; the listener limits the server as a whole. */
 export interface TransportLimits {
   /** A request message longer than this ends its call with RESOURCE_EXHAUSTED. */
   readonly receiveMessageBytesMax: number;
-  /** Calls of one connection at a time; announced in SETTINGS, the rest is refused. 2^32-1 and more: no limit, and none announced. */
+  /**
+   * The limit on concurrent calls per connection. It is announced in SETTINGS, and further calls are refused. From
+   * 2^32-1 on there is no limit, and none is announced.
+   */
   readonly concurrentStreamsMax: number;
   /** `StreamCall.write` returns false while more than this waits for the peer. */
   readonly bufferedBytesPerCallMax: number;
@@ -22,7 +26,7 @@ export interface TransportLimits {
   readonly keepaliveIntervalMs: number;
   /** A ping that is unanswered for this long ends the connection. */
   readonly keepaliveTimeoutMs: number;
-  /** Pings of a client that come more often are answered by ENHANCE_YOUR_CALM; 0 turns it off. */
+  /** The minimum time between a client's pings. More frequent pings get ENHANCE_YOUR_CALM; 0 turns the check off. */
   readonly keepaliveMinTimeMs: number;
 }
 
@@ -34,7 +38,7 @@ export interface MethodObserver {
   /** A response message of this many bytes, without its gRPC prefix. */
   sent(bytes: number): void;
   handled(code: RpcCode): void;
-  /** The same call lasted so long. Only where this is present is its beginning remembered. */
+  /** Reports the duration of a call. Start times are recorded only if this method is present. */
   lasted?(durationMs: number): void;
 }
 
@@ -50,9 +54,12 @@ export interface TransportOptions {
     method: string,
     type: CallType,
   ) => MethodObserver | undefined;
-  /** A handler threw: the call has been answered with INTERNAL, and this is the only trace of why. */
+  /** Called when a handler has thrown. The call has failed with INTERNAL, and this is the only record of the cause. */
   readonly onHandlerError: (path: string, error: unknown) => void;
-  /** Answers requests that are no gRPC; without it they are refused. Not for every transport: see {@link Transport.answersWeb}. */
+  /**
+   * Serves the requests that are not gRPC, which are otherwise refused. Not every transport supports it; see
+   * {@link Transport.answersWeb}.
+   */
   readonly onWebRequest?: WebHandler;
   /** Counts connections, streams and bytes in transit. Its owner calls `tick`. Without it, only bytes in transit are bounded. */
   readonly budget?: MemoryBudget | undefined;
@@ -73,18 +80,19 @@ export interface Backlog {
 }
 
 export interface Transport {
-  /** Whether requests that are no gRPC are answered, too. */
+  /** Whether the transport also serves requests that are not gRPC. */
   readonly answersWeb?: boolean;
   /**
    * Takes over a socket whose first bytes are (or will be) the HTTP/2 connection preface. Bytes that were read to decide that
    * have been put back with `unshift`. The transport ends or destroys the socket; its errors are handled here.
    */
   accept(socket: Duplex): void;
-  /** The same for a socket whose `first` bytes were read and not put back: quicker, where it is present. */
+  /** Like `accept`, for a socket whose `first` bytes were read and not put back. It is faster, but optional. */
   acceptRead?(socket: Duplex, first: Buffer): void;
   /**
-   * Tells every peer to go away and lets calls end. Resolves when all connections are closed; after `graceMs` those that are
-   * left are cut and their calls cancelled. New connections are destroyed at once. Idempotent; a shorter grace wins.
+   * Sends GOAWAY to every peer, and resolves when all connections are closed. After `graceMs`, the remaining ones are
+   * destroyed and their calls cancelled. New connections are destroyed at once. It may be called again, and the shorter
+   * grace period then applies.
    */
   stop(graceMs: number): Promise<void>;
 }

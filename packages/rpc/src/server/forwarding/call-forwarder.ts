@@ -1,9 +1,9 @@
 /**
- * The end of a link that has the sockets: services for its transport whose handlers are in another thread. The transport keeps all rules of
- * HTTP/2 and gRPC by itself; what crosses is whole messages, and how calls end.
+ * The I/O thread's end of a link. It gives its transport services whose handlers are in another thread. The transport
+ * enforces all rules of HTTP/2 and gRPC itself, so only complete messages and the ends of calls are exchanged.
  *
- * Bounds: a stream is read no further while more than `STREAM_UNREAD_BYTES_MAX` of its messages wait for its handler; new calls are refused
- * while the other thread is `LINK_UNREAD_BYTES_MAX` behind.
+ * A stream is not read while more than `STREAM_UNREAD_BYTES_MAX` of its messages wait for its handler. New calls are
+ * refused while the other thread is `LINK_UNREAD_BYTES_MAX` behind.
  */
 import type { MessagePort } from 'node:worker_threads';
 import type { BudgetAccount, MemoryBudget } from '@kv/load';
@@ -43,7 +43,7 @@ const FREED_BATCH_BYTES_MIN = 1024 * 1024;
 const CALLS_MAX = 2 ** 32;
 const PEERS_MAX = 65_536;
 const METADATA_MAX = 1024;
-/** Number of the method, peer, metadata, and deadline. */
+/** The size of the record that opens a call: the numbers of the method, the peer and the metadata, and the deadline. */
 export const OPEN_BYTES: number = 2 + 4 + 4 + 8;
 
 export interface ForwardingOptions {
@@ -116,7 +116,7 @@ export class CallForwarder {
       const counter = new CallCounter(isTimed, () => {
         this.#counted.set(number, counter);
         if (this.#counted.size === 1) {
-          // With the records of this turn.
+          // The counts are sent together with the records of this event-loop iteration.
           setImmediate(() => {
             this.#sendCounts();
           });
@@ -126,7 +126,10 @@ export class CallForwarder {
     };
   }
 
-  /** Once the transport has stopped: the other end hears of all calls that ended, and that none follows. */
+  /**
+   * Call this once the transport has stopped. It notifies the other end of all calls that have ended, and that no more
+   * follow.
+   */
   close(): void {
     this.#sendCounts();
     this.#link.out.begin(RecordKind.last, 0, 0);
@@ -249,7 +252,7 @@ function errorOf(bytes: Buffer, start: number, end: number): RpcError {
   return new RpcError(bytes.readUInt8(start) as RpcCode, bytes.toString('utf8', start + 1, end));
 }
 
-/** A message or part out of a batch, to be given to the transport. */
+/** Returns a message or part from a batch, in a form that the transport can own. */
 function bodyOf(batch: Buffer, start: number, end: number): Uint8Array {
   const view = batch.subarray(start, end);
   if (batch.length < FREED_BATCH_BYTES_MIN) return view;
@@ -283,7 +286,7 @@ class ForwardedWrites {
     this.#blocked = !this.#sink.write(bytes);
     if (this.#isReportDue) return;
     this.#isReportDue = true;
-    // Once for all that this batch writes.
+    // One report covers all writes of this batch.
     queueMicrotask(() => {
       this.#isReportDue = false;
       this.#report();

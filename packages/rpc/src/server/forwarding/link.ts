@@ -1,6 +1,6 @@
 /**
- * One end of the way between two threads: collects the records of a turn and sends them together, since waking the other thread costs
- * more than a call does.
+ * One end of the link between two threads. It sends the records of one event-loop iteration together, because waking
+ * the other thread costs more than a call does.
  */
 import type { MessagePort } from 'node:worker_threads';
 import type { MemoryBudget } from '@kv/load';
@@ -9,7 +9,7 @@ import { LinkMeter } from './link-meter.js';
 import { BatchWriter, readBatch } from './records.js';
 import type { RecordSink } from './records.js';
 
-/** What has been read is told with the next batch, or by itself once it is this much. */
+/** The number of bytes read is reported with the next batch, or in a batch of its own once it reaches this size. */
 export const TELL_READ_BYTES: number = 64 * 1024;
 
 /** Messages are counted in the budget only while the other thread is this far behind, so that counting normally costs nothing. */
@@ -27,7 +27,10 @@ const LARGE_BATCH_BYTES = 4096;
 export interface LinkOptions {
   readonly budget?: MemoryBudget | undefined;
   readonly port: MessagePort;
-  /** `turn`: after all that this turn of the event loop reads; `call`: as soon as the running callback has returned. */
+  /**
+   * When to send: `turn` after all I/O of this event-loop iteration, or `call` as soon as the running callback has
+   * returned.
+   */
   readonly flush: 'turn' | 'call';
   readonly onRecord: RecordSink;
   /** After each batch that came. */
@@ -40,7 +43,7 @@ export class Link {
   readonly #schedule: () => void;
   #flushDue = false;
   #closed = false;
-  /** Read, and not told yet. */
+  /** The bytes that were read and not yet reported to the other end. */
   #readBytes = 0;
   /** Sent, and not known to have been read. */
   #unreadBytes = 0;
@@ -75,7 +78,7 @@ export class Link {
     });
   }
 
-  /** Bytes that the other thread has not come to. */
+  /** The bytes that the other thread has not read yet. */
   get unreadBytes(): number {
     return this.#unreadBytes + this.out.bytes;
   }
@@ -105,7 +108,7 @@ export class Link {
     this.#schedule();
   }
 
-  /** Sends what waits, and no more. */
+  /** Sends the pending records, and nothing after them. */
   close(): void {
     this.#flush();
     this.#closed = true;

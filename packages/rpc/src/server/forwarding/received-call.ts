@@ -1,4 +1,4 @@
-/** Calls as handlers see them whose sockets are in another thread. */
+/** The calls that handlers see when their sockets are in another thread. */
 import type { RpcError } from '../../errors.js';
 import { freeBytes, isSingleUse } from '../../http2/single-use.js';
 import type { Route } from '../grpc/routes.js';
@@ -71,7 +71,7 @@ export abstract class ReceivedCall extends TransportCall {
     if (this.#end()) this.#writeFailure(error);
   }
 
-  /** The client, its deadline or its connection ended the call. */
+  /** Called when the client, the deadline or the connection has ended the call. */
   cancel(): void {
     this.markCancelled();
   }
@@ -111,7 +111,7 @@ export abstract class ReceivedCall extends TransportCall {
     return outflow.buffer.wrote(this.outflowBytes, outflow.isHeldBack);
   }
 
-  /** Ends the call by its handler, with this record. */
+  /** Ends the call on behalf of its handler, with this record. */
   protected endWith(kind: typeof RecordKind.reply | typeof RecordKind.end, body: Uint8Array): void {
     if (this.#mayWrite(body) && this.#end()) this.#write(kind, body);
   }
@@ -157,7 +157,7 @@ export abstract class ReceivedCall extends TransportCall {
 
 export class ReceivedUnary extends ReceivedCall implements UnaryCall {
   request: Uint8Array;
-  /** Left to what stands before handlers, as in `UnaryServerCall`. */
+  /** A slot for the code in front of the handlers, as in `UnaryServerCall`. */
   caller: unknown = undefined;
 
   constructor(head: CallHead, context: ReceivingContext, request: Uint8Array) {
@@ -230,7 +230,7 @@ export class ReceivedStream extends ReceivedCall implements StreamCall {
 
   /** A message of the client, borrowed. */
   take(message: Uint8Array): void {
-    // The one message of a client that sends one comes with its end, paused or not (rule 6).
+    // A client's only message is delivered together with its half-close, even if the handler has paused (rule 6).
     if (this.#requestStream) this.buffer.receive(message);
     else this.buffer.deliver(message);
   }

@@ -1,4 +1,4 @@
-/** A streaming call: messages to callbacks, with back pressure both ways. */
+/** A streaming call, which delivers messages to callbacks and has backpressure in both directions. */
 import type { BudgetAccount } from '@kv/load';
 import { RpcCode } from '../../errors.js';
 import type { StreamCall, StreamHandler } from '../handler.js';
@@ -10,7 +10,7 @@ import { ServerCall } from './server-call.js';
 import type { CallContext } from './server-call.js';
 import { UnreadBytes } from './unread-bytes.js';
 
-/** How a stream differs from another. */
+/** The properties of a stream that depend on its method. */
 export interface StreamKind {
   readonly handler: StreamHandler;
   /** The client may send more than one message. */
@@ -25,11 +25,11 @@ export class StreamServerCall extends ServerCall implements StreamCall {
   readonly #buffer: StreamBuffer;
   /** For the standing cost only: the connection counts the bytes in transit. */
   readonly #account: BudgetAccount | undefined;
-  /** DATA that came while nobody read; the window of the stream bounds it. */
+  /** DATA that has arrived while the handler was paused. The stream's window bounds it. */
   readonly #unread = new UnreadBytes();
-  /** The one message of a client that sends one, until its half-close. */
+  /** The request of a client that sends only one, which is held until its half-close. */
   #only: Buffer | undefined;
-  /** The handler knows that nothing follows; reading again tells it nothing new. */
+  /** Whether the handler has been notified of the half-close, which must happen only once. */
   #endTaken = false;
 
   constructor(

@@ -19,7 +19,10 @@ const PARTS_BYTES = 256 * 1024;
 
 export class UnaryServerCall extends ServerCall implements UnaryCall {
   request: Uint8Array = NO_MESSAGE;
-  /** Left to what stands before handlers: it keeps here who calls. Declared so that all calls have one shape. */
+  /**
+   * A slot in which the code in front of the handlers stores the caller. It is declared here so that all calls have one
+   * hidden class.
+   */
   caller: unknown = undefined;
   readonly #handler: UnaryHandler;
   readonly #calls: CallQueue;

@@ -1,10 +1,10 @@
-/** What calls inside the process have in common, unary or not: how one begins, ends, and is cancelled. */
+/** The base of unary and streaming calls inside the process: their start, their end and their cancellation. */
 import { RpcCode, RpcError } from '../../errors.js';
 import type { Metadata, Peer } from '../handler.js';
 import type { Route } from '../grpc/routes.js';
 import { TransportCall } from '../transport-call.js';
 
-/** Who calls, and how long the answer is worth waiting for. */
+/** The caller's identity, deadline and signal. */
 export interface InProcessOptions {
   readonly metadata: Metadata;
   readonly peer: Peer;
@@ -50,7 +50,7 @@ export abstract class InProcessCall extends TransportCall {
     this.settle(error);
   }
 
-  /** The caller gives the call up. */
+  /** Cancels the call on behalf of its caller. */
   cancel(): void {
     this.abandon(cancelledError());
   }
@@ -60,14 +60,14 @@ export abstract class InProcessCall extends TransportCall {
     this.cancelWith(error);
   }
 
-  /** Ends the call for both sides, for a reason that is not its handler's. */
+  /** Ends the call for both sides, for a reason that does not come from its handler. */
   protected cancelWith(error: RpcError): void {
     this.markCancelled(() => {
       this.#release(error);
     });
   }
 
-  /** Ends the call by its handler; undefined is OK. */
+  /** Ends the call on behalf of its handler. Undefined means OK. */
   protected settle(error: RpcError | undefined): void {
     if (this.markEnded()) this.#release(error);
   }
@@ -76,7 +76,10 @@ export abstract class InProcessCall extends TransportCall {
     this.#onHandlerError(this.route.path, error);
   }
 
-  /** Begins to look for reasons to end, once the handler has not answered at once: most calls need no timer and no listener. */
+  /**
+   * Starts to watch the deadline and the signal. It is called only if the handler has not responded at once, so most
+   * calls need no timer or listener.
+   */
   protected watch(): void {
     if (!this.open) return;
     const signal = this.#signal;
@@ -97,7 +100,7 @@ export abstract class InProcessCall extends TransportCall {
     }, waitMs);
   }
 
-  /** False, and over, for a call that need not begin. */
+  /** Ends the call and returns false if it is already cancelled or past its deadline. */
   protected isWanted(): boolean {
     const { deadlineMs } = this;
     if (this.#signal?.aborted === true) this.cancel();
@@ -107,7 +110,7 @@ export abstract class InProcessCall extends TransportCall {
     return this.open;
   }
 
-  /** The call is over: the caller is to hear how. */
+  /** Reports the outcome of the call to the caller. */
   protected abstract over(error: RpcError | undefined): void;
 
   #release(error: RpcError | undefined): void {

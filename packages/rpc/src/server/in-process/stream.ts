@@ -1,4 +1,4 @@
-/** A streaming call inside the process: the handler's end, and the caller's, with back pressure both ways. */
+/** A streaming call inside the process: the handler's end and the caller's, with backpressure in both directions. */
 import type { MemoryBudget } from '@kv/load';
 import { RpcCode, RpcError } from '../../errors.js';
 import type { StreamCall, StreamHandler } from '../handler.js';
@@ -11,14 +11,14 @@ import type { InProcessOptions, OnHandlerError } from './call.js';
 
 /** The caller's end. Reading it to its end, leaving the loop over it, or `cancel` frees it. One reader only. */
 export interface CallerStream extends AsyncIterable<Uint8Array> {
-  /** Resolves when the handler has taken the message, which is lent until then, or the call is over. */
+  /** Resolves when the handler has received the message, which is borrowed until then, or when the call has ended. */
   send(message: Uint8Array): Promise<void>;
   /** No more messages from the caller. */
   finish(): void;
   cancel(): void;
 }
 
-/** How a stream differs from another. */
+/** The properties of a stream that depend on its method and its transport. */
 export interface InProcessStreamKind {
   readonly handler: StreamHandler;
   /** The caller may send more than one message. */

@@ -1,6 +1,7 @@
 /**
- * A request that is no gRPC, on its stream. What has a known, short body is handed on when it is complete: a malformed one then has
- * had no effect (RFC 9113 §8.1.1), and streams that are opened together count together.
+ * The stream of a request that is not gRPC. A request with a short body of known length is passed on only when it is
+ * complete. A malformed one then has no effect (RFC 9113 §8.1.1), and streams that are opened together are counted
+ * together.
  */
 import type { BudgetAccount } from '@kv/load';
 import type { HeaderField } from '../../hpack/tables.js';
@@ -15,7 +16,7 @@ import { StreamBuffer } from '../stream-buffer.js';
 import { Http2Stream } from '../stream.js';
 import type { WebHandler, WebRequest } from './web-request.js';
 
-/** What all of a connection share. */
+/** What all such streams of a connection share. */
 export interface WebContext {
   readonly handler: WebHandler;
   readonly peer: Peer;
@@ -37,13 +38,13 @@ export class WebStream extends Http2Stream implements WebRequest {
   readonly #announcedBytes: number | undefined;
   readonly #unread = new UnreadBytes();
   #receivedBytes = 0;
-  /** What of `#unread` is in the sum of the connection. */
+  /** The part of `#unread` that is included in the connection's total. */
   #countedBytes = 0;
   #state: 'incomplete' | 'served' | 'gone' = 'incomplete';
   #reader: Reader | undefined;
   readonly #buffer: StreamBuffer;
   readonly #account: BudgetAccount | undefined;
-  /** All of the answer has been given. */
+  /** Whether the whole response has been queued. */
   #ended = false;
   #goneCallback: (() => void) | undefined;
 
@@ -197,7 +198,7 @@ export class WebStream extends Http2Stream implements WebRequest {
     this.read().then(reader.resolve, reader.reject);
   }
 
-  /** The answer is complete: nobody reads the rest of the request. */
+  /** The response is complete, so the rest of the request is discarded. */
   #finishReading(): void {
     this.#ended = true;
     this.#account?.close();
