@@ -97,8 +97,7 @@ export default tseslint.config(
   { files: ['**/*.test.ts'], rules: { 'no-restricted-syntax': ['error', BARE_REGEXP] } },
   {
     files: PURE_CORES,
-    // disk.ts is no core. It lies in the lowest package so that every package which writes files can use it.
-    ignores: ['**/*.test.ts', '**/testing/**', 'packages/wire/src/disk.ts'],
+    ignores: ['**/*.test.ts', '**/testing/**'],
     rules: {
       'no-restricted-properties': [
         'error',

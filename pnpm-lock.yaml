@@ -455,6 +455,10 @@ importers:
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
 
   packages/cli:
+    dependencies:
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -474,6 +478,9 @@ importers:
       '@grpc/grpc-js':
         specifier: 'catalog:'
         version: 1.14.7
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
@@ -567,6 +574,9 @@ importers:
       '@kv/auth':
         specifier: workspace:*
         version: link:../auth
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/cli':
         specifier: workspace:*
         version: link:../cli
@@ -788,6 +798,9 @@ importers:
 
   packages/mvcc:
     dependencies:
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/threads':
         specifier: workspace:*
         version: link:../threads
@@ -1143,6 +1156,9 @@ importers:
 
   packages/wal:
     dependencies:
+      '@kv/base':
+        specifier: workspace:*
+        version: link:../base
       '@kv/raft':
         specifier: workspace:*
         version: link:../raft

@@ -1,7 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formatDuration, parseDuration, toMs } from './go-duration.js';
-import { parseBool, parseInteger, quote } from './go-values.js';
+import {
+  formatDuration,
+  parseBool,
+  parseDuration,
+  parseInteger,
+  quote,
+  toMs,
+} from './go-values.js';
 
 const valueOf = <T>(
   parsed:
@@ -96,4 +102,14 @@ describe('Go values', () => {
     expect(quote('clé')).toBe('"clé"');
     expect(quote('\u0001\u00a0\u2028')).toBe(String.raw`"\x01\u00a0\u2028"`);
   });
+});
+
+it('refuses a unit of duration that is the name of a property of every object', () => {
+  expect(valueOf(parseDuration('1constructor'))).toBe(
+    'time: unknown unit "constructor" in duration "1constructor"',
+  );
+});
+
+it('quotes a lone surrogate from U+DC80 to U+DCFF as the byte that it stands for', () => {
+  expect(quote('a\udc80\udcff\u{1f4a9}')).toBe('"a\\x80\\xff\u{1f4a9}"');
 });

@@ -1,10 +1,19 @@
 /** The general helpers of a member and of the programs around it. None of them knows about Raft, the store or gRPC. */
+export { hostOf } from './address.js';
 export { allocate, bufferOver, finished, textOf, utf8 } from './buffer.js';
 export { systemClock } from './clock.js';
 export type { Clock, Timer } from './clock.js';
 export { errorOf } from './errors.js';
-export { formatDuration, parseDuration, toMs } from './go-duration.js';
-export { parseBool, parsed, parseInteger, quote, refused } from './go-values.js';
+export {
+  formatDuration,
+  parseBool,
+  parsed,
+  parseDuration,
+  parseInteger,
+  quote,
+  refused,
+  toMs,
+} from './go-values.js';
 export type { Parsed } from './go-values.js';
 export {
   counterFromHalves,
@@ -22,7 +31,7 @@ export type { Counter, Gauge, Histogram, Line, Metrics } from './metrics.js';
 export { parseTime } from './parse-time.js';
 export { systemRandom } from './random.js';
 export type { Random } from './random.js';
-export { loggedBytes } from './sizes.js';
+export { humanBytes, loggedBytes } from './sizes.js';
 export { CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS, SteadyClock } from './steady-clock.js';
 export type { ClockReading } from './steady-clock.js';
 export { isSecure, parseEtcdUrl, parseGoUrl, parseUrlList } from './url-list.js';

@@ -17,6 +17,19 @@ export function toText(bytes: ByteString): string {
   return isAscii(bytes) ? bytes : Buffer.from(bytes, 'latin1').toString('utf8');
 }
 
+/** Matches a valid UTF-8 sequence of two to four bytes (RFC 3629, section 4), or else one byte that is not ASCII. */
+const NOT_ASCII =
+  /(?:[\xc2-\xdf]|\xe0[\xa0-\xbf]|[\xe1-\xec\xee\xef][\x80-\xbf]|\xed[\x80-\x9f]|(?:\xf0[\x90-\xbf]|[\xf1-\xf3][\x80-\xbf]|\xf4[\x80-\x8f])[\x80-\xbf])[\x80-\xbf]|[\x80-\xff]/g;
+
+/** Like `toText`, but keeps each byte of invalid UTF-8 as a lone surrogate, which `@kv/base/go` quotes as that byte. */
+export function toTextKeepingBytes(bytes: ByteString): string {
+  const text = toText(bytes);
+  if (!text.includes('\ufffd')) return text;
+  return bytes.replace(NOT_ASCII, (found) =>
+    found.length > 1 ? toText(found) : String.fromCharCode(0xdc00 + found.charCodeAt(0)),
+  );
+}
+
 /** A copy. */
 export function toBytes(bytes: ByteString): Uint8Array {
   return Buffer.from(bytes, 'latin1');

@@ -2,7 +2,7 @@
  * Assembles the HTTP handlers of a member's client and metrics listeners. The table of routes is in `http/routes.ts`.
  */
 import { hostname } from 'node:os';
-import type { Logger } from '@kv/base';
+import { hostOf, type Logger } from '@kv/base';
 import type { Member } from '@kv/member';
 import { InProcessCalls, type MemoryBudget } from '@kv/rpc';
 import { invariant } from '@kv/wire';
@@ -18,7 +18,6 @@ import { consoleHandler, consoleIsOff } from './http/console.js';
 import { debugVars } from './http/debug-vars.js';
 import type { HttpHandler } from './http/exchange.js';
 import { Health } from './http/health.js';
-import { hostOf } from './http/origins.js';
 import { profilesHandler } from './http/profiles.js';
 import type { PrometheusMetrics } from './http/prometheus.js';
 import { clientHandler, metricsHandler, type ObservationParts } from './http/routes.js';

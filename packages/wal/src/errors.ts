@@ -1,5 +1,6 @@
 /** The one error class of this package, and the mapping from a failed system call to it. */
 import { constants } from 'node:os';
+import { systemCode } from '@kv/base/files';
 import { brandError, CodedError } from '@kv/wire';
 
 /**
@@ -69,12 +70,6 @@ export function ioError(operation: string, file: string, error: unknown): WalErr
       cause: error,
     },
   );
-}
-
-/** The system's own code of a failed call (`ENOENT`, ...), if it has one. */
-export function systemCode(error: unknown): string | undefined {
-  if (typeof error !== 'object' || error === null || !('code' in error)) return undefined;
-  return typeof error.code === 'string' ? error.code : undefined;
 }
 
 /** A full disk, a used up quota, or a limit of the file's size: whatever the call, what is missing is room. */

@@ -1,5 +1,6 @@
 /** The FileSystem port with whole reads and writes, and with failures that name operation and file. */
-import { ioError, isNoSpace, systemCode, WalError } from './errors.js';
+import { systemCode } from '@kv/base/files';
+import { ioError, isNoSpace, WalError } from './errors.js';
 import type { FileHandle, FileSystem, OpenMode } from './file-system.js';
 
 /** Runs `call`; what it throws becomes a WalError that names `operation` and `path`. */

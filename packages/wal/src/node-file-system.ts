@@ -2,8 +2,12 @@
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { availableBytes, cannotSyncDirectories, syncDirectoryNow } from '@kv/wire/disk';
-import { systemCode } from './errors.js';
+import {
+  availableBytes,
+  cannotSyncDirectories,
+  syncDirectoryNow,
+  systemCode,
+} from '@kv/base/files';
 import type { FileHandle, FileSystem, OpenMode } from './file-system.js';
 
 const FILE_MODE = 0o600;
@@ -77,7 +81,7 @@ export const nodeFileSystem: FileSystem = {
     const missing: string[] = [];
     for (let at = resolve(path); !fs.existsSync(at); at = dirname(at)) missing.push(at);
     for (const directory of missing.toReversed()) fs.mkdirSync(directory, { mode: DIRECTORY_MODE });
-    for (const directory of missing) syncDirectoryNow(fs, dirname(directory));
+    for (const directory of missing) syncDirectoryNow(dirname(directory));
   },
 
   list(path) {

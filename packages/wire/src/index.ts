@@ -4,6 +4,7 @@ export { brandError, CodedError } from './errors.js';
 export { assertNever, brokenFact, invariant, InvariantError, unreachable } from './invariant.js';
 export { LinkedList } from './linked-list.js';
 export type { Link } from './linked-list.js';
+export { prefixEnd } from './prefix-end.js';
 export { messagesNestedMax, WireReader } from './reader.js';
 export { isSecretName, redactUrls } from './redact.js';
 export { collectSpecimens, offerSpecimen } from './specimens.js';

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { syncDirectoryWith } from '@kv/wire/disk';
+import { syncDirectory } from '@kv/base/files';
 import { inTurn, readInTurns } from './one-at-a-time.js';
 import type { BackupTarget, StoredFile } from './target.js';
 
@@ -69,7 +69,7 @@ export class FolderTarget implements BackupTarget {
       await inTurn(() => rm(unfinished, { force: true })).catch(() => undefined);
       throw error;
     }
-    await syncDirectoryWith(open, dirname(path));
+    await syncDirectory(dirname(path));
   }
 
   async remove(name: string): Promise<void> {
@@ -130,6 +130,6 @@ async function makeFolder(path: string): Promise<void> {
   if (outermost === undefined) return;
   const existing = dirname(resolve(outermost));
   for (let made = resolve(path); made.length > existing.length; made = dirname(made)) {
-    await syncDirectoryWith(open, dirname(made));
+    await syncDirectory(dirname(made));
   }
 }

@@ -1,81 +1,10 @@
 /** Go's double-quoted strings: `%q` on the way out, `strconv.Unquote` and the `%q` of Sscanf on the way in. */
-import type { ByteString } from '../bytes.js';
-
-const SHORT_ESCAPES: ReadonlyMap<number, string> = new Map([
-  [0x07, '\\a'],
-  [0x08, '\\b'],
-  [0x0c, '\\f'],
-  [0x0a, '\\n'],
-  [0x0d, '\\r'],
-  [0x09, '\\t'],
-  [0x0b, '\\v'],
-]);
+import { quote as quoteText } from '@kv/base/go';
+import { fromText, toTextKeepingBytes, type ByteString } from '../bytes.js';
 
 /** `%q`: printable Unicode stays, everything else is escaped; bytes that are not UTF-8 become `\xNN`. */
 export function quote(bytes: ByteString): ByteString {
-  let out = '"';
-  for (let i = 0; i < bytes.length;) {
-    const code = bytes.charCodeAt(i);
-    if (code < 0x80) {
-      out += quoteAscii(code);
-      i += 1;
-      continue;
-    }
-    const rune = decodeRune(bytes, i);
-    if (rune === undefined) {
-      out += `\\x${hex(code, 2)}`;
-      i += 1;
-      continue;
-    }
-    out += isPrint(rune.code) ? bytes.slice(i, i + rune.size) : escapeRune(rune.code);
-    i += rune.size;
-  }
-  return `${out}"`;
-}
-
-function quoteAscii(code: number): string {
-  if (code === 0x22) return '\\"';
-  if (code === 0x5c) return '\\\\';
-  if (code >= 0x20 && code < 0x7f) return String.fromCharCode(code);
-  return SHORT_ESCAPES.get(code) ?? `\\x${hex(code, 2)}`;
-}
-
-function escapeRune(code: number): string {
-  return code < 0x10000 ? `\\u${hex(code, 4)}` : `\\U${hex(code, 8)}`;
-}
-
-function hex(value: number, width: number): string {
-  return value.toString(16).padStart(width, '0');
-}
-
-/** `strconv.IsPrint`: letters, marks, numbers, punctuation and symbols; of spaces the ASCII one only. */
-function isPrint(code: number): boolean {
-  return /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u.test(String.fromCodePoint(code));
-}
-
-/** The UTF-8 character that starts at `index`, or undefined where Go sees `utf8.RuneError` of width 1. */
-function decodeRune(
-  bytes: ByteString,
-  index: number,
-): { readonly code: number; readonly size: number } | undefined {
-  const first = bytes.charCodeAt(index);
-  if (first < 0x80) return { code: first, size: 1 };
-  const size = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-  if (first < 0xc2 || first > 0xf4 || index + size > bytes.length) return undefined;
-  let code = first & (0xff >> (size + 1));
-  for (let i = index + 1; i < index + size; i++) {
-    const byte = bytes.charCodeAt(i);
-    if ((byte & 0xc0) !== 0x80) return undefined;
-    code = (code << 6) | (byte & 0x3f);
-  }
-  const overlong = (size === 3 && code < 0x800) || (size === 4 && code < 0x10000);
-  const outside = code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff);
-  return overlong || outside ? undefined : { code, size };
-}
-
-/** Bytes of one code point in UTF-8. */
-function encodeRune(code: number): ByteString {
-  return Buffer.from(String.fromCodePoint(code), 'utf8').toString('latin1');
+  return fromText(quoteText(toTextKeepingBytes(bytes)));
 }
 
 /** `strconv.Unquote` of a double-quoted string, quotes included. Undefined when Go says `invalid syntax`. */
@@ -143,5 +72,5 @@ function escapedCode(
 ): { readonly bytes: ByteString; readonly end: number } | undefined {
   if (letter === 'x') return { bytes: String.fromCharCode(code), end };
   if (code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff)) return undefined;
-  return { bytes: encodeRune(code), end };
+  return { bytes: fromText(String.fromCodePoint(code)), end };
 }

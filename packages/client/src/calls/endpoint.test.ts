@@ -1,10 +1,10 @@
 /** Goal: invalid endpoints, options and data are refused before anything is sent, with an error that names them. */
+import { prefixEnd } from '@kv/wire';
 import { describe, expect, test } from 'vitest';
 import {
   bytesOf,
   counterFromWire,
   identifierToWire,
-  prefixEnd,
   rangeOf,
   revisionToWire,
   selectorOf,

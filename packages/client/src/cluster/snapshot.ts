@@ -2,8 +2,8 @@
 import { createHash, type Hash } from 'node:crypto';
 import { open, rename, unlink, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { syncDirectory } from '@kv/base/files';
 import { maintenanceService, type SnapshotResponse } from '@kv/proto/maintenance';
-import { syncDirectoryWith } from '@kv/wire/disk';
 import { KvError } from '../calls/errors.js';
 import type { RawClient } from '../calls/raw.js';
 
@@ -138,7 +138,7 @@ export async function saveSnapshot(
     await unlink(partial).catch(() => undefined); // The caller needs to see the original error.
     throw withPath(error, partial);
   }
-  await syncDirectoryWith(open, dirname(path));
+  await syncDirectory(dirname(path));
   return { bytes, version, sha256: Buffer.from(last).toString('hex') };
 }
 

@@ -1,6 +1,7 @@
 /**
  * Keys, selectors and identifiers as the client's methods take them, and their conversion to and from protobuf fields.
  */
+import { prefixEnd } from '@kv/wire';
 import { describe, wrongArgument } from '../calls/arguments.js';
 import { KvError } from '../calls/errors.js';
 
@@ -124,19 +125,6 @@ function prefixRange(prefix: Uint8Array): WireRange {
   return prefix.length === 0
     ? { key: zero, rangeEnd: zero }
     : { key: prefix, rangeEnd: prefixEnd(prefix) };
-}
-
-/** The first key after all that begin with `prefix`; one zero byte (no end) when every byte is 0xff. */
-export function prefixEnd(prefix: Uint8Array): Uint8Array {
-  for (let i = prefix.length - 1; i >= 0; i--) {
-    const byte = prefix[i] ?? 0xff;
-    if (byte === 0xff) continue;
-    // `slice` of a Buffer is a view, so the next line would modify the caller's prefix.
-    const end = copyOf(prefix.subarray(0, i + 1));
-    end[i] = byte + 1;
-    return end;
-  }
-  return zero;
 }
 
 /** Copies bytes into a plain `Uint8Array`. A transport may return a Buffer, or a view of a whole message. */

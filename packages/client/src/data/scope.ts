@@ -1,11 +1,11 @@
 /** The prefix and the codec of a namespace, which convert its keys and values to and from those of the store. */
+import { prefixEnd } from '@kv/wire';
 import type { KeyValue as WireKeyValue } from '@kv/proto/kv';
 import { KvError } from '../calls/errors.js';
 import { codecError, type Codec } from './codec.js';
 import {
   bytesOf,
   concat,
-  prefixEnd,
   rangeOf,
   startsWith,
   type KeySelector,

@@ -1,4 +1,5 @@
 /** What several formats share: members and endpoints as rows of cells, identifiers in hex, escaped bytes, sizes. */
+import { humanBytes as sizeText } from '@kv/base/sizes';
 import { fromText, type ByteString } from '@kv/cli';
 import type { MemberListResponse } from '@kv/proto/cluster';
 import type { EndpointHashKV, EndpointHealth, EndpointStatus } from './printer.js';
@@ -123,21 +124,7 @@ export function eventName(type: number): string {
   return EVENT_NAMES[type] ?? String(type);
 }
 
-const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const;
-
-/** A size in powers of 1000, as go-humanize writes it: one decimal below ten units. */
+/** Formats a size from a response. etcdctl reads the signed field as an unsigned number. */
 export function humanBytes(bytes: bigint): string {
-  const size = Number(BigInt.asUintN(64, bytes));
-  if (size < 10) return `${size} B`;
-  const power = Math.min(UNITS.length - 1, Math.floor(Math.log(size) / Math.log(1000)));
-  const value = Math.floor((size / 1000 ** power) * 10 + 0.5) / 10;
-  return `${value < 10 ? value.toFixed(1) : roundHalfEven(value)} ${UNITS[power] ?? ''}`;
-}
-
-/** `%.0f` rounds a half to even. */
-function roundHalfEven(value: number): string {
-  const floor = Math.floor(value);
-  const rest = value - floor;
-  const up = rest > 0.5 || (rest === 0.5 && floor % 2 === 1);
-  return String(up ? floor + 1 : floor);
+  return sizeText(Number(BigInt.asUintN(64, bytes)));
 }

@@ -4,7 +4,7 @@
  * space falls below that reserve.
  */
 import { statfs } from 'node:fs/promises';
-import { availableBytes } from '@kv/wire/disk';
+import { availableBytes } from '@kv/base/files';
 import { MvccError } from '../errors.js';
 
 const MIB = 1024 * 1024;

@@ -6,7 +6,7 @@ export { removeLeftoverCopies, SqliteCopies } from './sqlite/sqlite-copies.js';
 export type { WriteCopy } from './sqlite/sqlite-copies.js';
 export { writeCopy } from './sqlite/sqlite-image.js';
 export type { CopyPlan } from './sqlite/sqlite-image.js';
-export { syncDirectory } from './sqlite/sqlite-replacement.js';
+export { syncDirectory } from '@kv/base/files';
 export { StoreFile } from './sqlite/store-file.js';
 export type { FileRecord } from './sqlite/store-file.js';
 export { corruptError } from '../errors.js';

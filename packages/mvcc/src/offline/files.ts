@@ -4,15 +4,12 @@
  */
 import * as fs from 'node:fs';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
+import { systemCode } from '@kv/base/files';
 import { announce } from './steps.js';
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 const COPY_BYTES = 1024 * 1024;
-
-/** The `code` of a system error, such as `ENOENT`. */
-export const systemCode = (error: unknown): unknown =>
-  error instanceof Error && 'code' in error ? error.code : undefined;
 
 /**
  * Whether the path exists, without following a final symbolic link. Unlike `existsSync`, this throws on an I/O error,

@@ -9,8 +9,9 @@
  */
 import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { systemCode } from '@kv/base/files';
 import { MvccError } from '../errors.js';
-import { exists, followLinks, isInside, seal, sync, systemCode, type Owner } from './files.js';
+import { exists, followLinks, isInside, seal, sync, type Owner } from './files.js';
 import { DONE_NAME, Plan, type Move } from './plan.js';
 import { deliverSignals, raise, withSignalListener } from './signals.js';
 import { checkSpace, describeSpace, type SpaceNeed } from './space.js';

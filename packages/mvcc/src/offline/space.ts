@@ -1,7 +1,7 @@
 /** Checks before an operation begins that the disks have room for what it will write. */
 import { statfsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { availableBytes } from '@kv/wire/disk';
+import { availableBytes } from '@kv/base/files';
 import { MvccError } from '../errors.js';
 import { exists, followLinks } from './files.js';
 

@@ -1,4 +1,5 @@
 /** The key range of a request, and its translation into a namespace. */
+import { prefixEnd } from '@kv/wire';
 
 /** As in etcd's API, an empty `rangeEnd` means the single key, and one zero byte means all keys from `key` on. */
 export interface KeySpan {
@@ -21,19 +22,9 @@ export function below<Span extends KeySpan>(prefix: Uint8Array, span: Span): Spa
     ...span,
     key: Buffer.concat([prefix, span.key]),
     rangeEnd: isOpen(rangeEnd)
-      ? endOf(prefix)
+      ? prefixEnd(prefix)
       : rangeEnd.length === 0
         ? rangeEnd
         : Buffer.concat([prefix, rangeEnd]),
   };
-}
-
-/** The first key after all that begin with the prefix. */
-function endOf(prefix: Uint8Array): Uint8Array {
-  const last = prefix.findLastIndex((byte) => byte < 0xff);
-  if (last < 0) return new Uint8Array(1);
-  // `slice` of a Buffer is a view, so the next line would modify the prefix itself.
-  const end = Uint8Array.from(prefix.subarray(0, last + 1));
-  end[last] = (end[last] ?? 0) + 1;
-  return end;
 }

@@ -8,11 +8,8 @@
  */
 import {
   chmodSync,
-  closeSync,
   existsSync,
-  fsyncSync,
   mkdirSync,
-  openSync,
   readFileSync,
   readdirSync,
   rmSync,
@@ -22,8 +19,8 @@ import {
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { Logger } from '@kv/base';
+import { syncDirectoryNow, systemCode } from '@kv/base/files';
 import { isKeptOriginal } from '@kv/member';
-import { syncDirectoryNow } from '@kv/wire/disk';
 import { systemText } from '../logging/sink.js';
 import { refuseMisplacedStore } from './misplaced-store.js';
 import { PERMISSION_HINT, StartError } from './start-error.js';
@@ -42,26 +39,21 @@ function list(directory: string): readonly string[] | undefined {
   try {
     return readdirSync(directory);
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return undefined;
+    if (systemCode(error) === 'ENOENT') return undefined;
     const reason = systemText(
-      codeOf(error) === 'ENOTDIR' ? 'readdirent' : 'open',
+      systemCode(error) === 'ENOTDIR' ? 'readdirent' : 'open',
       directory,
       error,
     );
     throw new StartError('failed to list data directory', reason, {
       hint:
-        codeOf(error) === 'EACCES'
+        systemCode(error) === 'EACCES'
           ? PERMISSION_HINT
           : `--data-dir must name a directory; ${directory} is something else, or cannot be read`,
       cause: error,
     });
   }
 }
-
-const codeOf = (error: unknown): string | undefined =>
-  error instanceof Error && 'code' in error && typeof error.code === 'string'
-    ? error.code
-    : undefined;
 
 /**
  * Reports the state of a data directory without changing it. Throws a `StartError` if the member must not start on it.
@@ -107,9 +99,9 @@ export function makeDirectories(path: string): boolean {
       mkdirSync(directory, { mode: PRIVATE });
     } catch (error) {
       // Another process that starts at the same time may have been quicker.
-      if (codeOf(error) !== 'EEXIST' || !existsSync(directory)) throw error;
+      if (systemCode(error) !== 'EEXIST' || !existsSync(directory)) throw error;
     }
-    syncDirectory(dirname(directory));
+    syncDirectoryNow(dirname(directory));
   }
   return missing.length > 0;
 }
@@ -124,11 +116,6 @@ export function prepareDataDir(dataDir: string, walDir: string, logger: Logger):
       error: `directory "${dataDir}" exist, but the permission is "${modeText(mode)}". The recommended permission is "-rwx------" to prevent possible unprivileged access to the data`,
     });
   }
-}
-
-/** Syncs a directory, so that a new entry in it survives a power loss. */
-export function syncDirectory(directory: string): void {
-  syncDirectoryNow({ openSync, fsyncSync, closeSync }, directory);
 }
 
 function ensureWritable(directory: string, problem: string): void {

@@ -1,8 +1,8 @@
 /** Metrics about the disks that hold the store and the WAL. They are measured at each scrape. */
 import { lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
+import { availableBytes } from '@kv/base/files';
 import type { MemberConfig } from '@kv/member';
-import { availableBytes } from '@kv/wire/disk';
 import { sampledFamily } from '../http/exposition.js';
 import type { PrometheusMetrics } from '../http/prometheus.js';
 

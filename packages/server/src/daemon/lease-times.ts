@@ -19,8 +19,8 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { systemClock, type Logger } from '@kv/base';
+import { syncDirectoryNow } from '@kv/base/files';
 import { Member } from '@kv/member';
-import { syncDirectory } from './data-dir.js';
 
 /** A reading of the wall clock, and of the machine's monotonic clock, which all processes share until a reboot. */
 export interface Instant {
@@ -84,7 +84,7 @@ function withdraw(path: string, id: bigint): void {
   } catch {
     // This works on a full disk too. If it fails as well, the error keeps the extension from being acknowledged.
     rmSync(path, { force: true });
-    syncDirectory(dirname(path));
+    syncDirectoryNow(dirname(path));
   }
 }
 

@@ -7,8 +7,9 @@
 import { existsSync, readdirSync, renameSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { syncDirectoryNow } from '@kv/base/files';
 import { findEngine, type EngineName } from '@kv/engine';
-import { makeDirectories, syncDirectory } from './data-dir.js';
+import { makeDirectories } from './data-dir.js';
 
 const FOLDER = 'set-aside';
 const INCOMPLETE = 'incomplete';
@@ -76,8 +77,8 @@ function move({ directory, target, selects }: Source, home: string): void {
     const destination = join(root, INCOMPLETE, target);
     makeDirectories(destination);
     for (const name of names) renameSync(join(directory, name), join(destination, name));
-    syncDirectory(destination);
-    syncDirectory(directory);
+    syncDirectoryNow(destination);
+    syncDirectoryNow(directory);
   };
   try {
     moveTo(home);
@@ -93,7 +94,7 @@ async function complete(home: string, stamp: string): Promise<string | undefined
   if (existsSync(join(home, INCOMPLETE))) {
     const number = numberOf(numberedIn(home).at(-1) ?? '') + 1;
     renameSync(join(home, INCOMPLETE), join(home, `${number}-${stamp}`));
-    syncDirectory(home);
+    syncDirectoryNow(home);
   }
   const folders = numberedIn(home).map((name) => join(home, name));
   for (const old of folders.slice(0, -KEPT)) await rm(old, { recursive: true, force: true });

@@ -2,6 +2,7 @@
  * Parses an endpoint of the discovery service into an address and a TLS mode, with the syntax of etcd's client
  * (client/v3/internal/endpoint/endpoint.go).
  */
+import { hostOf } from '@kv/base';
 
 export interface DiscoveryEndpoint {
   /** The endpoint as the operator wrote it. */
@@ -25,8 +26,7 @@ export function discoveryEndpoint(text: string): DiscoveryEndpoint {
   }
   const [, scheme = '', rest = text] = /^([a-z]+):\/\/([^/]*)/i.exec(text) ?? [];
   const security = SECURITIES[scheme.toLowerCase()] ?? 'either';
-  const serverName = rest.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
-  return { text, target: rest, security, serverName };
+  return { text, target: rest, security, serverName: hostOf(rest) };
 }
 
 const SECURITIES: Readonly<Record<string, DiscoveryEndpoint['security']>> = {

@@ -2,6 +2,7 @@
  * Derives the gRPC metadata and deadline of a gateway call from its HTTP headers, as grpc-gateway v2 does in
  * runtime/context.go.
  */
+import { hostOf } from '@kv/base';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { InProcessOptions, Metadata } from '@kv/rpc';
 import type { HttpRequest } from '../http/exchange.js';
@@ -88,7 +89,7 @@ class HeaderMetadata implements Metadata {
 
   #forwardedFor(): string {
     const { headers, remoteAddress } = this.#request;
-    const address = remoteAddress.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
+    const address = hostOf(remoteAddress);
     const before = headers['x-forwarded-for'];
     return before === undefined ? address : `${before}, ${address}`;
   }

@@ -2,11 +2,11 @@
  * Checks the `Host` and `Origin` headers of HTTP requests. All routes and WebSocket upgrades go through this one check.
  */
 import { isIP } from 'node:net';
-import type { Logger } from '@kv/base';
+import { hostOf, type Logger } from '@kv/base';
 import { isLoopback } from '../config/loopback.js';
 import { replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';
-import { hostOf, normalizedOrigin } from './origins.js';
+import { normalizedOrigin } from './origins.js';
 import { ReplyWithFields } from './reply-with-fields.js';
 
 export interface AccessRules {

@@ -7,9 +7,3 @@
 export function normalizedOrigin(origin: string): string {
   return /^https?:\/\//i.test(origin) ? (URL.parse(origin)?.origin ?? origin) : origin;
 }
-
-/** Returns the host in a `Host` header, without the port and without the brackets of an IPv6 address. */
-export function hostOf(header: string): string {
-  const bracketed = /^\[([^\]]*)\]/.exec(header)?.[1];
-  return bracketed ?? header.replace(/:\d*$/, '');
-}

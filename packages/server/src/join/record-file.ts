@@ -2,12 +2,9 @@
 import { open, readFile, rename, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { hexOf } from '@kv/base';
+import { syncDirectory, systemCode } from '@kv/base/files';
 import type { ClusterId, MemberId } from '@kv/member';
-import { syncDirectoryWith } from '@kv/wire/disk';
 import { JoinError, type JoinRecord, type RecordStore } from './ports.js';
-
-const isMissing = (error: unknown): boolean =>
-  error instanceof Error && 'code' in error && error.code === 'ENOENT';
 
 /** The caller must hold the lock on the data directory. */
 export function recordFile(dataDir: string): RecordStore {
@@ -19,7 +16,7 @@ export function recordFile(dataDir: string): RecordStore {
       try {
         text = await readFile(path, 'utf8');
       } catch (error) {
-        if (isMissing(error)) return undefined;
+        if (systemCode(error) === 'ENOENT') return undefined;
         throw error;
       }
       const record = decode(text);
@@ -38,16 +35,16 @@ export function recordFile(dataDir: string): RecordStore {
         await file.close();
       }
       await rename(`${path}.tmp`, path);
-      await syncDirectoryWith(open, dirname(path));
+      await syncDirectory(dirname(path));
     },
     async remove() {
       try {
         await unlink(path);
       } catch (error) {
-        if (isMissing(error)) return;
+        if (systemCode(error) === 'ENOENT') return;
         throw error;
       }
-      await syncDirectoryWith(open, dirname(path));
+      await syncDirectory(dirname(path));
     },
   };
 }

@@ -1,4 +1,5 @@
 /** Parses the path and query string of a request below `/kv/` into the keys and options that it specifies. */
+import { prefixEnd } from '@kv/wire';
 import { RpcCode, RpcError } from '@kv/rpc';
 
 const PREFIX = '/kv/';
@@ -68,18 +69,6 @@ function keyOf(path: string): Uint8Array {
     String.fromCharCode(Number.parseInt(hex, 16)),
   );
   return Buffer.from(decoded, 'latin1');
-}
-
-/**
- * Returns the range end for a prefix: the first key after all keys with that prefix. If there is no such key, returns a
- * single zero byte, which means "no upper bound".
- */
-function prefixEnd(prefix: Uint8Array): Uint8Array {
-  const last = prefix.findLastIndex((byte) => byte < 0xff);
-  if (last < 0) return Uint8Array.of(0);
-  const end = Uint8Array.from(prefix.subarray(0, last + 1));
-  end[last] = (end[last] ?? 0) + 1;
-  return end;
 }
 
 /**

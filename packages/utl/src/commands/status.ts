@@ -1,5 +1,6 @@
 /** `snapshot status`: what is in a backup, after each page of it was checked. */
 import { existsSync } from 'node:fs';
+import { humanBytes } from '@kv/base';
 import { BoltReader, checkDatabase, type BoltBucket, type FileSource } from '@kv/bolt';
 import { ExitCode, ExitError } from '@kv/ctl';
 import { readRevisionKey } from '@kv/snapshot';
@@ -38,7 +39,7 @@ export const status: UtilityCommand = async (utility) => {
       key: 'totalSize',
       field: 'Size',
       value: found.totalSize,
-      text: sizeText(found.totalSize),
+      text: humanBytes(found.totalSize),
     },
     { title: 'version', key: 'version', field: 'Version', value: found.version },
   ]);
@@ -107,20 +108,4 @@ function keyOf(keyValue: Uint8Array): string {
     reader.skip(tag);
   }
   return '';
-}
-
-const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const;
-
-/** Powers of 1000, with a digit after the point below 10, as etcdutl prints sizes. */
-export function sizeText(bytes: number): string {
-  if (bytes < 10) return `${bytes} B`;
-  const power = Math.min(Math.floor(Math.log(bytes) / Math.log(1000)), UNITS.length - 1);
-  const value = Math.floor((bytes / 1000 ** power) * 10 + 0.5) / 10;
-  return `${value < 10 ? value.toFixed(1) : halfToEven(value)} ${UNITS[power] ?? ''}`;
-}
-
-/** As Go rounds for output: 20.5 is 20. */
-function halfToEven(value: number): number {
-  const below = Math.floor(value);
-  return value - below === 0.5 && below % 2 === 0 ? below : Math.round(value);
 }

@@ -1,8 +1,8 @@
 /** The files of `undo` and `import`: reads exports and saved plans, and saves a plan durably. */
 import { closeSync, fsyncSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { syncDirectoryNow } from '@kv/base/files';
 import { quote, toBytes, toText, type ByteString } from '@kv/cli';
-import { syncDirectoryNow } from '@kv/wire/disk';
 import { LineError } from '../../changes/json-lines.js';
 import { planLines, type SavedPlan } from '../../changes/plan-format.js';
 import { ExitCode, ExitError } from '../../exit.js';
@@ -76,7 +76,7 @@ export function savePlan(path: ByteString, plan: SavedPlan): void {
   } finally {
     closeSync(fd);
   }
-  syncDirectoryNow({ openSync, fsyncSync, closeSync }, dirname(toText(path)));
+  syncDirectoryNow(dirname(toText(path)));
 }
 
 /** Progress is not synced. If a power failure loses some, the guards of the repeated steps still hold. */

@@ -1,5 +1,6 @@
 /** The key range and the consistency that a command's flags select. */
-import { quote, toBytes, type ByteString, type FlagSet } from '@kv/cli';
+import { fromBytes, quote, toBytes, type ByteString, type FlagSet } from '@kv/cli';
+import { prefixEnd as endOfBytes } from '@kv/wire';
 import { ExitCode, ExitError, badArgs } from '../../exit.js';
 
 /** As a range end, this means "no end". As a key, it is the lowest possible one. */
@@ -30,11 +31,7 @@ export function range(key: ByteString, rangeEnd: ByteString): Range {
 
 /** The first key after all that begin with `prefix`; no end when every byte is 0xff. */
 export function prefixEnd(prefix: ByteString): ByteString {
-  for (let i = prefix.length - 1; i >= 0; i--) {
-    const byte = prefix.charCodeAt(i);
-    if (byte < 0xff) return prefix.slice(0, i) + String.fromCharCode(byte + 1);
-  }
-  return OPEN_END;
+  return fromBytes(endOfBytes(toBytes(prefix)));
 }
 
 /** Throws `ExitError` for anything but `l` and `s`; `shown` is the value that the message names. */

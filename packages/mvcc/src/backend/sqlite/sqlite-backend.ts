@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { syncDirectory } from '@kv/base/files';
 import Database from 'better-sqlite3';
 import { MvccError } from '../../errors.js';
 import { engineError } from './sqlite-errors.js';
@@ -10,7 +11,6 @@ import {
   effectiveFile,
   holdFile,
   stageReplacement,
-  syncDirectory,
 } from './sqlite-replacement.js';
 import type { Backend, BackendImage, RowAddress } from '../backend.js';
 import { Checkpointer } from './checkpointer.js';

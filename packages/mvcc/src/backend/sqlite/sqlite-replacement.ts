@@ -12,7 +12,7 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { open as openFile, rename } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { syncDirectoryWith } from '@kv/wire/disk';
+import { syncDirectory } from '@kv/base/files';
 
 const stagedName = (path: string): string => `${path}.next`;
 
@@ -57,9 +57,4 @@ export function completeReplacement(path: string): void {
   if (!existsSync(stagedName(path))) return;
   for (const part of ['-wal', '-shm']) rmSync(path + part, { force: true });
   renameSync(stagedName(path), path);
-}
-
-/** Syncs the directory `path`, so that the names of new files in it are durable. */
-export function syncDirectory(path: string): Promise<void> {
-  return syncDirectoryWith(openFile, path);
 }

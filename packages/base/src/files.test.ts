@@ -1,6 +1,9 @@
 /** Goal: free space is counted in the right unit, and only a system that cannot sync directories gets away without it. */
+import * as fs from 'node:fs';
 import { expect, it, vi } from 'vitest';
-import { availableBytes, syncDirectoryNow } from './disk.js';
+import { availableBytes, syncDirectoryNow } from './files.js';
+
+vi.mock('node:fs', () => ({ openSync: () => 3, fsyncSync: vi.fn(), closeSync: vi.fn() }));
 
 it.each([
   ['virtiofs', { blocks: 9, bavail: 2, bsize: 1_048_576, frsize: 4096 }, 8192],
@@ -17,16 +20,13 @@ it.each([
   ['EPERM', false],
 ])('closes a directory whose sync fails with %s, and throws: %s', (code, throws) => {
   const error = Object.assign(new Error(code), { code });
-  const fs = {
-    openSync: () => 3,
-    fsyncSync: () => {
-      throw error;
-    },
-    closeSync: vi.fn(),
-  };
+  vi.mocked(fs.fsyncSync).mockImplementation(() => {
+    throw error;
+  });
+  vi.mocked(fs.closeSync).mockClear();
   let thrown: unknown;
   try {
-    syncDirectoryNow(fs, 'd');
+    syncDirectoryNow('d');
   } catch (caught) {
     thrown = caught;
   }

@@ -1,7 +1,9 @@
 /**
  * Two rules about file systems that every package which writes files must follow alike: how free space is computed, and which failures of a
- * directory's sync can be ignored. This package does not import Node, so callers pass its functions and results.
+ * directory's sync can be ignored.
  */
+import { closeSync, fsyncSync, openSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 
 /** The fields of `statfs` that give the free space. Older versions of Node lack `frsize`. */
 export interface FileSystemStats {
@@ -20,44 +22,35 @@ export function availableBytes({ blocks, bavail, bsize, frsize = 0 }: FileSystem
   return blocks === 0 ? Infinity : bavail * (frsize > 0 ? frsize : bsize);
 }
 
+/** Returns the `code` of a failed system call, such as `ENOENT`, or undefined if the error has none. */
+export function systemCode(error: unknown): string | undefined {
+  if (typeof error !== 'object' || error === null || !('code' in error)) return undefined;
+  return typeof error.code === 'string' ? error.code : undefined;
+}
+
 /** Windows reports EPERM or EISDIR, and some network and FUSE file systems report EINVAL or ENOTSUP. */
 const UNSUPPORTED: ReadonlySet<unknown> = new Set(['EPERM', 'EISDIR', 'EINVAL', 'ENOTSUP']);
 
 /** Whether the error means that this system cannot sync directories at all. After any other, such as EIO, a new name may be lost. */
 export function cannotSyncDirectories(error: unknown): boolean {
-  return (
-    typeof error === 'object' && error !== null && 'code' in error && UNSUPPORTED.has(error.code)
-  );
-}
-
-/** The functions of `node:fs` that {@link syncDirectoryNow} calls. */
-export interface BlockingFiles {
-  openSync(path: string, flags: 'r'): number;
-  fsyncSync(descriptor: number): void;
-  closeSync(descriptor: number): void;
+  return UNSUPPORTED.has(systemCode(error));
 }
 
 /** Syncs a directory, so that the names that were created, changed or removed in it survive a power loss. It blocks the calling thread. */
-export function syncDirectoryNow(fs: BlockingFiles, path: string): void {
+export function syncDirectoryNow(path: string): void {
   let descriptor;
   try {
-    descriptor = fs.openSync(path, 'r');
-    fs.fsyncSync(descriptor);
+    descriptor = openSync(path, 'r');
+    fsyncSync(descriptor);
   } catch (error) {
     if (!cannotSyncDirectories(error)) throw error;
   } finally {
-    if (descriptor !== undefined) fs.closeSync(descriptor);
+    if (descriptor !== undefined) closeSync(descriptor);
   }
 }
 
-/** The function `open` of `node:fs/promises`. */
-export type OpenFile = (
-  path: string,
-  flags: 'r',
-) => Promise<{ sync(): Promise<void>; close(): Promise<void> }>;
-
 /** Like {@link syncDirectoryNow}, without blocking the calling thread. */
-export async function syncDirectoryWith(open: OpenFile, path: string): Promise<void> {
+export async function syncDirectory(path: string): Promise<void> {
   let directory;
   try {
     directory = await open(path, 'r');
