@@ -10,7 +10,14 @@
  * Four periodic tasks run independently, and none overlaps with itself: time samples (which record the newest log entry
  * at the current time), rounds that write the log, full backups, and restore verification.
  */
-import { errorOf, type Clock, type Logger, type Metrics, type Random } from '@kv/base';
+import {
+  errorOf,
+  PeriodicTask,
+  type Clock,
+  type Logger,
+  type Metrics,
+  type Random,
+} from '@kv/base';
 import type { BackupSource } from '@kv/member';
 import { randomInt } from 'node:crypto';
 import { Ancestry } from './ancestry.js';
@@ -18,7 +25,6 @@ import { AppliedMarks } from './applied-marks.js';
 import { FullBackupSchedule, type Due } from './full-backup-schedule.js';
 import type { BackupHistory } from './history.js';
 import { HistoryWriter, LOG_FILE_BYTES } from './history-writer.js';
-import { PeriodicTask } from './periodic-task.js';
 import { noLineage, type LineageStore } from './lineage.js';
 import { Listing } from './listing.js';
 import { OwnLog } from './own-log.js';
@@ -201,8 +207,8 @@ export class ContinuousBackup {
     const write = async (): Promise<void> => {
       this.#fullBackups.postponeBy(0);
       for (let round = 0; round < FINISH_ROUNDS_MAX; round++) {
-        await this.#rounds.idle();
-        await this.#fullBackups.idle();
+        await this.#rounds.running;
+        await this.#fullBackups.running;
         if (this.#closing !== undefined) return;
         await this.#rounds.run(() => this.#round());
         if (isComplete() && !this.#fullBackups.isBusy) return;
@@ -218,12 +224,14 @@ export class ContinuousBackup {
   async #close(graceMs: number): Promise<void> {
     this.#timer?.cancel();
     if (graceMs > 0 && this.#parts.source.isLeader()) {
-      const last = this.#rounds.idle().then(() => this.#rounds.run(() => this.#round()));
+      const last = Promise.resolve(this.#rounds.running).then(() =>
+        this.#rounds.run(() => this.#round()),
+      );
       await this.#within(graceMs, last);
     }
     this.#ending.abort(new Error('the member is closing'));
     const tasks = [this.#samples, this.#rounds, this.#fullBackups, this.#verifications];
-    await this.#within(CLOSE_MS, Promise.all(tasks.map((task) => task.idle())));
+    await this.#within(CLOSE_MS, Promise.all(tasks.map(async ({ running }) => running)));
     this.#parts.source.keepFrom(undefined);
     this.#parts.target.close();
   }

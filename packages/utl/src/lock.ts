@@ -1,5 +1,6 @@
 /** Waits until no member has a database open, for `--timeout`. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { retry } from '@kv/base';
 import { ExitError } from '@kv/ctl';
 import { MvccError } from '@kv/mvcc';
 import { lockEtcdDatabase } from '@kv/mvcc/offline';
@@ -9,21 +10,21 @@ const RETRY_MS = 100;
 const PANICKED = 2;
 
 /** Repeats `work`, which takes the lock itself, while it throws MvccError `in-use`. Exit 2 when the store stays in use, as etcdutl. */
-export async function withLock<T>(
+export function withLock<T>(
   { flags, io }: Utility,
   path: string,
   work: () => Promise<T>,
 ): Promise<T> {
   const timeoutMs = Number(flags.duration('timeout') / 1_000_000n);
   const deadlineMs = timeoutMs === 0 ? Infinity : performance.now() + timeoutMs;
-  for (;;) {
-    const result = await unlessInUse(work);
-    if (result !== undefined) return result.value;
-    if (performance.now() >= deadlineMs) break;
-    await sleep(Math.min(RETRY_MS, Math.max(1, deadlineMs - performance.now())));
-  }
-  logTo(io, 'error', 'failed to open database', { path, error: 'timeout' });
-  throw new ExitError(PANICKED, `timeout: a member has ${path} open. Stop it first`);
+  return retry(work, (error) => {
+    if (!(error instanceof MvccError && error.code === 'in-use')) throw error;
+    const leftMs = deadlineMs - performance.now();
+    // This is Node's timer, because one of the clock port would not keep the process alive.
+    if (leftMs > 0) return sleep(Math.min(RETRY_MS, Math.max(1, leftMs)));
+    logTo(io, 'error', 'failed to open database', { path, error: 'timeout' });
+    throw new ExitError(PANICKED, `timeout: a member has ${path} open. Stop it first`);
+  });
 }
 
 /** As `withLock`, for a database of etcd: etcd's own lock is held during the work. */
@@ -36,14 +37,4 @@ export function withEtcdLock<T>(
     using _lock = lockEtcdDatabase(path, utility.flags.bool('assume-etcd-stopped'));
     return await work();
   });
-}
-
-/** Undefined when a member has the store open. */
-async function unlessInUse<T>(work: () => Promise<T>): Promise<{ readonly value: T } | undefined> {
-  try {
-    return { value: await work() };
-  } catch (error) {
-    if (error instanceof MvccError && error.code === 'in-use') return undefined;
-    throw error;
-  }
 }

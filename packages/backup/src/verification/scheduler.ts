@@ -2,12 +2,11 @@
  * Schedules restore verification: from time to time, the leader restores its own backup history (the backed-up log
  * entries that its log continues) into a scratch store, and compares that store's HashKV with its own.
  */
-import { errorOf, type Clock, type Logger } from '@kv/base';
+import { errorOf, PeriodicTask, type Clock, type Logger } from '@kv/base';
 import type { BackupSource } from '@kv/member';
 import { BackupError } from '../errors.js';
 import { verifiedName, type BackupFile } from '../file-name.js';
 import type { BackupHistory } from '../history.js';
-import { PeriodicTask } from '../periodic-task.js';
 import type { Run } from '../runs.js';
 import type { BackupReports } from '../status.js';
 import type { BackupTarget } from '../target/target.js';
@@ -64,8 +63,8 @@ export class VerificationScheduler {
     this.#task = new PeriodicTask(parts.clock);
   }
 
-  idle(): Promise<void> {
-    return this.#task.idle();
+  get running(): Promise<void> | undefined {
+    return this.#task.running;
   }
 
   startIfDue(history: BackupHistory): void {

@@ -3,8 +3,15 @@
  * rejected if the member is closing, if this is a learner that does not serve the method, if the client requires a
  * leader and there is none, or if the caller fails the access rule. A rejected call never reaches its handler.
  */
+import {
+  errorOf,
+  PeriodicTask,
+  type Clock,
+  type Counter,
+  type Logger,
+  type Metrics,
+} from '@kv/base';
 import type { AuthState } from '@kv/auth';
-import { errorOf, type Clock, type Counter, type Logger, type Metrics, type Timer } from '@kv/base';
 import type { Scheduler, WorkKind } from '@kv/load';
 import { IDEMPOTENCY_KEY } from '@kv/proto/idempotency';
 import {
@@ -127,11 +134,12 @@ export class Admission {
   /** The open streams that continue when the member withdraws. */
   readonly #surviving = new WeakSet<StreamCall>();
   #isWithdrawn = false;
-  #timer: Timer | undefined;
+  readonly #task: PeriodicTask;
   #leaderlessChecks = 0;
 
   constructor(parts: AdmissionParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
     this.#requests = parts.metrics.counter(
       'etcd_server_client_requests_total',
       'Client requests, by type and client API version.',
@@ -140,8 +148,7 @@ export class Admission {
   }
 
   start(): void {
-    const { clock, electionTimeoutMs } = this.#parts;
-    this.#timer = clock.every(electionTimeoutMs, () => {
+    this.#task.every(this.#parts.electionTimeoutMs, () => {
       this.#checkLeader();
     });
   }
@@ -159,7 +166,7 @@ export class Admission {
 
   /** Aborts all open streams with `server stopped`. */
   close(): void {
-    this.#timer?.cancel();
+    this.#task.close();
     for (const stream of this.#streams.values()) stream.abort(rpcErrorOf('stopped'));
   }
 

@@ -18,11 +18,11 @@
 import {
   doublingBuckets,
   errorOf,
+  PeriodicTask,
   type Clock,
   type Histogram,
   type Logger,
   type Metrics,
-  type Timer,
 } from '@kv/base';
 import { MvccError, type MvccStore } from '@kv/mvcc';
 import type { LogIndex } from '@kv/raft';
@@ -111,13 +111,14 @@ export class Snapshotter {
   #storeLogBytes = 0;
   /** The monotonic time at which the last checkpoint began. */
   #checkpointMs: number;
-  #fileTimer: Timer | undefined;
+  readonly #fileCheck: PeriodicTask;
   #running: Promise<void> | undefined;
   #closed = false;
 
   /** `recorded` is the index of the snapshot at which the WAL began when it was opened. */
   constructor(parts: SnapshotterParts, recorded: LogIndex) {
     this.#parts = parts;
+    this.#fileCheck = new PeriodicTask(parts.clock);
     this.#recorded = recorded;
     this.dueFrom = recorded + parts.snapshotCount;
     this.#recordedBytes = -(parts.recoveredBytes ?? 0);
@@ -135,7 +136,7 @@ export class Snapshotter {
   }
 
   start(): void {
-    this.#fileTimer = this.#parts.clock.every(FILE_CHECK_MS, () => {
+    this.#fileCheck.every(FILE_CHECK_MS, () => {
       this.#keepFileCurrent();
     });
   }
@@ -246,7 +247,7 @@ export class Snapshotter {
   /** Waits for the running snapshot or checkpoint, and prevents new ones from starting. */
   async close(): Promise<void> {
     this.#closed = true;
-    this.#fileTimer?.cancel();
+    this.#fileCheck.close();
     await this.#running;
   }
 

@@ -3,7 +3,7 @@
  * (etcd v3.7.1 pkg/netutil).
  */
 import { isIP, isIPv6 } from 'node:net';
-import { errorOf, type Clock, type Logger } from '@kv/base';
+import { errorOf, retry, sleep, type Clock, type Logger } from '@kv/base';
 import type { BootstrapNetwork } from '../ports/bootstrap-network.js';
 
 export interface ResolvingPorts {
@@ -77,19 +77,14 @@ async function resolveUrl(url: string, deadlineMs: number, ports: ResolvingPorts
   const host = /^https?:\/\/(?:[^/@]*@)?([^/:[\]]+):\d+/i.exec(url)?.[1];
   if (host === undefined || host === 'localhost' || isIP(host) !== 0) return url;
   const { network, clock, logger } = ports;
-  for (;;) {
-    try {
-      const address = await network.resolve(host);
-      logger.log('info', 'resolved URL Host', { url, host, 'resolved-addr': address });
-      return url.replace(host, address.includes(':') ? `[${address}]` : address);
-    } catch (error) {
+  const address = await retry(
+    () => network.resolve(host),
+    (error) => {
       logger.log('warn', 'failed to resolve URL Host', { url, host, error: errorOf(error) });
-      if (clock.monotonicMs() + RETRY_MS > deadlineMs) {
-        throw new Error(`failed to resolve "${url}" (${errorOf(error).message})`, { cause: error });
-      }
-    }
-    await new Promise<void>((resolve) => {
-      clock.after(RETRY_MS, resolve);
-    });
-  }
+      if (clock.monotonicMs() + RETRY_MS <= deadlineMs) return sleep(clock, RETRY_MS);
+      throw new Error(`failed to resolve "${url}" (${errorOf(error).message})`, { cause: error });
+    },
+  );
+  logger.log('info', 'resolved URL Host', { url, host, 'resolved-addr': address });
+  return url.replace(host, address.includes(':') ? `[${address}]` : address);
 }

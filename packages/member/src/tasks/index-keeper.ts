@@ -1,5 +1,5 @@
 /** Keeps the index file of a large store current, so that the next start need not read every record. */
-import { errorOf, type Clock, type Logger, type Timer } from '@kv/base';
+import { errorOf, PeriodicTask, type Clock, type Logger } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 
 const CHECK_MS = 5000;
@@ -26,30 +26,30 @@ export interface IndexKeeperParts {
 export class IndexKeeper {
   readonly #parts: IndexKeeperParts;
   readonly #giveUp = new AbortController();
-  #timer: Timer | undefined;
-  #saving: Promise<void> | undefined;
+  readonly #task: PeriodicTask;
   /** The last attempt to write the file, and the compaction that had finished by then. */
   #last: { endMs: number; tookMs: number; hasFailed: boolean; compacted: number } | undefined;
 
   constructor(parts: IndexKeeperParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
   }
 
   start(): void {
     const { store, clock } = this.#parts;
-    this.#timer = clock.every(CHECK_MS, () => {
+    this.#task.every(CHECK_MS, () => {
       // A running compaction would make the file useless at once.
       const isCompacting = store.finishedCompactRevision < store.compactRevision;
-      const isDue = this.#saving === undefined && clock.monotonicMs() >= this.#notBeforeMs();
-      if (isDue && !isCompacting && store.needsIndexFile) this.#saving = this.#save();
+      const isDue = clock.monotonicMs() >= this.#notBeforeMs();
+      return isDue && !isCompacting && store.needsIndexFile ? this.#save() : undefined;
     });
   }
 
   /** Writes the file if it is outdated. Call it once nothing changes the store any more. */
   close(): Promise<void> | undefined {
-    const wasStarted = this.#timer !== undefined;
-    this.#timer?.cancel();
-    const hasWork = this.#saving !== undefined || (wasStarted && this.#parts.store.needsIndexFile);
+    const wasStarted = this.#task.isScheduled;
+    this.#task.close();
+    const hasWork = this.#task.isBusy || (wasStarted && this.#parts.store.needsIndexFile);
     return hasWork ? this.#saveAtStop() : undefined;
   }
 
@@ -66,7 +66,7 @@ export class IndexKeeper {
     const timer = clock.after(STOP_MS_MAX, () => {
       this.#giveUp.abort(new Error('the member is stopping'));
     });
-    await this.#saving;
+    await this.#task.running;
     if (store.needsIndexFile && !this.#giveUp.signal.aborted) await this.#save();
     timer.cancel();
   }
@@ -90,6 +90,5 @@ export class IndexKeeper {
     }
     const endMs = clock.monotonicMs();
     this.#last = { endMs, tookMs: endMs - startedMs, hasFailed, compacted };
-    this.#saving = undefined;
   }
 }

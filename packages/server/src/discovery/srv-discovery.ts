@@ -3,7 +3,7 @@
  * `GetDNSClusterNames`).
  */
 import { isIP } from 'node:net';
-import { errorOf, parseGoUrl, type Logger } from '@kv/base';
+import { errorOf, parseGoUrl, retry, type Logger } from '@kv/base';
 import { MemberError, parseInitialCluster } from '@kv/member';
 import type { MemberConfig } from '@kv/member';
 
@@ -85,19 +85,15 @@ export async function discoverBySrv(
  * Repeats a lookup that fails, and throws `bootstrap_failed` if it never gets a response. To skip that name would leave members out, and this
  * member would found another cluster than they do. Some servers report a failure for every name that they lack, so that counts once it is repeated.
  */
-async function insist<T>(name: string, lookUpOnce: () => Promise<T>): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await lookUpOnce();
-    } catch (error) {
-      const code = error instanceof Error && 'code' in error ? error.code : undefined;
-      const isUnanswered = UNANSWERED.includes(code);
-      if ((isUnanswered || code === 'ESERVFAIL') && attempt < ATTEMPTS_MAX) continue;
-      throw isUnanswered
-        ? failed(`DNS does not respond to the lookup of ${name}: ${errorOf(error).message}`)
-        : error;
-    }
-  }
+function insist<T>(name: string, lookUpOnce: () => Promise<T>): Promise<T> {
+  return retry(lookUpOnce, (error, attempt) => {
+    const code = error instanceof Error && 'code' in error ? error.code : undefined;
+    const isUnanswered = UNANSWERED.includes(code);
+    if ((isUnanswered || code === 'ESERVFAIL') && attempt < ATTEMPTS_MAX) return;
+    throw isUnanswered
+      ? failed(`DNS does not respond to the lookup of ${name}: ${errorOf(error).message}`)
+      : error;
+  });
 }
 
 function foundersOf(found: readonly string[], name: string): MemberConfig['initialCluster'] {

@@ -6,7 +6,7 @@
  * A member polls for the others instead of watching. That is sufficient, because discovery takes a few seconds once in
  * the life of a cluster.
  */
-import { errorOf, hexOf, type Clock, type Logger } from '@kv/base';
+import { errorOf, hexOf, retry, sleep, type Clock, type Logger } from '@kv/base';
 import { MemberError, parseInitialCluster } from '@kv/member';
 import type { MemberConfig, MemberId, StartProgress } from '@kv/member';
 
@@ -55,11 +55,10 @@ export async function discoverByToken(
   ports: DiscoveryPorts,
 ): Promise<MemberConfig['initialCluster']> {
   const ownKey = `${prefixOf(token)}/members/${hexOf(self.id)}`;
-  const backoff = new Backoff(ports);
   const check = (): Promise<Found> =>
-    backoff.retry('cluster status check', () => findCluster(token, ownKey, ports.service));
+    withBackoff(ports, 'cluster status check', () => findCluster(token, ownKey, ports.service));
   await check();
-  await backoff.retry('register member itself', () => ports.service.put(ownKey, self.text));
+  await withBackoff(ports, 'register member itself', () => ports.service.put(ownKey, self.text));
   ports.logger.log('info', 'register member itself successfully', {
     memberKey: ownKey,
     memberInfo: self.text,
@@ -71,7 +70,7 @@ export async function discoverByToken(
       reason: `${found.members.length} of ${found.size} members have registered with the discovery service`,
       hint: 'start the other members with the same --discovery-token',
     });
-    await pause(ports.clock, POLL_MS);
+    await sleep(ports.clock, POLL_MS);
     found = await check();
   }
   const text = found.members
@@ -114,43 +113,25 @@ async function findCluster(
  * Retries an operation forever with exponential backoff. A `MemberError` is not retried, because it reports a permanent
  * failure.
  */
-class Backoff {
-  readonly #ports: DiscoveryPorts;
-  #failures = 0;
-
-  constructor(ports: DiscoveryPorts) {
-    this.#ports = ports;
-  }
-
-  async retry<T>(step: string, attempt: () => Promise<T>): Promise<T> {
-    for (;;) {
-      try {
-        const result = await attempt();
-        this.#failures = 0;
-        return result;
-      } catch (error) {
-        if (error instanceof MemberError) throw error;
-        this.#failures += 1;
-        const seconds = 2 ** Math.min(this.#failures, BACKOFFS_MAX);
-        this.#ports.logger.log('warn', 'retry connecting to discovery service', {
-          reason: step,
-          backoff: `${seconds}s`,
-          error: errorOf(error),
-        });
-        this.#ports.report?.({
-          phase: 'founding',
-          reason: `the discovery service does not respond: ${errorOf(error).message}`,
-          hint: 'check --discovery-endpoints',
-        });
-        await pause(this.#ports.clock, seconds * 1000);
-      }
-    }
-  }
-}
-
-function pause(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    clock.after(ms, resolve);
+function withBackoff<T>(
+  ports: DiscoveryPorts,
+  step: string,
+  attempt: () => Promise<T>,
+): Promise<T> {
+  return retry(attempt, (error, failures) => {
+    if (error instanceof MemberError) throw error;
+    const seconds = 2 ** Math.min(failures, BACKOFFS_MAX);
+    ports.logger.log('warn', 'retry connecting to discovery service', {
+      reason: step,
+      backoff: `${seconds}s`,
+      error: errorOf(error),
+    });
+    ports.report?.({
+      phase: 'founding',
+      reason: `the discovery service does not respond: ${errorOf(error).message}`,
+      hint: 'check --discovery-endpoints',
+    });
+    return sleep(ports.clock, seconds * 1000);
   });
 }
 

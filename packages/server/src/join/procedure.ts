@@ -2,7 +2,7 @@
  * The first half of a join: makes a member without a log a learner of a running cluster, and returns its identity. It is a state machine
  * that does all its I/O through ports, and it may crash between any two of their calls. The package's DESIGN.md has the safety argument.
  */
-import { hexOf } from '@kv/base';
+import { hexOf, retry } from '@kv/base';
 import type { Joining, MemberId, MemberRecord } from '@kv/member';
 import { withPublished } from './addresses.js';
 import { describeMember, findObstacle, findOwnLearner, sameUrls } from './obstacles.js';
@@ -127,19 +127,14 @@ class Procedure {
   async #patiently(check: () => Promise<void>): Promise<void> {
     const { clock } = this.#ports;
     const deadlineMs = clock.monotonicMs() + PEER_PATIENCE_MS;
-    for (let attempts = 1; ; attempts++) {
-      try {
-        await check();
-        return;
-      } catch (error) {
-        if (!(error instanceof CallError) || error.outcome === 'refused') throw error;
-        const isOverdue = attempts >= PEER_ATTEMPTS_MIN && clock.monotonicMs() >= deadlineMs;
-        if (error.outcome === 'misconfigured' || isOverdue) {
-          throw new JoinError(error.message, error.hint);
-        }
-        await this.#waiting.because(error);
+    await retry(check, (error, attempts) => {
+      if (!(error instanceof CallError) || error.outcome === 'refused') throw error;
+      const isOverdue = attempts >= PEER_ATTEMPTS_MIN && clock.monotonicMs() >= deadlineMs;
+      if (error.outcome === 'misconfigured' || isOverdue) {
+        throw new JoinError(error.message, error.hint);
       }
-    }
+      return this.#waiting.because(error);
+    });
   }
 
   async #list(url: string): Promise<State> {

@@ -1,4 +1,5 @@
 /** Pauses between two attempts, and logs what the member is waiting for without repeating it at every attempt. */
+import { sleep } from '@kv/base';
 import type { JoinError, WaitPorts } from './ports.js';
 
 const RETRY_MS = 250;
@@ -34,8 +35,6 @@ export class Waiting {
   }
 
   pause(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#ports.clock.after(ms, resolve);
-    });
+    return sleep(this.#ports.clock, ms);
   }
 }

@@ -3,7 +3,7 @@
  * is dialled again immediately. While the peer does not respond, the delay between further attempts grows up to a
  * limit.
  */
-import { errorOf, hexOf, type Clock, type LogFields, type Logger, type Timer } from '@kv/base';
+import { errorOf, hexOf, PeriodicTask, type Clock, type LogFields, type Logger } from '@kv/base';
 import type { Message } from '@kv/raft';
 import type { LocalMember, MemberId } from '@kv/member';
 import { plainProxyOf } from './plain-proxy.js';
@@ -77,12 +77,12 @@ export class IncomingStream {
   #isOpen = false;
   /** The decoding error for which this member closed the current connection, if any. */
   #decodeError: Error | undefined;
-  #redial: Timer | undefined;
+  readonly #redial: PeriodicTask;
   #end: () => void = () => undefined;
-  #closed = false;
 
   constructor(parts: IncomingStreamParts) {
     this.#parts = parts;
+    this.#redial = new PeriodicTask(parts.clock);
   }
 
   get isOpen(): boolean {
@@ -91,7 +91,7 @@ export class IncomingStream {
 
   start(): void {
     const { kind, local, peer, urls, client, status, loss, admits } = this.#parts;
-    if (this.#closed) return;
+    if (this.#redial.isClosed) return;
     const url = urls.current();
     const decoder = decoderOf(this.#parts);
     let opened = false;
@@ -125,7 +125,7 @@ export class IncomingStream {
           }
           if (opened) this.#ended(error);
           else urls.failed(url);
-          if (this.#closed) return;
+          if (this.#redial.isClosed) return;
           if (opened) loss.ended();
           else loss.failed(url, error);
           this.#scheduleRedial();
@@ -144,8 +144,7 @@ export class IncomingStream {
   }
 
   close(): void {
-    this.#closed = true;
-    this.#redial?.cancel();
+    this.#redial.close();
     this.#end();
   }
 
@@ -173,7 +172,7 @@ export class IncomingStream {
    */
   #ended(error: Error | undefined): void {
     const { clock, logger, urls } = this.#parts;
-    if (!this.#closed) {
+    if (!this.#redial.isClosed) {
       logger.log('warn', 'lost TCP streaming connection with remote peer', {
         ...this.#logFields(),
         error: this.#decodeError ?? error ?? 'EOF',
@@ -211,7 +210,7 @@ export class IncomingStream {
   }
 
   #chunk(decoder: StreamDecoder, bytes: Uint8Array): void {
-    if (this.#closed) return;
+    if (this.#redial.isClosed) return;
     this.#parts.received(bytes.length);
     try {
       decoder.push(bytes, this.#parts.receive);
@@ -225,7 +224,7 @@ export class IncomingStream {
   }
 
   #scheduleRedial(): void {
-    this.#redial = this.#parts.clock.after(this.#pauseMs(), () => {
+    this.#redial.after(this.#pauseMs(), () => {
       this.start();
     });
   }

@@ -1,5 +1,5 @@
 /** Periodically measures the round-trip time to a peer, and compares its clock with ours (etcd v3.7.1 rafthttp/probing_status.go). */
-import type { Clock, Timer } from '@kv/base';
+import { PeriodicTask, type Clock } from '@kv/base';
 import type { HttpClient } from './http-client.js';
 import { PROBE_PERIOD_MS, PROBE_RETRY_MS, REQUEST_TIMEOUT_MS } from './limits.js';
 import type { UrlRotation } from './url-rotation.js';
@@ -22,11 +22,11 @@ const NO_BODY: Uint8Array = new Uint8Array(0);
 
 export class RoundTripProbe {
   readonly #parts: RoundTripParts;
-  #next: Timer | undefined;
-  #closed = false;
+  readonly #task: PeriodicTask;
 
   constructor(parts: RoundTripParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
   }
 
   start(): void {
@@ -34,13 +34,11 @@ export class RoundTripProbe {
   }
 
   close(): void {
-    this.#closed = true;
-    this.#next?.cancel();
+    this.#task.close();
   }
 
   #after(delayMs: number): void {
-    if (this.#closed) return;
-    this.#next = this.#parts.clock.after(delayMs, () => {
+    this.#task.after(delayMs, () => {
       this.#probe();
     });
   }
@@ -63,7 +61,8 @@ export class RoundTripProbe {
     const probe = { method: 'GET', url, headers: {}, body: NO_BODY } as const;
     client.send({ ...probe, timeoutMs: REQUEST_TIMEOUT_MS }).then(
       ({ status, body }) => {
-        if (status === 200 && !this.#closed) this.#report(clock.monotonicMs() - startedMs, body);
+        if (status === 200 && !this.#task.isClosed)
+          this.#report(clock.monotonicMs() - startedMs, body);
         this.#after(status === 200 ? PROBE_PERIOD_MS : PROBE_RETRY_MS);
       },
       () => {

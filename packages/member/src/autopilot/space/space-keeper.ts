@@ -2,7 +2,7 @@
  * Keeps this member's store below its quota with `--autopilot`: proposes the compactions that the policy asks for, and returns free
  * pages to the file system. Every member does so for its own store, because sizes and quotas can differ between members.
  */
-import { errorOf, formatDuration, type Counter } from '@kv/base';
+import { errorOf, formatDuration, PeriodicTask, type Counter } from '@kv/base';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeCompact } from '../../requests/state-codec.js';
 import type { MemberContext } from '../../context/context.js';
@@ -26,10 +26,11 @@ export class SpaceKeeper {
   readonly #compactions: Counter;
   /** The earliest time for the next attempt. It is Infinity while one is in progress. */
   #compactFromMs = -Infinity;
-  #defragmentFromMs = -Infinity;
+  readonly #defragmentation: PeriodicTask;
 
   constructor(context: MemberContext) {
     this.#context = context;
+    this.#defragmentation = new PeriodicTask(context.ports.clock);
     this.#protectedMs = context.config.autopilotProtectedHistoryMs ?? DEFAULT_PROTECTED_MS;
     this.#policy = new CompactionPolicy(context.quota.limitBytes, this.#protectedMs);
     this.#compactions = context.ports.metrics.counter(
@@ -57,7 +58,7 @@ export class SpaceKeeper {
     quota.needsCompaction = quota.diskPart >= (1 + LOWER_MARK) / 2;
     if (isCorrupt) return;
     if (compactAt !== undefined && nowMs >= this.#compactFromMs) this.#compact(compactAt);
-    else if (!isCompacting && nowMs >= this.#defragmentFromMs) this.#defragmentIfDue();
+    else if (!isCompacting && this.#defragmentation.isDue) this.#defragmentIfDue();
   }
 
   #compact(revision: number): void {
@@ -95,8 +96,7 @@ export class SpaceKeeper {
     const { bytes, inUseBytes } = store.size();
     const isLarge = bytes >= LARGE_FILE_PART * quota.limitBytes;
     if (!isLarge || bytes - inUseBytes < FREE_PART * quota.limitBytes) return;
-    this.#defragmentFromMs = Infinity;
-    const run = async (): Promise<void> => {
+    void this.#defragmentation.run(async () => {
       const startedMs = ports.clock.monotonicMs();
       let pauseMs = DEFRAGMENT_RETRY_MS;
       try {
@@ -109,8 +109,7 @@ export class SpaceKeeper {
         if (store.failure !== undefined) fail(error);
         else ports.logger.log('warn', 'autopilot could not defragment', { error: errorOf(error) });
       }
-      this.#defragmentFromMs = ports.clock.monotonicMs() + pauseMs;
-    };
-    void run();
+      this.#defragmentation.postponeBy(pauseMs);
+    });
   }
 }

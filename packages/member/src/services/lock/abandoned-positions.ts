@@ -14,8 +14,8 @@
  * So a held key is newer than every write that another member may still delete. In addition, a key is deleted only after the last
  * request of this member that uses it has ended, so that such a request keeps its position.
  */
+import { PeriodicTask, type Clock } from '@kv/base';
 import type { AuthState } from '@kv/auth';
-import type { Clock, Timer } from '@kv/base';
 import { TxnRequest } from '@kv/proto';
 import type { Proposer } from '../../replication/proposer.js';
 import { RequestField } from '../../requests/entry-codec.js';
@@ -65,11 +65,14 @@ export class AbandonedPositions {
   readonly #uses = new Map<string, KeyUse>();
   /** The keys whose deletion waits for a retry. There is at most one for each request that was waiting in a queue. */
   #retries: KeyUse[] = [];
-  #timer: Timer | undefined;
+  readonly #task: PeriodicTask;
 
   constructor(parts: AbandonedPositionsParts) {
     this.#parts = parts;
-    parts.signal.addEventListener('abort', () => this.#timer?.cancel(), { once: true });
+    this.#task = new PeriodicTask(parts.clock);
+    parts.signal.addEventListener('abort', () => {
+      this.#task.close();
+    });
   }
 
   /** Call it before a request creates or adopts the key. */
@@ -143,11 +146,10 @@ export class AbandonedPositions {
   }
 
   #releaseLater(use: KeyUse): void {
-    const { clock, signal } = this.#parts;
-    if (signal.aborted) return;
+    if (this.#parts.signal.aborted) return;
     this.#retries.push(use);
-    this.#timer ??= clock.after(RETRY_MS, () => {
-      this.#timer = undefined;
+    if (this.#task.isScheduled) return;
+    this.#task.after(RETRY_MS, () => {
       for (const left of this.#retries.splice(0)) this.#release(left);
     });
   }

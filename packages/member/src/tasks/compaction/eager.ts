@@ -2,7 +2,7 @@
  * Automatic compaction that retains a number of revisions, for a process that may run only briefly. etcd's two compactors first act after
  * minutes, so they would never compact the store of a command-line tool.
  */
-import type { Timer } from '@kv/base';
+import { PeriodicTask } from '@kv/base';
 import type { AutoCompactor, CompactorPorts } from './auto-compactor.js';
 
 const INTERVAL_MS = 1000;
@@ -19,11 +19,12 @@ export class EagerCompactor implements AutoCompactor {
    */
   #previousRevision = Infinity;
   #busy = false;
-  #timer: Timer | undefined;
+  readonly #task: PeriodicTask;
 
   /** `retention` is the number of revisions to keep. */
   constructor(retention: number, ports: CompactorPorts, compactRevision: () => number) {
     this.#retention = retention;
+    this.#task = new PeriodicTask(ports.clock);
     this.#ports = ports;
     this.#compactRevision = compactRevision;
   }
@@ -31,13 +32,13 @@ export class EagerCompactor implements AutoCompactor {
   start(): void {
     // There is no leader yet. The proposal waits for one, and is applied before the requests of any client.
     this.#compactIfDue();
-    this.#timer = this.#ports.clock.every(INTERVAL_MS, () => {
+    this.#task.every(INTERVAL_MS, () => {
       if (this.#ports.isLeader()) this.#compactIfDue();
     });
   }
 
   close(): void {
-    this.#timer?.cancel();
+    this.#task.close();
   }
 
   #compactIfDue(): void {

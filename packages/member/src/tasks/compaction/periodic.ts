@@ -2,7 +2,7 @@
  * Automatic compaction that retains the history of a period. It samples the store's revision at regular intervals, and
  * compacts at the revision sampled one period ago (etcd v3.7.1 server/etcdserver/api/v3compactor/periodic.go).
  */
-import type { Timer } from '@kv/base';
+import { PeriodicTask } from '@kv/base';
 import type { AutoCompactor, CompactorPorts } from './auto-compactor.js';
 
 const HOUR_MS = 3_600_000;
@@ -24,10 +24,11 @@ export class PeriodicCompactor implements AutoCompactor {
    */
   #waitMs: number;
   #busy = false;
-  #timer: Timer | undefined;
+  readonly #task: PeriodicTask;
 
   constructor(periodMs: number, ports: CompactorPorts) {
     this.#ports = ports;
+    this.#task = new PeriodicTask(ports.clock);
     this.#intervalMs = Math.min(periodMs, HOUR_MS);
     this.#stepMs = this.#intervalMs / SAMPLES_PER_INTERVAL;
     this.#samplesMax = Math.floor(periodMs / this.#stepMs) + 1;
@@ -37,13 +38,13 @@ export class PeriodicCompactor implements AutoCompactor {
   start(): void {
     this.#lastMs = this.#ports.clock.monotonicMs();
     this.#sample();
-    this.#timer = this.#ports.clock.every(this.#stepMs, () => {
+    this.#task.every(this.#stepMs, () => {
       this.#step();
     });
   }
 
   close(): void {
-    this.#timer?.cancel();
+    this.#task.close();
   }
 
   #sample(): void {

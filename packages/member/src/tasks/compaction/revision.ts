@@ -2,7 +2,7 @@
  * Automatic compaction that retains a number of revisions. Every five minutes, it compacts at the current revision
  * minus that number (etcd v3.7.1 server/etcdserver/api/v3compactor/revision.go).
  */
-import type { Timer } from '@kv/base';
+import { PeriodicTask } from '@kv/base';
 import type { AutoCompactor, CompactorPorts } from './auto-compactor.js';
 
 const INTERVAL_MS = 300_000;
@@ -12,22 +12,23 @@ export class RevisionCompactor implements AutoCompactor {
   readonly #retention: number;
   #lastRevision = 0;
   #busy = false;
-  #timer: Timer | undefined;
+  readonly #task: PeriodicTask;
 
   /** `retention` is the number of revisions to keep. */
   constructor(retention: number, ports: CompactorPorts) {
     this.#ports = ports;
+    this.#task = new PeriodicTask(ports.clock);
     this.#retention = retention;
   }
 
   start(): void {
-    this.#timer = this.#ports.clock.every(INTERVAL_MS, () => {
+    this.#task.every(INTERVAL_MS, () => {
       this.#compactIfDue();
     });
   }
 
   close(): void {
-    this.#timer?.cancel();
+    this.#task.close();
   }
 
   #compactIfDue(): void {

@@ -3,7 +3,7 @@
  * supports them. That includes learners and members that are unreachable. Until then the cluster runs without the
  * feature, and a log line names the members that it waits for. A feature that an operator has disabled stays disabled.
  */
-import { hexOf, type Clock, type Logger, type Timer } from '@kv/base';
+import { hexOf, PeriodicTask, type Clock, type Logger } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import type { Term } from '@kv/raft';
 import type { MemberId } from '../../ports/ids.js';
@@ -45,7 +45,7 @@ export interface FeatureMonitorParts {
 
 export class FeatureMonitor {
   readonly #parts: FeatureMonitorParts;
-  #timer: Timer | undefined;
+  readonly #task: PeriodicTask;
   #proposed = false;
   /**
    * The monotonic time at which this leader began to wait for members that lack a feature. Undefined while it is not
@@ -59,12 +59,13 @@ export class FeatureMonitor {
 
   constructor(parts: FeatureMonitorParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
   }
 
   start(): void {
     if (this.#parts.wanted.length === 0) return;
     this.logIgnoredFlags();
-    this.#timer = this.#parts.clock.every(CHECK_INTERVAL_MS, () => {
+    this.#task.every(CHECK_INTERVAL_MS, () => {
       this.check();
     });
   }
@@ -117,7 +118,7 @@ export class FeatureMonitor {
   }
 
   close(): void {
-    this.#timer?.cancel();
+    this.#task.close();
   }
 
   #turnOn({ turnOnField, storeFormat }: SwitchableFeature, term: Term): void {

@@ -11,7 +11,7 @@
  * that in a log entry which etcd can apply.
  * 3. Each member checkpoints its store after that entry, so that `kvutl export` finds the result even after a crash.
  */
-import { bufferOver, hexOf, type Clock, type Timer } from '@kv/base';
+import { bufferOver, hexOf, PeriodicTask, type Clock } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import { toIndex, type LogIndex } from '@kv/raft';
 import type { StableLog } from '@kv/wal';
@@ -85,12 +85,11 @@ export class LogPurge {
    */
   readonly #named = new Set<string>();
   #changedMs = 0;
-  #timer: Timer | undefined;
-  #isBusy = false;
-  #isClosed = false;
+  readonly #task: PeriodicTask;
 
   constructor(parts: LogPurgeParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
   }
 
   /**
@@ -117,8 +116,7 @@ export class LogPurge {
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
+    this.#task.close();
   }
 
   /**
@@ -174,19 +172,14 @@ export class LogPurge {
     for (const name of [...enabled, ...disabled]) this.#named.add(name);
     this.requireFeatures();
     this.#changedMs = clock.monotonicMs();
-    if (this.#isSettled() || this.#isClosed) return;
-    this.#timer ??= clock.every(STEP_INTERVAL_MS, () => {
-      if (this.#isBusy) return;
-      this.#isBusy = true;
-      this.#step().then(
-        () => {
-          this.#isBusy = false;
-        },
-        (error: unknown) => {
-          if (!this.#isClosed) this.#parts.onError(error);
-        },
-      );
-    });
+    if (this.#isSettled() || this.#task.isScheduled) return;
+    this.#task.every(STEP_INTERVAL_MS, () =>
+      this.#step().catch((error: unknown) => {
+        if (this.#task.isClosed) return;
+        this.#task.close();
+        this.#parts.onError(error);
+      }),
+    );
   }
 
   async #step(): Promise<void> {
@@ -194,12 +187,10 @@ export class LogPurge {
     if (!this.#isCut()) await this.#cut();
     else if (purgeIndex > 0) await this.#recordIfAllHaveCut(purgeIndex);
     else if (this.#durableChanges < this.#changes) await this.#checkpoint();
-    if (this.#isClosed) return;
+    if (this.#task.isClosed) return;
     // Update the features required of peers in every step, because a regular snapshot may also have cut the log.
     this.requireFeatures();
-    if (!this.#isSettled()) return;
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    if (this.#isSettled()) this.#task.stop();
   }
 
   async #cut(): Promise<void> {
@@ -226,7 +217,7 @@ export class LogPurge {
     if (!replica.leadership.isLeader && !isOverdue) return;
     const reports = await this.#askAll();
     if (reports.some(([, report]) => (report?.cutIndex ?? 0) < purgeIndex)) return;
-    if (this.#isClosed || this.#purgeIndex !== purgeIndex) return;
+    if (this.#task.isClosed || this.#purgeIndex !== purgeIndex) return;
     const { proposer } = replica;
     const draft = proposer.draft(RequestField.authStatus, encodeFeaturesPurged(purgeIndex));
     await new Promise<unknown>((resolve) => {

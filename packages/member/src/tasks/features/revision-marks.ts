@@ -8,11 +8,11 @@
  */
 import {
   CLOCK_SETTLE_MS,
+  PeriodicTask,
   SteadyClock,
   type Clock,
   type ClockReading,
   type Logger,
-  type Timer,
 } from '@kv/base';
 import type { MvccStore } from '@kv/mvcc';
 import type { Term } from '@kv/raft';
@@ -51,21 +51,20 @@ export class RevisionMarks {
    * that was wrong at boot, so it puts that row in doubt too. It is Infinity once the clock has run steadily for long enough.
    */
   #firstRowMs: number | undefined;
-  #timer: Timer | undefined;
+  readonly #task: PeriodicTask;
   #proposed = false;
-  #closed = false;
 
   constructor(parts: RevisionMarksParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
     this.#clock = new SteadyClock(parts.clock);
     this.#startedAtMs = parts.clock.monotonicMs();
   }
 
   start(): void {
-    const { clock, intervalMs } = this.#parts;
-    this.#timer?.cancel();
-    if (intervalMs === 0 || this.#closed) return;
-    this.#timer = clock.after(intervalMs, () => {
+    const { intervalMs } = this.#parts;
+    if (intervalMs === 0) return;
+    this.#task.after(intervalMs, () => {
       this.#mark();
       this.start();
     });
@@ -81,8 +80,7 @@ export class RevisionMarks {
   }
 
   close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
+    this.#task.close();
   }
 
   #mark(): void {

@@ -3,7 +3,7 @@
  * clock by the monotonic time that has passed since this member saw the clock's present value, so a wrong wall clock or a change of leader
  * cannot expire a result early. While no results are kept there are no ticks, and an idle cluster writes nothing.
  */
-import type { Clock, Random, Timer } from '@kv/base';
+import { PeriodicTask, type Clock, type Random } from '@kv/base';
 import type { Term } from '@kv/raft';
 import type { MemberConfig } from '../../ports/member-config.js';
 import type { Proposer } from '../../replication/proposer.js';
@@ -34,14 +34,14 @@ export interface ResultTicksParts {
 
 export class ResultTicks {
   readonly #parts: ResultTicksParts;
-  #timer: Timer | undefined;
+  readonly #task: PeriodicTask;
   #isProposing = false;
-  #isClosed = false;
   /** The epoch and the time of the results, and the monotonic time at which this member first saw them. */
   #seen = { epoch: 0, timeMs: 0, atMs: 0 };
 
   constructor(parts: ResultTicksParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
   }
 
   start(): void {
@@ -49,16 +49,15 @@ export class ResultTicks {
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
+    this.#task.close();
   }
 
   /** Proposes a tick if one is due. Call it when the feature may have been turned on; it then repeats itself until the feature is off. */
   check(): void {
-    const { results, clock, leaderTerm } = this.#parts;
-    this.#timer?.cancel();
-    if (this.#isClosed || !results.isOn) return;
-    this.#timer = clock.after(CHECK_INTERVAL_MS, () => {
+    const { results, leaderTerm } = this.#parts;
+    this.#task.stop();
+    if (this.#task.isClosed || !results.isOn) return;
+    this.#task.after(CHECK_INTERVAL_MS, () => {
       this.check();
     });
     const elapsedMs = this.#observe();

@@ -3,7 +3,7 @@
  * its identity, so a cluster in which all members have it sends nothing. From these reports, the leader repeats the identity
  * for members that lack it, or creates one if no member has any. `replication/DESIGN.md` ("The identity of a founding") has the argument.
  */
-import type { Gauge, Timer } from '@kv/base';
+import { PeriodicTask, type Gauge } from '@kv/base';
 import { toTerm, type Term } from '@kv/raft';
 import { newIdentity, NO_IDENTITY } from '../../ports/cluster-identity.js';
 import type { MemberId } from '../../ports/ids.js';
@@ -28,8 +28,7 @@ export class IdentityMonitor {
   readonly #context: MemberContext;
   readonly #gauge: Gauge;
   #shown: string | undefined;
-  #timer: Timer | undefined;
-  #isAsking = false;
+  readonly #task: PeriodicTask;
   #question: Question | undefined;
   /** What this leader proposed last. A proposal that has timed out may still be committed, so a term gets only one value. */
   #proposed: { readonly term: Term; readonly identity: string } | undefined;
@@ -40,6 +39,7 @@ export class IdentityMonitor {
 
   constructor(context: MemberContext) {
     this.#context = context;
+    this.#task = new PeriodicTask(context.ports.clock);
     const { metrics } = context.ports;
     this.#gauge = metrics.gauge(
       'kv_cluster_identity',
@@ -54,17 +54,15 @@ export class IdentityMonitor {
   }
 
   start(): void {
-    const { storage, ports } = this.#context;
-    if (!handlesIdentity(storage.store)) return;
+    if (!handlesIdentity(this.#context.storage.store)) return;
     this.#show();
-    this.#timer = ports.clock.every(CHECK_INTERVAL_MS, () => {
+    this.#task.every(CHECK_INTERVAL_MS, () => {
       this.check();
     });
   }
 
   close(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#task.close();
   }
 
   /** Called after an entry or a snapshot may have changed this member's identity. */
@@ -108,7 +106,7 @@ export class IdentityMonitor {
 
   /** Runs one round: periodically, and right after this member has applied its first entry as leader. */
   check(): void {
-    if (this.#timer === undefined || this.#isAsking || this.#isProposing) return;
+    if (!this.#task.isScheduled || this.#task.isBusy || this.#isProposing) return;
     const { state, storage, replica, ports } = this.#context;
     const question = this.#currentQuestion();
     const asked = state.membership
@@ -119,11 +117,10 @@ export class IdentityMonitor {
       if (question !== undefined) this.#decide(question, []);
       return;
     }
-    this.#isAsking = true;
     const own = this.#ownReport();
-    void Promise.all(asked.map((id) => exchangeIdentities(ports.peers, id, own))).then((all) => {
-      this.#isAsking = false;
-      if (this.#timer === undefined) return;
+    void this.#task.run(async () => {
+      const all = await Promise.all(asked.map((id) => exchangeIdentities(ports.peers, id, own)));
+      if (this.#task.isClosed) return;
       const reports = all.filter((report) => report !== undefined);
       for (const { from, identity } of reports) {
         replica.identityGuard.reported(from, identity ?? NO_IDENTITY);

@@ -2,7 +2,7 @@
  * Acts on what the comparison, the scrub and the guards against rollbacks and conflicts find: it reports each finding, and takes the member out of service when
  * that is called for. DESIGN.md has the rules and the reasons.
  */
-import { errorOf, type Clock, type Gauge, type Logger, type Metrics, type Timer } from '@kv/base';
+import { errorOf, PeriodicTask, type Clock, type Gauge, type Logger, type Metrics } from '@kv/base';
 import { DamageError } from '../../ports/errors.js';
 import type { MemberId } from '../../ports/ids.js';
 import type { ConflictGuard } from '../../replication/conflict/conflict-guard.js';
@@ -43,7 +43,7 @@ export class IntegrityMonitor {
   readonly #parts: IntegrityMonitorParts;
   readonly #agreedGauge: Gauge;
   #agreedIndex = 0;
-  #timer: Timer | undefined;
+  readonly #task: PeriodicTask;
   #state: 'watching' | 'stopping' | 'closed' = 'watching';
   /** The numbers of rounds with each verdict since this member last agreed with a majority. */
   #rounds = { differs: 0, disputed: 0 };
@@ -55,6 +55,7 @@ export class IntegrityMonitor {
 
   constructor(parts: IntegrityMonitorParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
     this.#agreedGauge = parts.metrics.gauge(
       'kv_integrity_agreed_index',
       'The last log index at which a comparison showed that this member has the data of a majority, or 0 if there was none.',
@@ -79,7 +80,7 @@ export class IntegrityMonitor {
 
   #scheduleRound(): void {
     if (this.#state !== 'watching') return;
-    this.#timer = this.#parts.clock.after(ROUND_MS, () => {
+    this.#task.after(ROUND_MS, () => {
       this.#round().then(() => {
         this.#scheduleRound();
       }, this.#parts.fail);
@@ -89,7 +90,7 @@ export class IntegrityMonitor {
   /** Returns a promise only if a finding is being written to disk. */
   close(): Promise<void> | undefined {
     this.#state = 'closed';
-    this.#timer?.cancel();
+    this.#task.close();
     return this.#recording;
   }
 
@@ -176,7 +177,7 @@ export class IntegrityMonitor {
   }
 
   #stop(finding: Finding, successors: readonly MemberId[]): void {
-    const { self, clock, logger, findings, file, comparison, handOver, fail } = this.#parts;
+    const { self, logger, findings, file, comparison, handOver, fail } = this.#parts;
     // A member that stops is repaired or replaced, and this one may have the only copy of some writes.
     if (this.#state !== 'watching' || this.#parts.conflicts.isDisputed) return;
     this.#state = 'stopping';
@@ -185,8 +186,7 @@ export class IntegrityMonitor {
       if (this.#state === 'stopping')
         fail(new DamageError(lostBy(finding), file.describe(finding)));
     };
-    this.#timer?.cancel();
-    this.#timer = clock.after(STOP_MS_MAX, exit);
+    this.#task.after(STOP_MS_MAX, exit);
     this.#recording = file.write(finding).catch((error: unknown) => {
       logger.log('error', 'failed to record the finding', {
         error: errorOf(error).message,

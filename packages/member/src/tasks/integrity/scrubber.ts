@@ -5,12 +5,12 @@
 import {
   errorOf,
   formatDuration,
+  PeriodicTask,
   type Clock,
   type Counter,
   type Gauge,
   type Logger,
   type Metrics,
-  type Timer,
 } from '@kv/base';
 import { describeDamage, MvccError, type MvccStore, type ScrubPass } from '@kv/mvcc';
 
@@ -23,8 +23,6 @@ const PAUSE_FACTOR = 100;
 const PAUSE_MS_MIN = 20;
 /** Even on a disk so slow that every pause is this long, a pass reads 10 GB a day. */
 const PAUSE_MS_MAX = 2000;
-/** Node runs a timer at once if its delay does not fit into 31 bits. */
-const TIMER_MS_MAX: number = 2 ** 31 - 1;
 
 export interface ScrubberParts {
   readonly store: Pick<MvccStore, 'scrub'>;
@@ -42,11 +40,11 @@ export class Scrubber {
   readonly #parts: ScrubberParts;
   readonly #records: Counter;
   readonly #completed: Gauge;
-  #timer: Timer | undefined;
-  #isClosed = false;
+  readonly #task: PeriodicTask;
 
   constructor(parts: ScrubberParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
     this.#records = parts.metrics.counter(
       'kv_scrub_records_total',
       'Records that the background scrub has read and verified.',
@@ -63,19 +61,13 @@ export class Scrubber {
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
+    this.#task.close();
   }
 
   #beginIn(delayMs: number): void {
-    this.#later(delayMs, () => {
+    this.#task.after(delayMs, () => {
       this.#slice(this.#parts.store.scrub(), this.#parts.clock.monotonicMs());
     });
-  }
-
-  #later(delayMs: number, work: () => void): void {
-    if (this.#isClosed) return;
-    this.#timer = this.#parts.clock.after(Math.min(delayMs, TIMER_MS_MAX), work);
   }
 
   #slice(pass: ScrubPass, beganMs: number): void {
@@ -96,7 +88,7 @@ export class Scrubber {
       return;
     }
     const pauseMs = (clock.monotonicMs() - startedMs) * PAUSE_FACTOR;
-    this.#later(Math.min(Math.max(pauseMs, PAUSE_MS_MIN), PAUSE_MS_MAX), () => {
+    this.#task.after(Math.min(Math.max(pauseMs, PAUSE_MS_MIN), PAUSE_MS_MAX), () => {
       this.#slice(pass, beganMs);
     });
   }

@@ -2,8 +2,8 @@
  * Runs the lease timers on the leader: finds expired leases, proposes their revocation, and renews leases. Expiry times
  * exist only in the leader's memory. A lease really ends only when the proposed revocation is applied.
  */
+import { PeriodicTask, type Clock, type Counter, type Metrics } from '@kv/base';
 import type { AuthState } from '@kv/auth';
-import type { Clock, Counter, Metrics, Timer } from '@kv/base';
 import { Primary } from '@kv/lease';
 import type { LeaseCheckpoint, LeaseId, Lessor, RenewOutcome } from '@kv/lease';
 import type { Term } from '@kv/raft';
@@ -52,7 +52,7 @@ export class LeaseEngine {
   readonly #primary: Primary;
   readonly #expired: Counter;
   readonly #renewed: Counter;
-  #timer: Timer | undefined;
+  readonly #task: PeriodicTask;
   /** The expired leases whose revocation has not been proposed yet. */
   #due: LeaseId[] = [];
   #pendingRevokes = 0;
@@ -69,6 +69,7 @@ export class LeaseEngine {
 
   constructor(parts: LeaseEngineParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
     this.#primary = new Primary(parts.lessor, {
       checkpoints: parts.checkpoint,
       checkpointIntervalMs: parts.checkpointIntervalMs,
@@ -89,7 +90,7 @@ export class LeaseEngine {
   }
 
   start(): void {
-    this.#timer = this.#parts.clock.every(SCAN_INTERVAL_MS, () => {
+    this.#task.every(SCAN_INTERVAL_MS, () => {
       this.#scan();
     });
   }
@@ -182,7 +183,7 @@ export class LeaseEngine {
   }
 
   close(): void {
-    this.#timer?.cancel();
+    this.#task.close();
     this.#due = [];
   }
 

@@ -2,7 +2,7 @@
  * Publishes this member's name and client URLs to the cluster through the Raft log at each start, and retries until
  * that succeeds.
  */
-import type { Clock, LogFields, Logger, Timer } from '@kv/base';
+import { PeriodicTask, type Clock, type LogFields, type Logger } from '@kv/base';
 import { RequestField } from '../../requests/entry-codec.js';
 import { withIdentity } from '../../requests/identity-codec.js';
 import { encodeMemberAttributesSet } from '../../requests/state-codec.js';
@@ -31,17 +31,17 @@ export interface PublisherParts {
 export class Publisher {
   readonly #parts: PublisherParts;
   readonly #published: () => void;
-  #retry: Timer | undefined;
-  #closed = false;
+  readonly #retry: PeriodicTask;
 
   /** `published` is called once, when this member has applied the entry that holds its name and client URLs. */
   constructor(parts: PublisherParts, published: () => void) {
     this.#parts = parts;
+    this.#retry = new PeriodicTask(parts.clock);
     this.#published = published;
   }
 
   start(): void {
-    const { proposer, memberId, name, clientUrls, clock, logger } = this.#parts;
+    const { proposer, memberId, name, clientUrls, logger } = this.#parts;
     const fields = this.#fields();
     const attributes = encodeMemberAttributesSet(memberId, name, clientUrls);
     const identity = this.#parts.offeredIdentity();
@@ -52,14 +52,14 @@ export class Publisher {
         this.#published();
       },
       failed: (failure) => {
-        if (this.#closed || failure === 'stopped') return;
+        if (this.#retry.isClosed || failure === 'stopped') return;
         logger.log('warn', 'failed to publish local member to cluster through raft', {
           ...fields,
           error: rpcErrorOf(failure).message,
           // The proposal never reached a leader, so the cluster probably has none.
           ...(failure === 'notHandedOver' ? { hint: NO_LEADER_HINT } : {}),
         });
-        this.#retry = clock.after(RETRY_MS, () => {
+        this.#retry.after(RETRY_MS, () => {
           this.start();
         });
       },
@@ -77,7 +77,6 @@ export class Publisher {
   }
 
   close(): void {
-    this.#closed = true;
-    this.#retry?.cancel();
+    this.#retry.close();
   }
 }

@@ -3,7 +3,7 @@
  * unless a downgrade was enabled. Each check asks all other members for their versions, and the cluster version does
  * not rise while one of them fails to respond.
  */
-import type { Clock, Logger, Timer } from '@kv/base';
+import { PeriodicTask, type Clock, type Logger } from '@kv/base';
 import { RequestField } from '../../requests/entry-codec.js';
 import { encodeClusterVersionSet } from '../../requests/state-codec.js';
 import type { MemberId } from '../../ports/ids.js';
@@ -34,17 +34,16 @@ const UNDECIDED = '3.0.0';
 
 export class VersionMonitor {
   readonly #parts: VersionMonitorParts;
-  #timer: Timer | undefined;
+  readonly #task: PeriodicTask;
   #proposed = false;
-  #asking = false;
-  #closed = false;
 
   constructor(parts: VersionMonitorParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts.clock);
   }
 
   start(): void {
-    this.#timer = this.#parts.clock.every(CHECK_INTERVAL_MS, () => {
+    this.#task.every(CHECK_INTERVAL_MS, () => {
       this.check();
     });
   }
@@ -55,16 +54,15 @@ export class VersionMonitor {
    */
   check(): void {
     const { isLeader, ownVersion, others, versionOf } = this.#parts;
-    if (!isLeader() || this.#proposed || this.#asking) return;
+    if (!isLeader() || this.#proposed || this.#task.isBusy) return;
     const ids = others();
     if (ids.length === 0) {
       this.#propose(ownVersion);
       return;
     }
-    this.#asking = true;
-    void Promise.all(ids.map(versionOf)).then((versions) => {
-      this.#asking = false;
-      if (!this.#closed && isLeader()) this.#propose(lowestOf([ownVersion, ...versions]));
+    void this.#task.run(async () => {
+      const versions = await Promise.all(ids.map(versionOf));
+      if (!this.#task.isClosed && isLeader()) this.#propose(lowestOf([ownVersion, ...versions]));
     });
   }
 
@@ -112,8 +110,7 @@ export class VersionMonitor {
   }
 
   close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
+    this.#task.close();
   }
 }
 

@@ -1,5 +1,5 @@
 /** Keeps `member/cluster.json` up to date while a member with `--autopilot` runs. */
-import { errorOf } from '@kv/base';
+import { errorOf, PeriodicTask } from '@kv/base';
 import { jsonWithIds } from '../../../ports/ids.js';
 import type { MemberContext } from '../../../context/context.js';
 import { clusterFilePath, writeClusterFile } from '../cluster-file.js';
@@ -9,11 +9,11 @@ const RETRY_MS = 5000;
 export class ClusterFileKeeper {
   readonly #context: MemberContext;
   #written: string | undefined;
-  #writing: Promise<void> | undefined;
-  #retryFromMs = -Infinity;
+  readonly #task: PeriodicTask;
 
   constructor(context: MemberContext) {
     this.#context = context;
+    this.#task = new PeriodicTask(context.ports.clock);
   }
 
   tick(nowMs: number): void {
@@ -21,7 +21,7 @@ export class ClusterFileKeeper {
     const { clusterId, memberId } = storage.identity;
     // A member that was just added has not learned the membership yet.
     if (state.membership.find(memberId) === undefined) return;
-    if (this.#writing !== undefined || nowMs < this.#retryFromMs) return;
+    if (!this.#task.isDue) return;
     const peerUrls = state.membership.others(memberId).flatMap((member) => member.peerUrls);
     const { fingerprint } = replica.startingState;
     const clusterIdentity = state.identity.current;
@@ -29,23 +29,19 @@ export class ClusterFileKeeper {
     const text = jsonWithIds(known);
     if (text === this.#written) return;
     const { memberDir } = storage.dirs;
-    this.#writing = writeClusterFile(ports.fileSystem, memberDir, known)
-      .then(
-        () => {
-          this.#written = text;
-        },
-        (error: unknown) => {
-          this.#retryFromMs = nowMs + RETRY_MS;
-          const fields = { path: clusterFilePath(memberDir), error: errorOf(error).message };
-          ports.logger.log('warn', 'failed to save the addresses of the peers', fields);
-        },
-      )
-      .finally(() => {
-        this.#writing = undefined;
-      });
+    void this.#task.run(async () => {
+      try {
+        await writeClusterFile(ports.fileSystem, memberDir, known);
+        this.#written = text;
+      } catch (error) {
+        this.#task.postponeBy(nowMs + RETRY_MS - ports.clock.monotonicMs());
+        const fields = { path: clusterFilePath(memberDir), error: errorOf(error).message };
+        ports.logger.log('warn', 'failed to save the addresses of the peers', fields);
+      }
+    });
   }
 
   close(): Promise<void> | undefined {
-    return this.#writing;
+    return this.#task.running;
   }
 }

@@ -3,6 +3,7 @@
  * the next start installs the store (`startup/storage.ts`).
  */
 import { join } from 'node:path';
+import { retry, sleep } from '@kv/base';
 import { MvccStore } from '@kv/mvcc';
 import { NONE, toIndex, toTerm, type SnapshotMeta } from '@kv/raft';
 import { loadSnapshots, saveSnapshotFile, Wal } from '@kv/wal';
@@ -73,21 +74,16 @@ export async function fetchStore(
   return meta.index === offered.index ? meta : undefined;
 }
 
-async function fetchPart(
+function fetchPart(
   { asker, url, offered }: Transfer,
   offset: number,
   { clock }: ResolvedPorts,
 ): Promise<Uint8Array | undefined> {
-  for (let attempts = 0; attempts < PART_ATTEMPTS_MAX; attempts++) {
-    try {
-      return await asker.fetchPart(url, offered.index, offset);
-    } catch {
-      await new Promise<void>((resolve) => {
-        clock.after(PART_RETRY_MS, resolve);
-      });
-    }
-  }
-  return undefined;
+  return retry(
+    (count) =>
+      count > PART_ATTEMPTS_MAX ? undefined : asker.fetchPart(url, offered.index, offset),
+    () => sleep(clock, PART_RETRY_MS),
+  );
 }
 
 /** Checks every record and row, before the damaged store is moved away. */

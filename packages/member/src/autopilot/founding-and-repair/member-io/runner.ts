@@ -1,5 +1,5 @@
 /** Runs the member's state machine to its outcome: carries out its actions, and turns the results of its questions into events. */
-import { errorOf, textOf } from '@kv/base';
+import { errorOf, sleep, textOf } from '@kv/base';
 import { MvccError } from '@kv/mvcc';
 import type { SnapshotMeta } from '@kv/raft';
 import { invariant } from '@kv/wire';
@@ -215,8 +215,6 @@ export class Runner {
       const fields = { reason, ...(hint !== undefined && { hint }) };
       logger.log(hint === undefined ? 'info' : 'warn', message, fields);
     }
-    return new Promise((resolve) => {
-      clock.after(pauseMs, resolve);
-    });
+    return sleep(clock, pauseMs);
   }
 }

@@ -3,7 +3,7 @@
  * differs gets the CORRUPT alarm, and the cluster then refuses writes until an operator intervenes. The check at
  * start-up is in `initial-check.ts`.
  */
-import { errorOf, type Clock, type Logger, type Timer } from '@kv/base';
+import { errorOf, PeriodicTask, type Clock, type Logger } from '@kv/base';
 import type { KeyValueHash } from '@kv/mvcc';
 import { RequestField } from '../../../requests/entry-codec.js';
 import { encodeAlarmActivation } from '../../../requests/state-codec.js';
@@ -33,56 +33,44 @@ export interface CorruptionCheckerParts {
 
 export class CorruptionChecker {
   readonly #parts: CorruptionCheckerParts;
-  #timers: readonly Timer[] = [];
-  #checking = false;
+  readonly #full: PeriodicTask;
+  readonly #compactions: PeriodicTask;
   /**
    * The revision of the newest compaction on whose hash all members agreed. Older compactions are not checked again.
    */
   #checkedRevision = 0;
-  #closed = false;
 
   constructor(parts: CorruptionCheckerParts) {
     this.#parts = parts;
+    this.#full = new PeriodicTask(parts.clock);
+    this.#compactions = new PeriodicTask(parts.clock);
   }
 
   start(): void {
-    const { clock, periodMs, compactionPeriodMs } = this.#parts;
-    const every = (ms: number, check: () => Promise<void>): readonly Timer[] =>
-      ms === 0
-        ? []
-        : [
-            clock.every(ms, () => {
-              this.#asLeader(check);
-            }),
-          ];
-    this.#timers = [
-      ...every(periodMs, () => this.#checkAll()),
-      ...every(compactionPeriodMs, () => this.#checkCompactions()),
-    ];
+    const { periodMs, compactionPeriodMs } = this.#parts;
+    if (periodMs !== 0) this.#full.every(periodMs, () => this.#asLeader(() => this.#checkAll()));
+    if (compactionPeriodMs === 0) return;
+    this.#compactions.every(compactionPeriodMs, () =>
+      this.#asLeader(() => this.#checkCompactions()),
+    );
   }
 
   close(): void {
-    this.#closed = true;
-    for (const timer of this.#timers) timer.cancel();
+    this.#full.close();
+    this.#compactions.close();
   }
 
   /**
    * Runs a check if this member is the leader and no other check is running. A failure is logged, and the next period
    * tries again.
    */
-  #asLeader(check: () => Promise<void>): void {
-    if (this.#checking || !this.#parts.isLeader()) return;
-    this.#checking = true;
-    void check()
-      .catch((error: unknown) => {
-        if (this.#closed) return;
-        this.#parts.logger.log('warn', 'failed to check hash KV', {
-          error: errorOf(error).message,
-        });
-      })
-      .finally(() => {
-        this.#checking = false;
-      });
+  #asLeader(check: () => Promise<void>): Promise<void> | undefined {
+    const { isLeader, logger } = this.#parts;
+    if (this.#full.isBusy || this.#compactions.isBusy || !isLeader()) return undefined;
+    return check().catch((error: unknown) => {
+      if (this.#full.isClosed) return;
+      logger.log('warn', 'failed to check hash KV', { error: errorOf(error).message });
+    });
   }
 
   async #checkAll(): Promise<void> {
