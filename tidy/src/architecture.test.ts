@@ -76,7 +76,15 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/client': ['@kv/base/files', '@kv/rpc/client', '@kv/rpc/port', '@kv/proto'],
   '@kv/cli': ['@kv/base/go'],
-  '@kv/ctl': ['@kv/base/files', '@kv/base/sizes', '@kv/cli', '@kv/client', '@kv/proto', '@kv/auth', '@kv/rpc/network'],
+  '@kv/ctl': [
+    '@kv/base/files',
+    '@kv/base/sizes',
+    '@kv/cli',
+    '@kv/client',
+    '@kv/proto',
+    '@kv/auth',
+    '@kv/rpc/network',
+  ],
   '@kv/console': ['@kv/client/browser', '@kv/client/browser-admin', '@kv/ctl/browser', '@kv/proto'],
   '@kv/proxy': [
     '@kv/load',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hostOf } from './address.js';
+import { hostNameOf } from './address.js';
 
 it.each([
   ['example.org:2379', 'example.org'],
@@ -9,5 +9,5 @@ it.each([
   ['[::1]', '::1'],
   ['', ''],
 ])('finds the host of "%s"', (address, host) => {
-  expect(hostOf(address)).toBe(host);
+  expect(hostNameOf(address)).toBe(host);
 });

@@ -1,5 +1,5 @@
 /** The general helpers of a member and of the programs around it. None of them knows about Raft, the store or gRPC. */
-export { hostOf } from './address.js';
+export { hostNameOf } from './address.js';
 export { allocate, bufferOver, finished, textOf, utf8 } from './buffer.js';
 export { systemClock } from './clock.js';
 export type { Clock, Timer } from './clock.js';

@@ -11,3 +11,4 @@ export { InputPacer, PacedInput } from './schedulers/input-pacer.js';
 export { ProposalWindow } from './schedulers/proposal-window.js';
 export { Scheduler, type Client } from './schedulers/scheduler.js';
 export { WindowSize } from './schedulers/window-size.js';
+export { hostOf } from './identity.js';

@@ -2,7 +2,7 @@
  * Assembles the HTTP handlers of a member's client and metrics listeners. The table of routes is in `http/routes.ts`.
  */
 import { hostname } from 'node:os';
-import { hostOf, type Logger } from '@kv/base';
+import { hostNameOf, type Logger } from '@kv/base';
 import type { Member } from '@kv/member';
 import { InProcessCalls, type MemoryBudget } from '@kv/rpc';
 import { invariant } from '@kv/wire';
@@ -130,5 +130,5 @@ function loopbackNamesOf({ daemon, advertisedUrls = [] }: AccessOptions): string
   const urls = [...(daemon.listenClientUrls ?? []), ...(daemon.listenClientHttpUrls ?? [])];
   if (!urls.some(({ scheme, host }) => scheme === 'http' && isLoopback(host.toLowerCase())))
     return undefined;
-  return [hostname(), ...advertisedUrls.map((url) => hostOf(URL.parse(url)?.host ?? ''))];
+  return [hostname(), ...advertisedUrls.map((url) => hostNameOf(URL.parse(url)?.host ?? ''))];
 }

@@ -2,7 +2,7 @@
  * Parses an endpoint of the discovery service into an address and a TLS mode, with the syntax of etcd's client
  * (client/v3/internal/endpoint/endpoint.go).
  */
-import { hostOf } from '@kv/base';
+import { hostNameOf } from '@kv/base';
 
 export interface DiscoveryEndpoint {
   /** The endpoint as the operator wrote it. */
@@ -26,7 +26,7 @@ export function discoveryEndpoint(text: string): DiscoveryEndpoint {
   }
   const [, scheme = '', rest = text] = /^([a-z]+):\/\/([^/]*)/i.exec(text) ?? [];
   const security = SECURITIES[scheme.toLowerCase()] ?? 'either';
-  return { text, target: rest, security, serverName: hostOf(rest) };
+  return { text, target: rest, security, serverName: hostNameOf(rest) };
 }
 
 const SECURITIES: Readonly<Record<string, DiscoveryEndpoint['security']>> = {

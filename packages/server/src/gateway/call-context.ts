@@ -2,7 +2,7 @@
  * Derives the gRPC metadata and deadline of a gateway call from its HTTP headers, as grpc-gateway v2 does in
  * runtime/context.go.
  */
-import { hostOf } from '@kv/base';
+import { hostNameOf } from '@kv/base';
 import { RpcCode, RpcError } from '@kv/rpc';
 import type { InProcessOptions, Metadata } from '@kv/rpc';
 import type { HttpRequest } from '../http/exchange.js';
@@ -89,7 +89,7 @@ class HeaderMetadata implements Metadata {
 
   #forwardedFor(): string {
     const { headers, remoteAddress } = this.#request;
-    const address = hostOf(remoteAddress);
+    const address = hostNameOf(remoteAddress);
     const before = headers['x-forwarded-for'];
     return before === undefined ? address : `${before}, ${address}`;
   }

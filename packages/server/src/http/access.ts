@@ -2,7 +2,7 @@
  * Checks the `Host` and `Origin` headers of HTTP requests. All routes and WebSocket upgrades go through this one check.
  */
 import { isIP } from 'node:net';
-import { hostOf, type Logger } from '@kv/base';
+import { hostNameOf, type Logger } from '@kv/base';
 import { isLoopback } from '../config/loopback.js';
 import { replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';
@@ -119,7 +119,7 @@ export class Access {
     // attacker's name.
     if (request.secure) return true;
     if (this.#allowsAnyHost) return guard !== 'own' || !this.#mayBeRebound(request);
-    return this.#rules.hostWhitelist.includes(hostOf(request.headers['host'] ?? ''));
+    return this.#rules.hostWhitelist.includes(hostNameOf(request.headers['host'] ?? ''));
   }
 
   /**
@@ -129,9 +129,9 @@ export class Access {
    */
   #mayBeRebound({ secure, headers, remoteAddress }: HttpRequest): boolean {
     if (secure || this.#loopbackNames === undefined) return false;
-    const host = hostOf(headers['host'] ?? '').toLowerCase();
+    const host = hostNameOf(headers['host'] ?? '').toLowerCase();
     if (host === '' || isIP(host) !== 0 || isLoopback(host)) return false;
-    return !this.#loopbackNames.has(host) && isLoopback(hostOf(remoteAddress));
+    return !this.#loopbackNames.has(host) && isLoopback(hostNameOf(remoteAddress));
   }
 
   /** Returns the CORS headers for the response, or undefined if the web page that sent the request must be refused. */
@@ -157,7 +157,7 @@ export class Access {
 
   #refuseHost({ headers }: HttpRequest, reply: HttpReply): void {
     // Truncate the name for the log: the header can be a megabyte long, and no valid host name exceeds 255 characters.
-    const host = hostOf(headers['host'] ?? '').slice(0, 255);
+    const host = hostNameOf(headers['host'] ?? '').slice(0, 255);
     const message = 'rejecting HTTP request to prevent DNS rebinding attacks';
     this.#rules.logger.log('warn', message, { host });
     replyText(

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { unescape } from 'node:querystring';
-import { hostOf } from '@kv/base';
+import { hostNameOf } from '@kv/base';
 import type { CallOptions, Endpoint, TlsOptions } from '@kv/rpc/client';
 import { systemText } from '../logging/sink.js';
 
@@ -34,7 +34,7 @@ export function collectorSettings(address: string, env: NodeJS.ProcessEnv): Coll
   };
   const url = URL.parse(`grpc://${address}`);
   if (url === null) throw new Error(`--distributed-tracing-address ${address} is not host:port`);
-  const host = hostOf(url.hostname);
+  const host = hostNameOf(url.hostname);
   const timeoutMs = Math.ceil(Number(setting('TIMEOUT')));
   return {
     endpoint: {

@@ -2,6 +2,7 @@
  * The counters of one call of `Top.Traffic`. Each call has its own, and they count only what its caller may see. Shared counters would
  * have to be filtered afterwards, and hidden prefixes could then be inferred from the rows that they displace.
  */
+import { hostOf } from '@kv/load';
 import type { KeyRange } from '@kv/mvcc';
 import type { TrafficCounts } from '@kv/proto/top';
 import type { Identifiable } from '../caller.js';
@@ -62,13 +63,9 @@ export class Tally {
     if (!this.#viewer.seesClient(user)) return;
     const { address, commonName } = client.peer;
     const label = (user ?? commonName ?? '').slice(0, CLIENT_NAME_LENGTH_MAX);
-    addTo(this.clients.add(address, hostLength(address), label, weight), activity, count, bytes);
+    const hostLength = Math.min(hostOf(address).length, CLIENT_NAME_LENGTH_MAX);
+    addTo(this.clients.add(address, hostLength, label, weight), activity, count, bytes);
   }
-}
-
-function hostLength(address: string): number {
-  const portAt = address.lastIndexOf(':');
-  return Math.min(portAt < 0 ? address.length : portAt, CLIENT_NAME_LENGTH_MAX);
 }
 
 function addTo(counts: Counts, activity: Activity, count: number, bytes: number): void {

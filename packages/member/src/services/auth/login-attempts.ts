@@ -5,6 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { Clock } from '@kv/base';
+import { hostOf } from '@kv/load';
 import type { MemoryBudget } from '@kv/rpc';
 import { Allowance } from '../../pipeline/access/allowance.js';
 
@@ -47,8 +48,10 @@ export class LoginAttempts {
     const failures = userExists ? this.#ofUsers : this.#ofUnknownNames;
     const nowMs = this.#clock.monotonicMs();
     failures.expire(nowMs - WINDOW_MS);
-    const host = address.replace(/:\d+$/, '');
-    const pair = createHash('sha256').update(`${host} `).update(user).digest('base64');
+    const pair = createHash('sha256')
+      .update(`${hostOf(address)} `)
+      .update(user)
+      .digest('base64');
     const recent = failures.of(pair).filter((ms) => nowMs - ms < WINDOW_MS);
     if (recent.length >= FAILURES_MAX) return undefined;
     failures.set(pair, [...recent, nowMs]);
