@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { FEATURES } from './list.js';
 
 it('lists every feature that a module of this folder exports', async () => {
-  const modules = readdirSync(import.meta.dirname).filter((name) => !name.endsWith('.test.ts'));
+  const modules = readdirSync(import.meta.dirname).filter((name) => /(?<!\.test)\.ts$/.test(name));
   const declared: string[] = [];
   for (const name of modules) {
     const exported = (await import(/* @vite-ignore */ `./${name}`)) as Record<string, unknown>;
