@@ -172,16 +172,13 @@ export function checkJob({ name, command, seconds, dir = '.', isBackground = fal
   };
 }
 
-/** Returns a check that only computes, and reads nothing that a test writes. */
-const backgroundJob = (check) => checkJob({ ...check, isBackground: true });
-
 /** Returns the jobs that lint the packages, and one for all other files. */
-export function lintJobs() {
+export function lintJobs(isBackground = false) {
   const dirs = packageDirs(root);
   const lint = (name, args, seconds) => {
     // The type checker allocates heavily. A larger young generation lets it spend less time in garbage collection.
     const eslint = [nodeBin, '--max-semi-space-size=128', 'node_modules/eslint/bin/eslint.js'];
-    return backgroundJob({ name: `lint ${name}`, command: [...eslint, ...args], seconds });
+    return checkJob({ name: `lint ${name}`, command: [...eslint, ...args], seconds, isBackground });
   };
   const packages = dirs.map((dir) => ({ dir, seconds: 10 + testFilesOf(dir).length }));
   const parts = Array.from({ length: LINT_PROCESSES }, (_, n) => {
@@ -192,23 +189,27 @@ export function lintJobs() {
   return [...parts, lint('of the other files', others, 10)];
 }
 
-/** Returns the checks that are not tests: lint, format, the types of tests and benchmarks, the packed packages, licences and compatibility. */
-export function checkJobs() {
+/**
+ * Returns the checks that are not tests: lint, format, the types of tests and benchmarks, the packed packages, licences and compatibility.
+ * With `isBackground`, those that only compute, and read nothing that a test writes, run in the background.
+ */
+export function checkJobs(isBackground = false) {
+  const computing = (check) => checkJob({ ...check, isBackground });
   const pnpm = (...args) => [nodeBin, pnpmScript, ...args];
   const script = (name) => [nodeBin, join(root, 'scripts', 'package', name)];
   const ofPackage = (dir) => [
-    backgroundJob({ name: `types of ${dir}`, command: pnpm('run', 'types'), seconds: 5, dir }),
+    computing({ name: `types of ${dir}`, command: pnpm('run', 'types'), seconds: 5, dir }),
     // Packing the client writes to a folder that the slow tests also use, so these run before them.
     ...(readManifest(root, dir).private === true
       ? []
       : [checkJob({ name: `tarball of ${dir}`, command: script('lint.mjs'), seconds: 10, dir })]),
   ];
   return [
-    ...lintJobs(),
-    backgroundJob({ name: 'format', command: pnpm('run', 'format'), seconds: 200 }),
+    ...lintJobs(isBackground),
+    computing({ name: 'format', command: pnpm('run', 'format'), seconds: 200 }),
     checkJob({ name: 'archive and image', command: script('check.mjs'), seconds: 60 }),
     checkJob({ name: 'licences', command: [nodeBin, 'scripts/check-licences.mjs'], seconds: 5 }),
-    backgroundJob({
+    computing({
       name: 'types of released versions',
       command: [nodeBin, 'compatibility/types.mjs', 'check', '.'],
       seconds: 70,

@@ -101,7 +101,7 @@ function plan(command, args) {
     );
     // The slow tier and the quarter come second, because a COMMAND may install programs that they need.
     return [
-      [...checkJobs(), ...more, ...testJobs('quick')],
+      [...checkJobs(true), ...more, ...testJobs('quick')],
       [...testJobs('slow'), ...quarterJobs()],
     ];
   }
