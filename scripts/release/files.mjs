@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { archiveFolder, commitSeconds, run } from '../package/run.mjs';
+import { run } from '../package/run.mjs';
 import { nodeBin, pnpmScript, root, toolchainEnv } from '../toolchain.mjs';
 import { packageDirs, readManifest } from '../workspace-state.mjs';
 import { currentVersion } from './version.mjs';
@@ -40,20 +40,12 @@ function packPackages() {
   cpSync(join(OUT, client), join(PACKAGES, client));
 }
 
-function packApiReference() {
-  // A type that is missing from the reference is a fault of the page, and no reason to stop a release.
-  pnpm('--filter', '@kv/client', 'run', 'docs', '--treatWarningsAsErrors', 'false');
-  const target = join(OUT, `kv-${currentVersion()}-api.tar.gz`);
-  archiveFolder(join(root, 'packages', 'client', 'docs'), target, commitSeconds(), ['api']);
-}
-
 /** Replaces the files with those of the built workspace. */
 export function packFiles(commit, architectures) {
   rmSync(OUT, { recursive: true, force: true });
   const flags = architectures.map((arch) => `--arch=${arch}`);
   run(nodeBin, ['scripts/package/main.mjs', ...flags], { ...inRoot, stdio: 'inherit' });
   packPackages();
-  packApiReference();
   writeFileSync(join(OUT, COMMIT), `${commit}\n`);
   writeFileSync(join(OUT, SUMS), `${checksums().join('\n')}\n`);
 }

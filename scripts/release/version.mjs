@@ -11,7 +11,7 @@ import { readManifest } from '../workspace-state.mjs';
  */
 const CURRENT_VERSION = [
   // The name of a release file.
-  /(?<=\bkv-(?:[a-z]+-)*)\d+\.\d+\.\d+(?=-linux-|-[a-z]+\.tar|\.tgz)/g,
+  /(?<=\bkv-(?:[a-z]+-)*)\d+\.\d+\.\d+(?=-linux-|\.tgz)/g,
   // The tag of the image, which begins with the version of etcd.
   /(?<=(?:\betcd:|\bimageTag: )\d+\.\d+\.\d+-)\d+\.\d+\.\d+/g,
   // A constant in code that cannot read its package.json, because applications bundle it.

@@ -142,11 +142,14 @@ describe.skipIf(!hasTools)('a release', { timeout: STEP_MS_MAX }, () => {
     // Right after a release, the repository has no changeset.
     const changeset = "---\n'@kv/client': minor\n---\n\nThe release was rehearsed.\n";
     writeFileSync(join(clone, '.changeset', 'rehearsal.md'), changeset);
+    // The build before the tests has checked the types. Checking them again would double the time of each build, for the same output.
+    const settings = read(clone, 'tsconfig.base.json').replace('"strict"', '"noCheck": true, $&');
+    writeFileSync(join(clone, 'tsconfig.base.json'), settings);
     const key = `--key=${join(work, 'own.key')}`;
     const steps = [...only('version', 'pack', 'sign', 'tag'), key, ARCH];
     await expect(release(clone, steps)).rejects.toThrow('changes that are not committed');
-    await run(clone, ['git', 'add', '.changeset']);
-    await run(clone, ['git', 'commit', '--quiet', '--message=Add a changeset']);
+    await run(clone, ['git', 'add', '.changeset', 'tsconfig.base.json']);
+    await run(clone, ['git', 'commit', '--quiet', '--message=Prepare the rehearsal']);
     console.log(await release(clone, steps));
     ({ version } = JSON.parse(read(clone, 'package.json')) as { version: string });
   }, STEP_MS_MAX);
