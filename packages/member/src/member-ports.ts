@@ -12,9 +12,9 @@ import {
   type Metrics,
   type Random,
 } from '@kv/base';
+import { MemoryBudget } from '@kv/load';
 import { defaultMvccLimits, SqliteBackend, type Backend, type RequestResult } from '@kv/mvcc';
 import type { Entry } from '@kv/raft';
-import { MemoryBudget } from '@kv/rpc';
 import { nodeFileSystem, SEGMENT_BYTES, type FileSystem } from '@kv/wal';
 import type { AuditLog } from './ports/audit.js';
 import { noNetwork, type BootstrapNetwork } from './ports/bootstrap-network.js';

@@ -1,4 +1,5 @@
 /** Entries that compare or delete very many keys are applied over several event-loop iterations, and still appear all at once. */
+import { MemoryBudget } from '@kv/load';
 import {
   CompactionRequest,
   HashKVRequest,
@@ -13,7 +14,6 @@ import {
   WatchRequest,
   watchService,
 } from '@kv/proto';
-import { MemoryBudget } from '@kv/rpc';
 import { expect, it } from 'vitest';
 import { MemoryCluster, MemoryMember, seededRandom } from './testing/index.js';
 import { bytes, compare, deleteOp, deletion, put, putOp, range, text } from './testing/requests.js';

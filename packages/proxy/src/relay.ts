@@ -1,6 +1,7 @@
 /** Passes one large response from a member to the client, in parts and at the client's pace. */
+import type { BudgetAccount, MemoryBudget } from '@kv/load';
 import { replyInParts, RpcCode, RpcError } from '@kv/rpc';
-import type { BudgetAccount, MemoryBudget, PartialReply, UnaryCall } from '@kv/rpc';
+import type { PartialReply, UnaryCall } from '@kv/rpc';
 
 /** Changes a message part by part. The results together are as long as the message. */
 export type PartRewriter = (part: Uint8Array) => Uint8Array;

@@ -1,11 +1,12 @@
 /** Forwards a client's calls to the members, with the client's token and without decoding the messages. */
+import type { MemoryBudget } from '@kv/load';
 import { KvError } from '@kv/client/raw';
 import type { CallMetadata, MessageStream, RawClient } from '@kv/client/raw';
 import type { Codec, MethodDescriptor, MethodKind } from '@kv/proto';
 import { provesNoEffect } from '@kv/proto/errors';
 import { IDEMPOTENCY_KEY, IDEMPOTENCY_RETRY, IDEMPOTENCY_SINCE } from '@kv/proto/idempotency';
 import { RpcCode, RpcError } from '@kv/rpc';
-import type { MemoryBudget, Metadata, StreamCall, UnaryCall } from '@kv/rpc';
+import type { Metadata, StreamCall, UnaryCall } from '@kv/rpc';
 import { Relay, SHED, type PartRewriter } from './relay.js';
 
 /**

@@ -3,8 +3,9 @@
  */
 import { hostname } from 'node:os';
 import { hostNameOf, type Logger } from '@kv/base';
+import type { MemoryBudget } from '@kv/load';
 import type { Member } from '@kv/member';
-import { InProcessCalls, type MemoryBudget } from '@kv/rpc';
+import { InProcessCalls } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import type { DaemonConfig } from './config/daemon-config.js';
 import { isLoopback } from './config/loopback.js';

@@ -1,7 +1,8 @@
 /** Goal: what watches, renewals and locks hold is bounded and counted. Method: a whole member with a small memory budget. */
+import { MemoryBudget } from '@kv/load';
 import { kvService, leaseService, lockService, WatchCreateRequest, watchService } from '@kv/proto';
 import type { WatchRequest, WatchResponse } from '@kv/proto';
-import { MemoryBudget, RpcCode } from '@kv/rpc';
+import { RpcCode } from '@kv/rpc';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { MemoryMember, type TestStream } from '../testing/index.js';
 import { bytes, put } from '../testing/requests.js';

@@ -4,10 +4,11 @@
  * that was durable.
  */
 import { noMetrics, silentLogger, type Logger, type Metrics } from '@kv/base';
+import type { MemoryBudget } from '@kv/load';
 import { MemoryBackend, type BackendOperation } from '@kv/mvcc/testing';
 import type { BidiMethod, MethodDescriptor, ServerStreamMethod, UnaryMethod } from '@kv/proto';
 import { RpcError } from '@kv/rpc';
-import type { MemoryBudget, Method } from '@kv/rpc';
+import type { Method } from '@kv/rpc';
 import { FaultyDisk, type CrashPolicy } from '@kv/wal/testing';
 import { noNetwork, type BootstrapNetwork } from '../ports/bootstrap-network.js';
 import type { AuditLog } from '../ports/audit.js';

@@ -3,10 +3,10 @@
  * read runs.
  */
 import { noMetrics, silentLogger } from '@kv/base';
+import { MemoryBudget } from '@kv/load';
 import { finishSteps, MvccStore, WorkMeter } from '@kv/mvcc';
 import type { Key, LeaseId, PausableTxn, Revision } from '@kv/mvcc';
 import { MemoryBackend } from '@kv/mvcc/testing';
-import { MemoryBudget } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import { toTerm } from '@kv/raft';
 import type { ClusterId, MemberId } from '../ports/ids.js';

@@ -3,8 +3,7 @@
  * members one read. A write through this proxy invalidates the affected entries. Other writes become visible when an
  * entry expires.
  */
-import { openPinned } from '@kv/load';
-import type { BudgetAccount, MemoryBudget } from '@kv/rpc';
+import { openPinned, type BudgetAccount, type MemoryBudget } from '@kv/load';
 import { keyWithin, type KeySpan } from './key-span.js';
 
 /** Each write scans all entries, so their number is kept small. */

@@ -1,10 +1,11 @@
 /** `etcd grpc-proxy start`: assembles the proxy, from its listener to its client for the members. */
 import { readFileSync } from 'node:fs';
 import { systemClock, systemRandom, type Logger } from '@kv/base';
+import type { MemoryBudget } from '@kv/load';
 import { RawClient, proxyAwareTransport } from '@kv/client/raw';
 import type { FlagSet } from '@kv/cli';
 import { clusterService, electionService, kvService, lockService, watchService } from '@kv/proto';
-import { Http2Transport, type MemoryBudget } from '@kv/rpc';
+import { Http2Transport } from '@kv/rpc';
 import {
   Listener,
   PrometheusMetrics,

@@ -1,7 +1,8 @@
 /** `etcdserverpb.Watch` as clients of the proxy see it: one stream with any number of watchers. */
+import type { BudgetAccount, MemoryBudget } from '@kv/load';
 import { WatchResponse, watchService } from '@kv/proto';
 import type { WatchCreateRequest, WatchRequest } from '@kv/proto';
-import type { BudgetAccount, MemoryBudget, RpcError, StreamCall } from '@kv/rpc';
+import type { RpcError, StreamCall } from '@kv/rpc';
 import { SHED } from '../relay.js';
 import { canceledAnswer, type WatchAnswer } from './answer.js';
 import type { Link } from './link.js';

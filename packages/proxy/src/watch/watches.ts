@@ -1,7 +1,8 @@
 /** The watches of a proxy: callers of the same identity share a link to the members. */
 import type { Metrics } from '@kv/base';
+import type { MemoryBudget } from '@kv/load';
 import type { RawClient } from '@kv/client/raw';
-import type { MemoryBudget, StreamHandler } from '@kv/rpc';
+import type { StreamHandler } from '@kv/rpc';
 import { callerMetadata } from '../upstream.js';
 import { ClientStream } from './client-stream.js';
 import { Link, type WatchTranslation } from './link.js';

@@ -1,7 +1,7 @@
 /** Makes the client and metrics listeners answer probes as soon as they are open, long before the member may exist. */
 import type { Logger } from '@kv/base';
+import type { MemoryBudget } from '@kv/load';
 import type { MemberConfig } from '@kv/member';
-import type { MemoryBudget } from '@kv/rpc';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { accessOf } from '../handlers.js';
 import { Health } from '../http/health.js';

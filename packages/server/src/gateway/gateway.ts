@@ -3,8 +3,9 @@
  * method in-process. A streaming method responds with one line of JSON per message, each flushed immediately. A large
  * response is converted as it arrives, no faster than the client reads.
  */
+import type { MemoryBudget } from '@kv/load';
 import { RpcCode, RpcError, consume } from '@kv/rpc';
-import type { CallerStream, InProcessCalls, InProcessOptions, MemoryBudget } from '@kv/rpc';
+import type { CallerStream, InProcessCalls, InProcessOptions } from '@kv/rpc';
 import type { HttpHandler, HttpReply, HttpRequest } from '../http/exchange.js';
 import { Pacer, STEP_BYTES } from '../http/pacer.js';
 import { readMessage, readMessages } from './body.js';

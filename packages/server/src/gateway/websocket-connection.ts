@@ -3,7 +3,7 @@
  * and charges its buffers to the memory budget.
  */
 import type { Socket } from 'node:net';
-import type { MemoryBudget } from '@kv/rpc';
+import type { MemoryBudget } from '@kv/load';
 import type { WebSocket } from 'ws';
 import {
   BUFFER_OVERHEAD_BYTES,

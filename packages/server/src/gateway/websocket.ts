@@ -8,7 +8,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import type { Logger } from '@kv/base';
-import type { MemoryBudget } from '@kv/rpc';
+import type { MemoryBudget } from '@kv/load';
 import type * as Ws from 'ws';
 import { replyText } from '../http/answers.js';
 import type { HttpHandler, HttpRequest } from '../http/exchange.js';

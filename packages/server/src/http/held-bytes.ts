@@ -2,7 +2,7 @@
  * Charges the memory that one HTTP connection or request holds to the memory budget, which limits the memory held on
  * behalf of all clients. Its account (its entry in the budget) is opened only when there is something to charge.
  */
-import type { BudgetAccount, BudgetHolder, MemoryBudget } from '@kv/rpc';
+import type { BudgetAccount, BudgetHolder, MemoryBudget } from '@kv/load';
 
 /**
  * Amounts up to this size are not charged. Otherwise an idle watch with one unread newline would look like the

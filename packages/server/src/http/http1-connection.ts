@@ -4,8 +4,8 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import type { MemoryBudget } from '@kv/load';
 import { remoteAddressOf } from '@kv/rpc';
-import type { MemoryBudget } from '@kv/rpc';
 import { SMALL_REQUEST_BYTES } from './held-bytes.js';
 import { UNREAD_BYTES_MAX } from './http1.js';
 import type { ConnectionFlow } from './http1.js';

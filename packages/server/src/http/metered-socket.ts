@@ -7,8 +7,7 @@
  * the parser calls `resume`. This class uses that rule to control when the parser gets input, and how much.
  */
 import type { Socket } from 'node:net';
-import { httpWork } from '@kv/load';
-import type { MemoryBudget } from '@kv/rpc';
+import { httpWork, type MemoryBudget } from '@kv/load';
 import { HeldBytes, SMALL_REQUEST_BYTES } from './held-bytes.js';
 
 /**

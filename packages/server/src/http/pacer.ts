@@ -2,9 +2,8 @@
  * Keeps the handler of one request within its share of event-loop time and of the memory budget. It works the same for
  * every HTTP version.
  */
-import { httpWork } from '@kv/load';
+import { httpWork, type BudgetHolder, type MemoryBudget } from '@kv/load';
 import { RpcCode, RpcError } from '@kv/rpc';
-import type { BudgetHolder, MemoryBudget } from '@kv/rpc';
 import type { HttpReply, HttpRequest } from './exchange.js';
 import { HeldBytes, SMALL_REQUEST_BYTES } from './held-bytes.js';
 

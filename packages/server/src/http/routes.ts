@@ -1,7 +1,7 @@
 /** The table of HTTP routes. It gives the access rules and the handler of each path. */
+import type { MemoryBudget } from '@kv/load';
 import { SERVER_VERSION } from '@kv/member';
 import type { MemberView, RevisionSource } from '@kv/member';
-import type { MemoryBudget } from '@kv/rpc';
 import type { Access, Guard } from './access.js';
 import { notFound, onlyGet, replyJson } from './answers.js';
 import { backupHandler, type BackupReporter } from './backup-route.js';

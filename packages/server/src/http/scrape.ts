@@ -5,8 +5,7 @@
  * Like etcd, this endpoint never responds in OpenMetrics. That format writes the bucket `le="1"` as `le="1.0"`, which
  * Prometheus 2 stores as a different series, so queries that were written for etcd would find nothing.
  */
-import { httpWork } from '@kv/load';
-import type { MemoryBudget } from '@kv/rpc';
+import { httpWork, type MemoryBudget } from '@kv/load';
 import type { HttpHandler } from './exchange.js';
 import { CONTENT_TYPES } from './exposition-format.js';
 import { GzipPieces, readsGzip } from './gzip-pieces.js';

@@ -2,6 +2,7 @@
  * Tests that keys behave as ordinary HTTP resources that work with curl. The requests are made in memory to the
  * services of a complete member.
  */
+import { MemoryBudget } from '@kv/load';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   CompactionRequest,
@@ -12,7 +13,7 @@ import {
   leaseService,
 } from '@kv/proto';
 import { MemoryMember, put } from '@kv/member/testing';
-import { InProcessCalls, MemoryBudget, RpcCode, RpcError } from '@kv/rpc';
+import { InProcessCalls, RpcCode, RpcError } from '@kv/rpc';
 import { callInMemory } from '../http/testing/memory-call.js';
 import type { MemoryReply, MemoryRequest } from '../http/testing/memory-call.js';
 import { entryMembers } from './entries.js';

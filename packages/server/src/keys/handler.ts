@@ -2,8 +2,8 @@
  * The plain HTTP API for keys, meant for curl, scripts and browsers: `/kv/<key>` is a resource whose body is the key's
  * value. It calls the gRPC services in the process, so the same permissions, quotas and limits apply.
  */
+import type { MemoryBudget } from '@kv/load';
 import { RpcError } from '@kv/rpc';
-import type { MemoryBudget } from '@kv/rpc';
 import { OWN_METHODS } from '../http/access.js';
 import type { HttpHandler, HttpReply, HttpRequest } from '../http/exchange.js';
 import { replyText } from '../http/answers.js';

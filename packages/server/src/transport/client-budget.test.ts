@@ -5,8 +5,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { silentLogger, type LogFields } from '@kv/base';
+import { MemoryBudget } from '@kv/load';
 import { FakeClock } from '@kv/member/testing';
-import { MemoryBudget } from '@kv/rpc';
 import { expect, it, vi } from 'vitest';
 import { PrometheusMetrics } from '../http/prometheus.js';
 import { openClientBudget } from './client-budget.js';

@@ -3,8 +3,7 @@
  * metrics.
  */
 import type { Clock, Logger, Metrics } from '@kv/base';
-import { MemoryBudget } from '@kv/rpc';
-import type { BudgetHolder } from '@kv/rpc';
+import { MemoryBudget, type BudgetHolder } from '@kv/load';
 
 export interface ClientBudgetOptions {
   readonly limitBytes: number;

@@ -5,9 +5,9 @@
  */
 import type { Metadata as GrpcMetadata, ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { systemClock } from '@kv/base';
+import type { MemoryBudget } from '@kv/load';
 import { RpcCode, StreamBuffer, TransportCall, openStreamAccount } from '@kv/rpc';
 import type {
-  MemoryBudget,
   Metadata,
   MethodObserver,
   Peer,

@@ -2,9 +2,10 @@
  * Tests that no HTTP/1.1 or WebSocket client can make the member exceed its memory budget, and that small requests
  * still work meanwhile. Raw sockets connect to a listener with a small budget, whose gateway calls test services.
  */
+import { MemoryBudget } from '@kv/load';
 import { afterEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '@kv/base';
-import { InProcessCalls, MemoryBudget } from '@kv/rpc';
+import { InProcessCalls } from '@kv/rpc';
 import { gatewayHandler } from '../gateway/gateway.js';
 import { BIDI_PATHS } from '../gateway/routes.js';
 import { webSocketListener } from '../gateway/websocket.js';

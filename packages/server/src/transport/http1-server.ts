@@ -5,7 +5,7 @@
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Logger } from '@kv/base';
-import type { MemoryBudget } from '@kv/rpc';
+import type { MemoryBudget } from '@kv/load';
 import { wantsWebSocket } from '../gateway/websocket.js';
 import type { UpgradeListener } from '../gateway/websocket.js';
 import type { HttpHandler } from '../http/exchange.js';

@@ -1,13 +1,8 @@
 /** Configures our own HTTP/2 gRPC transport to serve a member's clients, with the limits that the operator has set. */
 import type { Logger } from '@kv/base';
+import type { MemoryBudget } from '@kv/load';
 import { Http2Transport, warmUp } from '@kv/rpc';
-import type {
-  Backlog,
-  InProcessCallsOptions,
-  MemoryBudget,
-  Service,
-  TransportOptions,
-} from '@kv/rpc';
+import type { Backlog, InProcessCallsOptions, Service, TransportOptions } from '@kv/rpc';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import type { ObserveMethod } from '../http/grpc-metrics.js';
 import type { HttpHandler } from '../http/exchange.js';

@@ -1,7 +1,7 @@
 /** Charges a listener's sockets to the memory budget, from when they are accepted until they close. */
 import type { Socket } from 'node:net';
+import type { BudgetAccount, MemoryBudget } from '@kv/load';
 import { remoteAddressOf } from '@kv/rpc';
-import type { BudgetAccount, MemoryBudget } from '@kv/rpc';
 import { plainSocketOf } from '../tls/tls-acceptor.js';
 
 /**

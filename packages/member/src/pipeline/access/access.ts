@@ -3,7 +3,8 @@
  * whether that user may call the method. While authentication is disabled, none of this runs.
  */
 import type { AuthState } from '@kv/auth';
-import type { MemoryBudget, UnaryCall } from '@kv/rpc';
+import type { MemoryBudget } from '@kv/load';
+import type { UnaryCall } from '@kv/rpc';
 import type { PermissionProblem } from '../../requests/outcome.js';
 import { adminProblem, type PermissionView } from '../../state/permissions.js';
 import type { Requirement } from './access-rules.js';

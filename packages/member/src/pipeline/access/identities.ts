@@ -6,7 +6,8 @@
  * metadata, and certificates by connection.
  */
 import type { AuthState } from '@kv/auth';
-import type { MemoryBudget, Peer, UnaryCall } from '@kv/rpc';
+import type { MemoryBudget } from '@kv/load';
+import type { Peer, UnaryCall } from '@kv/rpc';
 import type { Caller } from '../../requests/caller.js';
 import { Allowance } from './allowance.js';
 import { NOTHING_TO_CANCEL, type Cancel, type Tokens, type ValidToken } from './tokens.js';

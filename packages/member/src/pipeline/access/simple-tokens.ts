@@ -8,8 +8,8 @@
  */
 import type { AuthOperation, AuthState } from '@kv/auth';
 import type { Clock, Random } from '@kv/base';
+import type { MemoryBudget } from '@kv/load';
 import { toIndex, type LogIndex } from '@kv/raft';
-import type { MemoryBudget } from '@kv/rpc';
 import type { Caller } from '../../requests/caller.js';
 import type { AppliedIndex } from '../../replication/applied-index.js';
 import type { Login } from '../../requests/outcome.js';

@@ -3,8 +3,8 @@
  * advances a clock by its cost, in an event loop that the test turns by hand; a seed mixes clients, blocking, shedding and streams.
  */
 import type { Clock } from '@kv/base';
-import { SLICE_MS, Scheduler, type Client, type WorkKind } from '@kv/load';
-import { MemoryBudget, type UnaryCall } from '@kv/rpc';
+import { MemoryBudget, SLICE_MS, Scheduler, type Client, type WorkKind } from '@kv/load';
+import type { UnaryCall } from '@kv/rpc';
 import { expect, it } from 'vitest';
 import { FakeStreamCall, FakeUnaryCall, metadataOf } from '../../testing/fake-calls.js';
 import { rpcErrorOf } from '../status.js';

@@ -5,8 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { Clock } from '@kv/base';
-import { hostOf } from '@kv/load';
-import type { MemoryBudget } from '@kv/rpc';
+import { hostOf, type MemoryBudget } from '@kv/load';
 import { Allowance } from '../../pipeline/access/allowance.js';
 
 const FAILURES_MAX = 10;

@@ -2,8 +2,8 @@
  * Goal: the memory that access control keeps for clients is limited in bytes and counted in the budget, and a flood of
  * logins evicts only the flooding user's entries.
  */
+import { MemoryBudget } from '@kv/load';
 import { authService, kvService } from '@kv/proto';
-import { MemoryBudget } from '@kv/rpc';
 import { afterEach, expect, it } from 'vitest';
 import { openWithUsers, type MemberWithUsers } from '../../../test/members-with-users.js';
 import { metadataOf } from '../../testing/fake-calls.js';

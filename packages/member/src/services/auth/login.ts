@@ -11,8 +11,9 @@
  */
 import type { AuthState } from '@kv/auth';
 import { errorOf } from '@kv/base';
+import type { BudgetAccount, MemoryBudget } from '@kv/load';
 import { AuthenticateRequest, AuthenticateResponse } from '@kv/proto';
-import { RpcCode, RpcError, type BudgetAccount, type MemoryBudget, type UnaryCall } from '@kv/rpc';
+import { RpcCode, RpcError, type UnaryCall } from '@kv/rpc';
 import type { PasswordHasher } from '../../ports/passwords.js';
 import { AuthField, encodeAuthenticate } from '../../requests/auth-codec.js';
 import type { Login, Outcome } from '../../requests/outcome.js';

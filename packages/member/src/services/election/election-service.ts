@@ -3,6 +3,7 @@
  * proclaim. The candidate at the head of the queue is the election's leader (etcd v3.7.1 api/v3election/election.go,
  * client/v3/concurrency/election.go).
  */
+import type { MemoryBudget } from '@kv/load';
 import {
   CampaignRequest,
   CampaignResponse,
@@ -22,7 +23,6 @@ import {
   RpcCode,
   RpcError,
   type InProcessCalls,
-  type MemoryBudget,
   type StreamHandler,
   type UnaryHandler,
 } from '@kv/rpc';

@@ -2,8 +2,9 @@
  * `Election.Observe`: streams the current leader of an election and each later one, with every value that they
  * proclaim. A slow client misses no value of a leader that it is following, but may miss some leaders entirely.
  */
+import type { MemoryBudget } from '@kv/load';
 import { Event_EventType, LeaderResponse, type KeyValue, type ResponseHeader } from '@kv/proto';
-import type { InProcessCalls, MemoryBudget, StreamCall } from '@kv/rpc';
+import type { InProcessCalls, StreamCall } from '@kv/rpc';
 import { CallerClient } from '../lock/caller-client.js';
 import { firstOf, type WaitQueue } from '../lock/wait-queue.js';
 

@@ -3,10 +3,11 @@
  * that the read holds between steps, and releases them however the read ends.
  */
 import type { Timer } from '@kv/base';
+import type { BudgetAccount } from '@kv/load';
 import { WorkMeter } from '@kv/mvcc';
 import type { FixedView, Pin, ReaderMemory, Steps } from '@kv/mvcc';
 import { RpcCode, RpcError } from '@kv/rpc';
-import type { BudgetAccount, UnaryCall } from '@kv/rpc';
+import type { UnaryCall } from '@kv/rpc';
 import {
   COMPACTION_HOLD_MS_MAX,
   KEPT_BYTES_MAX,

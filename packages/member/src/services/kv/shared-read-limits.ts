@@ -1,8 +1,7 @@
 /** The limits that apply to all of a member's in-progress reads together, and the counters that enforce them. */
 import type { Clock, Logger } from '@kv/base';
-import type { Scheduler } from '@kv/load';
+import type { MemoryBudget, Scheduler } from '@kv/load';
 import type { MvccStore, Revision } from '@kv/mvcc';
-import type { MemoryBudget } from '@kv/rpc';
 import { COMPACTION_HOLD_MS_MAX, KEPT_BYTES_TOTAL_MAX } from '../../ports/request-limits.js';
 
 export interface LongReadPorts {

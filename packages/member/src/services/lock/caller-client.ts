@@ -4,6 +4,7 @@
  * etcd embeds a whole client for this (etcd v3.7.1 server/etcdserver/api/v3client).
  */
 import { errorOf } from '@kv/base';
+import type { MemoryBudget } from '@kv/load';
 import {
   kvService,
   RangeRequest,
@@ -14,7 +15,7 @@ import {
   type WatchResponse,
 } from '@kv/proto';
 import { RpcCode, RpcError, consume, openStreamAccount } from '@kv/rpc';
-import type { InProcessCalls, MemoryBudget, StreamCall, UnaryCall } from '@kv/rpc';
+import type { InProcessCalls, StreamCall, UnaryCall } from '@kv/rpc';
 import { failedWith, rpcErrorOf } from '../../pipeline/status.js';
 
 /**

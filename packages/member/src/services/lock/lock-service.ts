@@ -2,6 +2,7 @@
  * The `v3lockpb.Lock` service. A lock is a wait queue of ordinary keys, so any client of the store can inspect it or
  * compete for it (etcd v3.7.1 api/v3lock/lock.go).
  */
+import type { MemoryBudget } from '@kv/load';
 import {
   DeleteRangeRequest,
   kvService,
@@ -10,13 +11,7 @@ import {
   UnlockRequest,
   UnlockResponse,
 } from '@kv/proto';
-import {
-  RpcCode,
-  RpcError,
-  type InProcessCalls,
-  type MemoryBudget,
-  type UnaryHandler,
-} from '@kv/rpc';
+import { RpcCode, RpcError, type InProcessCalls, type UnaryHandler } from '@kv/rpc';
 import { readRequest } from '../../pipeline/request-bytes.js';
 import type { AbandonedPositions } from './abandoned-positions.js';
 import { respondWith, CallerClient } from './caller-client.js';

@@ -3,12 +3,13 @@
  * as fast as the client reads them.
  */
 import { counterFromInt64, type Clock, type Metrics, type Random, type Timer } from '@kv/base';
+import type { MemoryBudget } from '@kv/load';
 import { WatchCreateRequest_FilterType, WatchRequest } from '@kv/proto';
 import type { WatchCreateRequest as WireCreateRequest } from '@kv/proto';
 import { keyFromBytes } from '@kv/mvcc';
 import type { Key, Revision } from '@kv/mvcc';
 import { singleUse } from '@kv/rpc';
-import type { MemoryBudget, RpcError, StreamHandler } from '@kv/rpc';
+import type { RpcError, StreamHandler } from '@kv/rpc';
 import { watchId, type WatchCreateRequest, type WatchResponse, type WatchStream } from '@kv/watch';
 import { keyRangeOf } from '../../requests/kv-codec.js';
 import type {

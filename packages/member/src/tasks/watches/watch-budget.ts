@@ -7,8 +7,8 @@
  * later, so a change with many watchers slows them down but cancels none.
  */
 import type { Clock } from '@kv/base';
+import type { BudgetAccount, BudgetHolder, MemoryBudget } from '@kv/load';
 import { RpcCode, RpcError } from '@kv/rpc';
-import type { BudgetAccount, BudgetHolder, MemoryBudget } from '@kv/rpc';
 import type { StreamMemory } from '@kv/watch';
 
 /**
