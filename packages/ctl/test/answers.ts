@@ -1,4 +1,7 @@
-/** Answers with fixed data, each with the call that asks for it: the golden files are what etcdctl printed of them. */
+/**
+ * Responses with fixed data, each with the command that requests it. The golden files hold what etcdctl prints for
+ * them.
+ */
 import {
   AlarmResponse,
   DeleteRangeResponse,
@@ -19,12 +22,12 @@ import {
 } from '@kv/proto';
 import type { Printer } from '../src/print/printer.js';
 
-/** Of the server that serves these answers while golden files are made; it shows in some of them. */
+/** The address of the server that sends these responses while the golden files are made. It appears in some of them. */
 export const GOLDEN_ENDPOINT = '127.0.0.1:21299';
 
 export interface GoldenAnswer {
   readonly name: string;
-  /** What is asked of etcdctl. */
+  /** The arguments for etcdctl. */
   readonly args: readonly string[];
   readonly method: MethodDescriptor;
   /** One, or those of a stream. */

@@ -1,4 +1,4 @@
-/** `backup status`: what it prints of the members' answers. Method: servers on this machine that answer as members do. */
+/** Goal: `backup status` prints the members' responses correctly. Method: local servers that respond as members do. */
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';

@@ -1,4 +1,4 @@
-/** Golden files: one for each answer, with what etcdctl printed of it in every format. Protobuf is in base64. */
+/** The golden files: one for each response, with etcdctl's output in every format. Protobuf is in base64. */
 import { readFileSync, writeFileSync } from 'node:fs';
 
 export const FORMATS = ['simple', 'json', 'fields', 'protobuf', 'table'] as const;

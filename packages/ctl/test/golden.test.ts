@@ -1,6 +1,6 @@
 /**
- * Makes the golden files anew when UPDATE_TESTDATA=1 and the real etcdctl is there (REF, or ref/ in the home folder): a server with fixed answers, and
- * etcdctl printing them in every format. Else it does nothing.
+ * Regenerates the golden files if UPDATE_TESTDATA=1 and the real etcdctl is available (REF, or ref/ in the home
+ * folder). It runs etcdctl in every format against a server with fixed responses. Otherwise it does nothing.
  */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { FORMATS, optionsOf, writeGolden } from './golden-file.js';
 const etcdctl = join(process.env['REF'] ?? join(homedir(), 'ref'), 'etcdctl');
 const isWanted = process.env['UPDATE_TESTDATA'] === '1' && existsSync(etcdctl);
 
-/** What is used of grpc-js. */
+/** The parts of grpc-js that this test uses. */
 interface GrpcServer {
   addService(definition: object, handlers: object): void;
   bindAsync(

@@ -1,4 +1,4 @@
-/** Printers against golden files that etcdctl 3.7.1 wrote of answers with fixed data, and the parts that files cannot reach. */
+/** Tests the printers against the golden files from etcdctl 3.7.1, and the cases that those files cannot cover. */
 import { fromText } from '@kv/cli';
 import { describe, expect, test } from 'vitest';
 import fc from 'fast-check';

@@ -1,4 +1,7 @@
-/** Answers that bring their own forms: what the comparison with etcdctl cannot see, since the server chooses identifiers. */
+/**
+ * Tests the responses that have their own formats. The comparison with etcdctl cannot cover them, because the server
+ * chooses their IDs.
+ */
 import { expect, test } from 'vitest';
 import { MemberAddResponse, clusterService } from '@kv/proto/cluster';
 import { AuthRoleGetResponse, AuthRoleListResponse, authService } from '@kv/proto/auth';

@@ -101,7 +101,7 @@ function isConverted(path: string): boolean {
   return statSync(next).isDirectory() || !exists(path) || statSync(path).isDirectory();
 }
 
-/** Replaces the closed, locked store at `path`, which is no symbolic link, with `path.next`. */
+/** Replaces the closed, locked store at `path`, which is not a symbolic link, with `path.next`. */
 export function completeConversion(path: string): void {
   // The run that renamed the copy may have been killed before it synced, and the old store must not go before the new name is durable.
   sync(dirname(path));

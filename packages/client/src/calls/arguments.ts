@@ -69,7 +69,7 @@ export function isMisspelling(given: string, name: string): boolean {
   const a = given.toLowerCase().replace(/[-_]/g, '');
   const b = name.toLowerCase();
   if (a === b) return true;
-  // Short names are too close to unrelated words: `ip` is no misspelling of `id`.
+  // Short names are too close to unrelated words: `ip` is not a misspelling of `id`.
   if (b.length < 6) return false;
   let at = 0;
   while (a[at] === b[at]) at += 1;

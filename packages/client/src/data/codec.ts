@@ -11,6 +11,7 @@ import { strictJson } from './strict-json.js';
 export interface Codec<Value, Input = Value> {
   /** The name in error messages, such as `json` or `Config`. */
   readonly name: string;
+  /** Returns the bytes to store, or a string that is stored as UTF-8. */
   encode(value: Input): Bytes;
   /** `bytes` is a copy, so the result may keep a reference to it. */
   decode(bytes: Uint8Array): Value;

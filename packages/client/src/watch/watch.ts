@@ -252,6 +252,7 @@ export class Watch<Batch>
     await this.#batches.return();
   }
 
+  /** Closes the watch. `for await` calls this when the loop is left. */
   async return(): Promise<IteratorResult<Batch, void>> {
     await this.close();
     return { done: true, value: undefined };

@@ -34,7 +34,7 @@ export function storeTransport(store: StoreThread): Transport {
 
 /**
  * A channel to a failed store counts as ready, and fails each call. Otherwise the client would wait for the store to come back as it does
- * for a server: calls would run into their deadlines, and watches would wait for ever.
+ * for a server: calls would run into their deadlines, and watches would wait forever.
  */
 class StoreChannel implements Channel {
   readonly endpoint: Endpoint;

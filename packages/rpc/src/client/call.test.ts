@@ -12,7 +12,7 @@ function started(): {
   readonly messages: Uint8Array[];
   /** Sends one message in frames of the usual size. */
   readonly send: (bytes: number) => void;
-  /** What the stream's window was opened by since the last question. */
+  /** The credit that the stream's window has got since the last call. */
   readonly credited: () => number;
 } {
   const nothing = (): void => undefined;

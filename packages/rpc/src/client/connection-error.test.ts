@@ -1,4 +1,4 @@
-/** What an error of a socket means, also where a host has several addresses. */
+/** Tests how the errors of sockets are classified, also for a host with several addresses. */
 import { expect, test } from 'vitest';
 import { connectionError } from './connection-error.js';
 

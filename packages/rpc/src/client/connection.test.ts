@@ -16,7 +16,7 @@ const endOf = (streamId: number): Buffer =>
 
 function opened(firstId?: number): {
   readonly connection: Http2Connection;
-  /** What was put out since it was last asked. */
+  /** Returns the output since the last call. */
   readonly written: () => readonly Frame[];
   readonly log: string[];
   readonly events: StreamEvents;

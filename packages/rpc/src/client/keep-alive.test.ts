@@ -1,4 +1,7 @@
-/** Silence on a connection: asked about once calls are open, and its end when there is no answer. By timers that the test moves. */
+/**
+ * Goal: a silent connection is pinged once it has open calls, and ends if no response arrives. Method: the test
+ * controls the timers.
+ */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { KeepAlive } from './keep-alive.js';
 

@@ -22,11 +22,13 @@ export interface Endpoint {
   /** The `:authority` of requests, and the name that a certificate must have unless options say otherwise. */
   readonly authority: string;
 }
+/** A host name or IP address, and a port. */
 export interface TcpAddress {
   readonly kind: 'tcp';
   readonly host: string;
   readonly port: number;
 }
+/** The path of a Unix socket. */
 export interface UnixAddress {
   readonly kind: 'unix';
   readonly path: string;
@@ -46,6 +48,7 @@ export interface TlsOptions {
   readonly insecureSkipVerify?: boolean;
 }
 
+/** The options with which the client creates a channel. */
 export interface ChannelOptions {
   readonly tls: TlsOptions;
   /** The idle time before a ping while calls are open, and the time limit for its response, in milliseconds. */
@@ -64,6 +67,7 @@ export interface ChannelOptions {
   readonly onState?: (state: ChannelState) => void;
 }
 
+/** A change in the state of a channel, as `ChannelOptions.onState` receives it. */
 export type ChannelState =
   | { readonly kind: 'connected' }
   | { readonly kind: 'disconnected'; readonly error: Error }
@@ -71,9 +75,11 @@ export type ChannelState =
 
 /** Carries a client's requests. It creates one channel for each endpoint. */
 export interface Transport {
+  /** Creates the channel for one endpoint, without connecting yet. */
   channel(endpoint: Endpoint, options: ChannelOptions): Channel;
 }
 
+/** The options that the client passes to a channel with each call. */
 export interface CallOptions {
   /**
    * The request metadata, with lower-case names and ASCII values. The transport must not modify it, because calls may
@@ -110,6 +116,7 @@ export interface Channel {
   readonly lastError: Error | undefined;
   /** What an attempt to connect is still waiting for, if that explains a timeout better than the endpoint does. */
   readonly delay?: string | undefined;
+  /** Connects if necessary, and resolves when the channel is ready. Rejects if the signal aborts or it is closed. */
   whenReady(signal: AbortSignal): Promise<void>;
   /** If `whenReady` is pausing between two attempts, makes the next one now. An attempt that is under way is left alone. */
   skipBackoff?(): void;
@@ -118,6 +125,7 @@ export interface Channel {
    * a view of the receive buffer.
    */
   unary(method: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array>;
+  /** Opens a stream. `method` is a path such as `/etcdserverpb.Watch/Watch`. */
   stream(method: string, options: CallOptions): StreamCall;
   /** Ends every call with a `StatusError` of code cancelled. */
   close(): void;

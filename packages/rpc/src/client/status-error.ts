@@ -22,6 +22,7 @@ export class StatusError extends Error {
   }
 }
 
+/** Options of the `StatusError` constructor, which set its properties of the same names. */
 export interface StatusErrorOptions extends ErrorOptions {
   readonly unprocessed?: boolean;
   readonly isLocal?: boolean;

@@ -110,7 +110,7 @@ export class DynamicTable {
     return this.#ring[(this.#newest + position) & (this.#ring.length - 1)];
   }
 
-  /** A field larger than the whole table empties it, which is no error (RFC 7541 §4.4). */
+  /** A field larger than the whole table empties it, which is not an error (RFC 7541 §4.4). */
   add(field: HeaderField): void {
     const bytes = fieldBytes(field.name, field.value);
     this.#evictTo(this.#bytesMax - bytes);

@@ -21,7 +21,7 @@ type Variables = Readonly<Record<string, string | undefined>>;
 /** A connection to one of these stays on the machine, so a proxy would reach another host than the one that is meant. */
 const LOCAL = 'localhost,127.0.0.0/8,::1,0.0.0.0,::';
 
-/** Returns undefined for a direct connection. As in Go, gRPC counts as `https` with or without TLS, and a value that is no URL is ignored. */
+/** Returns undefined for a direct connection. As in Go, gRPC counts as `https` with or without TLS, and a value that is not a URL is ignored. */
 export function proxyFor(
   scheme: 'http' | 'https',
   target: HostAndPort,

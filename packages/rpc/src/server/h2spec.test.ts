@@ -31,7 +31,7 @@ function found(): boolean {
   }
 }
 
-/** Answers in a later turn, so that there is a time in which calls are open. */
+/** Responds in a later event-loop iteration, so that calls stay open for a while. */
 class Request extends Http2Stream {
   readonly #announcedBytes: number | undefined;
   #bytes = 0;

@@ -1,4 +1,7 @@
-/** Goal: pings both ways as grpc-go's server does (ServerParameters, EnforcementPolicy). Method: time as the test tells it. */
+/**
+ * Goal: pings work in both directions as in grpc-go's server (ServerParameters, EnforcementPolicy). Method: the test
+ * controls time.
+ */
 import { expect, it } from 'vitest';
 import {
   ConnectionBench,

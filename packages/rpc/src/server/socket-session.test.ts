@@ -1,6 +1,6 @@
 /**
- * Goal: what a peer does not take stays bounded, and closing is complete. Method: sockets that take nothing, or take what the test says,
- * and time that the test tells.
+ * Goal: output that a peer does not read stays bounded, and closing frees everything. Method: the test controls time,
+ * and how much each socket accepts.
  */
 import { Duplex } from 'node:stream';
 import { InputPacer } from '@kv/load';

@@ -1,4 +1,4 @@
-/** What one check works with: a transport on a socket, and three kinds of clients, all ended after the check. */
+/** The fixture of one check: a transport on a socket and three kinds of clients, which are all closed afterwards. */
 import { createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { connect } from 'node:http2';

@@ -1,4 +1,6 @@
-/** What a check of both ends works with: a server's transport on a socket, and channels of a client's transport to it. */
+/**
+ * The fixture of a check of both ends: a server transport on a socket, and the channels of a client transport to it.
+ */
 import type { Channel, ChannelOptions, Transport as ClientTransport } from '../client/port.js';
 import { TransportBench } from './bench.js';
 import type { OpenTransport } from './bench.js';

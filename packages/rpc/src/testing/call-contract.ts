@@ -1,6 +1,6 @@
 /**
- * What a client's transport and a server's make of calls together, as a vitest suite for any pair of them. It uses nothing but the
- * two ports, so that the same promises hold whatever is at the other end.
+ * The contract of calls between a client transport and a server transport, as a vitest suite for any pair of them. It
+ * uses only the two interfaces, so the same guarantees hold whichever implementation is at the other end.
  */
 import { expect } from 'vitest';
 import type { CallOptions, Transport as ClientTransport, StreamCall } from '../client/port.js';

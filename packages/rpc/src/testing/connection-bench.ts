@@ -1,4 +1,4 @@
-/** A connection without a socket: frames in, frames out, time as the test tells it. */
+/** A connection without a socket. The test passes frames in, reads frames out, and controls time. */
 import { Connection } from '../server/connection.js';
 import type { ConnectionHost, RequestSink } from '../server/connection-host.js';
 import type { ConnectionError } from '../http2/frame.js';
@@ -16,7 +16,7 @@ export interface ConnectionBenchOptions {
   readonly requests?: RequestSink;
 }
 
-/** Takes what comes and answers nothing. */
+/** Accepts everything and never responds. */
 export class SilentStream extends Http2Stream {
   aborted = 0;
   override onData(_bytes: Buffer, start: number, end: number): void {

@@ -1,4 +1,5 @@
-// Goal: a port is given once, also while nobody listens on it. Method: so many that chance alone would give some twice.
+// Goal: no port is handed out twice, even before anything listens on it. Method: request so many that random choice
+// would repeat some.
 import { expect, it } from 'vitest';
 import { freePorts } from './free-ports.js';
 

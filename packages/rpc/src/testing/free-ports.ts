@@ -7,7 +7,7 @@ import { createServer } from 'node:net';
 const PORT_MIN = 23_000;
 const PORT_MAX = 31_999;
 
-/** Different ports of 127.0.0.1 on which nobody listens now, and which nobody else is given while this process lives. */
+/** Returns distinct free ports of 127.0.0.1, which no other test is given while this process lives. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {
@@ -17,7 +17,10 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   return [...ports];
 }
 
-/** A port is free until its server has started, and while that restarts. The port of UDP with its number tells others that it is taken. */
+/**
+ * A TCP port is free until its server has started, and while that restarts. Binding the UDP port with the same number
+ * reserves it against other tests.
+ */
 function claim(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = createSocket('udp4').unref();

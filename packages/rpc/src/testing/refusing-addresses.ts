@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 
 /**
- * So many addresses of 127.0.0.1, by rising port. Each is the near end of a connection that stays open: its port is taken, and nobody
- * listens on it. The connections do not keep the process alive.
+ * Returns addresses of 127.0.0.1 that refuse connections, in order of their ports. Each is the local end of a
+ * connection that stays open, so its port is taken but has no listener. The connections do not keep the process alive.
  */
 export async function refusingAddresses(count: number): Promise<readonly string[]> {
   const server = createServer((socket) => socket.on('error', () => undefined).unref());

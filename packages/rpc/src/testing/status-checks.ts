@@ -1,4 +1,4 @@
-/** What the gRPC layer itself answers, with the texts of grpc-go that etcd's clients see. */
+/** Checks the statuses that the gRPC layer sends by itself, with the texts of grpc-go that etcd's clients see. */
 import { gzipSync } from 'node:zlib';
 import { expect } from 'vitest';
 import { RpcCode } from '../errors.js';
@@ -32,7 +32,7 @@ function unimplemented(name: string, path: string, words: string): TransportChec
   };
 }
 
-/** A `grpc-timeout` that no client sends; grpc-go answers HTTP 400 with status 13. */
+/** An invalid `grpc-timeout`, to which grpc-go responds with HTTP 400 and status 13. */
 function badTimeout(value: string): TransportCheck {
   return {
     name: `grpc-timeout "${value}" is refused with HTTP 400`,

@@ -305,7 +305,7 @@ export const unaryChecks: readonly TransportCheck[] = [
       const client = bench.grpcClient();
       await unary(client, bytes('abc'));
       await unary(client, bytes('')).catch(() => undefined);
-      // An observer may be told after the client.
+      // An observer may be notified after the client.
       await bench.transport.stop(0);
       const started = 'started contract.Test/Unary unary';
       expect(log).toEqual([

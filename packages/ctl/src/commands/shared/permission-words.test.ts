@@ -1,4 +1,4 @@
-/** What a hint tells the user to type must be what a shell and kvctl then understand. */
+/** Goal: a command in a hint is understood correctly by a shell and by kvctl. */
 import { fromText } from '@kv/cli';
 import type { NeededPermission } from '@kv/client/raw';
 import { expect, test } from 'vitest';

@@ -4,7 +4,7 @@
  * - Election safety: at most one leader per term.
  * - Log matching: equal (index, term) means equal entry, and equal predecessor.
  * - Leader completeness: a leader's log has every entry that was committed before.
- * - State machine safety: what is committed at an index is the same everywhere and for ever, and so is what applying
+ * - State machine safety: what is committed at an index is the same everywhere and forever, and so is what applying
  *   everything up to it gives.
  * - Linearizable reads: a read index is not below anything that was committed when the read was asked for.
  */

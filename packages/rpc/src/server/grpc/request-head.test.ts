@@ -1,4 +1,4 @@
-/** What a refusal quotes of a request, in the words of grpc-go. */
+/** Goal: a refusal quotes the request as grpc-go does. */
 import { expect, it } from 'vitest';
 import { parseRequestHead } from './request-head.js';
 import { Routes } from './routes.js';

@@ -5,7 +5,7 @@ const UNITS_MS: readonly number[] = [3_600_000, 60_000, 1000, 1, 0.001, 0.000_00
 const DIGITS_MAX = 8;
 const ZERO = 0x30;
 
-/** Milliseconds, possibly a fraction; undefined when the text is no timeout. */
+/** Milliseconds, possibly a fraction; undefined when the text is not a timeout. */
 export function parseTimeoutMs(text: string): number | undefined {
   const digits = text.length - 1;
   if (digits < 1 || digits > DIGITS_MAX) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Goal: a request that is no gRPC gets a whole answer by the rules of HTTP/2, or none. Method: frames on a real socket, as a client
- * writes them that tests servers.
+ * Goal: a request that is not gRPC gets a complete response by the rules of HTTP/2, or none. Method: raw frames on a
+ * real socket, as a conformance tester would send them.
  */
 import { afterEach, expect, it } from 'vitest';
 import { Http2Transport } from '../http2-transport.js';
