@@ -74,12 +74,17 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = {
   '"': '\\"',
 };
 
+/** The characters that `%q` escapes. As a RegExp literal, this would cost every program a millisecond at its start. */
+const ESCAPED: string = String.raw`["\\]|[^ \p{L}\p{M}\p{N}\p{P}\p{S}]`;
+let escaped: RegExp | undefined;
+
 /**
  * Quotes and escapes a string as Go's `%q` does. A Go string can also hold bytes that are not UTF-8. Pass such a byte as the lone surrogate
  * U+DC00 plus its value.
  */
 export function quote(text: string): string {
-  const inner = text.replace(/["\\]|[^ \p{L}\p{M}\p{N}\p{P}\p{S}]/gu, (char) => {
+  escaped ??= new RegExp(ESCAPED, 'gu');
+  const inner = text.replace(escaped, (char) => {
     const code = char.codePointAt(0) ?? 0;
     const hex = code.toString(16).padStart(code < 0x1_0000 ? 4 : 8, '0');
     const isByte = code < 0x80 || (code >= 0xdc80 && code <= 0xdcff);

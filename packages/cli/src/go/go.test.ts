@@ -10,8 +10,9 @@ import {
   parseBool,
   parseInt64,
   parseUint64,
+  quote,
+  unquote,
 } from './values.js';
-import { quote, unquote } from './quote.js';
 
 const anyBytes = fc.uint8Array().map((bytes) => Buffer.from(bytes).toString('latin1'));
 

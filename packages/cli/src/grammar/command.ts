@@ -1,6 +1,6 @@
 /** Commands as data, and how the words of a command line lead to one (cobra 1.10's search, prefixes and suggestions). */
 import type { ByteString } from '../bytes.js';
-import { quote } from '../go/quote.js';
+import { quote } from '../go/values.js';
 import { FlagSet } from './flags.js';
 import type { FlagSpec } from './flags.js';
 

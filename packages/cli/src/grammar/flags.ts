@@ -1,6 +1,5 @@
 /** Flags: their kinds, parsing by the rules of pflag 1.0.10, and the values that came out. */
 import type { ByteString } from '../bytes.js';
-import { quote } from '../go/quote.js';
 import {
   formatDuration,
   parseBool,
@@ -8,6 +7,7 @@ import {
   parseDuration,
   parseInt64,
   parseUint64,
+  quote,
 } from '../go/values.js';
 
 interface FlagBase {
