@@ -110,6 +110,12 @@ async function startBystander(): Promise<{ url: string; requests: unknown[] }> {
   return { url: `http://127.0.0.1:${(server.address() as { port: number }).port}`, requests };
 }
 
+interface Member {
+  readonly kvctl: (...args: readonly string[]) => string;
+  /** The URL for clients. */
+  readonly client: string;
+}
+
 const APPLICATION = `
   import { Client } from '@kv/client';
   import { openEmbedded } from '@kv/embedded';
@@ -241,7 +247,6 @@ describe.skipIf(!hasTools)('a release', { timeout: STEP_MS_MAX }, () => {
     for (const name of ['kvctl', 'kvutl']) {
       expect(await run(cwd, [...command(name), 'version'])).toContain(version);
     }
-    type Member = Parameters<typeof putAndGet>[0] & { readonly client: string };
     await withMember({ command, options: { cwd, env: ENV } }, [], async (member: Member) => {
       putAndGet(member);
       expect(await evaluate(APPLICATION, member.client)).toBe('hello\nhello\n');
