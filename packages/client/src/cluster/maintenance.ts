@@ -45,6 +45,13 @@ export interface Alarm {
   readonly type: 'nospace' | 'corrupt' | 'unknown';
 }
 
+/** The number of an unknown alarm is not kept. NONE makes sure that disarming it clears no other alarm of the member. */
+const ALARM_TO_WIRE: Readonly<Record<Alarm['type'], AlarmType>> = {
+  nospace: AlarmType.NOSPACE,
+  corrupt: AlarmType.CORRUPT,
+  unknown: AlarmType.NONE,
+};
+
 /** The result of `MaintenanceClient.hashKeys`. */
 export interface KeysHash {
   readonly hash: number;
@@ -107,7 +114,7 @@ export class MaintenanceClient {
     const request = AlarmRequest.create({
       action: AlarmRequest_AlarmAction.DEACTIVATE,
       memberID: memberIdToWire(memberId),
-      alarm: type === 'nospace' ? AlarmType.NOSPACE : AlarmType.CORRUPT,
+      alarm: ALARM_TO_WIRE[type],
     });
     await this.#raw.call(maintenanceService.alarm, request, checked(settings, 'call'));
   }
