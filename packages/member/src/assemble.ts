@@ -1,6 +1,6 @@
 /**
- * The order in which the parts of a member are built, started and closed. The folders of `pipeline/`, `tasks/` and `autopilot/`
- * build their own parts, each in its `assemble.ts`. Building a part does not start it; `member.ts` does that.
+ * The order in which the parts of a member are built, started and closed. A folder with several parts builds them in
+ * its own `assemble.ts`. Building a part does not start it; `member.ts` does that.
  */
 import { assembleCore } from './assemble-core.js';
 import { assembleMetrics, type MemberMetrics } from './member-metrics.js';

@@ -29,7 +29,7 @@ import type { Membership } from '../state/membership.js';
 import { forceNewCluster } from './force-new.js';
 import { logStartOf } from './log-start.js';
 import { checkDataIsOwn } from './own-data.js';
-import { repairMembership } from './repair-membership.js';
+import { reconcileMembership } from './reconcile-membership.js';
 import { dropIdentity, syncIfWithoutIdentity } from './stored-identity.js';
 import { DamageError, MemberError, removedError } from '../ports/errors.js';
 import type { MemberConfig } from '../ports/member-config.js';
@@ -149,7 +149,7 @@ export async function openStorage(config: MemberConfig, ports: StoragePorts): Pr
       await removeAbandoned(dirs, snapshots, store, ports.fileSystem);
       const identity = decodeIdentity(found.metadata);
       const start = logStartOf(found, dirs.snapDir, ports.fileSystem);
-      const stored = repairMembership(store, start, ports.logger);
+      const stored = reconcileMembership(store, start, ports.logger);
       // With --force-new-cluster the other members are gone, so a survivor's data may be started on any machine.
       if (!config.forceNewCluster) checkDataIsOwn(config, identity.memberId, stored.members());
       const recovered = config.forceNewCluster

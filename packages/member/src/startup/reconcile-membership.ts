@@ -20,7 +20,7 @@ import type { LogStart } from './log-start.js';
 import { replayMembership } from './replay-membership.js';
 
 /** Returns the membership as of the store's consistent index. Throws MemberError `damaged_data`, and then has changed nothing. */
-export function repairMembership(store: MvccStore, log: LogStart, logger: Logger): Membership {
+export function reconcileMembership(store: MvccStore, log: LogStart, logger: Logger): Membership {
   const stored = new Membership(Infinity);
   stored.load((name) => store.bucket(name));
   const { consistentIndex } = store;
