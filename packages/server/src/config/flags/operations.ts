@@ -84,7 +84,7 @@ export const TRACING_FLAGS = [
     name: 'enable-distributed-tracing',
     type: 'bool',
     default: 'false',
-    text: 'Send a span for each sampled request to an OpenTelemetry collector. The OpenTelemetry packages must be installed.',
+    text: 'Send a span for each sampled request to an OpenTelemetry collector.',
   },
   {
     name: 'distributed-tracing-address',
@@ -250,7 +250,7 @@ export const FEATURE_FLAGS = [
     type: 'duration',
     default: '5s',
     text: 'In etcd, the time between two checks of whether a downgrade has finished.',
-    noEffect: 'downgrades are not supported yet',
+    noEffect: 'no etcd can open this store, so there is no downgrade to wait for',
   },
   {
     name: 'snapshot-catchup-entries',
