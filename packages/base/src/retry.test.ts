@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Clock } from './clock.js';
-import { retry, sleep } from './retry.js';
+import { retry } from './retry.js';
 
 /** Returns an operation that fails until the attempt with this number. */
 const succeedingAt =
@@ -33,19 +32,17 @@ it('gives up with the error that the policy throws', async () => {
 
 it('makes the next attempt only after the pause, also if an attempt throws synchronously', async () => {
   const events: string[] = [];
-  const clock: Pick<Clock, 'after'> = {
-    after(delayMs, callback) {
+  const paused = (count: number): Promise<void> =>
+    new Promise((resolve) => {
       setImmediate(() => {
-        events.push(`slept ${delayMs}`);
-        callback();
+        events.push(`pause ${count}`);
+        resolve();
       });
-      return { cancel: () => undefined };
-    },
-  };
+    });
   const attempt = (count: number): void => {
     events.push(`attempt ${count}`);
     if (count < 3) throw new Error('not yet');
   };
-  await retry(attempt, (_, count) => sleep(clock, 100 * count));
-  expect(events).toEqual(['attempt 1', 'slept 100', 'attempt 2', 'slept 200', 'attempt 3']);
+  await retry(attempt, (_, count) => paused(count));
+  expect(events).toEqual(['attempt 1', 'pause 1', 'attempt 2', 'pause 2', 'attempt 3']);
 });
