@@ -22,12 +22,14 @@ try {
   throw Object.assign(new Error('${MISSING}', { cause }), { code: cause.code });
 }
 `;
+const declarations = `export { ${VALUES} } from '${module}';\nexport type { ${TYPES} } from '${module}';\n`;
 const files = {
   // A static import would fail before any code could explain why.
   'index.js': `${loading(`await import('${module}')`)}export const { ${VALUES} } = simulator;\n`,
   // `require` cannot load a module that awaits.
   'index.cjs': `${loading(`require('${module}')`)}module.exports = simulator;\n`,
-  'index.d.ts': `export { ${VALUES} } from '${module}';\nexport type { ${TYPES} } from '${module}';\n`,
+  'index.d.ts': declarations,
+  'index.d.cts': declarations,
 };
 
 const folder = join('dist', 'sim');
