@@ -78,6 +78,9 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = {
 const ESCAPED: string = String.raw`["\\]|[^ \p{L}\p{M}\p{N}\p{P}\p{S}]`;
 let escaped: RegExp | undefined;
 
+/** The escape of each byte that has occurred. Most of a binary value consists of them. */
+const byteEscapes = new Array<string | undefined>(256);
+
 /**
  * Quotes and escapes a string as Go's `%q` does. A Go string can also hold bytes that are not UTF-8. Pass such a byte as the lone surrogate
  * U+DC00 plus its value.
@@ -86,9 +89,13 @@ export function quote(text: string): string {
   escaped ??= new RegExp(ESCAPED, 'gu');
   const inner = text.replace(escaped, (char) => {
     const code = char.codePointAt(0) ?? 0;
-    const hex = code.toString(16).padStart(code < 0x1_0000 ? 4 : 8, '0');
     const isByte = code < 0x80 || (code >= 0xdc80 && code <= 0xdcff);
-    if (isByte) return SHORT_ESCAPES[char] ?? `\\x${hex.slice(2)}`;
+    const byte = code & 0xff;
+    if (isByte) {
+      return (byteEscapes[byte] ??=
+        SHORT_ESCAPES[char] ?? `\\x${byte.toString(16).padStart(2, '0')}`);
+    }
+    const hex = code.toString(16).padStart(code < 0x1_0000 ? 4 : 8, '0');
     return code < 0x1_0000 ? `\\u${hex}` : `\\U${hex}`;
   });
   return `"${inner}"`;
