@@ -25,6 +25,8 @@ const DAEMON_WEIGHT = 1.5;
 const BATCH_SECONDS = 100;
 /** Vitest cannot interrupt a test that blocks its event loop, so each process also has a limit. */
 const TEST_LIMIT_SECONDS = 15 * 60;
+/** A long job gets at least this multiple of its usual duration, so that a slow machine does not fail it. */
+const LIMIT_FACTOR = 4;
 const CHECK_LIMIT_SECONDS = 25 * 60;
 /** A job in the background may get no CPU time until the last test has ended. */
 const BACKGROUND_LIMIT_SECONDS = 75 * 60;
@@ -70,10 +72,11 @@ export function vitestJob({ name, dir, files, isLive = false, options = [] }) {
   const isFiltered = options.some((option) => /^(-t|--testNamePattern|--bail)/.test(option));
   const explain = isQuick ? explainQuickSkip : explainSkip;
   const hasLimit = !isLive && process.env['KV_LONG'] !== '1';
+  const seconds = files.reduce((sum, file) => sum + tierOf(file).seconds, 0);
   return {
     name,
     weight: dir === 'apps/etcd' ? DAEMON_WEIGHT : 1,
-    seconds: files.reduce((sum, file) => sum + tierOf(file).seconds, 0),
+    seconds,
     async run() {
       rmSync(report, { force: true });
       const exit = await runProcess({
@@ -90,7 +93,7 @@ export function vitestJob({ name, dir, files, isLive = false, options = [] }) {
         cwd: join(root, dir),
         env: testEnv(isQuick && !isLive),
         log: isLive ? undefined : resultFile(name, '.log'),
-        limitSeconds: hasLimit ? TEST_LIMIT_SECONDS : undefined,
+        limitSeconds: hasLimit ? Math.max(TEST_LIMIT_SECONDS, LIMIT_FACTOR * seconds) : undefined,
       });
       return outcomeOfTests({
         name,
