@@ -31,8 +31,15 @@ export default defineConfig({
           server: { deps: { external: [/\/dist\/.*\.js$/] } },
         },
       },
-      // Here vitest does transform the built packages, so that mocks apply to them too.
-      { extends: true, test: { name: 'alone', include: alone } },
+      {
+        extends: true,
+        test: {
+          name: 'alone',
+          include: alone,
+          // A mock applies only to modules that vitest transforms. Tests that mock node:fs must also see the shared directory sync.
+          server: { deps: { inline: [/\/base\/dist\/files\.js$/] } },
+        },
+      },
     ],
     // Most tests only need a daemon to send requests to. The tests of the warm-up turn it on themselves.
     env: { KV_WARM_UP: 'off', KV_RUN_SEED: seed },
