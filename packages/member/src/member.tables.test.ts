@@ -14,7 +14,7 @@ import { noPeers } from './ports/peer-transport.js';
 import { Proposer } from './replication/proposer.js';
 import { featuresOfEtcd, featuresUsedIn } from './requests/features.js';
 import { featureField } from './requests/features/define.js';
-import type { FeatureEntry } from './requests/features/feature.js';
+import type { FeatureEntry } from './requests/feature.js';
 import type * as list from './requests/features/list.js';
 import type { Outcome } from './requests/outcome.js';
 import { findExportObstacle } from './startup/export-obstacle.js';

@@ -8,7 +8,7 @@
 import type { AuthOperation } from '@kv/auth';
 import type { Key, KeyRange, LeaseId, RangeQuery } from '@kv/mvcc';
 import type { MemberId } from '../ports/ids.js';
-import type { FeatureEntry, SwitchableFeature } from './features/feature.js';
+import type { FeatureEntry, SwitchableFeature } from './feature.js';
 
 export interface PutCommand {
   readonly type: 'put';

@@ -1,16 +1,15 @@
 /**
  * The types that describe a feature which etcd or an older release lacks. A feature is declared in one module with `defineFeature`,
- * and added to `list.ts`. "Add a replicated table" in docs/extending.md shows the steps.
+ * and added to `features/list.ts`. "Add a replicated table" in docs/extending.md shows the steps.
  */
 import type { BucketWriter, MvccStore, Revision, TableName, TableWriter } from '@kv/mvcc';
 import type { LogIndex } from '@kv/raft';
-import type { MemberConfig } from '../../ports/member-config.js';
-import type { Command } from '../command.js';
+import type { MemberConfig } from '../ports/member-config.js';
 
 /** The field number that one of a feature's log entries has in `InternalRaftRequest`. */
 export type FeatureField = number & { readonly brand: 'FeatureField' };
 
-/** What members need to know to agree on a feature, and to decode its log entries. */
+/** What members need to know to agree on a feature. */
 export interface Feature {
   /** The name that members send to each other and that operators type. It is never reused. */
   readonly name: string;
@@ -27,8 +26,6 @@ export interface Feature {
   readonly isInEtcd: boolean;
   /** Returns whether a store of data format 1 to 3, which has no stored set of features, uses this feature. */
   readonly isImpliedBy: (store: StoreTraits) => boolean;
-  /** The decoder of each of the feature's log entries, by field number. A member without the feature exits at such an entry. */
-  readonly decoders: ReadonlyMap<number, (request: Buffer) => Command | undefined>;
 }
 
 /** The properties of a store of data format 1 to 3 from which its features are inferred. */

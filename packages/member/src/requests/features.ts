@@ -15,7 +15,7 @@ import {
 import type { Entry } from '@kv/raft';
 import { requestIn } from './entry-codec.js';
 import { featureSet, featureSwitches } from './features/feature-switches.js';
-import type { Feature, StoreTraits, SwitchableFeature } from './features/feature.js';
+import type { Feature, StoreTraits, SwitchableFeature } from './feature.js';
 import { FEATURES } from './features/list.js';
 import { featureOfField, switchableFeatures } from './features/lookup.js';
 import { revisionTimes } from './features/revision-times.js';

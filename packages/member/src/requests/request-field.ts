@@ -1,6 +1,6 @@
 /** The field numbers that requests have in the log. */
 import type { AuthField } from './auth-codec.js';
-import type { FeatureField } from './features/feature.js';
+import type { FeatureField } from './feature.js';
 
 /** The field numbers of etcd's requests in `InternalRaftRequest`. */
 export const RequestField = {

@@ -28,11 +28,7 @@ import {
   storedFeatures,
   switchableFeatures,
 } from '../requests/features.js';
-import type {
-  ApplyContext,
-  FeatureEntry,
-  SwitchableFeature,
-} from '../requests/features/feature.js';
+import type { ApplyContext, FeatureEntry, SwitchableFeature } from '../requests/feature.js';
 import { DONE, type Outcome } from '../requests/outcome.js';
 
 export type FeatureEffect =

@@ -3,10 +3,10 @@
  * store follows its set of features by itself. It is a feature so that no member is sent a snapshot that it cannot read.
  */
 import { COMPRESSION_FEATURE, featureSetFormat, HAS_ZSTD, releaseOf } from '@kv/mvcc';
-import { defineFeature } from './define.js';
-import type { SwitchableFeature } from './feature.js';
+import { defineFeature, type Decoders } from './define.js';
+import type { SwitchableFeature } from '../feature.js';
 
-export const compression: SwitchableFeature = defineFeature({
+export const compression: SwitchableFeature & Decoders = defineFeature({
   name: COMPRESSION_FEATURE,
   release: releaseOf(featureSetFormat),
   flag: '--compression',

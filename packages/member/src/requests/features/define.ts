@@ -3,7 +3,12 @@ import { featureSetFormat, isTableName } from '@kv/mvcc';
 import { invariant } from '@kv/wire';
 import type { Command } from '../command.js';
 import { decodeNumber } from '../feature-codec.js';
-import type { Feature, FeatureEntry, FeatureField, SwitchableFeature } from './feature.js';
+import type { Feature, FeatureEntry, FeatureField, SwitchableFeature } from '../feature.js';
+
+export interface Decoders {
+  /** The decoder of each of the feature's log entries, by field number. A member without the feature exits at such an entry. */
+  readonly decoders: ReadonlyMap<number, (request: Buffer) => Command | undefined>;
+}
 
 /** The lowest field number of `InternalRaftRequest` that a feature may use. Lower numbers are left to etcd. */
 const FIRST_OWN_FIELD = 20_000;
@@ -50,7 +55,7 @@ export function defineFeature({
   commands,
   legacy,
   ...declared
-}: FeatureDeclaration): SwitchableFeature {
+}: FeatureDeclaration): SwitchableFeature & Decoders {
   const { name, tables } = declared;
   // Members announce their features in a comma-separated HTTP header, and operators type the names.
   invariant(
@@ -64,7 +69,7 @@ export function defineFeature({
     { name, tables: tables.join(' ') },
   );
   const decoders = new Map<number, (request: Buffer) => Command>(commands);
-  const feature: SwitchableFeature = {
+  const feature: SwitchableFeature & Decoders = {
     ...declared,
     turnOnField: featureField(declared.turnOnField),
     storeFormat: legacy?.storeFormat ?? featureSetFormat,

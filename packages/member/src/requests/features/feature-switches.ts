@@ -4,8 +4,8 @@
  */
 import { featureSetFormat, releaseOf } from '@kv/mvcc';
 import { decodeFeatureSwitch } from '../feature-codec.js';
-import { featureField } from './define.js';
-import type { Feature, FeatureField } from './feature.js';
+import { featureField, type Decoders } from './define.js';
+import type { Feature, FeatureField } from '../feature.js';
 
 /** The field number of the log entry that disables a feature or allows it again. */
 export const FEATURE_SWITCH_FIELD: FeatureField = featureField(20_002);
@@ -15,7 +15,7 @@ export const FEATURE_SWITCH_FIELD: FeatureField = featureField(20_002);
  * 0.2.0 would ignore the set and turn a disabled feature on again, so its members are refused. etcd preserves the row
  * that holds the set and never turns one of our features on, so its members are accepted.
  */
-export const featureSet: Feature = {
+export const featureSet: Feature & Decoders = {
   name: 'feature-set',
   release: releaseOf(featureSetFormat),
   storeFormat: featureSetFormat,
@@ -28,7 +28,7 @@ export const featureSet: Feature = {
  * The ability to apply the log entry that disables or allows a feature. A member requires this of its peers only while
  * such an entry is in its log.
  */
-export const featureSwitches: Feature = {
+export const featureSwitches: Feature & Decoders = {
   ...featureSet,
   name: 'feature-switches',
   isInEtcd: false,

@@ -5,8 +5,8 @@
 import { featureSetFormat, releaseOf, type TableName } from '@kv/mvcc';
 import type { Command, ResultsTickCommand } from '../command.js';
 import { decodeKeyedWrite } from '../keyed-write.js';
-import { defineFeature, featureField } from './define.js';
-import type { FeatureField, SwitchableFeature } from './feature.js';
+import { defineFeature, featureField, type Decoders } from './define.js';
+import type { FeatureField, SwitchableFeature } from '../feature.js';
 
 /** The pages of results, by page number. */
 export const RESULT_PAGES: TableName = 'table/idempotency-results';
@@ -40,7 +40,7 @@ export function decodeNumbers(bytes: Buffer): number[] {
   );
 }
 
-export const idempotencyKeys: SwitchableFeature = defineFeature({
+export const idempotencyKeys: SwitchableFeature & Decoders = defineFeature({
   name: 'idempotency-keys',
   release: releaseOf(featureSetFormat),
   flag: '--idempotency-keys',

@@ -1,14 +1,15 @@
 /** Lists every feature that this release has. */
 import { compression } from './compression.js';
 import { featureSet, featureSwitches } from './feature-switches.js';
-import type { Feature } from './feature.js';
+import type { Feature } from '../feature.js';
+import type { Decoders } from './define.js';
 import { idempotencyKeys } from './idempotency-keys.js';
 import { repair } from './repair.js';
 import { revisionTimes } from './revision-times.js';
 import { usersAndRoles } from './users-and-roles.js';
 
 /** The features in the order of their releases and data formats. Add a new one at the end. */
-export const FEATURES: readonly Feature[] = [
+export const FEATURES: readonly (Feature & Decoders)[] = [
   revisionTimes,
   usersAndRoles,
   featureSet,

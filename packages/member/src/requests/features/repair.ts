@@ -5,8 +5,8 @@
 import { textOf, utf8 } from '@kv/base';
 import { featureSetFormat, releaseOf, type TableName } from '@kv/mvcc';
 import { jsonWithIds, type MemberId } from '../../ports/ids.js';
-import { defineEntry, defineFeature } from './define.js';
-import type { FeatureEntry, SwitchableFeature } from './feature.js';
+import { defineEntry, defineFeature, type Decoders } from './define.js';
+import type { FeatureEntry, SwitchableFeature } from '../feature.js';
 
 export interface Repair {
   /** Identifies the one process that has asked for this repair. It is the SHA-256 of that process's secret. */
@@ -79,7 +79,7 @@ export function encodeRepairState(state: RepairState): Uint8Array {
   return utf8(jsonWithIds(state));
 }
 
-export const repair: SwitchableFeature = defineFeature({
+export const repair: SwitchableFeature & Decoders = defineFeature({
   name: 'repair',
   release: releaseOf(featureSetFormat),
   flag: '--autopilot',

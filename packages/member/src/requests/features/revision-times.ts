@@ -4,14 +4,14 @@
  */
 import { doubtfulTimesKey, releaseOf } from '@kv/mvcc';
 import { decodeNumber, encodeNumber } from '../feature-codec.js';
-import { defineEntry, defineFeature } from './define.js';
+import { defineEntry, defineFeature, type Decoders } from './define.js';
 import {
   doubtsAfter,
   readDoubtfulTimes,
   writeDoubtfulTimes,
   type RevisionMark,
 } from './doubtful-times.js';
-import type { FeatureEntry, SwitchableFeature } from './feature.js';
+import type { FeatureEntry, SwitchableFeature } from '../feature.js';
 
 const FORMAT = 2;
 
@@ -47,7 +47,7 @@ export const REVISION_MARK: FeatureEntry<RevisionMark> = defineEntry<RevisionMar
   },
 });
 
-export const revisionTimes: SwitchableFeature = defineFeature({
+export const revisionTimes: SwitchableFeature & Decoders = defineFeature({
   name: 'revision-times',
   release: releaseOf(FORMAT),
   flag: '--revision-times',

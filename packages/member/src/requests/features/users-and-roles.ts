@@ -5,9 +5,10 @@
  */
 import { releaseOf, usersFormat } from '@kv/mvcc';
 import { AuthField, decodeAuthRequest } from '../auth-codec.js';
-import type { Feature } from './feature.js';
+import type { Feature } from '../feature.js';
+import type { Decoders } from './define.js';
 
-export const usersAndRoles: Feature = {
+export const usersAndRoles: Feature & Decoders = {
   name: 'users-and-roles',
   release: releaseOf(usersFormat),
   storeFormat: usersFormat,

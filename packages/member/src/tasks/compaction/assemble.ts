@@ -1,7 +1,8 @@
 /** Builds the tasks that decide when to compact the store's history, and that remove what a compaction has made obsolete. */
 import type { MemberContext } from '../../context/context.js';
 import { compactionPace } from '../../startup/compaction-pace.js';
-import { autoCompactor, type AutoCompactor } from './auto-compactor.js';
+import { autoCompactor } from './auto-compactor.js';
+import type { AutoCompactor } from './compactor.js';
 import { CompactionDriver } from './driver.js';
 
 export interface CompactionTasks {

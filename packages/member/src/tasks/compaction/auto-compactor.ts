@@ -8,14 +8,10 @@ import { RequestField } from '../../requests/entry-codec.js';
 import { encodeCompact } from '../../requests/state-codec.js';
 import type { AutoCompaction } from '../../ports/member-config.js';
 import type { Proposer } from '../../replication/proposer.js';
+import type { AutoCompactor, CompactorPorts } from './compactor.js';
 import { EagerCompactor } from './eager.js';
 import { PeriodicCompactor } from './periodic.js';
 import { RevisionCompactor } from './revision.js';
-
-export interface AutoCompactor {
-  start(): void;
-  close(): void;
-}
 
 export interface AutoCompactorParts {
   readonly clock: Clock;
@@ -24,18 +20,6 @@ export interface AutoCompactorParts {
   readonly currentRevision: () => number;
   readonly compactRevision: () => number;
   readonly isLeader: () => boolean;
-}
-
-/** The dependencies that the periodic compactor and the revision compactor share. */
-export interface CompactorPorts {
-  readonly clock: Clock;
-  readonly currentRevision: () => number;
-  readonly isLeader: () => boolean;
-  /**
-   * Proposes a compaction. Calls back with true if the store is then compacted at this revision or later, even if
-   * another request did that.
-   */
-  readonly compact: (revision: number, done: (compacted: boolean) => void) => void;
 }
 
 export function autoCompactor(setting: AutoCompaction, parts: AutoCompactorParts): AutoCompactor {

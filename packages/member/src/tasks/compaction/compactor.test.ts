@@ -1,7 +1,7 @@
 /** Tests when automatic compaction runs, and at which revision, on a fake clock. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FakeClock } from '../../testing/index.js';
-import type { CompactorPorts } from './auto-compactor.js';
+import type { CompactorPorts } from './compactor.js';
 import { EagerCompactor } from './eager.js';
 import { PeriodicCompactor } from './periodic.js';
 import { RevisionCompactor } from './revision.js';

@@ -3,7 +3,7 @@
  * minutes, so they would never compact the store of a command-line tool.
  */
 import { PeriodicTask } from '@kv/base';
-import type { AutoCompactor, CompactorPorts } from './auto-compactor.js';
+import type { AutoCompactor, CompactorPorts } from './compactor.js';
 
 const INTERVAL_MS = 1000;
 /** A compaction is proposed only if it drops at least this fraction of the retention, because each one costs a log entry and a sync. */

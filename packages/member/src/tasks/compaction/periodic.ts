@@ -3,7 +3,7 @@
  * compacts at the revision sampled one period ago (etcd v3.7.1 server/etcdserver/api/v3compactor/periodic.go).
  */
 import { PeriodicTask } from '@kv/base';
-import type { AutoCompactor, CompactorPorts } from './auto-compactor.js';
+import type { AutoCompactor, CompactorPorts } from './compactor.js';
 
 const HOUR_MS = 3_600_000;
 const SAMPLES_PER_INTERVAL = 10;

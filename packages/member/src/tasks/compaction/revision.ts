@@ -3,7 +3,7 @@
  * minus that number (etcd v3.7.1 server/etcdserver/api/v3compactor/revision.go).
  */
 import { PeriodicTask } from '@kv/base';
-import type { AutoCompactor, CompactorPorts } from './auto-compactor.js';
+import type { AutoCompactor, CompactorPorts } from './compactor.js';
 
 const INTERVAL_MS = 300_000;
 
