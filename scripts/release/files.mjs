@@ -72,6 +72,8 @@ export function checkPackedFrom(commit) {
   }
 }
 
+export const isSigned = () => existsSync(join(OUT, SIGNATURE));
+
 /** minisign asks on the terminal for the key's password. */
 export function signFiles(key) {
   const comment = `kv ${currentVersion()}`;

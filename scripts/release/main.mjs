@@ -1,12 +1,13 @@
 // npm run release: takes the steps of a release, which docs/releasing.md describes. package/options.mjs has the arguments.
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { build, install } from '../build.mjs';
 import { releaseOptions } from '../package/options.mjs';
 import { has } from '../package/programs.mjs';
 import { run } from '../package/run.mjs';
 import { nodeBin, root, toolchainEnv } from '../toolchain.mjs';
-import { checkPackedFrom, OUT, packFiles, signFiles, verifyFiles } from './files.mjs';
+import { readManifest } from '../workspace-state.mjs';
+import { checkPackedFrom, isSigned, OUT, packFiles, signFiles, verifyFiles } from './files.mjs';
 import { publishPackages } from './publish.mjs';
 import { currentVersion, pendingChangesets, raiseVersion } from './version.mjs';
 
@@ -19,7 +20,9 @@ const isModified = () => git('status', '--porcelain') !== '';
 /** The files of a dry run on a modified tree get a name that no commit has, so that they cannot be signed. */
 const commit = () => `${git('rev-parse', 'HEAD')}${isModified() ? '-modified' : ''}`;
 const tagName = () => `v${currentVersion()}`;
-const taggedCommit = () => git('for-each-ref', '--format=%(*objectname)', `refs/tags/${tagName()}`);
+/** Is empty if the current version has no tag. */
+const taggedCommit = () =>
+  git('tag', '--list', tagName()) === '' ? '' : git('rev-parse', `refs/tags/${tagName()}^{commit}`);
 /** npm runs this script in the root, but a path is meant from where the user typed it. */
 const pathOf = (option) => resolve(process.env.INIT_CWD ?? '.', options[option]);
 
@@ -27,12 +30,36 @@ function throwIfFailed(failure) {
   if (failure !== undefined) throw new Error(`${failure.output}\n${failure.problem}.`);
 }
 
+/** A version that has a tag must never get a second set of signed files. */
+function refuseSecondRelease() {
+  const tagged = taggedCommit();
+  if (tagged === '' || tagged === commit()) return;
+  throw new Error(
+    `${tagName()} is already the release of commit ${tagged.slice(0, 8)}. To release this commit, add a changeset and run all steps.`,
+  );
+}
+
+/** Raises the version in one commit, or leaves the clone as it was. The changesets are the only source of the changelog's text. */
+function commitVersion() {
+  // Ctrl+C then ends only the program that is running, and this process lives to undo its changes.
+  const survive = () => undefined;
+  process.on('SIGINT', survive);
+  try {
+    const version = raiseVersion();
+    git('commit', '--quiet', '--all', `--message=Release ${version}`);
+  } catch (error) {
+    git('restore', '--staged', '--worktree', '.');
+    throw error;
+  } finally {
+    process.off('SIGINT', survive);
+  }
+}
+
 const STEPS = {
   version() {
     if (pendingChangesets().length > 0) {
       throwIfFailed(install());
-      const version = raiseVersion();
-      git('commit', '--quiet', '--all', `--message=Release ${version}`);
+      commitVersion();
     } else if (taggedCommit() !== '') {
       throw new Error(`There is nothing to release: ${tagName()} exists, and no changeset does.`);
     }
@@ -42,6 +69,7 @@ const STEPS = {
     for (const command of ['check', 'all']) script('scripts/test/main.mjs', command);
   },
   pack() {
+    if (!options['dry-run']) refuseSecondRelease();
     throwIfFailed(build());
     packFiles(commit(), options.arch);
   },
@@ -49,11 +77,14 @@ const STEPS = {
     script('scripts/package/artifacts.mjs', `--from=${OUT}`);
   },
   sign() {
+    refuseSecondRelease();
     checkPackedFrom(commit());
     signFiles(pathOf('key'));
   },
   tag() {
+    refuseSecondRelease();
     checkPackedFrom(commit());
+    if (!isSigned()) throw new Error('The files are not signed. Run the step sign first.');
     if (taggedCommit() === commit()) return;
     git('tag', '--annotate', `--message=Release ${currentVersion()}`, tagName());
   },
@@ -67,14 +98,39 @@ const STEPS = {
 
 /** Finds now what would otherwise stop the release after an hour of tests. */
 function checkConditions() {
+  // npm keeps a flag before `--` for itself, and passes it on to `npm publish`, which would then only pretend.
+  if (process.env.npm_config_dry_run === 'true') {
+    throw new Error('Put --dry-run after the two dashes: npm run release -- --dry-run');
+  }
   for (const option of ['key', 'public-key'].filter((name) => options[name] !== undefined)) {
     if (!existsSync(pathOf(option))) throw new Error(`${pathOf(option)} does not exist.`);
     if (!has('minisign')) throw new Error('minisign is not installed.');
   }
-  const usesTree = options.steps.some((step) => step !== 'verify' && step !== 'publish');
-  if (usesTree && !options['dry-run'] && isModified()) {
-    throw new Error('The clone has changes that are not committed. Commit them first.');
+  if (options.key !== undefined && /^.*public key/.test(readFileSync(pathOf('key'), 'utf8'))) {
+    throw new Error(`${pathOf('key')} is a public key. --key needs the secret key.`);
   }
+  if (options.steps.includes('pack') && isSigned()) {
+    throw new Error(
+      'release/ holds a signed release, which pack would delete. Move the folder out of the clone first.',
+    );
+  }
+  if (options.steps.some((step) => step !== 'verify' && step !== 'publish')) checkTree();
+}
+
+function checkTree() {
+  const { version } = readManifest(root, 'apps/etcd');
+  if (version !== currentVersion()) {
+    const remedy = isModified()
+      ? 'Discard its changes with "git restore ."'
+      : 'Revert the commit that holds its changes';
+    throw new Error(
+      `The packages have version ${version}, but the root has ${currentVersion()}, as when the step version was killed. ${remedy}, and run the command again.`,
+    );
+  }
+  if (options['dry-run'] || !isModified()) return;
+  throw new Error(
+    `The clone has changes that are not committed. Commit those that belong to the release, and move other files, such as keys, out of the clone:\n${git('status', '--short')}`,
+  );
 }
 
 let current = 'The release';

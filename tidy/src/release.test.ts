@@ -17,7 +17,7 @@ import {
 } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { freePort, putAndGet, withMember } from '../../scripts/package/programs.mjs';
 import { currentVersion } from '../../scripts/release/version.mjs';
@@ -156,6 +156,12 @@ describe.skipIf(!hasTools)('a release', { timeout: STEP_MS_MAX }, () => {
     await expect(release(clone, steps)).rejects.toThrow('changes that are not committed');
     await run(clone, ['git', 'add', '.changeset', 'tsconfig.base.json']);
     await run(clone, ['git', 'commit', '--quiet', '--message=Prepare the rehearsal']);
+    // A step `version` that fails at its very end must leave the changesets, or the next attempt would have no changelog.
+    const hook = join(clone, '.git', 'hooks', 'pre-commit');
+    mkdirSync(dirname(hook), { recursive: true });
+    writeFileSync(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+    await expect(release(clone, only('version'))).rejects.toThrow('The step version failed');
+    rmSync(hook);
     console.log(await release(clone, steps));
     ({ version } = JSON.parse(read(clone, 'package.json')) as { version: string });
   }, STEP_MS_MAX);
@@ -176,6 +182,20 @@ describe.skipIf(!hasTools)('a release', { timeout: STEP_MS_MAX }, () => {
     expect(read(clone, 'deploy', 'compose.yaml')).toContain(`kv-${version}-linux-x64.image.tar`);
     expect(read(clone, 'packages/rpc/dist/client/version.js')).toContain(`'${version}'`);
     await expect(release(clone, only('version'))).rejects.toThrow('There is nothing to release');
+  });
+
+  it('is not deleted by a dry run, and is not cut a second time from another commit', async () => {
+    await expect(release(clone, ['--dry-run', ...only('pack')])).rejects.toThrow(
+      'holds a signed release',
+    );
+    const misplaced = ['npm', 'run', 'release', '--dry-run', '--', ...only('tag')];
+    await expect(run(clone, misplaced)).rejects.toThrow('after the two dashes');
+    await run(clone, ['git', 'commit', '--quiet', '--allow-empty', '--message=Fix something']);
+    onTestFinished(async () => {
+      await run(clone, ['git', 'reset', '--quiet', 'HEAD~']);
+    });
+    const sign = [...only('sign'), `--key=${join(work, 'own.key')}`];
+    await expect(release(clone, sign)).rejects.toThrow(`v${version} is already the release of`);
   });
 
   it('is verified with the standard tools, and only with the key that signed it', async () => {
@@ -226,11 +246,11 @@ describe.skipIf(!hasTools)('a release', { timeout: STEP_MS_MAX }, () => {
       npm_config_cache: join(work, 'cache'),
     };
     // This stands for an earlier attempt that was interrupted after its first package.
-    const first = join(files, 'npm', `kv-auth-${version}.tgz`);
+    const first = join(files, 'npm', `kv-wire-${version}.tgz`);
     const flags = [`--registry=${registry.url}`, `--@kv:registry=${registry.url}`];
     await run(work, ['npm', 'publish', first, ...flags], env);
     const publish = [...only('publish'), publicKey, `--registry=${registry.url}`];
-    expect(await release(clone, publish, env)).toContain(`already has kv-auth-${version}.tgz`);
+    expect(await release(clone, publish, env)).toContain(`already has kv-wire-${version}.tgz`);
     expect(usual.requests).toEqual([]);
 
     const cwd = join(work, 'application');
