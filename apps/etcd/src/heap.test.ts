@@ -48,10 +48,12 @@ it('looks at the size after each collection of the whole heap', async () => {
   });
 });
 
-it('postpones the memory reducer for as long as the process is starved', () => {
+it('postpones the memory reducer while the process is starved, but not during the start', () => {
   vi.useFakeTimers();
   restoreReducerDelaysLater();
+  given.mockClear();
   postponeReducer(true);
+  expect(given).not.toHaveBeenCalled();
   vi.runAllTimers();
   vi.useRealTimers();
   expect(given).toHaveBeenLastCalledWith('--memory-reducer-delay-ms=300000');

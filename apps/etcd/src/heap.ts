@@ -95,6 +95,7 @@ const START_MS = 10_000;
 const USUAL_DELAYS_MS = [30_000, 8000] as const;
 const STARVED_DELAY_MS = 300_000;
 let isReducerPostponed = false;
+let hasStarted = false;
 
 /**
  * Sets the delays of V8's memory reducer: from a full collection to its first check whether the process is idle, and
@@ -127,7 +128,8 @@ if (Number.parseInt(process.versions.node, 10) >= NODE_WITH_FLAGS) {
 export function restoreReducerDelaysLater(): void {
   if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAGS) return;
   setTimeout(() => {
-    if (!isReducerPostponed) setReducerDelays(...USUAL_DELAYS_MS);
+    hasStarted = true;
+    postponeReducer(isReducerPostponed);
   }, START_MS).unref();
 }
 
@@ -138,6 +140,8 @@ export function restoreReducerDelaysLater(): void {
 export function postponeReducer(isStarved: boolean): void {
   if (Number.parseInt(process.versions.node, 10) < NODE_WITH_FLAGS) return;
   isReducerPostponed = isStarved;
+  // The garbage of the start is released even then, or a member on a busy machine would keep it for minutes.
+  if (!hasStarted) return;
   if (isStarved) setReducerDelays(STARVED_DELAY_MS, STARVED_DELAY_MS);
   else setReducerDelays(...USUAL_DELAYS_MS);
 }
