@@ -48,6 +48,8 @@ it.skipIf(released === undefined)(
       await c.kill();
       c.program = undefined;
       c.start(...FLAGS);
+      // Writes during a slow start would make it need a snapshot now. The leader would then keep its log, and send none below.
+      await c.process.line('ready to serve client requests');
       await vi.waitFor(async () => {
         expect(await growthOf(a, 'compressed')).toBeLessThan(0.1);
       }, WAIT);

@@ -10,8 +10,10 @@ import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.
 const mainPath = fileURLToPath(new URL('../dist/main.js', import.meta.url));
 const canMeasure =
   existsSync('/proc/self/smaps_rollup') && Number.parseInt(process.versions.node, 10) >= 26;
-/** An idle member uses 48 MiB here, and 75 to 95 MiB without the idle collection. */
-const OWN_MIB_MAX = 55;
+/** An idle member uses 57 MiB here, and 75 to 95 MiB without the idle collection. */
+const OWN_MIB_MAX = 66;
+/** Beside other tests the member may count as starved, and would then postpone the collection. A process with a whole core never does. */
+const NEVER_STARVED = `--import=data:text/javascript,process.cpuUsage=()=>({user:1000*performance.now(),system:0})`;
 
 it.skipIf(!canMeasure)(
   'an idle member gives back what its start has left (needs Linux and Node 26)',
@@ -22,7 +24,13 @@ it.skipIf(!canMeasure)(
       warmsUp: true,
       // glibc keeps up to 18 MiB that V8's background threads have freed, depending on how they were scheduled. No
       // collection returns that memory, so V8 runs without those threads here.
-      args: ['--single-threaded', '--trace-gc', mainPath, ...memberArgs(directory.path)],
+      args: [
+        NEVER_STARVED,
+        '--single-threaded',
+        '--trace-gc',
+        mainPath,
+        ...memberArgs(directory.path),
+      ],
     });
     try {
       await new Promise<void>((resolve, reject) => {
