@@ -329,7 +329,7 @@ const rows: Readonly<Record<string, () => Promise<void>>> = {
     first?.close(8);
     expect(await third).toBe(0);
   },
-  connections: async () => {
+  'connections, on all listeners': async () => {
     const own = await ownMember([], '250');
     let closed = 0;
     const sockets = times(120, () =>

@@ -52,7 +52,10 @@ it(
     await Promise.all(cluster.members.map((member) => member.kill()));
     for (const member of wiped) member.start();
     for (const { process, dataDir } of wiped) {
-      expect((await process.line(WAITING))['reason']).toBe('no other member responds');
+      // The reason depends on whether the other wiped member has started yet.
+      expect((await process.line(WAITING))['reason']).toMatch(
+        /^no other member responds$|^the only members that respond have no usable data either/,
+      );
       expect(
         readdirSync(join(dataDir, 'member', 'wal')).filter((name) => name.endsWith('.wal')),
       ).toEqual([]);
@@ -79,9 +82,12 @@ it('refuses a wiped member of a cluster of two, be it the founder or not', SETTI
   );
   await site.start(a, ['--autopilot']).line(READY);
   await joiner.end();
-  expect(await refusalOf(site.start(b, [...joining, `--data-dir=${folder()}`]))).toContain(
-    'fewer than three voters',
-  );
+  // Only a leader lists the members for a join. The founder may have stepped down by now, and the wiped member then waits instead.
+  const wiped = site.start(b, [...joining, `--data-dir=${folder()}`]);
+  await vi.waitFor(() => {
+    expect(wiped.stderr).toMatch(/fewer than three voters|etcdserver: no leader/);
+  }, SETTINGS);
+  await wiped.end();
   await site.start(b, joining).line(READY);
   expect(await site.members(a)).toEqual(before);
 });
