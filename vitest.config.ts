@@ -28,18 +28,15 @@ export default defineConfig({
           // A new process for each of several hundred files would load and compile everything again.
           isolate: false,
           // Node loads the built packages itself. Vitest would transform them first, and the transformed code runs more slowly.
-          server: { deps: { external: [/\/dist\/.*\.js$/] } },
+          // When both projects run, this list holds for both, and mocks of node:fs must reach the shared directory sync.
+          server: {
+            deps: {
+              external: [/(?<!\/base)\/dist\/.*\.js$/, /\/base\/dist\/(?!files\.js).*\.js$/],
+            },
+          },
         },
       },
-      {
-        extends: true,
-        test: {
-          name: 'alone',
-          include: alone,
-          // A mock applies only to modules that vitest transforms. Tests that mock node:fs must also see the shared directory sync.
-          server: { deps: { inline: [/\/base\/dist\/files\.js$/] } },
-        },
-      },
+      { extends: true, test: { name: 'alone', include: alone } },
     ],
     // Most tests only need a daemon to send requests to. The tests of the warm-up turn it on themselves.
     env: { KV_WARM_UP: 'off', KV_RUN_SEED: seed },
