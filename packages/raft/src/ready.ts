@@ -4,7 +4,7 @@ import type { Entry, EntryId, HardState, LogIndex, NodeId, Snapshot, Term } from
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** Volatile state, which the application is told about when it changes. */
+/** Volatile state, whose changes are reported to the application. */
 export interface SoftState {
   /** 0n when none is known. */
   readonly leader: NodeId;

@@ -64,7 +64,7 @@ function isFromLeader(message: Message): message is MsgApp | MsgHeartbeat | MsgS
 
 /**
  * Handles a message from an earlier term, which is usually ignored. With check quorum or pre-vote, however, the leader
- * of an earlier term is told of ours. A member that was partitioned cannot depose that leader by requesting votes, so
+ * of an earlier term gets a response with our term. A member that was partitioned cannot depose that leader by requesting votes, so
  * without this response it could neither follow the leader nor be elected.
  */
 function handleEarlierTerm(core: Core, message: Message): void {

@@ -31,7 +31,7 @@ export interface SharedStreamOptions {
   readonly openLink: OpenLink;
   /** Called if the server assigns its own watch IDs. */
   readonly onOwnIds: () => void;
-  /** The time limit for the response to a create request. `onPatience` is told whether the response came in time. */
+  /** The time limit for the response to a create request. `onPatience` is called with whether the response came in time. */
   readonly patienceMs: () => number;
   readonly onPatience: (wasAnswered: boolean) => void;
   /** Called when the stream accepts no more watches. */
