@@ -18,6 +18,15 @@ catalogs:
     '@harperfast/rocksdb-js':
       specifier: 2.15.0
       version: 2.15.0
+    '@lezer/highlight':
+      specifier: 1.2.5
+      version: 1.2.5
+    '@lezer/json':
+      specifier: 1.0.3
+      version: 1.0.3
+    '@lezer/yaml':
+      specifier: 1.0.4
+      version: 1.0.4
     '@node-rs/bcrypt':
       specifier: 2.0.0
       version: 2.0.0
@@ -205,6 +214,9 @@ importers:
       '@kv/etcdutl':
         specifier: workspace:*
         version: link:../etcdutl
+      '@kv/kubernetes':
+        specifier: workspace:*
+        version: link:../../packages/kubernetes
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
@@ -257,6 +269,9 @@ importers:
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
 
   apps/etcdutl:
     dependencies:
@@ -532,12 +547,24 @@ importers:
       '@kv/ctl':
         specifier: workspace:*
         version: link:../ctl
+      '@kv/kubernetes':
+        specifier: workspace:*
+        version: link:../kubernetes
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
       '@kv/rpc':
         specifier: workspace:*
         version: link:../rpc
+      '@lezer/highlight':
+        specifier: 'catalog:'
+        version: 1.2.5
+      '@lezer/json':
+        specifier: 'catalog:'
+        version: 1.0.3
+      '@lezer/yaml':
+        specifier: 'catalog:'
+        version: 1.0.4
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
@@ -583,6 +610,9 @@ importers:
       '@kv/client':
         specifier: workspace:*
         version: link:../client
+      '@kv/kubernetes':
+        specifier: workspace:*
+        version: link:../kubernetes
       '@kv/proto':
         specifier: workspace:*
         version: link:../../proto
@@ -592,6 +622,9 @@ importers:
       '@kv/wire':
         specifier: workspace:*
         version: link:../wire
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -696,6 +729,25 @@ importers:
       '@typescript/native':
         specifier: 'catalog:'
         version: typescript@7.1.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
+
+  packages/kubernetes:
+    dependencies:
+      '@kv/wire':
+        specifier: workspace:*
+        version: link:../wire
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.6
+      '@typescript/native':
+        specifier: 'catalog:'
+        version: typescript@7.1.2
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       vitest:
         specifier: 'catalog:'
         version: 5.1.1(@opentelemetry/api@1.9.1)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(yaml@2.9.1))
@@ -1643,6 +1695,21 @@ packages:
 
   '@keyv/serialize@1.1.1':
     resolution: {integrity: sha512-dXn3FZhPv0US+7dtJsIi2R+c7qWYiReoEh5zUntWCf4oSpMNib8FDhSoed6m3QyZdx5hK7iLFkYk3rNxwt8vTA==}
+
+  '@lezer/common@1.5.7':
+    resolution: {integrity: sha512-3+3PN+M/3xSjrlQz8/wBPOl+JYGJ+G37ZszHfnhphFwj41qPUPxsz4WEic3ZyVpL23rX1qefaGqz0lA7jGUqwg==}
+
+  '@lezer/highlight@1.2.5':
+    resolution: {integrity: sha512-O1GMVKgtf5YspFaRzpmqkVgMtIk2HG9uMAbH6wdAIdNh3TVzCsch/+cRi+6l2//UGDKe6NB9BW3cvuR5ezMQ0w==}
+
+  '@lezer/json@1.0.3':
+    resolution: {integrity: sha512-BP9KzdF9Y35PDpv04r0VeSTKDeox5vVr3efE7eBbx3r4s3oNLfunchejZhjArmeieBH+nVOpgIiBJpEAv8ilqQ==}
+
+  '@lezer/lr@1.4.14':
+    resolution: {integrity: sha512-f1RBJ41YrcpBXZZyQ29T47mF0QiMlkyPzmAfjejqBIl4pbtsF2lXMVcxI6KR4JjDvT4Jn3Jl2KlQECP74L8r3Q==}
+
+  '@lezer/yaml@1.0.4':
+    resolution: {integrity: sha512-2lrrHqxalACEbxIbsjhqGpSW8kWpUKuY6RHgnSAFZa6qK62wvnPxA8hGOwOoDbwHcOFs5M4o27mjGu+P7TvBmw==}
 
   '@loaderkit/resolve@1.0.6':
     resolution: {integrity: sha512-G8FdIoF5CypfwmD9rl8BXod5HDn8JqB0CCNBXDTaRZ+yRYhARrrSToX1zg1zy9jX3zLqigsELwhT4gNtkdQAUg==}
@@ -3859,6 +3926,28 @@ snapshots:
       keyv: 5.6.0
 
   '@keyv/serialize@1.1.1': {}
+
+  '@lezer/common@1.5.7': {}
+
+  '@lezer/highlight@1.2.5':
+    dependencies:
+      '@lezer/common': 1.5.7
+
+  '@lezer/json@1.0.3':
+    dependencies:
+      '@lezer/common': 1.5.7
+      '@lezer/highlight': 1.2.5
+      '@lezer/lr': 1.4.14
+
+  '@lezer/lr@1.4.14':
+    dependencies:
+      '@lezer/common': 1.5.7
+
+  '@lezer/yaml@1.0.4':
+    dependencies:
+      '@lezer/common': 1.5.7
+      '@lezer/highlight': 1.2.5
+      '@lezer/lr': 1.4.14
 
   '@loaderkit/resolve@1.0.6':
     dependencies:

@@ -14,6 +14,9 @@ catalog:
   '@eslint/js': ^10.0.0
   '@grpc/grpc-js': 1.14.7
   '@harperfast/rocksdb-js': 2.15.0
+  '@lezer/highlight': 1.2.5
+  '@lezer/json': 1.0.3
+  '@lezer/yaml': 1.0.4
   '@node-rs/bcrypt': 2.0.0
   '@opentelemetry/api': 1.9.1
   '@opentelemetry/otlp-transformer': 0.223.3

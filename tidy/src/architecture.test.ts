@@ -76,7 +76,9 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/client': ['@kv/base/files', '@kv/rpc/client', '@kv/rpc/port', '@kv/proto'],
   '@kv/cli': ['@kv/base/go'],
+  '@kv/kubernetes': [],
   '@kv/ctl': [
+    '@kv/kubernetes',
     '@kv/base/files',
     '@kv/base/sizes',
     '@kv/cli',
@@ -85,7 +87,13 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/auth',
     '@kv/rpc/network',
   ],
-  '@kv/console': ['@kv/client/browser', '@kv/client/browser-admin', '@kv/ctl/browser', '@kv/proto'],
+  '@kv/console': [
+    '@kv/client/browser',
+    '@kv/client/browser-admin',
+    '@kv/ctl/browser',
+    '@kv/kubernetes',
+    '@kv/proto',
+  ],
   '@kv/proxy': [
     '@kv/load',
     '@kv/base',
@@ -139,7 +147,7 @@ const outside: Readonly<Record<string, readonly string[]>> = {
   jose: ['@kv/server'],
   '@node-rs/bcrypt': ['@kv/server'],
   commander: ['@kv/sim', '@kv/bench'],
-  yaml: ['@kv/server'],
+  yaml: ['@kv/server', '@kv/ctl'],
   ws: ['@kv/server'],
 };
 
@@ -149,6 +157,7 @@ const cores: Readonly<Record<string, readonly string[]>> = {
   '@kv/raft': [],
   '@kv/lease': [],
   '@kv/auth': [],
+  '@kv/kubernetes': [],
   '@kv/watch': ['@kv/mvcc/model'],
 };
 

@@ -1,0 +1,49 @@
+/** Recognizes Kubernetes' values by their first bytes. This entry point is small, so a program can decide here whether to load the decoder. */
+import type { Bytes } from './bytes.js';
+
+export type Encoding = 'protobuf' | 'json' | 'cbor' | 'encrypted';
+
+export const PROTOBUF_MAGIC = 'k8s\0';
+/** The tag of self-described CBOR. */
+const CBOR_MAGIC = '\xd9\xd9\xf7';
+const ENCRYPTED_MAGIC = 'k8s:enc:';
+
+/** Returns the encoding that the value appears to have. Only `decode` finds out whether it is valid. */
+export function encodingOf(value: Bytes): Encoding | undefined {
+  if (value.startsWith(PROTOBUF_MAGIC)) return 'protobuf';
+  if (value.startsWith(ENCRYPTED_MAGIC)) return 'encrypted';
+  if (value.startsWith(CBOR_MAGIC)) return 'cbor';
+  const isJson = /^\s*\{/.test(value) && value.includes('"apiVersion"') && value.includes('"kind"');
+  return isJson ? 'json' : undefined;
+}
+
+/** Returns the kind of a protobuf value, for which its first 256 bytes suffice. */
+export function protobufKindOf(value: Bytes): string | undefined {
+  // The envelope starts with a message that holds the API version and the kind. Each of the three lengths takes one byte.
+  if (!value.startsWith(`${PROTOBUF_MAGIC}\n`) || value[6] !== '\n') return undefined;
+  const at = 8 + value.charCodeAt(7);
+  const kind = value.slice(at + 2, at + 2 + value.charCodeAt(at + 1));
+  return value[at] === '\x12' && /^\w+$/.test(kind) ? kind : undefined;
+}
+
+/** With sorted names the data precede the kind, which a value that is cut off may therefore lack. */
+const JSON_SECRET = /"kind"\s*:\s*"Secret"|^\s*\{\s*"apiVersion"\s*:\s*"v1"\s*,\s*"data"/;
+
+/**
+ * Whether the value is a Secret that is not encrypted, so that its bytes must not be shown unless the user asks. A value that is damaged
+ * or cut off counts as a Secret if it could be one, and its key helps to decide that.
+ */
+export function isSecret(value: Bytes, key: Bytes = ''): boolean {
+  if (value.startsWith(PROTOBUF_MAGIC)) return (protobufKindOf(value) ?? 'Secret') === 'Secret';
+  if (value.startsWith(CBOR_MAGIC)) return /[Dd]kind[Ff]Secret/.test(value);
+  if (!/^\s*\{/.test(value) || !(key.includes('/secrets/') || JSON_SECRET.test(value)))
+    return false;
+  try {
+    return (JSON.parse(value) as { kind?: unknown }).kind === 'Secret';
+  } catch {
+    return true;
+  }
+}
+
+/** Stands for a whole value that `isSecret` has recognized, where it is not decoded. */
+export const hiddenText = (value: Bytes): string => `(hidden Secret, ${value.length} bytes)`;
