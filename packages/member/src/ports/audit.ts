@@ -21,12 +21,14 @@ export interface AuditRecord {
   readonly keys: readonly AuditedKeys[];
   /** The users and roles that the request names. */
   readonly names: readonly string[];
-  /** The revision in the response header, or undefined if the response has none. */
+  /** The revision in the response header, or undefined if the response has none or the record is `unchanged`. */
   readonly revision: number | undefined;
   /** `ok`, or the error message. A backup also gets a record with `started` when it begins. */
   readonly outcome: string;
   /** Present if a key, a name or the list of keys was shortened to limit the size of the record. */
   readonly truncated?: true;
+  /** Present if a transaction or a deletion succeeded without changing a key. */
+  readonly unchanged?: true;
 }
 
 export interface AuditLog {

@@ -17,6 +17,8 @@ export interface AuditRule {
    */
   readonly record: 'all' | 'refusals' | ((request: Uint8Array) => boolean);
   readonly subjects: SubjectsReader | 'none';
+  /** For a method that can succeed without writing: decides from a whole encoded response whether the call has written. */
+  readonly hasWritten?: (response: Uint8Array) => boolean;
 }
 
 /** A bidirectional stream has no single request or outcome, so only its refusals can be recorded. */

@@ -4,6 +4,7 @@
  */
 import {
   authService,
+  Compare_CompareTarget,
   kvService,
   maintenanceService,
   TxnRequest,
@@ -16,7 +17,17 @@ import { openWithUsers, type MemberWithUsers } from '../../../test/members-with-
 import type { AuditRecord } from '../../ports/audit.js';
 import { metadataOf } from '../../testing/index.js';
 import { PartedCall } from '../../testing/parted-call.js';
-import { bytes, deletion, put, putOp, range, rangeOp } from '../../testing/requests.js';
+import {
+  bytes,
+  compare,
+  deleteOp,
+  deletion,
+  put,
+  putOp,
+  range,
+  rangeOp,
+  txnOp,
+} from '../../testing/requests.js';
 
 const records: AuditRecord[] = [];
 let world: MemberWithUsers;
@@ -55,6 +66,35 @@ it('what changes keys is recorded with them, and what reads is not', async () =>
   ]);
   expect(records[0]?.address).toBe('test');
   expect(JSON.stringify(records)).not.toContain('secret');
+});
+
+it('a request that changes no key gets no revision, and one that cannot write is not recorded', async () => {
+  const { member, as } = world;
+  const txn = (request: Partial<TxnRequest>): Promise<unknown> =>
+    member.call(kvService.txn, TxnRequest.create(request), as('ann'));
+  const writtenAt = (value: bigint): TxnRequest['compare'] => [
+    compare('a', {
+      target: Compare_CompareTarget.MOD,
+      targetUnion: { $case: 'modRevision', value },
+    }),
+  ];
+  const never = writtenAt(2n ** 63n - 1n);
+  await member.call(kvService.put, put('a', 'v'), as('root'));
+  records.length = 0;
+  await txn({ compare: never, success: [deleteOp('a')] });
+  expect(records).toEqual([]);
+  await txn({ compare: writtenAt(7n), success: [putOp('a', 'x')], failure: [rangeOp('a')] });
+  await txn({ success: [txnOp({ success: [deleteOp('b')] })] });
+  await member.call(kvService.deleteRange, deletion('b'), as('ann'));
+  await txn({ compare: never, failure: [putOp('b', 'x')] });
+  await txn({ success: [rangeOp('a'), txnOp({ success: [deleteOp('b')] })] });
+  expect(records.map(({ revision, unchanged }) => [revision, unchanged])).toEqual([
+    [undefined, true],
+    [undefined, true],
+    [undefined, true],
+    [3, undefined],
+    [4, undefined],
+  ]);
 });
 
 it('a write whose response is sent in parts, or whose client leaves, is recorded once with its revision', async () => {

@@ -51,7 +51,7 @@ export class AuditedCall extends UnaryCallWrapper implements Identifiable {
    * takes effect regardless.
    */
   override reply(response: Uint8Array): void {
-    this.#recordResponse(response);
+    this.#recordResponse(response, true);
     this.inner.reply(response);
   }
 
@@ -63,7 +63,7 @@ export class AuditedCall extends UnaryCallWrapper implements Identifiable {
     const inner = super.replyInParts(byteLength);
     return {
       write: (part) => {
-        this.#recordResponse(part);
+        this.#recordResponse(part, part.length === byteLength);
         return inner.write(part);
       },
       onDrain: (callback) => {
@@ -84,17 +84,22 @@ export class AuditedCall extends UnaryCallWrapper implements Identifiable {
    * Records a successful call with the revision from its response header. `start` may be only the beginning of the
    * response, so only its first field, the header, is decoded.
    */
-  #recordResponse(start: Uint8Array): void {
+  #recordResponse(start: Uint8Array, isWhole: boolean): void {
     if (this.#hasResponded) return;
     this.#hasResponded = true;
     if (!isRecorded(this.#rule, this.request)) return;
+    // The header of a call that wrote nothing has the revision of another client's write.
+    if (isWhole && this.#rule.hasWritten?.(start) === false) {
+      this.#record('ok', undefined, true);
+      return;
+    }
     const reader = new WireReader(start);
     const header = reader.next() ? start.subarray(0, reader.to) : start;
     const revision = AuthEnableResponse.decode(header).header?.revision;
     this.#record('ok', revision === undefined ? undefined : counterFromInt64(revision));
   }
 
-  #record(outcome: string, revision: number | undefined): void {
+  #record(outcome: string, revision: number | undefined, isUnchanged = false): void {
     const method = this.#method;
     const event = {
       user: this.caller?.user,
@@ -103,6 +108,7 @@ export class AuditedCall extends UnaryCallWrapper implements Identifiable {
       revision,
       outcome,
     };
-    this.#log.record(boundedRecord(event, subjectsOf(this.#rule, this.request)));
+    const record = boundedRecord(event, subjectsOf(this.#rule, this.request));
+    this.#log.record(isUnchanged ? { ...record, unchanged: true } : record);
   }
 }

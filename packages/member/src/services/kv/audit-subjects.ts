@@ -1,7 +1,8 @@
-/** Decodes KV requests for the audit log: which keys a request refers to, and whether a transaction can write. */
+/** Decodes KV requests for the audit log: which keys a request refers to, whether a transaction can write, and whether a request has written. */
 import { bufferOver } from '@kv/base';
 import type { KeyRange } from '@kv/mvcc';
-import type { TxnCommand } from '../../requests/command.js';
+import { WireReader } from '@kv/wire';
+import type { Compare, TxnCommand } from '../../requests/command.js';
 import { decodeDeleteRange, decodePut, decodeRange, decodeTxn } from '../../requests/kv-codec.js';
 import { isReadOnly } from '../../state/txn.js';
 import type { AuditSubjects } from '../../pipeline/audit/audit-rule.js';
@@ -23,9 +24,44 @@ export function keysOfTxn(request: Uint8Array): AuditSubjects {
   return { ranges: rangesOf(decodeTxn(bufferOver(request), 0, request.length)), names: [] };
 }
 
-/** Returns whether either branch of the transaction contains a write. */
+/** Returns whether a branch of the transaction that can run contains a write. */
 export function txnMayWrite(request: Uint8Array): boolean {
-  return !isReadOnly(decodeTxn(bufferOver(request), 0, request.length));
+  const txn = decodeTxn(bufferOver(request), 0, request.length);
+  return !isReadOnly(txn.compares.some(neverHolds) ? { ...txn, success: [] } : txn);
+}
+
+/**
+ * The previews of `kvctl undo` and of the console test permissions and limits with a transaction that requires the largest possible
+ * mod_revision, which no store reaches.
+ */
+function neverHolds({ result, operand }: Compare): boolean {
+  return (
+    result === 'equal' && operand.target === 'mod' && operand.counter === Number.MAX_SAFE_INTEGER
+  );
+}
+
+const Field = { deleted: 2, responses: 3, put: 2, deleteRange: 3, txn: 4 } as const;
+
+/** Returns whether an encoded DeleteRangeResponse reports a deleted key. A count of 0 is not encoded. */
+export function hasDeleted(response: Uint8Array): boolean {
+  const reader = new WireReader(response);
+  while (reader.next()) if (reader.field === Field.deleted) return true;
+  return false;
+}
+
+/** Returns whether an encoded TxnResponse reports a put or a deleted key. */
+export function txnHasWritten(response: Uint8Array): boolean {
+  const reader = new WireReader(response);
+  while (reader.next()) {
+    if (reader.field !== Field.responses) continue;
+    const op = new WireReader(response, reader.from, reader.to);
+    if (!op.next()) continue;
+    const inner = response.subarray(op.from, op.to);
+    if (op.field === Field.put) return true;
+    if (op.field === Field.deleteRange && hasDeleted(inner)) return true;
+    if (op.field === Field.txn && txnHasWritten(inner)) return true;
+  }
+  return false;
 }
 
 /** Yields the ranges lazily, because an audit record has room for only the first keys of a large transaction. */

@@ -9,10 +9,12 @@ import { CostlyWrites } from '../../pipeline/fairness/costly-writes.js';
 import type { CompactionTasks } from '../../tasks/compaction/assemble.js';
 import type { Traffic } from '../../pipeline/traffic/traffic.js';
 import {
+  hasDeleted,
   keysOfDeleteRange,
   keysOfPut,
   keysOfRange,
   keysOfTxn,
+  txnHasWritten,
   txnMayWrite,
 } from './audit-subjects.js';
 import { KvService } from './kv-service.js';
@@ -97,7 +99,7 @@ export const KV_SERVICE: DeclaredService<Dependencies> = declareService({
       admission: 'voters',
       work: 'write',
       takesIdempotencyKey: true,
-      audit: { record: 'all', subjects: keysOfDeleteRange },
+      audit: { record: 'all', subjects: keysOfDeleteRange, hasWritten: hasDeleted },
       routes: ['/v3/kv/deleterange'],
     },
     txn: {
@@ -106,7 +108,7 @@ export const KV_SERVICE: DeclaredService<Dependencies> = declareService({
       admission: 'voters',
       work: 'write',
       takesIdempotencyKey: true,
-      audit: { record: txnMayWrite, subjects: keysOfTxn },
+      audit: { record: txnMayWrite, subjects: keysOfTxn, hasWritten: txnHasWritten },
       routes: ['/v3/kv/txn'],
       survivesWithdrawal: true,
     },
