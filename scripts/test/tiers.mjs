@@ -58,7 +58,7 @@ export const TIERS = [
   ['apps/etcd/{conformance,e2e}/**', 'slow', 15],
 
   ['apps/etcdctl/conformance/golden.test.ts', 'slow', 110],
-  ['apps/etcdctl/e2e/history.test.ts', 'slow', 20],
+  ['apps/etcdctl/e2e/{history,undo}.test.ts', 'slow', 20],
   ['apps/etcdctl/e2e/{commands,inputs,remedies,top,users}.test.ts', 'slow', 20],
   ['apps/sim/src/{main,lifecycle/simulate}.test.ts', 'slow', 40],
   ['bench/src/kubernetes/round.test.ts', 'slow', 20],

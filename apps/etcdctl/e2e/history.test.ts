@@ -1,108 +1,21 @@
 /** `history`, `diff`, `undo`, `export`, `import` and `kvutl snapshot dump` against real servers. `KV_LONG=1` recovers 100,000 keys. */
-import { execFile, execFileSync, spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { run as runKvctl, type Io } from '@kv/ctl';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { etcd, kvctl, ourServer } from '../conformance/programs.js';
-import { runHere } from '../conformance/run-here.js';
-import type { Result } from '../conformance/runner.js';
-import { Server } from '../conformance/server.js';
+import { describe, expect, test } from 'vitest';
+import { etcd, ourServer } from '../conformance/programs.js';
+import { body, dir, fileWith, linesOf, newPath, useServer } from './history-bench.js';
 
 const MANY_KEYS = process.env['KV_LONG'] === '1' ? 100_000 : 1000;
 const kvutlMain = fileURLToPath(new URL('../../etcdutl/dist/main.js', import.meta.url));
-const dir = mkdtempSync(join(tmpdir(), 'kvctl-history-'));
-let files = 0;
-afterAll(() => {
-  rmSync(dir, { recursive: true, force: true });
-});
-
-const newPath = (): string => join(dir, `file-${++files}`);
-
-function fileWith(content: string | Buffer): string {
-  const path = newPath();
-  writeFileSync(path, content, typeof content === 'string' ? 'latin1' : {});
-  return path;
-}
-
-const linesOf = (prefix: string, count: number): string =>
-  Array.from(
-    { length: count },
-    (_, i) => `{"key":"${prefix}${i}","value":"${'v'.repeat(99)}${i}"}\n`,
-  ).join('');
-
-/** An export without its header, which names the revision. */
-const body = (text: string): string => text.slice(text.indexOf('\n'));
 
 async function dump(words: string): Promise<string> {
   const args = [kvutlMain, 'snapshot', 'dump', ...words.split(' ')];
   const options = { encoding: 'latin1', maxBuffer: Infinity } as const;
   return (await promisify(execFile)(process.execPath, args, options)).stdout;
-}
-
-/** Starts a server for the tests of the enclosing block. */
-function useServer(binary: string, flags: readonly string[]) {
-  let server: Server;
-  beforeAll(async () => {
-    server = await Server.start(binary, undefined, flags);
-  });
-  afterAll(() => server[Symbol.asyncDispose]());
-  const argsOf = (words: string): string[] => [
-    `--endpoints=${server.endpoint}`,
-    '--command-timeout=60s',
-    ...words.split(' '),
-  ];
-  const run = (words: string, stdin = ''): Promise<Result> => runHere(argsOf(words), {}, stdin);
-  const ok = async (words: string): Promise<string> => {
-    const { exit, stdout, stderr } = await run(words);
-    expect(exit, `${words}: ${stderr}`).toBe(0);
-    return stdout;
-  };
-  const fails = async (words: string, text: string): Promise<Result> => {
-    const result = await run(words);
-    expect(result.stderr, words).toContain(text);
-    expect(result.exit, words).not.toBe(0);
-    return result;
-  };
-  /** Runs the command as on a terminal. `answer` is called while it waits at its question. */
-  const ask = async (
-    words: string,
-    answer: () => string,
-    onStop: Io['onStop'] = () => undefined,
-  ): Promise<Result> => {
-    const output = { stdout: '', stderr: '' };
-    const io = {
-      stdout: (bytes: string) => (output.stdout += bytes),
-      stderr: (bytes: string) => (output.stderr += bytes),
-      readLine: answer,
-      isInteractive: true,
-      onStop,
-    };
-    const exit = await runKvctl(argsOf(words), new Map(), io as unknown as Io);
-    return { ...output, exit };
-  };
-  /** Blocks until another process has run the command. */
-  const meanwhile = (words: string): void => {
-    execFileSync(kvctl.command, [...kvctl.prefix, ...argsOf(words)]);
-  };
-  const revision = async (): Promise<string> =>
-    /"revision":(\d+)/.exec(await ok('get x -w json'))?.[1] ?? '';
-  const fill = (prefix: string, count: number): Promise<string> =>
-    ok(`import ${fileWith(linesOf(prefix, count))} --yes --plan-file ${newPath()}`);
-  const keys = async (prefix: string): Promise<string> => body(await ok(`export ${prefix}`));
-  return { run, ok, fails, ask, meanwhile, revision, fill, keys };
 }
 
 describe.each([ourServer, etcd].filter(existsSync))(
@@ -222,12 +135,12 @@ describe.each([ourServer, etcd].filter(existsSync))(
       expect(partial.stdout).toContain('Not written: "c/0", because it does not fit');
     });
 
-    test('a live lease is attached again, and the user decides about one that is gone', async () => {
+    test('a live lease is attached again on request, and the user decides about one that is gone', async () => {
       const id = (await ok('lease grant 3600')).split(' ')[1] ?? '';
       await ok(`put l/1 v --lease ${id}`);
       const [words, before] = [`undo --prefix l/ --to ${await revision()} --yes`, await keys('l/')];
       await ok('del l/1');
-      await ok(words);
+      await ok(`${words} --live-leases write`);
       expect(await keys('l/')).toBe(before);
       await ok(`lease revoke ${id}`);
       await fails(words, 'the lease of 1 key is gone');
@@ -351,6 +264,22 @@ describe('with revision times and a continuous backup', () => {
       '~ "t" "new" -> "old" [may be older than that time]\n- "t2" "surely-newer"\n',
     );
     expect(await ok('get t')).toBe('t\nold\n');
+  });
+
+  test('log shows the times that history shows, and begins after a time', async () => {
+    for (const value of ['1', '2', '3']) {
+      await ok(`put timed ${value}a`);
+      await ok(`put timed ${value}b`);
+      await expect.poll(() => ok('history timed --limit 1')).toContain(', by ');
+    }
+    const starts = async (words: string): Promise<string[]> =>
+      (await ok(words)).match(/^revision \d+, by \S+(?=: )/gm) ?? [];
+    const listed = await starts('log timed');
+    expect(listed).toHaveLength(6);
+    expect(listed).toEqual((await starts('history timed')).reverse());
+    expect(await starts(`log timed --from ${listed[1]?.split(' ').at(-1)}`)).toEqual(
+      listed.slice(2),
+    );
   });
 
   test('history has several pages, and keeps the version that survived a compaction', async () => {

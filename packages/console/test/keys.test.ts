@@ -210,6 +210,32 @@ describe.skipIf(lacksChromium)('the keys in the console', () => {
     expect([await read('undo/plain'), await read('undo/leased')]).toEqual(['old', 'held']);
   });
 
+  it('of Kubernetes are deleted and restored in a revision each, and a held lock is left alone', async () => {
+    const { kv, lease } = bench.client;
+    let good = 0;
+    for (const name of ['a', 'b', 'c']) good = await write(`/registry/widgets/${name}`, '{}');
+    const tab = await bench.open('keys?prefix=/registry/widgets/');
+    await tab.press('Delete');
+    await tab.sees('3 keys', 'dialog');
+    await tab.press('Delete keys');
+    await tab.sees('Deleted 3 keys.');
+    const held = await kv.put('/registry/widgets/lock', '', { lease: await lease.grant(600) });
+    expect(held.revision).toBe(good + 4);
+
+    const devTools = await tab.page.createCDPSession();
+    await devTools.send('Browser.setDownloadBehavior', { behavior: 'deny' });
+    await tab.press('Roll back');
+    await tab.fill('dialog input', String(good));
+    await tab.press('Show plan');
+    await tab.sees('leaves alone 1 key with a living lease');
+    await tab.sees('Kubernetes needs a revision for each object');
+    await tab.press('Download plan');
+    await tab.press('Write 3 keys');
+    await tab.sees('Wrote 3 keys.');
+    expect(await count('/registry/widgets/')).toBe(4);
+    expect((await kv.delete(prefix('/registry/widgets/'))).revision).toBe(held.revision + 4);
+  });
+
   it('come back after a folder was deleted, by a plan that kvctl can read too', async () => {
     let revision = 0;
     for (const part of [0, 1, 2]) {

@@ -1,5 +1,11 @@
 /** The parts of kvctl that the web console shares: the plans of `undo`, the checks of `doctor` and the rows of `top`. This is not a stable API. */
-export { applyAtomically, applyInBatches } from './changes/apply.js';
+export { applyAtomically, applyInBatches, applyPlan } from './changes/apply.js';
+export { chooseSteps, omissionOf, touchesLiveLease } from './changes/choose.js';
+export {
+  KUBERNETES_PREFIX,
+  kubernetesPrefixOf,
+  needsSeveralRevisions,
+} from './changes/kubernetes.js';
 export { planLines } from './changes/plan-format.js';
 export { detached, goneLeases, stepsBetween, stepsToRevert } from './changes/plan.js';
 export { parsePoint, POINT_FORMS } from './changes/point.js';
@@ -19,7 +25,8 @@ export { durationText, printable, shellWord } from './doctor/judge/text.js';
 export { hasCode, RpcStore } from './rpc-store.js';
 export { remainder, spaceView, trafficView, weightOf } from './top/rates.js';
 
-export type { AtomicResult, LeftStep } from './changes/apply.js';
+export type { AtomicResult, LeftStep, Outcome } from './changes/apply.js';
+export type { Choices, Omission } from './changes/choose.js';
 export type { SavedPlan } from './changes/plan-format.js';
 export type { PlannedStep } from './changes/plan.js';
 export type { Bytes, Content, Pair, Span, Step } from './changes/store.js';

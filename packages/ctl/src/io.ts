@@ -28,7 +28,7 @@ export interface Io {
 }
 
 /** Signals with which users ask a program to end. */
-export type StopSignal = 'SIGINT' | 'SIGTERM';
+export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP';
 
 /** The reader of standard output has gone, so the command ends without a message. */
 export class OutputClosed extends Error {

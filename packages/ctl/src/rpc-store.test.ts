@@ -1,7 +1,17 @@
-/** Tests what a failed write of a plan says about its effect. */
+/** Tests what a failed write of a plan says about its effect, and what a preview sends. */
 import { KvError, type RawClient } from '@kv/client/raw';
+import { kvService, type TxnRequest } from '@kv/proto/kv';
 import { expect, it } from 'vitest';
 import { RpcStore } from './rpc-store.js';
+
+const storeOver = (call: (method: unknown, request: TxnRequest) => Promise<unknown>): RpcStore =>
+  new RpcStore({
+    client: { call } as unknown as RawClient,
+    settings: {},
+    requestBytesMax: Infinity,
+    toBytes: (bytes) => Buffer.from(bytes, 'latin1'),
+    fromBytes: (bytes) => Buffer.from(bytes).toString('latin1'),
+  });
 
 it.each([
   ['leaseNotFound', 'definite', '', 'leaseGone'],
@@ -11,13 +21,30 @@ it.each([
   ['unrecognized', 'unknown', 'trying to send message larger than max (9 vs. 8)', 'tooLarge'],
 ] as const)('takes %s with the outcome %s %s for %s', async (code, outcome, message, type) => {
   const call = (): Promise<never> => Promise.reject(new KvError(code, message, { outcome }));
-  const store = new RpcStore({
-    client: { call } as unknown as RawClient,
-    settings: {},
-    requestBytesMax: Infinity,
-    toBytes: (bytes) => Buffer.from(bytes, 'latin1'),
-    fromBytes: (bytes) => Buffer.from(bytes).toString('latin1'),
-  });
+  const store = storeOver(call);
   const step = { key: 'k', guard: 1n, before: undefined, after: undefined };
   expect(await store.write([step])).toMatchObject({ type });
+});
+
+it.each([2, 3, 200])('tests the limits for %i steps without their values', async (count) => {
+  const sent: { readonly compares: number; readonly bytes: Buffer }[] = [];
+  const store = storeOver((_, request) => {
+    const bytes = Buffer.from(kvService.txn.request.encode(request));
+    sent.push({ compares: request.compare.length, bytes });
+    return Promise.resolve({ succeeded: false });
+  });
+  const after = { value: 'secret'.repeat(50), lease: 0n };
+  const steps = Array.from({ length: count }, (_, at) => ({
+    key: `k${at}`,
+    guard: 0n,
+    before: undefined,
+    after,
+  }));
+  await store.fits(steps);
+  await store.findForbidden(steps);
+  await store.write(steps);
+  const [probe, , write] = sent;
+  expect(sent.map(({ bytes }) => bytes.includes('secret'))).toEqual([false, false, true]);
+  expect(probe?.compares).toBe(count);
+  expect([0, 1, 2, 3, 4]).toContain((probe?.bytes.length ?? 0) - (write?.bytes.length ?? 0));
 });

@@ -29,7 +29,7 @@ export interface RpcStoreOptions {
 
 /** As the end of a range this means no end, and as a key the first possible one. */
 const OPEN_END = '\0';
-/** No key has this mod_revision, so a transaction that compares with it writes nothing. */
+/** No key has this mod_revision, so a transaction that compares with it writes nothing. A member's audit log knows that. */
 const NEVER = 2n ** 63n - 1n;
 
 /** The class `KvError` is not imported, because its entry point loads Node's modules. */
@@ -45,6 +45,8 @@ function deletionOf(keys: Range): RequestOp {
   const value = DeleteRangeRequest.create(keys);
   return RequestOp.create({ request: { $case: 'requestDeleteRange', value } });
 }
+
+const sizeOf = (request: TxnRequest): number => kvService.txn.request.encode(request).length;
 
 /** The server's two limits, and gRPC's limit on the size of a message at either end. */
 const isTooLarge = (error: KvError): boolean =>
@@ -71,6 +73,26 @@ export class RpcStore implements Store {
   async head(key: Bytes): Promise<{ readonly clusterId: bigint; readonly revision: bigint }> {
     const { header } = await this.#range({ ...this.#keys(key || OPEN_END, ''), countOnly: true });
     return { clusterId: header?.clusterId ?? 0n, revision: header?.revision ?? 0n };
+  }
+
+  /** Returns the first revision from `from` on that was not compacted. No RPC of etcd reports it, so this searches with reads of `key`. */
+  async oldestRevision(key: Bytes, from: bigint): Promise<bigint> {
+    const isCompacted = (revision: bigint): Promise<boolean> =>
+      this.#range({ ...this.#keys(key || OPEN_END, ''), revision, countOnly: true }).then(
+        () => false,
+        (error: unknown) => {
+          if (!hasCode(error, 'compacted')) throw error;
+          return true;
+        },
+      );
+    if (!(await isCompacted(from))) return from;
+    let [compacted, readable] = [from, (await this.head(key)).revision];
+    while (readable - compacted > 1n) {
+      const middle = (compacted + readable) / 2n;
+      if (await isCompacted(middle)) compacted = middle;
+      else readable = middle;
+    }
+    return readable;
   }
 
   async get(key: Bytes, revision: bigint): Promise<Pair | undefined> {
@@ -101,48 +123,58 @@ export class RpcStore implements Store {
     return response.grantedTTL > 0n;
   }
 
-  async write(steps: readonly Step[]): Promise<WriteResult> {
-    try {
-      const guards = steps.map(({ key, guard }) => this.#guardOf(key, guard));
-      return { type: (await this.#txn(guards, steps.map(this.#writeOf))) ? 'written' : 'conflict' };
-    } catch (error) {
-      if (!isKvError(error)) throw error;
-      // This comes first: the refusal of a retry with an idempotency key says nothing about the attempts before it.
-      if (error.outcome === 'unknown' && !isUnsent(error)) return { type: 'unknown', error };
-      if (isTooLarge(error)) return { type: 'tooLarge', error };
-      if (error.code === 'leaseNotFound') return { type: 'leaseGone', error };
-      throw error;
-    }
+  write(steps: readonly Step[]): Promise<WriteResult> {
+    return this.#send(this.#requestOf(steps));
   }
 
-  /** Whether one request can carry all steps. No RPC reports the server's limits, so this sends the request with a guard that fails. */
+  /**
+   * Whether one request can carry all steps. No RPC reports the server's limits, so this sends a transaction with the same size and
+   * number of operations, whose comparison fails. It passes through the server's log, so it has zeros in place of the values.
+   */
   async fits(steps: readonly Step[]): Promise<boolean> {
+    const [first] = steps;
+    if (first === undefined) return true;
     const bytes = steps.reduce((sum, step) => sum + requestBytes(step), 0);
     if (bytes > this.#options.requestBytesMax) return false;
-    const result = await this.write(
-      steps.map((step, at) => (at === 0 ? { ...step, guard: NEVER } : step)),
-    );
+    const never = this.#guardOf(first.key, NEVER);
+    // The zeros are in a comparison, because the size of a put counts against the quota even if it is not applied.
+    const probeOf = (zeros: number): TxnRequest => {
+      const padding = Compare.create({
+        key: never.key,
+        target: Compare_CompareTarget.VALUE,
+        targetUnion: { $case: 'value', value: new Uint8Array(zeros) },
+      });
+      const others = steps.slice(2).map(({ key, guard }) => this.#guardOf(key, guard));
+      const success = [deletionOf(this.#keys(first.key, ''))];
+      return TxnRequest.create({ compare: [never, padding, ...others], success });
+    };
+    const missing = sizeOf(this.#requestOf(steps)) - sizeOf(probeOf(0));
+    const result = await this.#send(probeOf(Math.max(0, missing)));
     if (result.type === 'unknown') throw result.error;
     return result.type !== 'tooLarge';
   }
 
   /**
-   * Returns a key of the steps, which are in key order, that the user may not write. The server checks the permissions of a branch that
-   * does not run, so one request answers for a whole span of keys. A span that is refused is halved.
+   * Returns a key of the steps that the user may not write. The server checks the permissions of a branch that does not run, so one
+   * request answers for a whole span of keys. A span that is refused is halved.
    */
-  async findForbidden(steps: readonly Step[]): Promise<Bytes | undefined> {
-    const [first, last] = [steps[0], steps.at(-1)];
+  findForbidden(steps: readonly Step[]): Promise<Bytes | undefined> {
+    return this.#findForbidden(steps.map(({ key }) => key).sort());
+  }
+
+  async #findForbidden(keys: readonly Bytes[]): Promise<Bytes | undefined> {
+    const [first, last] = [keys[0], keys.at(-1)];
     if (first === undefined || last === undefined) return undefined;
     try {
-      const keys = this.#keys(first.key, first === last ? '' : keyAfter(last.key));
-      await this.#txn([this.#guardOf(first.key, NEVER)], [deletionOf(keys)]);
+      const success = [deletionOf(this.#keys(first, first === last ? '' : keyAfter(last)))];
+      await this.#txn(TxnRequest.create({ compare: [this.#guardOf(first, NEVER)], success }));
       return undefined;
     } catch (error) {
       if (!hasCode(error, 'permissionDenied')) throw error;
-      if (first === last) return first.key;
-      const half = Math.floor(steps.length / 2);
+      if (first === last) return first;
+      const half = Math.floor(keys.length / 2);
       return (
-        (await this.findForbidden(steps.slice(0, half))) ?? this.findForbidden(steps.slice(half))
+        (await this.#findForbidden(keys.slice(0, half))) ?? this.#findForbidden(keys.slice(half))
       );
     }
   }
@@ -177,8 +209,25 @@ export class RpcStore implements Store {
     return this.client.call(kvService.range, RangeRequest.create(request), this.settings);
   }
 
-  async #txn(compare: Compare[], success: RequestOp[]): Promise<boolean> {
-    const request = TxnRequest.create({ compare, success });
+  #requestOf(steps: readonly Step[]): TxnRequest {
+    const compare = steps.map(({ key, guard }) => this.#guardOf(key, guard));
+    return TxnRequest.create({ compare, success: steps.map(this.#writeOf) });
+  }
+
+  async #send(request: TxnRequest): Promise<WriteResult> {
+    try {
+      return { type: (await this.#txn(request)) ? 'written' : 'conflict' };
+    } catch (error) {
+      if (!isKvError(error)) throw error;
+      // This comes first: the refusal of a retry with an idempotency key says nothing about the attempts before it.
+      if (error.outcome === 'unknown' && !isUnsent(error)) return { type: 'unknown', error };
+      if (isTooLarge(error)) return { type: 'tooLarge', error };
+      if (error.code === 'leaseNotFound') return { type: 'leaseGone', error };
+      throw error;
+    }
+  }
+
+  async #txn(request: TxnRequest): Promise<boolean> {
     return (await this.client.call(kvService.txn, request, this.settings)).succeeded;
   }
 }

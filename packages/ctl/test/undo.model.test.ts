@@ -1,106 +1,29 @@
 /** Plans and their execution against a model of the store, with concurrent writers, lost responses, crashes, compactions and expiring leases. */
-import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { applyAtomically, applyInBatches, type GoneLeasePolicy } from '../src/changes/apply.js';
+import {
+  applyAtomically,
+  applyInBatches,
+  applyPlan,
+  type GoneLeasePolicy,
+} from '../src/changes/apply.js';
+import { chooseSteps } from '../src/changes/choose.js';
 import { planLines, progressLine, readPlan } from '../src/changes/plan-format.js';
 import { stepsBetween, stepsToRevert } from '../src/changes/plan.js';
 import { spanOfPrefix } from '../src/changes/store.js';
-import type { Content, Pair, Span, Step, Store, WriteResult } from '../src/changes/store.js';
+import type { Content, Step } from '../src/changes/store.js';
+import {
+  Crash,
+  FIRST_REVISION,
+  forSeeds,
+  LEASES,
+  ModelStore,
+  pick,
+  type Random,
+  type State,
+} from './model-store.js';
 
-type Random = (below: number) => number;
-type State = ReadonlyMap<string, Pair>;
-
-/** Neighbours that a double cannot tell apart. */
-const LEASES = [2n ** 62n + 1n, 2n ** 62n + 2n];
-const FIRST_REVISION = 2n ** 60n;
 const PREFIX = 'p\xff';
 
-class Crash extends Error {}
-
-class ModelStore implements Store {
-  readonly states = new Map<bigint, State>([[FIRST_REVISION, new Map()]]);
-  readonly leases = new Set(LEASES);
-  revision = FIRST_REVISION;
-  stepsMax = Infinity;
-  /** Runs before each write, and decides its fate. */
-  fate: () => 'normal' | 'requestLost' | 'responseLost' | 'crashBefore' | 'crashAfter' = () =>
-    'normal';
-
-  at(revision = 0n): State {
-    const state = this.states.get(revision || this.revision);
-    if (state === undefined) throw new Error('compacted');
-    return state;
-  }
-
-  commit(changes: readonly (readonly [string, Content | undefined])[]): void {
-    const state = new Map(this.at());
-    const modRevision = ++this.revision;
-    for (const [key, content] of changes) {
-      if (content === undefined) state.delete(key);
-      else state.set(key, { ...content, key, modRevision, version: 1n });
-    }
-    this.states.set(modRevision, state);
-  }
-
-  compact(): void {
-    for (const revision of this.states.keys()) {
-      if (revision < this.revision) this.states.delete(revision);
-    }
-  }
-
-  expire(id: bigint): void {
-    this.leases.delete(id);
-    const attached = [...this.at().values()].filter(({ lease }) => lease === id);
-    this.commit(attached.map(({ key }) => [key, undefined]));
-  }
-
-  get(key: string, revision: bigint): Promise<Pair | undefined> {
-    return Promise.resolve(this.at(revision).get(key));
-  }
-
-  page({ start, end }: Span, revision: bigint, limit: number): ReturnType<Store['page']> {
-    const all = [...this.at(revision).values()]
-      .filter(({ key }) => key >= start && (end === undefined || key < end))
-      .sort((a, b) => (a.key < b.key ? -1 : 1));
-    const pairs = all.slice(0, Math.min(limit, 5));
-    return Promise.resolve({ pairs, more: pairs.length < all.length });
-  }
-
-  hasLease(id: bigint): Promise<boolean> {
-    return Promise.resolve(this.leases.has(id));
-  }
-
-  write(steps: readonly Step[]): Promise<WriteResult> {
-    const fate = this.fate();
-    const isSent = fate !== 'requestLost' && fate !== 'crashBefore';
-    const result = isSent ? this.#txn(steps) : undefined;
-    if (fate === 'normal' && result !== undefined) return Promise.resolve(result);
-    if (fate.startsWith('crash')) return Promise.reject(new Crash());
-    return Promise.resolve({ type: 'unknown', error: new Crash() });
-  }
-
-  #txn(steps: readonly Step[]): WriteResult {
-    if (steps.length > this.stepsMax) return { type: 'tooLarge', error: undefined };
-    if (steps.some(({ key, guard }) => (this.at().get(key)?.modRevision ?? 0n) !== guard)) {
-      return { type: 'conflict' };
-    }
-    if (steps.some(({ after }) => after && after.lease !== 0n && !this.leases.has(after.lease))) {
-      return { type: 'leaseGone', error: undefined };
-    }
-    this.commit(steps.map(({ key, after }) => [key, after]));
-    return { type: 'written' };
-  }
-}
-
-function randomOf(seed: number): Random {
-  let state = seed >>> 0;
-  return (below) => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
-    return Math.floor((state / 2 ** 32) * below);
-  };
-}
-
-const pick = <T>(random: Random, choices: readonly T[]): T => choices[random(choices.length)] as T;
 const keyOf = (random: Random): string =>
   pick(random, [PREFIX, PREFIX, PREFIX, 'p', 'q']) +
   '\0'.repeat(random(3)) +
@@ -127,12 +50,6 @@ async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
   for await (const item of items) list.push(item);
   return list;
 }
-
-const forSeeds = (check: (random: Random) => Promise<void>): Promise<void> =>
-  fc.assert(
-    fc.asyncProperty(fc.noBias(fc.integer()), (seed) => check(randomOf(seed))),
-    { numRuns: 400, endOnFailure: true },
-  );
 
 test('a rollback that is interrupted and resumed equals the model, and keeps every concurrent change', () =>
   forSeeds(async (random) => {
@@ -266,4 +183,23 @@ test('a key that changes after a lost response is not reported as unwritten', as
   expect(await all(applyInBatches(store, [CREATION], 'fail'))).toMatchObject([
     { left: [{ reason: 'changed', mayBeWritten: true }] },
   ]);
+});
+
+test('objects of Kubernetes get a revision each, in the given order, and other keys share one', async () => {
+  const store = new ModelStore();
+  const encrypted = { ...CREATION, key: 'x', after: { value: 'k8s:enc:aescbc:v1:', lease: 0n } };
+  const keys = ['/k/z', '/k/a', '/k/m', '/registry/a', '/registry/b'];
+  const steps = [...keys.map((key) => ({ ...CREATION, key })), encrypted];
+  const outcome = await applyPlan(store, steps, { policy: 'fail', kubernetesPrefix: '/k/' });
+  expect(outcome).toEqual({ written: 6, left: [], uncertain: [], remaining: 0 });
+  const revisions = steps.map(
+    ({ key }) => (store.at().get(key)?.modRevision ?? 0n) - FIRST_REVISION,
+  );
+  expect(revisions).toEqual([1n, 2n, 3n, 3n, 3n, 4n]);
+});
+
+test('a plan can leave out single keys', () => {
+  const steps = ['a', 'a ', 'ab'].map((key) => ({ ...CREATION, key }));
+  const choices = { policy: 'fail', leftOut: new Set(['a']) } as const;
+  expect(chooseSteps(steps, new Set(), choices)).toEqual(steps.slice(1));
 });

@@ -30,7 +30,12 @@ export type FlagSpec =
   | (FlagBase & { readonly type: 'int' | 'uint' | 'uint32'; readonly default: bigint })
   /** Nanoseconds. */
   | (FlagBase & { readonly type: 'duration'; readonly default: bigint })
-  | (FlagBase & { readonly type: 'strings'; readonly default: readonly ByteString[] });
+  | (FlagBase & {
+      readonly type: 'strings';
+      readonly default: readonly ByteString[];
+      /** Each use of the flag gives one value, which may contain commas, as with pflag's `stringArray`. */
+      readonly isLiteral?: boolean;
+    });
 
 export type FlagValue = FlagSpec['default'];
 
@@ -50,12 +55,13 @@ export function parseFlagValue(spec: FlagSpec, text: ByteString): FlagValue {
     case 'duration':
       return parseDuration(text);
     case 'strings':
-      return parseCsv(text);
+      return spec.isLiteral === true ? [text] : parseCsv(text);
   }
 }
 
 /** What stands for the value in help: `--limit int`. */
 export function valueName(spec: FlagSpec): string {
+  if (spec.type === 'strings' && spec.isLiteral === true) return 'stringArray';
   return spec.type === 'bool' ? '' : spec.type;
 }
 

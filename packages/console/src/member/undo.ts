@@ -1,21 +1,23 @@
 /** Plans an undo with the planner of `kvctl undo`, for the keys that the user may read. */
 import {
-  detached,
+  chooseSteps,
   goneLeases,
-  isSame,
+  needsSeveralRevisions,
   stepsBetween,
   stepsToRevert,
   type Bytes,
+  type Choices,
   type PlannedStep,
   type Span,
 } from '@kv/ctl/browser';
+import { kubernetesPrefix } from './kubernetes-prefix.js';
 import { reasonText } from './problems.js';
 import type { Session } from './session.js';
 
 /** A page holds the plan in memory. The figure for each step is the memory of its objects. */
 const PLAN_BYTES_MAX = 128 * 1024 * 1024;
 const STEP_BYTES = 256;
-/** Finding out whether a plan fits one request means sending it. Encoding a larger one would stall the page, so it is written in batches. */
+/** Finding out whether a plan fits one request means encoding it. A larger one would stall the page, so it is written in batches. */
 const ATOMIC_STEPS_MAX = 1000;
 const ATOMIC_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -34,7 +36,8 @@ export interface Plan {
   readonly goneLeases: ReadonlySet<bigint>;
   /** A key of the plan that the user may not write. */
   readonly forbidden: Bytes | undefined;
-  readonly isAtomic: boolean;
+  /** Whether one request can carry all steps. */
+  readonly fits: boolean;
 }
 
 export async function planUndo(session: Session, undo: Undo, signal: AbortSignal): Promise<Plan> {
@@ -58,9 +61,9 @@ export async function planUndo(session: Session, undo: Undo, signal: AbortSignal
   try {
     const forbidden = await store.findForbidden(steps);
     const isSmall = steps.length <= ATOMIC_STEPS_MAX && bytes <= ATOMIC_BYTES_MAX;
-    const isAtomic =
+    const fits =
       steps.length === 0 || forbidden !== undefined || (isSmall && (await store.fits(steps)));
-    return { ...head, steps, goneLeases: gone, forbidden, isAtomic };
+    return { ...head, steps, goneLeases: gone, forbidden, fits };
   } catch (cause) {
     // These requests are transactions whose guard cannot hold, so their outcome is never in doubt.
     throw new Error(`${reasonText(cause)} Nothing was written.`, { cause });
@@ -70,10 +73,10 @@ export async function planUndo(session: Session, undo: Undo, signal: AbortSignal
 export const hasGoneLease = (plan: Plan, { after }: PlannedStep): boolean =>
   plan.goneLeases.has(after?.lease ?? 0n);
 
-/** Returns the steps to make, once the user has decided about the keys whose lease is gone. */
-export function stepsOf(plan: Plan, policy: 'skip' | 'detach'): PlannedStep[] {
-  return plan.steps.flatMap((step) => {
-    if (!hasGoneLease(plan, step)) return [step];
-    return policy === 'skip' || isSame(step.before, detached(step).after) ? [] : [detached(step)];
-  });
-}
+/** Returns the steps to make, once the user has decided about leases and single keys. */
+export const stepsOf = (plan: Plan, choices: Choices): PlannedStep[] =>
+  chooseSteps(plan.steps, plan.goneLeases, choices);
+
+/** Whether `steps`, a result of `stepsOf`, are written in one transaction. */
+export const isAtomicPlan = (plan: Plan, steps: readonly PlannedStep[]): boolean =>
+  plan.fits && !needsSeveralRevisions(steps, kubernetesPrefix());

@@ -1,7 +1,19 @@
 /** The console's writes. Each is guarded by what the user has seen. */
 import { del, when } from '@kv/client/browser';
-import { applyAtomically, type AtomicResult, type Span, type Step } from '@kv/ctl/browser';
-import { problemText } from './problems.js';
+import {
+  applyAtomically,
+  applyPlan,
+  scan,
+  spanOfPrefix,
+  type AtomicResult,
+  type Outcome,
+  type Span,
+  type Step,
+} from '@kv/ctl/browser';
+import { counted, countText } from '../data/format.js';
+import { within } from '../data/spans.js';
+import { kubernetesPrefix } from './kubernetes-prefix.js';
+import { problemText, reasonText } from './problems.js';
 import { selectorOf } from './reads.js';
 import type { Session } from './session.js';
 
@@ -32,10 +44,26 @@ function isWritten(result: AtomicResult): boolean {
   }
 }
 
-/** Deletes a span in one revision, unless one of its keys was written after `revision`. */
+/** Throws an error that says what was and was not written, unless the run has made all of its steps. */
+export function requireComplete({ written, left, uncertain, remaining, failure }: Outcome): void {
+  const total = written + left.length + uncertain.length + remaining;
+  if (written === total) return;
+  const reason = failure === undefined ? '' : `${reasonText(failure.error)} `;
+  const unknown = uncertain.length + left.filter((each) => each.mayBeWritten === true).length;
+  const doubt = unknown > 0 ? ` Another ${counted(unknown, 'key')} may have been written.` : '';
+  throw new Error(
+    `${reason}Only ${countText(written)} of ${counted(total, 'key')} were written.${doubt}`,
+  );
+}
+
+/**
+ * Deletes a span, unless one of its keys was written after `revision`. That takes one revision, or one for each object if the span holds
+ * objects of Kubernetes.
+ */
 export async function deleteSpan(session: Session, span: Span, revision: bigint): Promise<boolean> {
   const keys = selectorOf(span);
   try {
+    if (await holdsKubernetes(session, span)) return await deleteEach(session, span, revision);
     const { succeeded } = await session.client.txn
       .if(when.modRevision(keys, '<', Number(revision) + 1))
       .then(del(keys))
@@ -44,4 +72,21 @@ export async function deleteSpan(session: Session, span: Span, revision: bigint)
   } finally {
     session.refresh();
   }
+}
+
+async function holdsKubernetes({ store }: Session, span: Span): Promise<boolean> {
+  const prefix = kubernetesPrefix();
+  const [shared] = prefix === '' ? [] : within([spanOfPrefix(prefix)], span);
+  return shared !== undefined && (await store.page(shared, 0n, 1, true)).pairs.length > 0;
+}
+
+async function deleteEach({ store }: Session, span: Span, revision: bigint): Promise<boolean> {
+  const steps: Step[] = [];
+  for await (const pair of scan(store, span, (await store.head(span.start)).revision, true)) {
+    if (pair.modRevision > revision) return false;
+    steps.push({ key: pair.key, guard: pair.modRevision, before: pair, after: undefined });
+  }
+  const options = { policy: 'fail', kubernetesPrefix: kubernetesPrefix() } as const;
+  requireComplete(await applyPlan(store, steps, options));
+  return true;
 }

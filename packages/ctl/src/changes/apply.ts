@@ -2,8 +2,16 @@
  * Carries out a plan. Every write is guarded by the mod_revision that the plan saw, so a write may be repeated after an unknown outcome
  * or a crash. Only the present state is read, so a compaction does not matter.
  */
+import { KUBERNETES_PREFIX, stepsOfOneRevision } from './kubernetes.js';
 import { detached, goneLeases } from './plan.js';
-import { isSame, requestBytes, type Step, type Store, type WriteResult } from './store.js';
+import {
+  isSame,
+  requestBytes,
+  type Bytes,
+  type Step,
+  type Store,
+  type WriteResult,
+} from './store.js';
 
 /** These fit the default limits of a server. A batch that is refused as too large is halved. */
 const BATCH_STEPS = 128;
@@ -17,7 +25,7 @@ export type GoneLeasePolicy = 'fail' | 'skip' | 'detach';
 export interface LeftStep {
   readonly step: Step;
   readonly reason: 'changed' | 'leaseGone' | 'tooLarge';
-  /** Set if the key changed after a write of this step whose outcome is unknown, so that the step may have been made before the change. */
+  /** Set if a write of this step has an unknown outcome, so that the step may have been made before the key changed or its lease ended. */
   readonly mayBeWritten?: boolean;
 }
 
@@ -45,7 +53,7 @@ export type AtomicResult =
   /** A response was lost, and the keys have changed since, so that their state does not show whether the request was applied. */
   | { readonly type: 'undecided' };
 
-/** Makes all steps in one transaction, or none. */
+/** Makes all steps in one transaction, or none. The caller must rule out `needsSeveralRevisions`. */
 export async function applyAtomically(store: Store, steps: readonly Step[]): Promise<AtomicResult> {
   const first = await store.write(steps);
   if (first.type !== 'unknown') return first;
@@ -64,22 +72,109 @@ async function settle(store: Store, steps: readonly Step[]): Promise<AtomicResul
   return { type: open.length + changed.length === 0 ? 'written' : 'undecided' };
 }
 
+/** The steps of one transaction, and those of them that were not made. */
+export interface Batch {
+  readonly settled: readonly Step[];
+  readonly left: readonly LeftStep[];
+}
+
+export interface ApplyOptions {
+  readonly policy: GoneLeasePolicy;
+  /** Each key with this prefix gets a revision of its own. The default is `KUBERNETES_PREFIX`. */
+  readonly kubernetesPrefix?: Bytes;
+  /** Writes the steps in one transaction, without those whose keys have changed. The caller must rule out `needsSeveralRevisions`. */
+  readonly isOneTransaction?: boolean;
+  /** Stops the run once the transaction in flight is settled. */
+  readonly signal?: { readonly aborted: boolean };
+  /** Called after each transaction, and before the next one. If it throws, the run stops. */
+  readonly onBatch?: (batch: Batch) => void;
+}
+
+/** What a run did. Each step is counted in exactly one of `written`, `left`, `uncertain` and `remaining`. */
+export interface Outcome {
+  /** The number of steps that were made, or whose keys already had the wanted content. */
+  readonly written: number;
+  readonly left: readonly LeftStep[];
+  /** The steps of a last transaction that may have been applied, or may still be. */
+  readonly uncertain: readonly Step[];
+  /** The number of steps that the run did not make because it stopped early. */
+  readonly remaining: number;
+  /** Set if a failure stopped the run. */
+  readonly failure?: { readonly error: unknown };
+}
+
 /**
- * Makes the steps in order, in as many transactions as it takes. After each batch, it yields the steps that are now settled, and those of
- * them that were not made.
+ * Makes the steps in the given order, each guarded by its `guard`, and never rejects. A transaction begins only when the one before it is
+ * settled. A step that cannot be made is left, and the run goes on. Running the same steps again finishes an incomplete run.
  */
+export async function applyPlan(
+  store: Store,
+  steps: readonly Step[],
+  options: ApplyOptions,
+): Promise<Outcome> {
+  const left: LeftStep[] = [];
+  let settled = 0;
+  const outcome = (uncertain: readonly Step[] = []): Outcome => ({
+    written: settled - left.length,
+    left,
+    uncertain,
+    remaining: steps.length - settled - uncertain.length,
+  });
+  try {
+    for await (const batch of batches(store, steps, options)) {
+      settled += batch.settled.length;
+      left.push(...batch.left);
+      options.onBatch?.(batch);
+      if (options.signal?.aborted === true) break;
+    }
+    return outcome();
+  } catch (error) {
+    if (!(error instanceof UnknownOutcome)) return { ...outcome(), failure: { error } };
+    return { ...outcome(error.steps), failure: { error: error.cause } };
+  }
+}
+
+/** Like `applyPlan`, but yields each batch, and rejects at a failure. */
 export async function* applyInBatches(
   store: Store,
   steps: readonly Step[],
   policy: GoneLeasePolicy,
-): AsyncGenerator<{ readonly settled: readonly Step[]; readonly left: readonly LeftStep[] }> {
+): AsyncGenerator<Batch> {
+  try {
+    yield* batches(store, steps, { policy });
+  } catch (error) {
+    throw error instanceof UnknownOutcome ? error.cause : error;
+  }
+}
+
+/** A request for `steps` may have been applied. */
+class UnknownOutcome extends Error {
+  readonly steps: readonly Step[];
+
+  constructor(steps: readonly Step[], cause: unknown) {
+    super('the outcome of a write is unknown', { cause });
+    this.steps = steps;
+  }
+}
+
+async function* batches(
+  store: Store,
+  steps: readonly Step[],
+  { policy, kubernetesPrefix = KUBERNETES_PREFIX, isOneTransaction = false }: ApplyOptions,
+): AsyncGenerator<Batch> {
   let stepsMax = BATCH_STEPS;
   for (let from = 0; from < steps.length;) {
-    const batch = fitting(steps.slice(from, from + stepsMax));
-    const left = await applyBatch(store, batch, policy);
+    const next = fitting(steps.slice(from, from + stepsMax));
+    const batch = isOneTransaction
+      ? steps
+      : next.slice(0, stepsOfOneRevision(next, kubernetesPrefix));
+    let left = await applyBatch(store, batch, policy);
     if (left === 'tooLarge') {
-      stepsMax = Math.floor(batch.length / 2);
-      continue;
+      if (batch.length > 1 && !isOneTransaction) {
+        stepsMax = Math.floor(batch.length / 2);
+        continue;
+      }
+      left = batch.map((step) => ({ step, reason: 'tooLarge' }));
     }
     from += batch.length;
     yield { settled: batch, left };
@@ -100,10 +195,10 @@ async function applyBatch(
   const left: LeftStep[] = [];
   let open = batch;
   let failures = 0;
-  let unknown: { readonly error: unknown } | undefined;
+  let unknown: UnknownOutcome | undefined;
   // A later failure must not hide that an earlier request may have been applied.
   const fail = (error: unknown): never => {
-    throw unknown === undefined ? error : unknown.error;
+    throw unknown ?? error;
   };
   while (open.length > 0) {
     const result = await store.write(open).catch(fail);
@@ -111,10 +206,11 @@ async function applyBatch(
       case 'written':
         return left;
       case 'tooLarge':
-        return batch.length > 1 ? 'tooLarge' : batch.map((step) => ({ step, reason: 'tooLarge' }));
+        return unknown === undefined ? 'tooLarge' : fail(result.error);
       case 'unknown':
-        if (++failures >= ATTEMPTS_MAX) throw result.error;
-        unknown = result;
+        // The steps of a batch only get fewer, so the first such request covers the later ones.
+        unknown ??= new UnknownOutcome(open, result.error);
+        if (++failures >= ATTEMPTS_MAX) throw unknown;
         break;
       case 'conflict': {
         const found = await review(store, open, policy === 'detach').catch(fail);
@@ -122,18 +218,18 @@ async function applyBatch(
         left.push(...found.changed.map((step) => ({ step, ...why })));
         // A key that was created and deleted again meanwhile passes the review, so there may be nothing to drop.
         if (found.open.length === open.length && ++failures >= ATTEMPTS_MAX) {
-          throw new Error('other clients keep changing the keys of the plan');
+          fail(new Error('other clients keep changing the keys of the plan'));
         }
         open = found.open;
         break;
       }
       case 'leaseGone': {
-        const gone = await goneLeases(store, open);
-        if (gone.size === 0 && ++failures >= ATTEMPTS_MAX) throw result.error;
+        const gone = await goneLeases(store, open).catch(fail);
+        if (gone.size === 0 && ++failures >= ATTEMPTS_MAX) fail(result.error);
         open = open.flatMap((step) => {
           if (!gone.has(step.after?.lease ?? 0n)) return [step];
           if (policy === 'detach') return [detached(step)];
-          left.push({ step, reason: 'leaseGone' });
+          left.push({ step, reason: 'leaseGone', ...(unknown && { mayBeWritten: true }) });
           return [];
         });
       }

@@ -51,16 +51,16 @@ export function contentMembers({ value, lease }: Content): JsonRecord {
   return lease === 0n ? members : { ...members, lease: lease.toString(16) };
 }
 
-export function parseLine(line: Bytes): JsonRecord {
-  const text = textOf(line);
+export const parseLine = (line: Bytes): JsonRecord => asRecord(parseJson(line));
+
+export function parseJson(bytes: Bytes): unknown {
+  const text = textOf(bytes);
   if (text === undefined) throw new LineError('it is not UTF-8');
-  let parsed: unknown;
   try {
-    parsed = JSON.parse(text);
+    return JSON.parse(text);
   } catch {
     throw new LineError('it is not valid JSON');
   }
-  return asRecord(parsed);
 }
 
 export function asRecord(value: unknown): JsonRecord {

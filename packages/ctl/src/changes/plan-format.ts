@@ -15,6 +15,7 @@ import {
   readContent,
   type JsonRecord,
 } from './json-lines.js';
+import { KUBERNETES_PREFIX } from './kubernetes.js';
 import type { Bytes, Content, Step } from './store.js';
 
 const FORMAT = 'kv-plan/1';
@@ -24,13 +25,17 @@ export interface SavedPlan {
   /** The revision at which the guards were read. */
   readonly revision: bigint;
   readonly policy: GoneLeasePolicy;
-  /** In key order. */
+  /** Absent in the plans of older releases, which means the default. */
+  readonly kubernetesPrefix?: Bytes;
+  /** In the order in which they are written. */
   readonly steps: readonly Step[];
 }
 
-export function* planLines({ clusterId, revision, policy, steps }: SavedPlan): Generator<Bytes> {
+export function* planLines(plan: SavedPlan): Generator<Bytes> {
+  const { clusterId, revision, policy, kubernetesPrefix = KUBERNETES_PREFIX, steps } = plan;
+  const kubernetes = bytesMember('kubernetes_prefix', kubernetesPrefix);
   const ids = { cluster: String(clusterId), revision: String(revision) };
-  yield lineOf({ format: FORMAT, ...ids, gone_leases: policy, steps: steps.length });
+  yield lineOf({ format: FORMAT, ...ids, gone_leases: policy, ...kubernetes, steps: steps.length });
   for (const { key, guard, before, after } of steps) {
     yield lineOf({
       ...bytesMember('key', key),
@@ -90,7 +95,9 @@ export function readPlan(lines: Iterable<Bytes>): SavedPlan {
     );
   }
   const policy = header['gone_leases'];
+  const hasPrefix = 'kubernetes_prefix' in header || 'kubernetes_prefix_base64' in header;
   return {
+    ...(hasPrefix && { kubernetesPrefix: readBytes(header, 'kubernetes_prefix') }),
     clusterId: integer(header, 'cluster'),
     revision: integer(header, 'revision'),
     policy: policy === 'skip' || policy === 'detach' ? policy : 'fail',

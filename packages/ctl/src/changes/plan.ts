@@ -54,15 +54,36 @@ export async function* stepsToRevert(
   now: bigint,
   revision: bigint,
 ): AsyncGenerator<PlannedStep> {
-  // Most revisions change few keys. Find them without values, and read values only from the first to the last of them.
+  const changed = await changedBy(store, span, revision);
+  if (changed !== undefined) yield* stepsToRevertIn(store, changed, now, revision);
+}
+
+/**
+ * Returns the part of the span from the first to the last key that `revision` changed, or undefined if it changed none. Most revisions
+ * change few keys, so this reads no values.
+ */
+export async function changedBy(
+  store: Store,
+  span: Span,
+  revision: bigint,
+): Promise<Span | undefined> {
   let changed: Span | undefined;
-  const around = [revision - 1n, revision];
-  for await (const [key, old, made] of scanTogether(store, span, around, true)) {
+  for await (const [key, old, made] of scanTogether(store, span, [revision - 1n, revision], true)) {
     if (old?.modRevision === made?.modRevision) continue;
     changed = { start: changed?.start ?? key, end: keyAfter(key) };
   }
-  if (changed === undefined) return;
-  for await (const [key, old, made, present] of scanTogether(store, changed, [...around, now])) {
+  return changed;
+}
+
+/** Like `stepsToRevert`, for a span that `changedBy` has returned. */
+export async function* stepsToRevertIn(
+  store: Store,
+  changed: Span,
+  now: bigint,
+  revision: bigint,
+): AsyncGenerator<PlannedStep> {
+  const revisions = [revision - 1n, revision, now];
+  for await (const [key, old, made, present] of scanTogether(store, changed, revisions)) {
     if (old?.modRevision === made?.modRevision || isSame(present, old)) continue;
     const losesLaterChange = present?.modRevision !== made?.modRevision;
     yield { ...stepOf(key, present, old), losesLaterChange };

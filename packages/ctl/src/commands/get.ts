@@ -44,7 +44,13 @@ async function openAt(context: CommandContext, request: RangeRequest): Promise<S
   const { pointOf, revisionOf } = await import('./history/revision.js');
   const point = pointOf(context, 'at');
   const session = await context.open();
-  if (point !== undefined) request.revision = await orFail(revisionOf(point, session, context.io));
+  if (point === undefined) return session;
+  request.revision = await orFail(revisionOf(point, session, context.io));
+  // A list could lack deleted keys after a compaction, but the surviving version of one key is exact.
+  if (request.rangeEnd.length === 0 && request.key.length > 0) {
+    const { readableRevisionOfKey } = await import('./history/compacted.js');
+    request.revision = await orFail(readableRevisionOfKey(session, request, context.io));
+  }
   return session;
 }
 

@@ -1,9 +1,9 @@
 /** The commands that read the history of keys and revert changes. See `table.ts`. */
 import type { FlagSpec } from '@kv/cli';
 import type { CommandEntry } from '../context.js';
-import { bool, int, KEY_VALUE, string } from './table-parts.js';
+import { bool, int, KEY_VALUE, repeated, string } from './table-parts.js';
 
-const POINT = 'revision or time, such as 2030-01-31T12:00:00Z or 2h-ago';
+const POINT = 'revision or time, such as 2030-01-31T12:00:00Z, 14:05 or 2h-ago';
 
 const planFlags: readonly FlagSpec[] = [
   bool('yes', 'Write the plan without asking', 'y'),
@@ -16,9 +16,27 @@ const planFlags: readonly FlagSpec[] = [
     ),
     proposals: ['fail', 'skip', 'detach'],
   },
+  {
+    ...string(
+      'live-leases',
+      'For keys that have or would get a living lease, such as locks: skip them, or write them',
+      'skip',
+    ),
+    proposals: ['skip', 'write'],
+  },
+  repeated('exclude', 'Leave the keys with this prefix as they are (may be repeated)'),
+  bool(
+    'skip-changed',
+    'Leave out the keys that other clients have changed since, instead of failing',
+  ),
+  string(
+    'kubernetes-prefix',
+    'The --etcd-prefix of the Kubernetes apiserver, or none. Each key below it is written in a revision of its own',
+    '/registry',
+  ),
   string(
     'plan-file',
-    'New file for a plan that does not fit one request (default: a file in the current folder)',
+    'New file for a plan that takes several revisions (default: a file in the current folder)',
   ),
   string('resume', 'Continue the plan that was saved in this file'),
   {
@@ -30,6 +48,19 @@ const planFlags: readonly FlagSpec[] = [
 ];
 
 export const historyCommands: readonly CommandEntry[] = [
+  {
+    use: 'log [options] <prefix>',
+    short: 'Lists the revisions that changed the keys with a prefix, oldest first',
+    group: KEY_VALUE,
+    flags: [
+      string('from', `Begin at this ${POINT}`),
+      string('to', 'End at this revision or time (default: now)'),
+      int('limit', 'List only this many of the newest revisions'),
+      { name: 'keys', type: 'int', default: 3n, usage: 'Number of keys to show for each revision' },
+      bool('follow', 'Keep listing new revisions as they are written', 'f'),
+    ],
+    load: async () => (await import('./history/log.js')).log,
+  },
   {
     use: 'history [options] <key>',
     short: 'Lists the versions of a key, newest first',
@@ -48,12 +79,13 @@ export const historyCommands: readonly CommandEntry[] = [
     load: async () => (await import('./history/diff.js')).diff,
   },
   {
-    use: 'undo [options] (<revision> | --prefix <prefix> --to <revision or time>)',
-    short: 'Reverts one revision, or rolls a prefix back',
+    use: 'undo [options] (<revision> | (--prefix <prefix> | --key <key>) --to <revision or time>)',
+    short: 'Reverts one revision, or rolls prefixes or keys back',
     group: KEY_VALUE,
     flags: [
-      string('prefix', 'Change only keys with this prefix'),
-      string('to', `Roll the prefix back to this ${POINT}`),
+      repeated('prefix', 'Change the keys with this prefix (may be repeated)'),
+      repeated('key', 'Change this one key (may be repeated)'),
+      string('to', `Roll the keys back to this ${POINT}`),
       bool('all-keys', 'Allow an empty --prefix with --to, which rolls back the whole store'),
       bool('overwrite', 'Revert a revision even for keys that have changed again since'),
       ...planFlags,

@@ -14,6 +14,11 @@ export function string(name: string, usage: string, value: ByteString = ''): Fla
   return { name, type: 'string', default: value, usage };
 }
 
+/** A flag that may be repeated. Its values are not split at commas, so they can be keys. */
+export function repeated(name: string, usage: string): FlagSpec {
+  return { name, type: 'strings', default: [], isLiteral: true, usage };
+}
+
 export const consistency: FlagSpec = string(
   'consistency',
   'Linearizable(l) or Serializable(s)',

@@ -1,5 +1,5 @@
 /** Lists the steps of a plan, each with its difference. */
-import type { PlannedStep } from '@kv/ctl/browser';
+import { touchesLiveLease, type PlannedStep } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { counted } from '../../data/format.js';
@@ -73,6 +73,7 @@ function PlanStep({
         <Badge tone={TONES[verb]}>{verb}</Badge>
         <Key bytes={step.key} />
         {step.losesLaterChange === true && <Badge tone="warning">changed again later</Badge>}
+        {touchesLiveLease(step, plan.goneLeases) && <Badge tone="warning">living lease</Badge>}
         {hasGoneLease(plan, step) && <Badge tone="warning">lease is gone</Badge>}
       </button>
       {isOpen && <Diff before={step.before?.value} after={step.after?.value} />}

@@ -1,10 +1,18 @@
 /** Shows the plan of an undo, asks what the user has to decide, and writes it. */
-import { applyInBatches, planLines, type LeftStep } from '@kv/ctl/browser';
+import { applyPlan, planLines, touchesLiveLease, type LeftStep } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { counted, countText } from '../../data/format.js';
-import { hasGoneLease, planUndo, stepsOf, type Plan, type Undo } from '../../member/undo.js';
-import { writeSteps } from '../../member/writes.js';
+import { kubernetesPrefix } from '../../member/kubernetes-prefix.js';
+import {
+  hasGoneLease,
+  isAtomicPlan,
+  planUndo,
+  stepsOf,
+  type Plan,
+  type Undo,
+} from '../../member/undo.js';
+import { requireComplete, writeSteps } from '../../member/writes.js';
 import { Key } from '../../ui/code.js';
 import { Button, Checkbox, Meter } from '../../ui/controls.js';
 import { Dialog } from '../../ui/dialog.js';
@@ -72,43 +80,42 @@ function Review(props: {
   const { plan, onClose } = props;
   const session = useSession();
   const [detaches, setDetaches] = useState(false);
+  const [writesLiveLeases, setWritesLiveLeases] = useState(false);
   const [overwrites, setOverwrites] = useState(false);
   const [isSaved, setSaved] = useState(false);
   const [settled, setSettled] = useState(0);
   const [left, setLeft] = useState<readonly LeftStep[]>([]);
   const { isBusy, error, run } = useAction();
   const policy = detaches ? 'detach' : 'skip';
-  const { steps, summary, orphans, later } = useMemo(() => {
-    const made = stepsOf(plan, policy);
+  const { steps, summary, isAtomic, leased, orphans, later } = useMemo(() => {
+    const made = stepsOf(plan, { policy, writesLiveLeases });
     return {
       steps: made,
       summary: summaryOf(made),
+      isAtomic: isAtomicPlan(plan, made),
+      leased: plan.steps.filter((step) => touchesLiveLease(step, plan.goneLeases)).length,
       orphans: plan.steps.filter((step) => hasGoneLease(plan, step)).length,
       later: made.filter((step) => step.losesLaterChange === true).length,
     };
-  }, [plan, policy]);
+  }, [plan, policy, writesLiveLeases]);
   const fileName = `kvctl-${plan.revision}.plan`;
 
   const writeInBatches = async (): Promise<void> => {
-    const missed: LeftStep[] = [];
-    try {
-      for await (const batch of applyInBatches(session.store, steps, policy)) {
-        missed.push(...batch.left);
+    const outcome = await applyPlan(session.store, steps, {
+      policy,
+      kubernetesPrefix: kubernetesPrefix(),
+      onBatch: (batch) => {
         setSettled((count) => count + batch.settled.length);
-      }
-    } finally {
-      setLeft(missed.slice(0, LEFT_KEYS_SHOWN));
-      session.refresh();
-    }
-    if (missed.length > 0)
-      throw new Error(
-        `Only ${countText(steps.length - missed.length)} of ${counted(steps.length, 'key')} were written.`,
-      );
+      },
+    });
+    setLeft(outcome.left.slice(0, LEFT_KEYS_SHOWN));
+    session.refresh();
+    requireComplete(outcome);
   };
   const write = async (): Promise<void> => {
     props.onWriting(true);
     try {
-      if (!plan.isAtomic) await writeInBatches();
+      if (!isAtomic) await writeInBatches();
       else if (!(await writeSteps(session, steps)))
         throw new Error('A key changed after the plan was made. Nothing was written.');
     } finally {
@@ -122,17 +129,32 @@ function Review(props: {
     steps.length > 0 &&
     plan.forbidden === undefined &&
     (later === 0 || overwrites) &&
-    (plan.isAtomic || isSaved);
+    (isAtomic || isSaved);
   return (
     <>
       <p>
-        <strong>{summary}</strong> {plan.isAtomic && 'It is written in one transaction. '}
+        <strong>{summary}</strong> {isAtomic && 'It is written in one transaction. '}
         Keys that change after revision {String(plan.revision)} are never overwritten.
       </p>
       <PlanSteps plan={plan} />
       {plan.forbidden !== undefined && (
         <Notice tone="critical">
           Permission denied: you may not write <Key bytes={plan.forbidden} />.
+        </Notice>
+      )}
+      {leased > 0 && (
+        <Notice tone="warning">
+          The plan leaves alone {counted(leased, 'key')} with a living lease. Such a key may be a
+          lock or a leader's key, and changing it can give that two holders.
+          <Checkbox
+            isChecked={writesLiveLeases}
+            onChange={(isChecked) => {
+              setWritesLiveLeases(isChecked);
+              setSaved(false);
+            }}
+          >
+            Write keys with a living lease too
+          </Checkbox>
         </Notice>
       )}
       {orphans > 0 && (
@@ -157,14 +179,17 @@ function Review(props: {
           </Checkbox>
         </Notice>
       )}
-      {!plan.isAtomic && (
+      {!isAtomic && (
         <Notice tone="warning">
-          <strong>This plan is not atomic.</strong> It is too large for one request, so clients will
-          see it partly written. Download it first: it holds the old values, and{' '}
+          <strong>This plan is not atomic.</strong>{' '}
+          {plan.fits
+            ? 'Kubernetes needs a revision for each object'
+            : 'It is too large for one request'}
+          , so clients will see it partly written. Download it first: it holds the old values, and{' '}
           <code>kvctl undo --resume {fileName}</code> finishes it after an interruption.
         </Notice>
       )}
-      {!plan.isAtomic && (isBusy || settled > 0) && (
+      {!isAtomic && (isBusy || settled > 0) && (
         <p class="with-meter">
           {countText(settled)} of {counted(steps.length, 'key')}
           <Meter share={settled / steps.length} />
@@ -186,11 +211,17 @@ function Review(props: {
         <Button isDisabled={isBusy} onClick={onClose}>
           Cancel
         </Button>
-        {!plan.isAtomic && (
+        {!isAtomic && (
           <Button
             icon="download"
             onClick={() => {
-              download(fileName, [[...planLines({ ...plan, policy, steps })].join('')]);
+              const saved = {
+                ...plan,
+                policy,
+                kubernetesPrefix: kubernetesPrefix(),
+                steps,
+              } as const;
+              download(fileName, [[...planLines(saved)].join('')]);
               setSaved(true);
             }}
           >

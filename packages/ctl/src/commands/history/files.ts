@@ -4,7 +4,8 @@ import { dirname } from 'node:path';
 import { syncDirectoryNow } from '@kv/base/files';
 import { quote, toBytes, toText, type ByteString } from '@kv/cli';
 import { LineError } from '../../changes/json-lines.js';
-import { planLines, type SavedPlan } from '../../changes/plan-format.js';
+import { planLines, readPlan, type SavedPlan } from '../../changes/plan-format.js';
+import { isSame } from '../../changes/store.js';
 import { ExitCode, ExitError } from '../../exit.js';
 import { InputText } from '../../input-text.js';
 import type { Io } from '../../io.js';
@@ -77,6 +78,22 @@ export function savePlan(path: ByteString, plan: SavedPlan): void {
     closeSync(fd);
   }
   syncDirectoryNow(dirname(toText(path)));
+}
+
+/** Whether the file holds an unfinished plan that has all steps of `plan` in the same order, as when a command is run again. */
+export function continuesSavedPlan(path: ByteString, plan: SavedPlan): boolean {
+  let saved: SavedPlan;
+  try {
+    saved = readPlan(fileLines(path));
+  } catch {
+    return false;
+  }
+  let found = 0;
+  for (const { key, guard, after } of saved.steps) {
+    const step = plan.steps[found];
+    if (step?.key === key && step.guard === guard && isSame(step.after, after)) found++;
+  }
+  return saved.clusterId === plan.clusterId && found === plan.steps.length;
 }
 
 /** Progress is not synced. If a power failure loses some, the guards of the repeated steps still hold. */

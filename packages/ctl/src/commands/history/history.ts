@@ -71,7 +71,11 @@ async function* versions(
     for (const { revision, deleted, timeMs } of changes) {
       // The version that survived a compaction can be read only at the compact revision or later.
       const readable = revision < compactRevision ? compactRevision : revision;
-      yield { revision, timeMs, pair: deleted ? undefined : await cluster.get(key, readable) };
+      const pair = deleted ? undefined : await cluster.get(key, readable);
+      // While a compaction is still running, the index lists versions that can no longer be read.
+      if (deleted ? revision >= compactRevision : pair?.modRevision === revision) {
+        yield { revision, timeMs, pair };
+      }
       at = revision - 1n;
     }
   }

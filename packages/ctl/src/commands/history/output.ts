@@ -27,14 +27,14 @@ export function stepText({ key, before, after }: Step, bytesMax: number = Infini
   return `${mark} ${quote(key)} ${contents.join(' -> ')}${hiddenDifference(before, after, bytesMax)}`;
 }
 
-/** Two shortened values can look the same. */
+/** The part that is cut off may hold the only difference, or another one than the line shows. */
 function hiddenDifference(
   a: Content | undefined,
   b: Content | undefined,
   bytesMax: number,
 ): ByteString {
-  if (a === undefined || b === undefined || a.value === b.value) return '';
-  const isHidden = a.value.slice(0, bytesMax) === b.value.slice(0, bytesMax);
+  if (a === undefined || b === undefined) return '';
+  const isHidden = a.value.slice(bytesMax) !== b.value.slice(bytesMax);
   return isHidden ? ' [the values differ further on]' : '';
 }
 

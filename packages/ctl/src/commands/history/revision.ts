@@ -11,6 +11,12 @@ import type { Io } from '../../io.js';
 const GRPC_FAILED_PRECONDITION = 9;
 const GRPC_UNIMPLEMENTED = 12;
 
+const LOG_HINT =
+  'Hint: `kvctl log PREFIX` lists the revisions that changed a prefix. Give one of them instead of the time.';
+
+export const isFailedPrecondition = (error: unknown): error is KvError =>
+  error instanceof KvError && error.grpcCode === GRPC_FAILED_PRECONDITION;
+
 export const isUnimplemented = (error: unknown): boolean =>
   error instanceof KvError && error.grpcCode === GRPC_UNIMPLEMENTED;
 
@@ -54,9 +60,13 @@ export async function revisionsOf(
     if (isUnimplemented(error)) {
       const message =
         'this server cannot look up times, which needs a member of this release with --revision-times. Give a revision instead';
-      throw new ExitError(ExitCode.error, message);
+      throw new ExitError(ExitCode.error, `${message}\n${LOG_HINT}`);
     }
-    if (!(error instanceof KvError) || error.grpcCode !== GRPC_FAILED_PRECONDITION) throw error;
-    throw new ExitError(ExitCode.error, fromText(error.details));
+    if (!isFailedPrecondition(error)) throw error;
+    // The log has no revision for a time that is still to come, or that was compacted.
+    const hint = /future|compacted/.test(error.details)
+      ? `Hint: That time is ${timeText(point.timeMs)}.`
+      : LOG_HINT;
+    throw new ExitError(ExitCode.error, `${fromText(error.details)}\n${hint}`);
   }
 }

@@ -1,65 +1,125 @@
-/** `undo`: reverts one revision, or rolls a prefix back to a revision or a time. */
+/** `undo`: reverts one revision, or rolls prefixes and keys back to a revision or a time. */
 import { quote } from '@kv/cli';
-import { stepsBetween, stepsToRevert, stepsToTime } from '../../changes/plan.js';
-import { parsePoint } from '../../changes/point.js';
-import { spanOfPrefix } from '../../changes/store.js';
+import { isKubernetesStep } from '../../changes/kubernetes.js';
+import { changedBy, stepsBetween, stepsToRevertIn, stepsToTime } from '../../changes/plan.js';
+import type { PlannedStep } from '../../changes/plan.js';
+import { parsePoint, type Point } from '../../changes/point.js';
+import type { Span, Step } from '../../changes/store.js';
 import type { Command, CommandContext } from '../../context.js';
-import { badArgs, ExitCode, ExitError } from '../../exit.js';
+import { badArgs, type ExitCode } from '../../exit.js';
 import { oneArgument } from '../shared/calls.js';
-import { carryOut, checkFlags, resume } from './carry-out.js';
+import { carryOut, resume } from './carry-out.js';
 import { Cluster, hasCode, openQuietly } from './cluster.js';
-import { reportingFailures } from './output.js';
+import { readableRevision } from './compacted.js';
+import { failure, kubernetesPrefixIn, planCommand } from './plan-command.js';
 import { pointOf, revisionsOf } from './revision.js';
+import { scopeOfPrefix, scopesOf, type Scope } from './scope.js';
 
 const USAGE = 'undo command needs either a revision above 1, or --prefix and --to';
 
-export const undo: Command = reportingFailures(async (context) => {
-  const { flags, args, io } = context;
-  checkFlags(context);
+export const undo: Command = planCommand(async (context) => {
+  const { flags } = context;
   if (flags.isSet('resume')) {
     if (flags.isSet('to') || flags.isSet('prefix')) {
       throw badArgs('--resume cannot be combined with --prefix or --to');
     }
+    if (flags.isSet('key')) throw badArgs('--resume cannot be combined with --key');
     return resume(context);
   }
   const to = pointOf(context, 'to');
-  if (to === undefined) return revert(context);
-  if (args.length > 0 || !(flags.isSet('prefix') || flags.bool('all-keys'))) throw badArgs(USAGE);
-  const prefix = flags.string('prefix');
+  return to === undefined ? revert(context) : rollBack(context, to);
+});
+
+async function rollBack(context: CommandContext, to: Point): Promise<ExitCode> {
+  const { flags, args, io } = context;
+  const scopes = scopesOf(context);
+  const [first] = scopes;
+  if (args.length > 0 || (first === undefined && !flags.bool('all-keys'))) throw badArgs(USAGE);
   // An unset shell variable must not roll the whole store back.
-  if (!flags.isSet('prefix') || (prefix === '') !== flags.bool('all-keys')) {
+  if (first === undefined || (first.span.start === '') !== flags.bool('all-keys')) {
     throw badArgs('to roll back the whole store, give both --prefix "" and --all-keys');
   }
   const session = await openQuietly(context);
   const cluster = new Cluster(session);
-  const { revision, revisionMax } = await revisionsOf(to, session, io);
-  const head = await cluster.head(prefix);
-  const span = spanOfPrefix(prefix);
-  const isEmptyAt = async (at: bigint): Promise<boolean> =>
-    (await cluster.page(span, at, 1, true)).pairs.length === 0;
-  if ((await isEmptyAt(revision)) && (await isEmptyAt(head.revision))) {
-    io.stderr(`No key has the prefix ${quote(prefix)}, now or at revision ${revision}.\n`);
+  const { revision: wanted, revisionMax } = await revisionsOf(to, session, io);
+  const head = await cluster.head(first.span.start);
+  const revision = await readableRevision(cluster, scopes, wanted, {
+    excluded: flags.strings('exclude'),
+    io,
+  });
+  for (const { span, text } of scopes) {
+    const isEmptyAt = async (at: bigint): Promise<boolean> =>
+      (await cluster.page(span, at, 1, true)).pairs.length === 0;
+    if ((await isEmptyAt(revision)) && (await isEmptyAt(head.revision))) {
+      io.stderr(`No key has ${text}, now or at revision ${revision}.\n`);
+    }
   }
-  const steps =
-    revision === revisionMax
-      ? stepsBetween(cluster, span, head.revision, revision)
-      : stepsToTime(cluster, span, head.revision, revision, revisionMax);
-  return carryOut(context, cluster, head, steps);
-});
+  const steps = stepsOfAll(
+    scopes.map(({ span }) => span),
+    (span) =>
+      revision >= revisionMax
+        ? stepsBetween(cluster, span, head.revision, revision)
+        : stepsToTime(cluster, span, head.revision, revision, revisionMax),
+  );
+  return carryOut(context, cluster, head, steps, (chosen) => {
+    // A script that would turn to a backup next must not take "nothing to change" for proof that no key is missing.
+    if (chosen.length === 0 && revision !== wanted && !scopes.every(({ isKey }) => isKey)) {
+      throw failure(
+        `revision ${wanted} was compacted, and the history that is left has nothing to restore\nHint: \`kvutl snapshot dump\` reads older keys from a snapshot or a backup.`,
+      );
+    }
+    warnOfKubernetes(context, chosen);
+  });
+}
 
 async function revert(context: CommandContext): Promise<ExitCode> {
   const point = parsePoint(oneArgument(context.args, USAGE));
   if (point === undefined || !('revision' in point) || point.revision < 2n) throw badArgs(USAGE);
-  const prefix = context.flags.string('prefix');
-  const span = spanOfPrefix(prefix);
+  const { revision } = point;
+  const [first = scopeOfPrefix(''), ...others] = scopesOf(context);
   const cluster = new Cluster(await openQuietly(context));
-  await cluster.page(span, 0n, 1, true).catch((error: unknown) => {
-    if (prefix !== '' || !hasCode(error, 'permissionDenied')) throw error;
-    const message =
-      'etcdserver: permission denied: a revision can change any key. Give --prefix to revert only the keys that you may read';
-    throw new ExitError(ExitCode.error, message);
+  await cluster.page(first.span, 0n, 1, true).catch((error: unknown) => {
+    if (first.span.start !== '' || !hasCode(error, 'permissionDenied')) throw error;
+    throw failure(
+      'etcdserver: permission denied: a revision can change any key. Give --prefix to revert only the keys that you may read',
+    );
   });
-  const head = await cluster.head(prefix);
-  const steps = stepsToRevert(cluster, span, head.revision, point.revision);
-  return carryOut(context, cluster, head, steps);
+  const head = await cluster.head(first.span.start);
+  const changed: Span[] = [];
+  const untouched: Scope[] = [];
+  for (const scope of [first, ...others]) {
+    const span = await changedBy(cluster, scope.span, revision);
+    if (span === undefined) untouched.push(scope);
+    else changed.push(span);
+  }
+  // A revision changes at least one key, so a scope without any is a mistake in the command line.
+  const texts = untouched.map(({ text }) => text).join(' or ');
+  if (changed.length === 0) {
+    throw failure(
+      `revision ${revision} changed no key that has ${texts}. \`kvctl log PREFIX\` lists the revisions of a prefix. Nothing was written`,
+    );
+  }
+  if (texts !== '') context.io.stderr(`Revision ${revision} changed no key that has ${texts}.\n`);
+  const steps = stepsOfAll(changed, (span) =>
+    stepsToRevertIn(cluster, span, head.revision, revision),
+  );
+  return carryOut(context, cluster, head, steps, (chosen) => {
+    warnOfKubernetes(context, chosen);
+  });
+}
+
+async function* stepsOfAll(
+  spans: readonly Span[],
+  plan: (span: Span) => AsyncIterable<PlannedStep>,
+): AsyncGenerator<PlannedStep> {
+  for (const span of spans) yield* plan(span);
+}
+
+function warnOfKubernetes(context: CommandContext, steps: readonly Step[]): void {
+  const prefix = kubernetesPrefixIn(context);
+  const object = steps.find((step) => isKubernetesStep(step, prefix));
+  if (object === undefined) return;
+  context.io.stderr(
+    `Warning: This plan changes objects of Kubernetes, such as ${quote(object.key)}. It writes them in the order of their keys, whoever owns them, and a deletion bypasses finalizers. To bring back a namespace, use \`kvctl undo --namespace NAME --to REVISION\` instead.\n`,
+  );
 }

@@ -1,0 +1,62 @@
+/** Reads keys at a revision that was compacted. A compaction keeps the last version of each key, however old that is. */
+import { fromBytes, quote, type ByteString } from '@kv/cli';
+import type { RangeRequest } from '@kv/proto/kv';
+import { scan } from '../../changes/scan.js';
+import type { Session } from '../../connect/session.js';
+import { ExitCode, ExitError } from '../../exit.js';
+import type { Io } from '../../io.js';
+import { Cluster } from './cluster.js';
+import { scopeOfKey, type Scope } from './scope.js';
+
+/**
+ * Returns the revision at which to read the scopes as they were at `wanted`. If `wanted` was compacted, that is the oldest revision that
+ * is left, provided that no key has changed between the two. If no version from `wanted` has survived, this returns `wanted`, so that
+ * the read fails as usual. Keys with a prefix in `excluded` do not count.
+ */
+export async function readableRevision(
+  cluster: Cluster,
+  scopes: readonly Scope[],
+  wanted: bigint,
+  { excluded = [], io }: { readonly excluded?: readonly ByteString[]; readonly io: Io },
+): Promise<bigint> {
+  const oldest = await cluster.oldestRevision(scopes[0]?.span.start ?? '', wanted);
+  if (oldest === wanted) return wanted;
+  let hasSurvivor = false;
+  let lost: ByteString | undefined;
+  for (const { span, isKey } of scopes) {
+    let isEmpty = true;
+    for await (const { key, modRevision } of scan(cluster, span, oldest, true)) {
+      isEmpty = false;
+      if (excluded.some((prefix) => key.startsWith(prefix))) continue;
+      if (modRevision <= wanted) hasSurvivor = true;
+      else lost ??= key;
+      if (hasSurvivor && lost !== undefined) break;
+    }
+    // The key may have been deleted between the two revisions.
+    if (isKey && isEmpty) lost ??= span.start;
+  }
+  if (!hasSurvivor) return wanted;
+  if (lost !== undefined) {
+    throw new ExitError(
+      ExitCode.error,
+      `revision ${wanted} was compacted, and the version that ${quote(lost)} had then is gone. Give revision ${oldest} instead, which has the oldest versions that are left`,
+    );
+  }
+  if (!scopes.every(({ isKey }) => isKey)) {
+    io.stderr(
+      `Warning: Revision ${wanted} was compacted. Its versions have survived, except for any key that was deleted by revision ${oldest}. Only a backup has such a key.\n`,
+    );
+  }
+  return oldest;
+}
+
+/** `readableRevision` for a request that reads one key. */
+export async function readableRevisionOfKey(
+  session: Session,
+  { key, revision, serializable }: RangeRequest,
+  io: Io,
+): Promise<bigint> {
+  // The search takes linearizable reads, and a serializable request must work without a quorum.
+  if (serializable) return revision;
+  return readableRevision(new Cluster(session), [scopeOfKey(fromBytes(key))], revision, { io });
+}

@@ -1,0 +1,274 @@
+/** Writes a plan that the user has seen: checks the permissions, asks, writes it in one revision or in many, and reports what happened. */
+import { quote, type ByteString } from '@kv/cli';
+import { applyAtomically, applyPlan, type LeftStep, type Outcome } from '../../changes/apply.js';
+import { bytesMember, type JsonRecord } from '../../changes/json-lines.js';
+import { needsSeveralRevisions } from '../../changes/kubernetes.js';
+import { progressLine, type SavedPlan } from '../../changes/plan-format.js';
+import type { Step } from '../../changes/store.js';
+import { errorText } from '../../connect/error-text.js';
+import type { CommandContext } from '../../context.js';
+import { ExitCode } from '../../exit.js';
+import { Progress } from '../../print/progress.js';
+import { interruption } from '../shared/processes.js';
+import type { Cluster } from './cluster.js';
+import { appendToPlan, continuesSavedPlan, savePlan } from './files.js';
+import { keysText } from './output.js';
+import {
+  despiteLostOutput,
+  failure,
+  kubernetesPrefixIn,
+  policyOf,
+  say,
+  sayJson,
+} from './plan-command.js';
+
+/** How messages refer to steps. */
+export interface Wording {
+  name(step: Step): ByteString;
+  count(steps: number): ByteString;
+}
+
+const KEYS: Wording = { name: ({ key }) => quote(key), count: keysText };
+
+const AGAIN = 'Run the command again to see what remains to do';
+
+const REASONS: Readonly<Record<LeftStep['reason'], ByteString>> = {
+  changed: 'it changed after the plan',
+  leaseGone: 'its lease is gone',
+  tooLarge: 'it does not fit --max-request-bytes of the server or of kvctl',
+};
+const JSON_REASONS = {
+  changed: 'changed',
+  leaseGone: 'gone_lease',
+  tooLarge: 'too_large',
+} as const;
+
+/** Writes the steps, of which there is at least one, in the given order. `head` is the state at which their guards were read. */
+export async function writePlan(
+  context: CommandContext,
+  cluster: Cluster,
+  head: Pick<SavedPlan, 'clusterId' | 'revision'>,
+  steps: readonly Step[],
+  wording: Wording = KEYS,
+): Promise<ExitCode> {
+  const { flags } = context;
+  if (!(await mayWrite(context, cluster, steps, wording))) return reportResult(context, 'dry_run');
+  const kubernetesPrefix = kubernetesPrefixIn(context);
+  const plan = { ...head, policy: policyOf(context), kubernetesPrefix, steps };
+  const hasObjects = needsSeveralRevisions(steps, kubernetesPrefix);
+  if (!hasObjects && (await cluster.fits(steps))) {
+    say(context, 'The plan is atomic: it is written in one transaction.');
+    return afterConsent(context, (quiet, stop) =>
+      flags.bool('skip-changed')
+        ? writeSteps(quiet, cluster, plan, { path: undefined, stop, wording })
+        : writeAtomically(quiet, cluster, steps, wording),
+    );
+  }
+  const path = flags.string('plan-file') || `kvctl-${head.revision}-${Date.now()}.plan`;
+  const reason = hasObjects
+    ? 'Kubernetes needs a revision for each object'
+    : 'it does not fit one request';
+  say(
+    context,
+    `The plan is NOT atomic: ${reason}, so clients will see it partly written.\n` +
+      `It is first saved with the old values in ${quote(path)}. If it is interrupted, continue with --resume ${quote(path)}.`,
+  );
+  return afterConsent(context, (quiet, stop) => {
+    save(path, plan);
+    return writeSteps(quiet, cluster, plan, { path, stop, wording });
+  });
+}
+
+/** Writes the steps of a plan that is already saved at `path`. */
+export async function writeSavedPlan(
+  context: CommandContext,
+  cluster: Cluster,
+  plan: SavedPlan,
+  path: ByteString,
+): Promise<ExitCode> {
+  if (!(await mayWrite(context, cluster, plan.steps, KEYS)))
+    return reportResult(context, 'dry_run');
+  return afterConsent(context, (quiet, stop) =>
+    writeSteps(quiet, cluster, plan, { path, stop, wording: KEYS }),
+  );
+}
+
+/** Prints the last line of `-w json`. */
+export function reportResult(
+  context: CommandContext,
+  result: 'nothing_to_change' | 'dry_run' | 'done' | 'incomplete',
+  counts: JsonRecord = {},
+): ExitCode {
+  sayJson(context, { result, written: 0, not_written: 0, unknown: 0, ...counts });
+  return ExitCode.success;
+}
+
+function save(path: ByteString, plan: SavedPlan): void {
+  try {
+    savePlan(path, plan);
+  } catch (error) {
+    const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
+    if (exists && continuesSavedPlan(path, plan)) return;
+    const reason = exists
+      ? 'the file exists. Continue its plan with --resume, or give another --plan-file'
+      : `${errorText(error)}. Name a file that you can create with --plan-file`;
+    throw failure(`cannot save the plan in ${quote(path)}: ${reason}. Nothing was written`);
+  }
+}
+
+/** Returns false for a dry run. Checks all permissions first, so that a missing one does not leave the plan half written. */
+async function mayWrite(
+  { flags, io }: CommandContext,
+  cluster: Cluster,
+  steps: readonly Step[],
+  wording: Wording,
+): Promise<boolean> {
+  const isDry = flags.bool('dry-run');
+  if (!isDry && !flags.bool('yes') && io.isInteractive !== true) {
+    throw failure('there is no terminal to ask on: give --yes to go on. Nothing was written');
+  }
+  const key = await cluster.findForbidden(steps);
+  const forbidden = steps.find((step) => step.key === key);
+  if (isDry) {
+    if (forbidden)
+      io.stderr(`You may not write ${wording.name(forbidden)}, so a real run would fail.\n`);
+    io.stderr('Dry run: nothing was changed.\n');
+    return false;
+  }
+  if (forbidden === undefined) return true;
+  throw failure(
+    `etcdserver: permission denied: cannot write ${wording.name(forbidden)}. Nothing was written`,
+  );
+}
+
+/** Asks, and then calls `write`. From then on, a signal lets the transaction in flight finish, so that its outcome is known. */
+function afterConsent(
+  context: CommandContext,
+  write: (context: CommandContext, stop: AbortSignal) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  const { flags, io } = context;
+  if (!flags.bool('yes')) {
+    io.stderr('Write this plan? [y/N] ');
+    if (!/^y(es)?$/i.test(io.readLine().trim())) throw failure('cancelled. Nothing was written');
+  }
+  const stop = interruption(io, ['SIGINT', 'SIGTERM', 'SIGHUP']);
+  return despiteLostOutput(context, (quiet) => write(quiet, stop));
+}
+
+async function writeAtomically(
+  context: CommandContext,
+  cluster: Cluster,
+  steps: readonly Step[],
+  wording: Wording,
+): Promise<ExitCode> {
+  const result = await applyAtomically(cluster, steps).catch((error: unknown) => {
+    reportResult(context, 'incomplete', { not_written: steps.length });
+    throw failure(`${errorText(error)}. ${AGAIN}`, error);
+  });
+  if (result.type === 'written') {
+    say(context, `Done: ${wording.count(steps.length)}.`);
+    return reportResult(context, 'done', { written: steps.length });
+  }
+  const isUnknown = result.type === 'unknown' || result.type === 'undecided';
+  reportResult(context, 'incomplete', { [isUnknown ? 'unknown' : 'not_written']: steps.length });
+  switch (result.type) {
+    case 'conflict':
+      throw failure(
+        `a key changed after the plan was made. Nothing was written. ${AGAIN}\nHint: If a key changes all the time, --skip-changed writes the others.`,
+      );
+    case 'leaseGone':
+    case 'tooLarge':
+      throw failure(`${errorText(result.error)}. Nothing was written. ${AGAIN}`);
+    case 'unknown':
+      throw failure(
+        `${errorText(result.error)}: either all of the plan was written or none. ${AGAIN}`,
+        result.error,
+      );
+    case 'undecided':
+      throw failure(`a response was lost: either all of the plan was written or none. ${AGAIN}`);
+  }
+}
+
+interface Run {
+  /** The file that records the progress. Without one, the steps are written in one transaction. */
+  readonly path: ByteString | undefined;
+  readonly stop: AbortSignal;
+  readonly wording: Wording;
+}
+
+async function writeSteps(
+  context: CommandContext,
+  cluster: Cluster,
+  plan: SavedPlan,
+  run: Run,
+): Promise<ExitCode> {
+  const { path, wording } = run;
+  using progress = new Progress(context.io);
+  progress.begin('writing', plan.steps.length);
+  const outcome = await applyPlan(cluster, plan.steps, {
+    ...plan,
+    isOneTransaction: path === undefined,
+    signal: run.stop,
+    onBatch: ({ settled, left }) => {
+      const leftSteps = left.map(({ step }) => step);
+      if (left.length > 0) progress.clear();
+      for (const each of left) printLeft(context, each, wording);
+      if (path !== undefined) appendToPlan(path, progressLine(settled, leftSteps));
+      progress.add(settled.length);
+    },
+  });
+  progress.clear();
+  for (const step of outcome.uncertain) {
+    say(context, `Perhaps written: ${wording.name(step)}. The outcome of its write is unknown.`);
+    sayJson(context, { ...bytesMember('key', step.key), outcome: 'unknown' });
+  }
+  return conclude(context, plan, outcome, run);
+}
+
+function printLeft(context: CommandContext, left: LeftStep, wording: Wording): void {
+  const { step, reason, mayBeWritten = false } = left;
+  const since = reason === 'changed' ? 'another client has changed it' : REASONS[reason];
+  say(
+    context,
+    mayBeWritten
+      ? `Perhaps written: ${wording.name(step)}. A write of it may have been applied, but ${since}.`
+      : `Not written: ${wording.name(step)}, because ${REASONS[reason]}.`,
+  );
+  const outcome = mayBeWritten ? 'unknown' : 'not_written';
+  sayJson(context, { ...bytesMember('key', step.key), outcome, reason: JSON_REASONS[reason] });
+}
+
+function conclude(
+  context: CommandContext,
+  { steps, policy }: SavedPlan,
+  { written, left, uncertain, remaining, failure: stopped }: Outcome,
+  { path, wording }: Run,
+): ExitCode {
+  const isAccepted = ({ reason }: LeftStep): boolean =>
+    reason === 'changed'
+      ? context.flags.bool('skip-changed')
+      : reason === 'leaseGone' && policy === 'skip';
+  const isStopped = stopped !== undefined || remaining > 0;
+  const unknown = uncertain.length + left.filter((each) => each.mayBeWritten === true).length;
+  const unwritten = steps.length - written - unknown;
+  reportResult(context, isStopped || !left.every(isAccepted) ? 'incomplete' : 'done', {
+    written,
+    not_written: unwritten,
+    unknown,
+    ...(path !== undefined && bytesMember('plan_file', path)),
+  });
+  const share = `${written} of ${wording.count(steps.length)}`;
+  if (isStopped) {
+    const reason = stopped === undefined ? 'interrupted' : errorText(stopped.error);
+    const doubt = unknown > 0 ? ` (${unknown} more may have been written, ${unwritten} not)` : '';
+    const next = path === undefined ? `. ${AGAIN}` : `: continue with --resume ${quote(path)}`;
+    throw failure(`${reason}. Stopped after ${share}${doubt}${next}`, stopped?.error);
+  }
+  if (!left.every(isAccepted)) {
+    const next = path === undefined ? AGAIN : `The plan is in ${quote(path)}`;
+    throw failure(`only ${share} were written. ${next}`);
+  }
+  const file = path === undefined ? '' : ` Delete ${quote(path)} when you no longer need it.`;
+  say(context, `Done: ${wording.count(written)}.${file}`);
+  return ExitCode.success;
+}
