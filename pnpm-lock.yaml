@@ -208,6 +208,9 @@ importers:
       '@grpc/grpc-js':
         specifier: 'catalog:'
         version: 1.14.7
+      '@kv/bench':
+        specifier: workspace:*
+        version: link:../../bench
       '@kv/client':
         specifier: workspace:*
         version: link:../../packages/client
@@ -356,6 +359,9 @@ importers:
         specifier: 'catalog:'
         version: 15.1.0
     devDependencies:
+      '@kv/rpc':
+        specifier: workspace:*
+        version: link:../packages/rpc
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6

@@ -1,5 +1,5 @@
-/** Runs another program to its end and keeps the end of what it prints. */
-import { spawn } from 'node:child_process';
+/** Finds other programs, runs them until they exit, and returns what they print. */
+import { execFile, spawn, spawnSync } from 'node:child_process';
 
 /** The summaries of load tools are short and come last; progress bars before them are long. */
 const OUTPUT_CHARACTERS_MAX = 262_144;
@@ -51,4 +51,24 @@ export async function runCommand(
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Whether a program is in the PATH. */
+export function has(program: string): boolean {
+  return spawnSync('sh', ['-c', `command -v ${program}`]).status === 0;
+}
+
+export interface Output {
+  readonly ok: boolean;
+  /** Standard output and standard error together. */
+  readonly text: string;
+}
+
+/** Like `runCommand`, for callers that expect failures or need all of the output. */
+export function execute(program: string, args: readonly string[]): Promise<Output> {
+  return new Promise((resolve) => {
+    execFile(program, args, { maxBuffer: 1 << 28 }, (error, stdout, stderr) => {
+      resolve({ ok: error === null, text: stdout + stderr });
+    });
+  });
 }

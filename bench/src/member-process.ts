@@ -1,8 +1,9 @@
 /** One member under measurement: its data directory, its process, and what the operating system says of it. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { readFileSync, readdirSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { anonymousBytesOf, processorMicrosOf, sumOfLines } from './proc.js';
 
 export interface MemberOptions {
   /** Of the member in its cluster, such as `m1`. */
@@ -54,13 +55,6 @@ function bytesBelow(dir: string): number {
 
 function blocksOf(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.blocks ?? 0;
-}
-
-/** CPU time that a process has taken so far, in microseconds, to a hundredth of a second (proc(5): utime, stime). */
-export function processorMicrosOf(pid: number): number {
-  const stat = readFileSync(`/proc/${String(pid)}/stat`, 'utf8');
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) * 10_000;
 }
 
 export class MemberProcess {
@@ -129,22 +123,25 @@ export class MemberProcess {
 
   /** Resident memory of the process in bytes (Linux: VmRSS). */
   residentBytes(): number {
-    return this.#sumOf('status', 'VmRSS') * 1024;
+    return sumOfLines(this.pid, 'status', 'VmRSS') * 1024;
   }
 
   /** The most resident memory that the process has had, in bytes. */
   residentPeakBytes(): number {
-    return this.#sumOf('status', 'VmHWM') * 1024;
+    return sumOfLines(this.pid, 'status', 'VmHWM') * 1024;
   }
 
   /** The resident memory that no file backs, so that the kernel cannot drop it, in bytes. */
   anonymousBytes(): number {
-    return this.#sumOf('status', 'RssAnon', 'RssShmem') * 1024;
+    return anonymousBytesOf(this.pid);
   }
 
   /** The bytes that the process has caused to be written to disk. Those that it deleted before they got there do not count. */
   writtenBytes(): number {
-    return this.#sumOf('io', 'write_bytes') - this.#sumOf('io', 'cancelled_write_bytes');
+    return (
+      sumOfLines(this.pid, 'io', 'write_bytes') -
+      sumOfLines(this.pid, 'io', 'cancelled_write_bytes')
+    );
   }
 
   /** Disk space of the store in bytes. That is the data directory without Raft's WAL. */
@@ -155,13 +152,5 @@ export class MemberProcess {
   /** Disk space that the data directory takes, in bytes; preallocated log segments count. */
   diskBytes(): number {
     return bytesBelow(this.#options.dataDir);
-  }
-
-  /** Adds up the named lines of one of the process's files in /proc. */
-  #sumOf(file: string, ...names: readonly string[]): number {
-    const text = readFileSync(`/proc/${String(this.pid)}/${file}`, 'utf8');
-    const valueOf = (name: string): number =>
-      Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1] ?? Number.NaN);
-    return names.reduce((sum, name) => sum + valueOf(name), 0);
   }
 }

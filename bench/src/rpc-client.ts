@@ -52,8 +52,9 @@ export class RpcClient {
   metadata: Readonly<Record<string, string>> = {};
 
   /** `url` has no path; the connection is made at once. Certificates of https are not verified: members make their own. */
-  constructor(url: string) {
+  constructor(url: string, identity?: { readonly cert: Buffer; readonly key: Buffer }) {
     this.#session = connect(url, {
+      ...identity,
       settings: { initialWindowSize: WINDOW_BYTES },
       rejectUnauthorized: false,
     });

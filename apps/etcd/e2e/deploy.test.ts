@@ -5,9 +5,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { execute, has } from '@kv/bench/command';
+import { KubeApiServer } from '@kv/bench/control-plane';
+import { freePorts } from '@kv/rpc/testing';
 import { expect, it } from 'vitest';
 import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.js';
-import { KubeApiServer, execute, has } from './kube-api-server.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const deploy = join(root, 'deploy');
@@ -56,7 +58,10 @@ it.skipIf(!canCheck('kubernetes.yaml', 'kube-apiserver', 'kubectl'))(
     const daemon = new DaemonProcess({ args: memberArgs(join(directory.path, 'data')) });
     stack.defer(() => daemon.end());
     const endpoints = [`http://${await daemon.ready()}`];
-    const api = await KubeApiServer.start(directory.path, { endpoints });
+    const api = await KubeApiServer.start(directory.path, {
+      store: { endpoints },
+      ports: freePorts,
+    });
     stack.defer(() => api.end());
     const file = join(deploy, 'kubernetes.yaml');
     const how = ['--dry-run=server', '--validate=strict', '--output=name'];

@@ -3,8 +3,8 @@
  * Node and npm, starts the daemon, puts a key with `kvctl`, and reads it with the client library.
  */
 import { fileURLToPath } from 'node:url';
+import { execute } from '@kv/bench/command';
 import { expect, it } from 'vitest';
-import { execute } from './kube-api-server.js';
 
 const CHECK = fileURLToPath(new URL('../../../scripts/package/artifacts.mjs', import.meta.url));
 /** The git install compiles every package that is not in this clone's build cache. */

@@ -8,9 +8,11 @@ import { request } from 'node:https';
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
+import { has } from '@kv/bench/command';
+import { KubeApiServer } from '@kv/bench/control-plane';
+import { freePorts } from '@kv/rpc/testing';
 import { expect, it, vi } from 'vitest';
 import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.js';
-import { KubeApiServer, has } from './kube-api-server.js';
 
 const OBJECTS = 1000;
 const OBJECT_BYTES = 500_000;
@@ -54,7 +56,7 @@ it.skipIf(!runs)(
     const env = { NODE_OPTIONS: '--max-old-space-size=256' };
     const member = new DaemonProcess({ args: memberArgs(`${directory.path}/data`), env });
     stack.defer(() => member.end());
-    const access = { endpoints: [`http://${await member.ready()}`] };
+    const access = { store: { endpoints: [`http://${await member.ready()}`] }, ports: freePorts };
     const first = await KubeApiServer.start(directory.path, access);
     stack.defer(() => first.end());
     for (let n = 0; n < OBJECTS; n++) await create(first, `large-${n}`);

@@ -9,13 +9,14 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { has } from '@kv/bench/command';
+import { KubeApiServer } from '@kv/bench/control-plane';
 import { freePorts } from '@kv/rpc/testing';
 import { describe, expect, it, vi } from 'vitest';
 import { writeCertificatesOf } from './certificates.js';
 import type { CertificateFiles } from './certificates.js';
 import { TestClient } from './client.js';
 import { DaemonProcess, temporaryDirectory } from './daemon-process.js';
-import { KubeApiServer, has } from './kube-api-server.js';
 
 const OBJECTS = 2_000;
 const TEST_MS_MAX = 20 * 60_000;
@@ -113,8 +114,8 @@ describe.skipIf(!wanted || !present)('kube-apiserver on three members with TLS',
       }
       const endpoints = members.map(({ url }) => url);
       const api = await KubeApiServer.start(directory.path, {
-        endpoints,
-        tls: { authority: server, client },
+        store: { endpoints, tls: { authorityFile: server.authorityFile, ...client } },
+        ports: freePorts,
       });
       stack.defer(() => api.end());
       const select = ['configmaps', '--selector=made=here'];

@@ -5,10 +5,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { execute, has } from '@kv/bench/command';
 import { expect, it, onTestFinished } from 'vitest';
 import { Cluster } from './cluster-process.js';
 import { temporaryDirectory } from './daemon-process.js';
-import { execute, has } from './kube-api-server.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');

@@ -26,4 +26,11 @@ export class Random {
   below(bound: number): number {
     return Math.floor(((this.word() >>> 0) / 2 ** 32) * bound);
   }
+
+  /** Returns one of the choices, of which there must be at least one. */
+  pick<T>(choices: readonly T[]): T {
+    const choice = choices[this.below(choices.length)];
+    if (choice === undefined) throw new Error('there is nothing to choose from');
+    return choice;
+  }
 }

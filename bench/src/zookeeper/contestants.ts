@@ -4,7 +4,7 @@ import type { Sample } from '../comparison.js';
 import { KEY_BYTES, VALUE_BYTES } from '../generators.js';
 import { LoadConnection } from '../load-connection.js';
 import type { LoadConnectionOptions } from '../load-connection.js';
-import { processorMicrosOf } from '../member-process.js';
+import { processorMicrosOf } from '../proc.js';
 import { framed } from '../rpc-client.js';
 import type { Shape } from '../shape.js';
 import type { Side } from '../side.js';
