@@ -86,7 +86,7 @@ describe.each([ourServer, etcd, oldEtcd].filter(existsSync))('on %s', (binary) =
     const good = await all(...names.map((name) => `put ${name} old`));
     await all(...names.map((name) => `put ${name} new`));
     const scope =
-      '--key s/a --prefix s/b,c/ --prefix s/d/ --prefix s/d/1 --key s/d/1 --exclude s/d/k';
+      '--exact-key s/a --prefix s/b,c/ --prefix s/d/ --prefix s/d/1 --exact-key s/d/1 --exclude s/d/k';
     expect(await ok(`undo ${scope} --to ${good} --yes`)).toContain('Done: 3 keys');
     expect(await values('s/')).toBe('s/a old s/ab new s/b,c/1 old s/d/1 old s/d/keep new s/e new');
     await fails(`undo --prefix s/ --prefix= --to ${good} --yes`, 'an empty --prefix');
@@ -187,10 +187,10 @@ describe.each([ourServer, etcd, oldEtcd].filter(existsSync))('on %s', (binary) =
     expect(await ok(`get c/a --at ${old}`)).toBe('c/a\nkept\n');
     await fails(`get d/b --at ${old}`, 'compacted');
     await fails(
-      `undo --key c/a --key d/b --to ${old} -y`,
+      `undo --exact-key c/a --exact-key d/b --to ${old} -y`,
       `"d/b" had then is gone. Give revision ${compacted}`,
     );
-    await ok(`undo --key c/a --to ${BigInt(old) - 1n} --yes`);
+    await ok(`undo --exact-key c/a --to ${BigInt(old) - 1n} --yes`);
     expect(await values('c/')).toBe('c/a kept c/b kept');
     await ok('put c/b mistake');
     const words = `undo --prefix c/ --to ${old} --yes`;

@@ -79,12 +79,12 @@ export const historyCommands: readonly CommandEntry[] = [
     load: async () => (await import('./history/diff.js')).diff,
   },
   {
-    use: 'undo [options] (<revision> | (--prefix <prefix> | --key <key>) --to <revision or time>)',
+    use: 'undo [options] (<revision> | (--prefix <prefix> | --exact-key <key>) --to <revision or time>)',
     short: 'Reverts one revision, or rolls prefixes or keys back',
     group: KEY_VALUE,
     flags: [
       repeated('prefix', 'Change the keys with this prefix (may be repeated)'),
-      repeated('key', 'Change this one key (may be repeated)'),
+      repeated('exact-key', 'Change this one key (may be repeated)'),
       string('to', `Roll the keys back to this ${POINT}`),
       bool('all-keys', 'Allow an empty --prefix with --to, which rolls back the whole store'),
       bool('overwrite', 'Revert a revision even for keys that have changed again since'),

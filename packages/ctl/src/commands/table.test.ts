@@ -1,6 +1,7 @@
 /** How the arguments of kvctl select a command from its table, by the rules of cobra. */
 import { findCommand, flagSetOf, pathText, type CommandSpec } from '@kv/cli';
 import { describe, expect, test } from 'vitest';
+import { historyCommands } from './table-history.js';
 import { commandTree } from './table.js';
 
 function found(...args: string[]): string {
@@ -61,4 +62,11 @@ test('no two commands have the same name', () => {
     ];
   };
   expect(repeatedIn(commandTree)).toEqual([]);
+});
+
+test('no flag of history and undo hides a global one, such as the --key of TLS', () => {
+  const globals = commandTree.persistentFlags?.map(({ name }) => name) ?? [];
+  const own = historyCommands.flatMap(({ flags = [] }) => flags.map(({ name }) => name));
+  expect(globals).toContain('key');
+  expect(own.filter((name) => globals.includes(name))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** The keys to which `undo` applies: those that `--prefix` and `--key` name. */
+/** The keys to which `undo` applies: those that `--prefix` and `--exact-key` name. */
 import { quote, type ByteString } from '@kv/cli';
 import { keyAfter, spanOfPrefix, type Span } from '../../changes/store.js';
 import type { CommandContext } from '../../context.js';
@@ -26,8 +26,8 @@ export const scopeOfKey = (key: ByteString): Scope => ({
 /** Returns the scopes in key order. None overlaps another, because a plan must have only one step for each key. */
 export function scopesOf({ flags }: CommandContext): readonly Scope[] {
   const prefixes = [...new Set(flags.strings('prefix'))];
-  const keys = [...new Set(flags.strings('key'))];
-  if (keys.includes('')) throw badArgs('--key cannot be empty');
+  const keys = [...new Set(flags.strings('exact-key'))];
+  if (keys.includes('')) throw badArgs('--exact-key cannot be empty');
   // An unset shell variable must not widen the other prefixes to the whole store.
   if (prefixes.includes('') && prefixes.length + keys.length > 1) {
     throw badArgs('an empty --prefix cannot be combined with other prefixes or keys');

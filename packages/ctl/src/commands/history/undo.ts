@@ -23,7 +23,7 @@ export const undo: Command = planCommand(async (context) => {
     if (flags.isSet('to') || flags.isSet('prefix')) {
       throw badArgs('--resume cannot be combined with --prefix or --to');
     }
-    if (flags.isSet('key')) throw badArgs('--resume cannot be combined with --key');
+    if (flags.isSet('exact-key')) throw badArgs('--resume cannot be combined with --exact-key');
     return resume(context);
   }
   const to = pointOf(context, 'to');
