@@ -2,13 +2,14 @@
 import { prefix } from '@kv/client';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { lacksChromium, useBench } from './bench.js';
-import { KUBERNETES_OBJECTS } from './kubernetes-objects.js';
+import { KUBERNETES_OBJECTS } from '../../kubernetes/test/stored-objects.js';
 
 /** A fragment, the controls to press, and an element that shows that the view is complete. */
 const VIEWS: readonly (readonly [string, readonly string[], string])[] = [
   ['', ['Checks'], '.checks'],
   ['keys', [], '.keys:has(.row .label):has(.feed li)'],
   ['keys?key=/registry/configmaps/shop/settings', [], '.code'],
+  ['keys?key=/registry/secrets/shop/payments&tab=history', [], '.secret'],
   ['keys?key=/app/config&tab=history', [], '.removed'],
   ['keys?key=/app/config', ['Edit'], 'textarea'],
   ['keys', ['New key'], 'dialog textarea'],

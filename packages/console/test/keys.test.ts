@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { prefix, put, text } from '@kv/client';
 import { describe, expect, it } from 'vitest';
 import { lacksChromium, useBench } from './bench.js';
-import { KUBERNETES_OBJECTS } from './kubernetes-objects.js';
+import { KUBERNETES_OBJECTS } from '../../kubernetes/test/stored-objects.js';
 
 const KVCTL = fileURLToPath(new URL('../../../apps/etcdctl/dist/main.js', import.meta.url));
 
@@ -51,7 +51,7 @@ describe.skipIf(lacksChromium)('the keys in the console', () => {
     for (const { key, value } of KUBERNETES_OBJECTS) await write(key, value);
     await tab.go('keys?key=/registry/deployments/shop/checkout');
     await tab.sees(
-      /kind: Deployment metadata: name: checkout namespace: shop .* replicas: 5/,
+      /kind: Deployment metadata: .* name: checkout namespace: shop .* replicas: 5/,
       '.code',
     );
   });
@@ -103,7 +103,7 @@ describe.skipIf(lacksChromium)('the keys in the console', () => {
     try {
       await tab.press('Save');
       await tab.sees('It may still be written');
-      await tab.lists('.editor [aria-disabled=true]', ['Save', 'Cancel']);
+      await tab.lists('.editor form > .actions [aria-disabled=true]', ['Save', 'Cancel']);
       expect(await tab.texts('textarea[readonly]')).toHaveLength(1);
     } finally {
       bench.server.signal('SIGCONT');

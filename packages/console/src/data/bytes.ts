@@ -4,8 +4,8 @@ import type { Bytes } from '@kv/ctl/browser';
 /** The number of arguments that one call of `fromCharCode` gets. Many more would overflow the stack. */
 const CHUNK_BYTES = 8192;
 
-/** Control characters, invisible formatting such as bidirectional overrides, and line separators. */
-const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
+/** Control characters, invisible formatting such as bidirectional overrides, line separators, and look-alikes of the space. */
+const INVISIBLE = /[\p{Cc}\p{Cf}\p{Z}]/u;
 
 /** One UTF-8 sequence by its first byte, or else a single byte. `textOf` decides whether it is valid. */
 const SEQUENCE =
@@ -56,6 +56,15 @@ export function escaped(bytes: Bytes): string {
     const text = textOf(sequence);
     if (text !== undefined && !INVISIBLE.test(text)) return text;
     return sequence.replace(/[^]/g, (byte) => `\\x${hexOfByte(byte)}`);
+  });
+}
+
+/** Like `escaped` for the bytes from `start` to `end` of a key. A space also becomes `\x20` where it would not be noticed. */
+export function escapedKey(key: Bytes, start = 0, end: number = key.length): string {
+  const isEdge = (byte = ' '): boolean => byte === ' ' || byte === '/';
+  return key.slice(start, end).replace(/ |[^ ]+/g, (part, at: number) => {
+    const isUnnoticed = part === ' ' && (isEdge(key[start + at - 1]) || isEdge(key[start + at + 1]));
+    return isUnnoticed ? '\\x20' : escaped(part);
   });
 }
 

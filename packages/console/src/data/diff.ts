@@ -1,6 +1,6 @@
 /** Compares two values line by line. */
 import type { Bytes } from '@kv/ctl/browser';
-import { inspect, linesOf, type Format } from './value.js';
+import { inspect, linesOf, type Format, type Viewing } from './value.js';
 
 export interface DiffLine {
   readonly mark: ' ' | '-' | '+';
@@ -67,15 +67,22 @@ export function folded(lines: readonly DiffLine[]): (DiffLine | number)[] {
   return result;
 }
 
-/** Uses the best format that shows a difference, so that a change of white space or of a hidden field does not look like no change. */
+/**
+ * Uses the best format that shows a difference, so that a change of white space or of a managed field does not look like no change. For a
+ * hidden Secret no format may show one, and then there are no lines.
+ */
 export function diffValues(
   before: Bytes | undefined,
   after: Bytes | undefined,
+  viewing: Viewing = {},
 ): { readonly format: Format; readonly lines: readonly DiffLine[] } {
-  const values = [before, after].map((bytes) => (bytes === undefined ? undefined : inspect(bytes)));
+  const values = [
+    before === undefined ? before : inspect(before, { ...viewing, other: after }),
+    after === undefined ? after : inspect(after, { ...viewing, other: before, previous: before }),
+  ];
   const best = (values[1] ?? values[0])?.formats[0] ?? 'Text';
   const suits = (format: Format): boolean =>
-    values.every((value) => value?.formats.includes(format) ?? true);
+    format === 'Text' || values.every((value) => value?.formats.includes(format) ?? true);
   const isText = values.every((value) => value === undefined || value.text !== undefined);
   const formats = new Set<Format>([best, isText ? 'Text' : 'Hex', 'Hex']);
   for (const format of [...formats].filter(suits)) {

@@ -36,15 +36,31 @@ export function secondsText(seconds: number): string {
   return `${countText(Math.floor(whole / 86_400))} d ${Math.floor((whole % 86_400) / 3600)} h`;
 }
 
-const dateAndTime = new Intl.DateTimeFormat(undefined, {
-  dateStyle: 'medium',
-  timeStyle: 'medium',
-  hourCycle: 'h23',
-});
 const timeOfDay = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
 
-export const timeText = (ms: number): string => dateAndTime.format(ms);
+/** Writes the local time with its offset, as in `2030-01-31T17:30:00+05:30`. The console and kvctl accept that form as input. */
+export function timeText(ms: number): string {
+  const offset = -new Date(ms).getTimezoneOffset();
+  const local = new Date(ms + offset * 60_000).toISOString().replace(/(\.000)?Z$/, '');
+  if (offset === 0) return `${local}Z`;
+  const hoursAndMinutes = new Date(Math.abs(offset) * 60_000).toISOString().slice(11, 16);
+  return `${local}${offset < 0 ? '-' : '+'}${hoursAndMinutes}`;
+}
+
+/** For the ticks of a chart, which have no room for a zone. */
 export const clockText = (ms: number): string => timeOfDay.format(ms);
+
+const UNIT_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400 };
+
+/** Reads a number of seconds, or a duration such as `1h30m`. Returns undefined for anything else, and for zero. */
+export function parseSeconds(text: string): number | undefined {
+  if (!/^(\d{1,9}|(\d{1,9}[smhd]){1,4})$/.test(text)) return undefined;
+  let seconds = 0;
+  for (const [, count, unit = 's'] of text.matchAll(/(\d+)([smhd])?/g)) {
+    seconds += Number(count) * (UNIT_SECONDS[unit] ?? 0);
+  }
+  return seconds === 0 ? undefined : seconds;
+}
 
 /** Writes the ID of a lease as kvctl does. */
 export const leaseText = (id: bigint): string => id.toString(16).padStart(16, '0');

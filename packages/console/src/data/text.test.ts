@@ -1,10 +1,13 @@
 /** Goal: no conversion for display or editing loses or confuses a byte. Method: round trips of random input, and other parsers as oracles. */
+import { parsePoint } from '@kv/ctl/browser';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { parse } from 'yaml';
-import { escaped, fromText, percentDecoded, percentEncoded, unescaped } from './bytes.js';
+import { escaped, escapedKey, fromText, percentDecoded, percentEncoded, unescaped } from './bytes.js';
 import { diffLines, diffValues, folded } from './diff.js';
-import { bytesOf, draftOf } from './draft.js';
+import { bytesOf, draftOf, hexDraftOf } from './draft.js';
+import { parseSeconds, timeText } from './format.js';
+import { highlight } from './highlight.js';
 import { parseJson, toJson, toYaml } from './tree.js';
 import { inspect, linesOf } from './value.js';
 
@@ -107,4 +110,51 @@ it('shows a difference for any two values that differ', () => {
   );
   expect(diffValues('{"a":1}', '{"a": 1}').format).toBe('Text');
   expect(diffValues('a', 'a\n').format).toBe('Hex');
+});
+
+it('shows a space in a key as an escape where it would not be noticed', () => {
+  expect(escapedKey(` a b /c  d${fromText('\u00a0')} `)).toBe(String.raw`\x20a b\x20/c\x20\x20d\xc2\xa0\x20`);
+  expect(escapedKey('a b', 0, 2)).toBe('a ');
+  fc.assert(fc.property(anyBytes, anyBytes, (a, b) => unescaped(escapedKey(`${a} ${b}`)) === `${a} ${b}`));
+});
+
+it('keeps the rest of a large value while one part is edited in hexadecimal', () => {
+  const value = Array.from({ length: 20_000 }, (_, at) => String.fromCharCode(at % 251)).join('');
+  for (const start of [0, 8192, 16_384]) {
+    const draft = hexDraftOf(value, start);
+    expect(draft.text.length).toBeLessThan(25_000);
+    expect(bytesOf(draft)).toBe(value);
+    expect(bytesOf({ ...draft, text: '41' })).toBe(`${value.slice(0, start)}A${value.slice(start + 8192)}`);
+  }
+});
+
+it.each([
+  ['UTC', '2030-01-31T12:00:00Z'],
+  ['Asia/Kolkata', '2030-01-31T17:30:00+05:30'],
+  ['America/St_Johns', '2030-01-31T08:30:00-03:30'],
+])('writes a time in %s with its zone, in a form that it accepts as input', (zone, text) => {
+  vi.stubEnv('TZ', zone);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const timeMs = Date.UTC(2030, 0, 31, 12);
+  expect(timeText(timeMs)).toBe(text);
+  expect(parsePoint(timeText(timeMs + 7))).toEqual({ timeMs: timeMs + 7 });
+});
+
+it('reads a time to live', () => {
+  expect(['90', '10m', '1h30m', '2d'].map(parseSeconds)).toEqual([90, 600, 5400, 172_800]);
+  for (const text of ['', '0', '-1', '1.5', '1h30', 'm']) expect(parseSeconds(text)).toBeUndefined();
+});
+
+it('highlights any text without changing it', () => {
+  const unit = fc.constantFrom('{', '}', '[', '"', 'a', ': ', '- ', '\n', ' ', '1', '#', '|', ',', '\t');
+  fc.assert(
+    fc.property(fc.string({ unit }), fc.constantFrom('JSON', 'YAML'), (text, language) => {
+      const lines = highlight(text.split('\n'), language, Infinity);
+      expect(lines.map((tokens) => tokens.map((token) => token.text).join('')).join('\n')).toBe(text);
+    }),
+  );
+  const types = highlight(['a: 1', 'b: c', 'beyond: limit'], 'YAML', 12).map((tokens) =>
+    tokens.map(({ type }) => type).filter(Boolean),
+  );
+  expect(types).toEqual([['name', 'literal'], ['name', 'string']]);
 });

@@ -1,44 +1,72 @@
 /** Recognises what a value holds, and renders it as lines in one of the formats that suit it. */
 import { printable, type Bytes } from '@kv/ctl/browser';
+import type * as kubernetes from '@kv/kubernetes';
+import { encodingOf, hiddenText, isSecret, protobufKindOf } from '@kv/kubernetes/recognize';
 import { escaped, hexDump, plainTextOf } from './bytes.js';
-import { decodeKubernetes } from './kubernetes.js';
+import { languageOf } from './highlight.js';
 import { child, parseJson, toJson, toYaml, type Tree } from './tree.js';
 
 export type Format = 'Text' | 'JSON' | 'YAML' | 'Hex';
 
 export const FORMATS: readonly Format[] = ['Text', 'JSON', 'YAML', 'Hex'];
 
+const TYPES = {
+  protobuf: 'Kubernetes protobuf',
+  cbor: 'Kubernetes CBOR',
+  encrypted: 'Encrypted by Kubernetes',
+  json: 'JSON',
+} as const;
+
 export interface Value {
+  /** For a hidden Secret, these and `text` are only a placeholder, so that no view can show its contents by mistake. */
   readonly bytes: Bytes;
-  readonly type: 'Text' | 'JSON' | 'Kubernetes protobuf' | 'Encrypted by Kubernetes' | 'Binary';
+  readonly type: 'Text' | 'Binary' | (typeof TYPES)[keyof typeof TYPES];
   readonly text: string | undefined;
   readonly tree: Tree | undefined;
   /** The formats in which it can be shown, with the best one first. */
   readonly formats: readonly [Format, ...Format[]];
 }
 
-export function inspect(bytes: Bytes): Value {
-  const text = plainTextOf(bytes);
-  if (text === undefined) {
-    const tree = decodeKubernetes(bytes);
-    if (tree !== undefined) {
-      return {
-        bytes,
-        type: 'Kubernetes protobuf',
-        text,
-        tree,
-        formats: ['YAML', 'JSON', 'Text', 'Hex'],
-      };
-    }
-    const type = bytes.startsWith('k8s:enc:') ? 'Encrypted by Kubernetes' : 'Binary';
-    return { bytes, type, text, tree, formats: ['Hex', 'Text'] };
+export type Decoder = Pick<typeof kubernetes, 'decode' | 'forDisplay' | 'jsonText'>;
+
+export const needsDecoder = (bytes: Bytes): boolean =>
+  encodingOf(bytes) === 'protobuf' || isSecret(bytes);
+
+export interface Viewing {
+  /** Without it, Kubernetes' protobuf is binary data, and a Secret is hidden as a whole. */
+  readonly decoder?: Decoder | undefined;
+  readonly showsSecrets?: boolean;
+  /** The version before this one, against which a hidden value is marked as changed. */
+  readonly previous?: Bytes | undefined;
+  /** The version with which this one is compared. If that is a Secret, this may be a damaged copy of it, and is hidden too. */
+  readonly other?: Bytes | undefined;
+}
+
+export function inspect(bytes: Bytes, viewing: Viewing = {}): Value {
+  const { decoder, showsSecrets = false, previous, other = '' } = viewing;
+  const encoding = encodingOf(bytes);
+  const hides = !showsSecrets && (isSecret(bytes) || isSecret(other));
+  const object = hides || encoding === 'protobuf' ? decoder?.decode(bytes)?.object : undefined;
+  const decoded =
+    object &&
+    decoder?.forDisplay(object, { showsSecrets, previous: decoder.decode(previous ?? '')?.object });
+  const objectTree = decoded && parseJson(decoder?.jsonText(decoded) ?? '');
+  const type = encoding === undefined ? 'Binary' : TYPES[encoding];
+  if (hides) {
+    const text = hiddenText(bytes);
+    const tree = object?.kind === 'Secret' ? objectTree : undefined;
+    return { bytes: text, type, text, tree, formats: tree ? ['YAML', 'JSON'] : ['Text'] };
   }
+  const text = plainTextOf(bytes);
+  if (objectTree !== undefined) {
+    return { bytes, type, text, tree: objectTree, formats: ['YAML', 'JSON', 'Text', 'Hex'] };
+  }
+  if (text === undefined) return { bytes, type, text, tree: undefined, formats: ['Hex', 'Text'] };
   const tree = /^\s*[[{]/.test(text) ? parseJson(text) : undefined;
   if (tree !== undefined) {
     return { bytes, type: 'JSON', text, tree, formats: ['JSON', 'YAML', 'Text', 'Hex'] };
   }
-  const looksLikeYaml = /^[\w.-]+:( .*)?\r?\n[^]*^ *([\w.-]+:|- )/m.test(text.slice(0, 2000));
-  const formats = looksLikeYaml ? (['YAML', 'Text', 'Hex'] as const) : (['Text', 'Hex'] as const);
+  const formats = languageOf(text) === 'YAML' ? (['YAML', 'Text', 'Hex'] as const) : (['Text', 'Hex'] as const);
   return { bytes, type: 'Text', text, tree, formats };
 }
 
@@ -79,14 +107,11 @@ export function identityOf({
 
 const PREVIEW_BYTES = 120;
 
-/** Describes a value in one short line. */
-export function previewOf(bytes: Bytes): string {
-  // The kind is in the first field of the envelope, which spares decoding the object.
-  if (bytes.startsWith('k8s\0\n')) {
-    const head = bytes.slice(0, 6 + bytes.charCodeAt(5));
-    const kind = child(decodeKubernetes(`${head}\x12\0`), 'kind');
-    if (typeof kind === 'string') return printable(kind);
-  }
+/** Describes a value in one short line. Its first 256 bytes suffice. */
+export function previewOf(bytes: Bytes, key: Bytes = ''): string {
+  const kind = protobufKindOf(bytes);
+  if (kind !== undefined) return kind;
+  if (isSecret(bytes, key)) return '(hidden)';
   const start = bytes.slice(0, PREVIEW_BYTES).replace(/[\t\n\r ]+/g, ' ');
   return escaped(start) + (bytes.length > PREVIEW_BYTES ? '…' : '');
 }

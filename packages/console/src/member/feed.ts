@@ -113,7 +113,7 @@ export class Feed {
         changes.push({
           type: type === 'delete' ? 'deleted' : isCreate ? 'created' : 'changed',
           key: fromBytes(kv.key),
-          preview: previewOf(fromBytes(kv.bytes.subarray(0, PREVIEW_BYTES))),
+          preview: previewOf(fromBytes(kv.bytes.subarray(0, PREVIEW_BYTES)), fromBytes(kv.key)),
         });
       }
       this.#revisions.set(revision, { revision, count: count + 1, changes, repeats: 0 });

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import { clockText } from '../data/format.js';
+import { clockText, timeText } from '../data/format.js';
 import type { Point } from '../member/traffic.js';
 import { Card } from './controls.js';
 import { useCell } from './hooks.js';
@@ -123,7 +123,11 @@ export function Chart(props: ChartProps): JSX.Element {
   return (
     <Card
       title={title}
-      about={cursor === undefined || shown === undefined ? about : clockText(shown.timeMs)}
+      about={
+        cursor === undefined || shown === undefined
+          ? about
+          : timeText(shown.timeMs - (shown.timeMs % 1000))
+      }
     >
       <dl class="legend">
         {series.map(([label, field], at) => {

@@ -1,42 +1,43 @@
 /** Shows values and their differences. Everything is rendered as text nodes, and only a bounded part until the user asks for more. */
 import type { Bytes } from '@kv/ctl/browser';
+import { isSecret } from '@kv/kubernetes/recognize';
 import type { ComponentChildren, JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { escaped } from '../data/bytes.js';
-import { diffValues, folded } from '../data/diff.js';
+import { escapedKey } from '../data/bytes.js';
+import { diffValues, folded, type DiffLine } from '../data/diff.js';
 import { counted } from '../data/format.js';
-import { linesOf, type Format, type Value } from '../data/value.js';
+import { highlight, type Token } from '../data/highlight.js';
+import { linesOf, type Format, type Value, type Viewing } from '../data/value.js';
 import { Button } from './controls.js';
+import { useDecoder } from './decoder.js';
 import { useCell } from './hooks.js';
+import { Loaded } from './notices.js';
 import { isNarrow } from './width.js';
 
 const PAGE_LINES = 500;
 const PAGE_CHARACTERS = 50_000;
-const HIGHLIGHTED_CHARACTERS_MAX = 1000;
+const DIFF_PAGE_LINES = 40;
+const HIGHLIGHTED_CHARACTERS_MAX = 100_000;
 const KEY_BYTES_MAX = 512;
 
-const STRING = String.raw`"[^"\\]*(?:\\.[^"\\]*)*"`;
-const LINE = new RegExp(
-  String.raw`^(\s*(?:- )*)(?:(${STRING}|[\w./][\w./ -]*)(:(?: |$)))?(.*?)(,?)$`,
-);
+export function Tokens({ tokens }: { readonly tokens: readonly Token[] }): JSX.Element {
+  return <>{tokens.map(({ text, type }) => (type ? <span class={type}>{text}</span> : text))}</>;
+}
 
-function highlighted(line: string, format: Format): ComponentChildren {
+const tokensOf = (lines: readonly string[], format: Format): Token[][] =>
+  format === 'JSON' || format === 'YAML'
+    ? highlight(lines, format, HIGHLIGHTED_CHARACTERS_MAX)
+    : [];
+
+function highlighted(
+  line: string,
+  room: number,
+  format: Format,
+  tokens: readonly Token[] | undefined,
+): ComponentChildren {
+  if (line.length > room) return `${line.slice(0, room)}…`;
   if (format === 'Hex') return [<span class="muted">{line.slice(0, 6)}</span>, line.slice(6)];
-  if (format === 'Text' || line.length > HIGHLIGHTED_CHARACTERS_MAX) return line;
-  const [, indent, name, colon, value, comma] = LINE.exec(line) ?? [];
-  if (value === undefined) return line;
-  const type = /^(-?\d[\d.e+-]*|true|false|null)$/.test(value)
-    ? 'literal'
-    : /^[[\]{}|-]*$/.test(value)
-      ? ''
-      : 'string';
-  return [
-    indent,
-    name && <span class="name">{name}</span>,
-    colon,
-    value && <span class={type}>{value}</span>,
-    comma,
-  ];
+  return tokens ? <Tokens tokens={tokens} /> : line;
 }
 
 /** Indents the continuation of a wrapped line further than its start, so that the structure stays visible. */
@@ -50,10 +51,11 @@ function fitting<T>(
   rows: readonly T[],
   lengthOf: (row: T) => number,
   pages: number,
+  pageLines = PAGE_LINES,
 ): { rows: { row: T; room: number }[]; isWhole: boolean } {
   const shown = [];
   let room = pages * PAGE_CHARACTERS;
-  for (const row of rows.slice(0, pages * PAGE_LINES)) {
+  for (const row of rows.slice(0, pages * pageLines)) {
     if (room <= 0) break;
     shown.push({ row, room });
     room -= lengthOf(row);
@@ -61,11 +63,32 @@ function fitting<T>(
   return { rows: shown, isWhole: shown.length === rows.length && room >= 0 };
 }
 
-function More({ onClick }: { readonly onClick: () => void }): JSX.Element {
+function More(props: {
+  readonly onClick: () => void;
+  readonly note?: string | undefined;
+}): JSX.Element {
   return (
     <div class="more">
-      <Button onClick={onClick}>Show more</Button>
+      {props.note !== undefined && <span>{props.note} </span>}
+      <Button onClick={props.onClick}>Show more</Button>
     </div>
+  );
+}
+
+/** The switch that reveals the contents of a Kubernetes Secret. */
+export function SecretSwitch(props: {
+  readonly isShown: boolean;
+  readonly onChange: (isShown: boolean) => void;
+}): JSX.Element {
+  return (
+    <Button
+      icon="eye"
+      onClick={() => {
+        props.onChange(!props.isShown);
+      }}
+    >
+      {props.isShown ? 'Hide' : 'Show'} secret values
+    </Button>
   );
 }
 
@@ -84,6 +107,10 @@ export function Code({
       (line) => line.length,
       pages,
     );
+    const tokens = tokensOf(
+      rows.map(({ row }) => row),
+      format,
+    );
     return (
       <div
         class={`code ${format === 'Hex' ? 'hex' : 'numbered'}`}
@@ -91,9 +118,9 @@ export function Code({
         aria-label="Value"
         tabIndex={0}
       >
-        {rows.map(({ row, room }) => (
+        {rows.map(({ row, room }, at) => (
           <div class="line" style={hanging(row, format)}>
-            {highlighted(row.slice(0, room), format)}
+            {highlighted(row, room, format, tokens[at])}
           </div>
         ))}
         {!isWhole && (
@@ -108,28 +135,69 @@ export function Code({
   }, [value, format, pages, hexLineBytes]);
 }
 
-/** An undefined value means that the key does not exist. */
-export function Diff({
-  before,
-  after,
-}: {
+interface DiffProps {
+  /** An undefined value means that the key does not exist. */
   readonly before: Bytes | undefined;
   readonly after: Bytes | undefined;
-}): JSX.Element {
+}
+
+export function Diff({ before, after }: DiffProps): JSX.Element {
+  const [showsSecrets, setShowsSecrets] = useState(false);
+  const hasSecret = useMemo(() => isSecret(before ?? '') || isSecret(after ?? ''), [before, after]);
+  return (
+    <Loaded query={useDecoder(before, after)}>
+      {(decoder) => (
+        <>
+          <DiffLines before={before} after={after} decoder={decoder} showsSecrets={showsSecrets} />
+          {hasSecret && (
+            <div class="actions secret">
+              <SecretSwitch isShown={showsSecrets} onChange={setShowsSecrets} />
+            </div>
+          )}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+/** Each side is highlighted as a whole, because the meaning of a line depends on the lines before it. */
+function tokensByLine(lines: readonly DiffLine[], format: Format): Map<DiffLine, Token[]> {
+  const byLine = new Map<DiffLine, Token[]>();
+  for (const absent of ['+', '-']) {
+    const side = lines.filter(({ mark }) => mark !== absent);
+    const tokens = tokensOf(
+      side.map(({ text }) => text),
+      format,
+    );
+    side.slice(0, tokens.length).forEach((line, at) => byLine.set(line, tokens[at] ?? []));
+  }
+  return byLine;
+}
+
+function noLinesText({ before, after }: DiffProps): string {
+  if (before === after) return 'The value is the same.';
+  return before && after
+    ? 'The value has changed in a part that is hidden.'
+    : 'The value is empty.';
+}
+
+function DiffLines({ before, after, ...viewing }: DiffProps & Viewing): JSX.Element {
   const [pages, setPages] = useState(1);
+  const { format, lines, tokens } = useMemo(() => {
+    const diff = diffValues(before, after, viewing);
+    return { ...diff, lines: folded(diff.lines), tokens: tokensByLine(diff.lines, diff.format) };
+  }, [before, after, viewing.decoder, viewing.showsSecrets]);
   return useMemo(() => {
-    const { format, lines } = diffValues(before, after);
-    if (lines.length === 0)
-      return (
-        <p class="muted unchanged">
-          {before === after ? 'The value is the same.' : 'The value is empty.'}
-        </p>
-      );
+    if (lines.length === 0) return <p class="muted unchanged">{noLinesText({ before, after })}</p>;
     const { rows, isWhole } = fitting(
-      folded(lines),
+      lines,
       (line) => (typeof line === 'number' ? 0 : line.text.length),
       pages,
+      DIFF_PAGE_LINES,
     );
+    const { length: changesLeft } = lines
+      .slice(rows.length)
+      .filter((line) => typeof line !== 'number' && line.mark !== ' ');
     return (
       <div
         class={`code diff ${format === 'Hex' ? 'hex' : ''}`}
@@ -146,25 +214,29 @@ export function Diff({
               style={hanging(row.text, format)}
             >
               <span class="mark">{row.mark}</span>
-              {highlighted(row.text.slice(0, room), format)}
+              {highlighted(row.text, room, format, tokens.get(row))}
             </div>
           ),
         )}
         {!isWhole && (
           <More
+            note={
+              changesLeft === 0 ? undefined : `${counted(changesLeft, 'more changed line')} below.`
+            }
             onClick={() => {
-              setPages(2 * pages);
+              setPages(4 * pages);
             }}
           />
         )}
       </div>
     );
-  }, [before, after, pages]);
+  }, [lines, pages]);
 }
 
-/** A key may be as long as a value, so only its start is shown. */
-export const keyText = (key: Bytes): string =>
-  escaped(key.slice(0, KEY_BYTES_MAX)) + (key.length > KEY_BYTES_MAX ? '…' : '');
+/** Shows a key, or its part from `start` to `end`. A key may be as long as a value, so only the start of the part is shown. */
+export const keyText = (key: Bytes, start = 0, end = key.length): string =>
+  escapedKey(key, start, Math.min(end, start + KEY_BYTES_MAX)) +
+  (end - start > KEY_BYTES_MAX ? '…' : '');
 
 /** `bdi` keeps a key in a right-to-left script from reordering the text around it. A long key wraps after a slash. */
 export function Key({

@@ -17,3 +17,9 @@ export function download(name: string, parts: readonly Bytes[]): void {
     URL.revokeObjectURL(link.href);
   }, KEPT_MS);
 }
+
+/** Offers a value as a file that is named after the last part of its key. */
+export function downloadValue(key: Bytes, value: Bytes): void {
+  const name = key.slice(key.lastIndexOf('/') + 1).slice(0, 100);
+  download(name.replace(/[^\w.-]/g, '_') || 'value', [value]);
+}

@@ -29,7 +29,7 @@ export async function get(context: CommandContext): Promise<ExitCode> {
     throw badArgs('--count-only is only for `--write-out=fields`');
   }
   const valueOnly = flags.bool('print-value-only');
-  if (valueOnly && printer.format !== 'simple') {
+  if (valueOnly && printer.format !== 'simple' && printer.format !== 'yaml') {
     throw badArgs('print-value-only is only for `--write-out=simple`');
   }
   printer.get(answer, valueOnly);

@@ -1,7 +1,7 @@
 /** The commands that read the history of keys and revert changes. See `table.ts`. */
 import type { FlagSpec } from '@kv/cli';
 import type { CommandEntry } from '../context.js';
-import { bool, int, KEY_VALUE, repeated, string } from './table-parts.js';
+import { bool, int, KEY_VALUE, repeated, showSecrets, string } from './table-parts.js';
 
 const POINT = 'revision or time, such as 2030-01-31T12:00:00Z, 14:05 or 2h-ago';
 
@@ -65,7 +65,7 @@ export const historyCommands: readonly CommandEntry[] = [
     use: 'history [options] <key>',
     short: 'Lists the versions of a key, newest first',
     group: KEY_VALUE,
-    flags: [int('limit', 'Maximum number of versions')],
+    flags: [int('limit', 'Maximum number of versions'), showSecrets],
     load: async () => (await import('./history/history.js')).history,
   },
   {
@@ -75,6 +75,7 @@ export const historyCommands: readonly CommandEntry[] = [
     flags: [
       string('from', `Compare from this ${POINT}`),
       string('to', 'Compare up to this revision or time (default: now)'),
+      showSecrets,
     ],
     load: async () => (await import('./history/diff.js')).diff,
   },

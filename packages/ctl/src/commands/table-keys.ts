@@ -1,7 +1,7 @@
 /** The commands for keys and leases. See `table.ts`. */
 import type { FlagSpec } from '@kv/cli';
 import type { CommandEntry } from '../context.js';
-import { bool, consistency, int, KEY_VALUE, string } from './table-parts.js';
+import { bool, consistency, int, KEY_VALUE, showSecrets, string } from './table-parts.js';
 import * as text from './table-texts.js';
 
 export const getFlags: readonly FlagSpec[] = [
@@ -60,6 +60,7 @@ export const getCommand: CommandEntry = {
   flags: [
     ...getFlags,
     string('at', 'Get the keys as they were at a time, such as 2030-01-31T12:00:00Z or 2h-ago'),
+    showSecrets,
   ],
   load: async () => (await import('./get.js')).get,
 };

@@ -25,6 +25,12 @@ export const consistency: FlagSpec = string(
   'l',
 );
 
+/** A command that has this flag accepts `--write-out=yaml`. */
+export const showSecrets: FlagSpec = bool(
+  'show-secrets',
+  'With --write-out=yaml, which decodes the objects of Kubernetes, also print the contents of Secrets',
+);
+
 /** Titles under which help lists the commands. */
 export const KEY_VALUE = 'Key-value commands';
 export const CLUSTER_MAINTENANCE = 'Cluster maintenance commands';

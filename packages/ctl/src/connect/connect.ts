@@ -63,7 +63,10 @@ export async function configure(
   });
   if (flags.bool('debug')) printSettings(flags, inherited, io);
   const config = await clientConfig(flags, io, asksPassword);
-  const options = { hex: flags.bool('hex') };
+  const options = {
+    hex: flags.bool('hex'),
+    showsSecrets: flags.find('show-secrets') && flags.bool('show-secrets'),
+  };
   const printer = await openPrinter(flags.string('write-out'), options, io);
   if (printer === undefined) throw new ExitError(ExitCode.badFeature, 'unsupported output format');
   const clients = new Clients(config, io, opened, logsFailedAttempts);

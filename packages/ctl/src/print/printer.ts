@@ -14,11 +14,13 @@ import type { AlarmResponse, HashKVResponse, StatusResponse } from '@kv/proto/ma
 import type { WatchResponse } from '@kv/proto/watch';
 import type { Report } from './reports.js';
 
-export type Format = 'simple' | 'json' | 'fields' | 'protobuf' | 'table';
+export type Format = 'simple' | 'json' | 'fields' | 'protobuf' | 'table' | 'yaml';
 
 /** Options that change how values look. */
 export interface PrintOptions {
   readonly hex: boolean;
+  /** Undefined for a command that cannot print YAML. */
+  readonly showsSecrets?: boolean | undefined;
 }
 
 /** Where a printer writes. */
@@ -73,6 +75,30 @@ export function unsupported(format: Format): never {
   throw new ExitError(ExitCode.badFeature, `${format} not supported as output format`);
 }
 
+/** A printer that supports no response. A format that supports only a few overrides those. */
+export function refusingPrinter(format: Format): Printer {
+  const no = (): never => unsupported(format);
+  return {
+    format,
+    get: no,
+    put: no,
+    del: no,
+    txn: no,
+    watch: no,
+    leaseGrant: no,
+    leaseRevoke: no,
+    leaseKeepAlive: no,
+    leaseTimeToLive: no,
+    leaseList: no,
+    memberList: no,
+    alarms: no,
+    endpointHealth: no,
+    endpointStatus: no,
+    endpointHashKV: no,
+    report: no,
+  };
+}
+
 /** Loads the printer of a format. Resolves with undefined for an unknown name. */
 export async function openPrinter(
   format: ByteString,
@@ -90,6 +116,10 @@ export async function openPrinter(
       return (await import('./protobuf.js')).protobufPrinter(output);
     case 'table':
       return (await import('./table.js')).tablePrinter(output);
+    case 'yaml':
+      // The other commands refuse this format before they send a request.
+      if (options.showsSecrets === undefined) return undefined;
+      return (await import('./yaml.js')).yamlPrinter(output, options.showsSecrets);
     default:
       return undefined;
   }

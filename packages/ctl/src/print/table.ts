@@ -1,28 +1,16 @@
 /** Tables in box-drawing characters: members, endpoints and backups only. */
 import { fromText, toText, type ByteString } from '@kv/cli';
-import { unsupported, type Output, type Printer } from './printer.js';
+import { refusingPrinter, unsupported, type Output, type Printer } from './printer.js';
 import { hashRows, healthRows, memberRows, statusRows, type Rows } from './rows.js';
 
 export function tablePrinter(output: Output): Printer {
   const print = (rows: Rows): void => {
     output.stdout(table(rows));
   };
-  const no = (): never => unsupported('table');
   return {
-    format: 'table',
-    get: no,
-    put: no,
-    del: no,
-    txn: no,
-    watch: no,
-    leaseGrant: no,
-    leaseRevoke: no,
-    leaseKeepAlive: no,
-    leaseTimeToLive: no,
-    leaseList: no,
-    alarms: no,
+    ...refusingPrinter('table'),
     report: ({ rows }) => {
-      if (rows === undefined) no();
+      if (rows === undefined) unsupported('table');
       else print(rows);
     },
     memberList: (answer) => {

@@ -1,15 +1,21 @@
-/** Lists the steps of a plan, each with its difference. */
-import { touchesLiveLease, type PlannedStep } from '@kv/ctl/browser';
+/** Lists the steps of a plan, each with its difference and a tick box that decides whether it is written. */
+import {
+  omissionOf,
+  touchesLiveLease,
+  type Bytes,
+  type Choices,
+  type PlannedStep,
+} from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { counted } from '../../data/format.js';
 import { hasGoneLease, type Plan } from '../../member/undo.js';
-import { Diff, Key } from '../../ui/code.js';
-import { Button } from '../../ui/controls.js';
+import { Diff, Key, keyText } from '../../ui/code.js';
+import { Button, Checkbox } from '../../ui/controls.js';
 import { Icon } from '../../ui/icons.js';
 import { Badge } from '../../ui/notices.js';
 
-const PAGE_STEPS = 50;
+const PAGE_STEPS = 20;
 const TONES = { create: 'ok', change: 'info', delete: 'critical' } as const;
 
 const verbOf = ({ before, after }: PlannedStep): keyof typeof TONES =>
@@ -25,14 +31,30 @@ export function summaryOf(steps: readonly PlannedStep[]): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }
 
-export function PlanSteps({ plan }: { readonly plan: Plan }): JSX.Element {
+interface PlanProps {
+  readonly plan: Plan;
+  readonly choices: Choices & { readonly leftOut: ReadonlySet<Bytes> };
+  readonly onLeftOut: (keys: ReadonlySet<Bytes>) => void;
+}
+
+export function PlanSteps(props: PlanProps): JSX.Element {
   const [wanted, setWanted] = useState(PAGE_STEPS);
-  const { steps } = plan;
+  const { steps } = props.plan;
   return (
     <div class="plan">
+      {steps.length > 1 && (
+        <Checkbox
+          isChecked={!steps.some(({ key }) => props.choices.leftOut.has(key))}
+          onChange={(isChecked) => {
+            props.onLeftOut(new Set(isChecked ? [] : steps.map(({ key }) => key)));
+          }}
+        >
+          Select all
+        </Checkbox>
+      )}
       <ol class="versions">
         {steps.slice(0, wanted).map((step) => (
-          <PlanStep key={step.key} plan={plan} step={step} />
+          <PlanStep key={step.key} {...props} step={step} />
         ))}
       </ol>
       {steps.length > wanted && (
@@ -52,30 +74,47 @@ export function PlanSteps({ plan }: { readonly plan: Plan }): JSX.Element {
 
 function PlanStep({
   plan,
+  choices,
+  onLeftOut,
   step,
-}: {
-  readonly plan: Plan;
-  readonly step: PlannedStep;
-}): JSX.Element {
+}: PlanProps & { readonly step: PlannedStep }): JSX.Element {
   const [isOpen, setOpen] = useState(plan.steps.length <= 2);
   const verb = verbOf(step);
+  // The questions below the plan decide about such a step, because they explain the risk.
+  const isOmitted =
+    omissionOf(step, plan.goneLeases, { ...choices, leftOut: new Set() }) !== undefined;
   return (
     <li>
-      <button
-        type="button"
-        class="disclosure"
-        aria-expanded={isOpen}
-        onClick={() => {
-          setOpen(!isOpen);
-        }}
-      >
-        <Icon name="chevron" />
-        <Badge tone={TONES[verb]}>{verb}</Badge>
-        <Key bytes={step.key} />
-        {step.losesLaterChange === true && <Badge tone="warning">changed again later</Badge>}
-        {touchesLiveLease(step, plan.goneLeases) && <Badge tone="warning">living lease</Badge>}
-        {hasGoneLease(plan, step) && <Badge tone="warning">lease is gone</Badge>}
-      </button>
+      <div class="version-heading">
+        <label class="checkbox">
+          <input
+            type="checkbox"
+            aria-label={`Include ${keyText(step.key)}`}
+            checked={!isOmitted && !choices.leftOut.has(step.key)}
+            disabled={isOmitted}
+            onChange={() => {
+              const keys = new Set(choices.leftOut);
+              if (!keys.delete(step.key)) keys.add(step.key);
+              onLeftOut(keys);
+            }}
+          />
+        </label>
+        <button
+          type="button"
+          class="disclosure"
+          aria-expanded={isOpen}
+          onClick={() => {
+            setOpen(!isOpen);
+          }}
+        >
+          <Icon name="chevron" />
+          <Badge tone={TONES[verb]}>{verb}</Badge>
+          <Key bytes={step.key} />
+          {step.losesLaterChange === true && <Badge tone="warning">changed again later</Badge>}
+          {touchesLiveLease(step, plan.goneLeases) && <Badge tone="warning">living lease</Badge>}
+          {hasGoneLease(plan, step) && <Badge tone="warning">lease is gone</Badge>}
+        </button>
+      </div>
       {isOpen && <Diff before={step.before?.value} after={step.after?.value} />}
     </li>
   );

@@ -1,5 +1,5 @@
 /** Shows the plan of an undo, asks what the user has to decide, and writes it. */
-import { applyPlan, planLines, touchesLiveLease, type LeftStep } from '@kv/ctl/browser';
+import { applyPlan, planLines, touchesLiveLease, type Bytes, type LeftStep } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { counted, countText } from '../../data/format.js';
@@ -38,6 +38,8 @@ export function UndoDialog(props: {
   const session = useSession();
   const [attempt, setAttempt] = useState(0);
   const [isWriting, setWriting] = useState(false);
+  // This outlives a plan, so that planning again does not bring back a key that the user has taken out.
+  const [leftOut, setLeftOut] = useState<ReadonlySet<Bytes>>(new Set());
   // The plan must not change while the user reads it.
   const { result, error } = useQuery((signal) => planUndo(session, props.undo, signal), [attempt], {
     isFixed: true,
@@ -62,6 +64,8 @@ export function UndoDialog(props: {
       {result && result.value.steps.length > 0 && (
         <Review
           plan={result.value}
+          leftOut={leftOut}
+          onLeftOut={setLeftOut}
           onWriting={setWriting}
           onPlanAgain={planAgain}
           onClose={props.onClose}
@@ -73,11 +77,13 @@ export function UndoDialog(props: {
 
 function Review(props: {
   readonly plan: Plan;
+  readonly leftOut: ReadonlySet<Bytes>;
+  readonly onLeftOut: (keys: ReadonlySet<Bytes>) => void;
   readonly onWriting: (isWriting: boolean) => void;
   readonly onPlanAgain: () => void;
   readonly onClose: () => void;
 }): JSX.Element {
-  const { plan, onClose } = props;
+  const { plan, leftOut, onClose } = props;
   const session = useSession();
   const [detaches, setDetaches] = useState(false);
   const [writesLiveLeases, setWritesLiveLeases] = useState(false);
@@ -88,7 +94,7 @@ function Review(props: {
   const { isBusy, error, run } = useAction();
   const policy = detaches ? 'detach' : 'skip';
   const { steps, summary, isAtomic, leased, orphans, later } = useMemo(() => {
-    const made = stepsOf(plan, { policy, writesLiveLeases });
+    const made = stepsOf(plan, { policy, writesLiveLeases, leftOut });
     return {
       steps: made,
       summary: summaryOf(made),
@@ -97,7 +103,7 @@ function Review(props: {
       orphans: plan.steps.filter((step) => hasGoneLease(plan, step)).length,
       later: made.filter((step) => step.losesLaterChange === true).length,
     };
-  }, [plan, policy, writesLiveLeases]);
+  }, [plan, policy, writesLiveLeases, leftOut]);
   const fileName = `kvctl-${plan.revision}.plan`;
 
   const writeInBatches = async (): Promise<void> => {
@@ -136,7 +142,17 @@ function Review(props: {
         <strong>{summary}</strong> {isAtomic && 'It is written in one transaction. '}
         Keys that change after revision {String(plan.revision)} are never overwritten.
       </p>
-      <PlanSteps plan={plan} />
+      {/* A tick that changed while the plan is written would not change what is written. */}
+      <fieldset disabled={isBusy} aria-label="Keys of the plan">
+        <PlanSteps
+          plan={plan}
+          choices={{ policy, writesLiveLeases, leftOut }}
+          onLeftOut={(keys) => {
+            props.onLeftOut(keys);
+            setSaved(false);
+          }}
+        />
+      </fieldset>
       {plan.forbidden !== undefined && (
         <Notice tone="critical">
           Permission denied: you may not write <Key bytes={plan.forbidden} />.

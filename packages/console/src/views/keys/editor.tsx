@@ -1,18 +1,22 @@
-/** Edits the value of a key. A save never replaces a version that the user has not been shown. */
+/** Edits the value of a key. A save never replaces a version that the user has not been shown, and never drops a lease unannounced. */
 import type { Bytes, Pair } from '@kv/ctl/browser';
+import { encodingOf } from '@kv/kubernetes/recognize';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { bytesOf } from '../../data/draft.js';
-import { inspect } from '../../data/value.js';
+import { bytesOf, jsonProblemOf, type Draft } from '../../data/draft.js';
+import { leaseText } from '../../data/format.js';
 import { writeSteps } from '../../member/writes.js';
 import { Diff } from '../../ui/code.js';
 import { Button, Form } from '../../ui/controls.js';
-import { useAction, useSession, useSettled } from '../../ui/hooks.js';
+import { useAction, useQuery, useSession, useSettled } from '../../ui/hooks.js';
 import { Notice, Problem, toast } from '../../ui/notices.js';
 import { DraftField, INVALID_HEX } from './draft-field.js';
 import type { Edit } from './edits.js';
+import { useJsonCheck } from './json-check.js';
 
 const SLOW_SAVE_MS = 1500;
+/** Comparing larger values after each pause would hold up the typing. */
+const LIVE_DIFF_BYTES_MAX = 100_000;
 
 interface EditorProps {
   readonly name: Bytes;
@@ -28,22 +32,35 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
   const { isBusy, error, run } = useAction();
   /** The version that a save has run into. It stays as it was shown, even if the key changes again. */
   const [conflict, setConflict] = useState<{ readonly theirs: Pair | undefined }>();
-  const settled = useSettled(draft);
   const isSlow = useSettled(isBusy, SLOW_SAVE_MS) && isBusy;
   const isMoved = present?.modRevision !== base?.modRevision;
   /** An earlier save whose response was lost has this effect too. */
   const isStored = isMoved && present !== undefined && present.value === bytesOf(draft);
-  const baseType = useMemo(() => inspect(base?.value ?? '').type, [base]);
-  const breaksJson = useMemo(
-    () => baseType === 'JSON' && inspect(bytesOf(settled) ?? '').type !== 'JSON',
-    [baseType, settled],
+  const wasJson = useMemo(
+    () => /^\s*[[{]/.test(base?.value ?? '') && jsonProblemOf(base?.value ?? '') === undefined,
+    [base],
   );
+  const json = useJsonCheck(draft, wasJson);
 
-  const saveOver = (seen: Pair | undefined): void => {
+  const baseLease = base?.lease ?? 0n;
+  const latest = conflict ? conflict.theirs : present;
+  const mayHaveEnded = latest === undefined && baseLease !== 0n;
+  const ended = useQuery(
+    async (signal) =>
+      mayHaveEnded && (await session.client.lease.find(baseLease, { signal })) === undefined,
+    [mayHaveEnded, baseLease],
+  );
+  const hasLeaseEnded = ended.result?.value === true;
+  const isLeaseKnown = !mayHaveEnded || ended.result !== undefined || ended.error !== undefined;
+  /** The lease with which the key is written. A deleted key returns to its own lease, if that still exists. */
+  const lease = latest?.lease ?? (hasLeaseEnded ? 0n : baseLease);
+
+  const save = (): void => {
     run(async () => {
       const value = bytesOf(draft);
       if (value === undefined) throw new Error(INVALID_HEX);
-      const after = { value, lease: seen?.lease ?? 0n };
+      const seen = conflict ? conflict.theirs : base;
+      const after = { value, lease: conflict ? lease : baseLease };
       if (
         isStored ||
         (await writeSteps(session, [
@@ -60,22 +77,30 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
     <div class="editor">
       <Form
         onSubmit={() => {
-          saveOver(base);
+          // Only a button of its own overwrites another client's change.
+          if (conflict === undefined && json.allows()) save();
         }}
       >
-        {baseType === 'Kubernetes protobuf' && (
+        {encodingOf(base?.value ?? '') !== undefined && name.startsWith('/registry/') && (
           <Notice tone="warning">
             Kubernetes does not validate what is written here. Prefer <code>kubectl edit</code>.
           </Notice>
         )}
         {isStored && !isBusy && <Notice tone="ok">The key now has exactly this value.</Notice>}
-        {conflict === undefined && !isBusy && isMoved && !isStored && (
+        {hasLeaseEnded && (
+          <Notice tone={conflict ? 'critical' : 'warning'}>
+            {conflict && <strong>Not saved. </strong>}
+            The lease has ended, which deleted this key. You can create the key again without a
+            lease, but then it will never expire.
+          </Notice>
+        )}
+        {!conflict && !isBusy && isMoved && !isStored && isLeaseKnown && !hasLeaseEnded && (
           <Notice tone="warning">
             Another client has {present ? 'changed' : 'deleted'} this key since you began to edit
             it.
           </Notice>
         )}
-        {conflict && (
+        {conflict && isLeaseKnown && !hasLeaseEnded && (
           <>
             <Notice tone="critical">
               <strong>Not saved.</strong> Another client has{' '}
@@ -88,6 +113,7 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
           </>
         )}
         <DraftField
+          name={name}
           draft={draft}
           onChange={(next) => {
             onChange({ base, draft: next });
@@ -95,7 +121,7 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
           isLocked={isBusy}
           takesFocus
         />
-        {breaksJson && <Notice tone="warning">The value was JSON, but this text is not.</Notice>}
+        {json.notice}
         {isSlow && (
           <Notice tone="warning">
             The cluster has not confirmed the save yet. It may still be written, even if you leave
@@ -104,17 +130,19 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
         )}
         <Problem error={isStored ? undefined : error} />
         <div class="actions">
-          {/* The keys keep the focus from passing from Save to Overwrite, where a second Enter would overwrite unseen. */}
+          {/* The keys keep the focus from passing from Save to a button on which a second Enter would confirm something unseen. */}
           {conflict ? (
             <Button
-              key={`overwrite ${conflict.theirs?.modRevision ?? 0}`}
+              key={`overwrite ${conflict.theirs?.modRevision ?? 0} ${lease}`}
               kind="danger"
-              isDisabled={isBusy}
-              onClick={() => {
-                saveOver(conflict.theirs);
-              }}
+              isDisabled={isBusy || !isLeaseKnown}
+              onClick={save}
             >
-              Overwrite their change
+              {hasLeaseEnded ? 'Create without a lease' : 'Overwrite their change'}
+            </Button>
+          ) : json.isAsking ? (
+            <Button key="anyway" kind="danger" isDisabled={isBusy} onClick={save}>
+              Save anyway
             </Button>
           ) : (
             <Button key="save" kind="primary" isDisabled={isBusy}>
@@ -130,11 +158,48 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
           >
             {conflict ? 'Discard mine' : 'Cancel'}
           </Button>
-          {base !== undefined && base.lease !== 0n && (
-            <span class="muted">The key keeps its lease.</span>
+          {isLeaseKnown && !hasLeaseEnded && (
+            <span class="muted">{leaseSentence(baseLease, lease)}</span>
           )}
         </div>
+        <Changes before={(conflict ? conflict.theirs : base)?.value} draft={draft} />
       </Form>
     </div>
+  );
+}
+
+function leaseSentence(before: bigint, after: bigint): string {
+  if (before === after) return before === 0n ? '' : 'The key keeps its lease.';
+  return after === 0n
+    ? 'Their version has no lease, so the key will never expire.'
+    : `The key gets the lease of their version, ${leaseText(after)}.`;
+}
+
+/** Shows what a save would change. */
+function Changes(props: {
+  readonly before: Bytes | undefined;
+  readonly draft: Draft;
+}): JSX.Element | null {
+  const { before } = props;
+  const draft = useSettled(props.draft);
+  const [requested, setRequested] = useState<Draft>();
+  const after = useMemo(() => bytesOf(draft), [draft]);
+  if (before === undefined || after === undefined || before === after) return null;
+  const isLarge = Math.max(before.length, after.length) > LIVE_DIFF_BYTES_MAX;
+  return (
+    <section class="changes" aria-label="Your changes">
+      <h3>Your changes</h3>
+      {isLarge && requested !== draft ? (
+        <Button
+          onClick={() => {
+            setRequested(props.draft);
+          }}
+        >
+          Compare with the stored value
+        </Button>
+      ) : (
+        <Diff before={before} after={after} />
+      )}
+    </section>
   );
 }

@@ -16,9 +16,9 @@ function Match({ name, pattern }: { readonly name: Bytes; readonly pattern: RegE
   const { index = name.length, 0: found = '' } = pattern.exec(name) ?? {};
   return (
     <bdi class="key">
-      {keyText(name.slice(0, index))}
-      {found !== '' && <mark>{keyText(found)}</mark>}
-      {keyText(name.slice(index + found.length))}
+      {keyText(name, 0, index)}
+      {found !== '' && <mark>{keyText(name, index, index + found.length)}</mark>}
+      {keyText(name, index + found.length)}
     </bdi>
   );
 }

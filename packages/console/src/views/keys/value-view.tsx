@@ -1,16 +1,41 @@
 /** Shows a value in the format that the user chooses. */
 import type { Pair } from '@kv/ctl/browser';
+import { isSecret } from '@kv/kubernetes/recognize';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { FORMATS, identityOf, inspect, linesOf, type Format } from '../../data/value.js';
-import { Code } from '../../ui/code.js';
+import {
+  FORMATS,
+  identityOf,
+  inspect,
+  linesOf,
+  type Decoder,
+  type Format,
+} from '../../data/value.js';
+import { Code, SecretSwitch } from '../../ui/code.js';
 import { Button, Choice } from '../../ui/controls.js';
-import { download } from '../../ui/download.js';
+import { useDecoder } from '../../ui/decoder.js';
+import { downloadValue } from '../../ui/download.js';
 import { useAction } from '../../ui/hooks.js';
-import { Badge, Empty, Problem, toast } from '../../ui/notices.js';
+import { Badge, Empty, Loaded, Problem, toast } from '../../ui/notices.js';
 
 export function ValueView({ pair }: { readonly pair: Pair }): JSX.Element {
-  const value = useMemo(() => inspect(pair.value), [pair.value]);
+  return (
+    <Loaded query={useDecoder(pair.value)}>
+      {(decoder) => <Decoded pair={pair} decoder={decoder} />}
+    </Loaded>
+  );
+}
+
+function Decoded(props: {
+  readonly pair: Pair;
+  readonly decoder: Decoder | undefined;
+}): JSX.Element {
+  const { pair, decoder } = props;
+  const [showsSecrets, setShowsSecrets] = useState(false);
+  const value = useMemo(
+    () => inspect(pair.value, { decoder, showsSecrets }),
+    [pair.value, decoder, showsSecrets],
+  );
   const [chosen, setChosen] = useState<Format>();
   const { error, run } = useAction();
   const format = chosen !== undefined && value.formats.includes(chosen) ? chosen : value.formats[0];
@@ -20,11 +45,6 @@ export function ValueView({ pair }: { readonly pair: Pair }): JSX.Element {
     await navigator.clipboard.writeText(exact ?? linesOf(value, format).join('\n'));
     toast('Copied.');
   };
-  const fileName =
-    pair.key
-      .slice(pair.key.lastIndexOf('/') + 1)
-      .slice(0, 100)
-      .replace(/[^\w.-]/g, '_') || 'value';
   if (pair.value === '') return <Empty icon="file" title="The value is empty" />;
   return (
     <>
@@ -46,6 +66,9 @@ export function ValueView({ pair }: { readonly pair: Pair }): JSX.Element {
           <span class="muted">{value.type}</span>
         </p>
         <div class="actions">
+          {isSecret(pair.value) && (
+            <SecretSwitch isShown={showsSecrets} onChange={setShowsSecrets} />
+          )}
           {/* Browsers offer the clipboard only to pages on HTTPS or on localhost. */}
           {isSecureContext && (
             <Button
@@ -62,7 +85,7 @@ export function ValueView({ pair }: { readonly pair: Pair }): JSX.Element {
             icon="download"
             label="Download the exact bytes"
             onClick={() => {
-              download(fileName, [pair.value]);
+              downloadValue(pair.key, pair.value);
             }}
           />
         </div>

@@ -2,10 +2,13 @@
 import { printable } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { countText } from '../../data/format.js';
+import { readAddresses, type Addresses } from '../../member/addresses.js';
 import type { MemberState, Roster, RosterMember } from '../../member/roster.js';
 import { Card, Table } from '../../ui/controls.js';
-import { useCell, useSession, type Query } from '../../ui/hooks.js';
+import { useCell, useQuery, useSession, type Query } from '../../ui/hooks.js';
 import { Badge, Loaded, type Tone } from '../../ui/notices.js';
+
+const ADDRESSES_EVERY_MS = 60_000;
 
 const TONES: Readonly<Record<MemberState, Tone>> = {
   'This member': 'ok',
@@ -24,7 +27,11 @@ function Unknown(): JSX.Element {
   );
 }
 
-function MemberRow({ member }: { readonly member: RosterMember }): JSX.Element {
+function MemberRow(props: {
+  readonly member: RosterMember;
+  readonly addresses: Addresses | undefined;
+}): JSX.Element {
+  const { member, addresses } = props;
   const { id, role, state, lag, version, software, consoleUrl } = member;
   const isLost = useCell(useSession().link) === 'lost';
   const name = <bdi>{printable(member.name) || id}</bdi>;
@@ -51,19 +58,43 @@ function MemberRow({ member }: { readonly member: RosterMember }): JSX.Element {
         {version ?? <Unknown />}
         {software !== undefined && <span class="detail">{software}</span>}
       </td>
+      <td class="addresses">
+        {addresses === undefined && <Unknown />}
+        {addresses?.clientURLs.map((url) => (
+          <bdi>{printable(url)}</bdi>
+        ))}
+        {addresses?.peerURLs.map((url) => (
+          <span class="detail">
+            Peers: <bdi>{printable(url)}</bdi>
+          </span>
+        ))}
+      </td>
     </tr>
   );
 }
 
 export function Members({ roster }: { readonly roster: Query<Roster> }): JSX.Element {
+  const session = useSession();
+  // A learner refuses this request, and the table then has dashes.
+  const { result: addresses } = useQuery((signal) => readAddresses(session, signal), [], {
+    everyMs: ADDRESSES_EVERY_MS,
+    refreshOn: [roster.result?.value.members.map(({ id, name }) => id + name).join()],
+  });
   return (
     <Card title="Members" about={roster.result && `Term ${countText(roster.result.value.term)}`}>
       <Loaded query={roster}>
         {({ members }) => (
           <>
-            <Table label="Members" headings={['Name', 'Role', 'State', '#Lag', 'Version']}>
+            <Table
+              label="Members"
+              headings={['Name', 'Role', 'State', '#Lag', 'Version', 'Addresses']}
+            >
               {members.map((member) => (
-                <MemberRow key={member.id} member={member} />
+                <MemberRow
+                  key={member.id}
+                  member={member}
+                  addresses={addresses?.value.get(member.id)}
+                />
               ))}
             </Table>
             {members.length > 1 && (

@@ -15,12 +15,14 @@ export const diff: Command = reportingFailures(async (context) => {
   const [from, to] = [pointOf(context, 'from'), pointOf(context, 'to')];
   if (from === undefined) throw badArgs('diff command needs --from');
   const session = await openQuietly(context);
-  const isJson = wantsJson(session);
+  const yaml = session.printer.format === 'yaml' ? await import('../../print/yaml.js') : undefined;
+  const isJson = yaml === undefined && wantsJson(session);
   const cluster = new Cluster(session);
   const first = await revisionOf(from, session, io);
   const last = to ? await revisionOf(to, session, io) : (await cluster.head(prefix)).revision;
   for await (const step of stepsBetween(cluster, spanOfPrefix(prefix), first, last)) {
-    io.stdout(isJson ? jsonOf(step) : `${stepText(step)}\n`);
+    if (yaml) io.stdout(yaml.stepYaml(step, context.flags.bool('show-secrets')));
+    else io.stdout(isJson ? jsonOf(step) : `${stepText(step)}\n`);
   }
   return ExitCode.success;
 });

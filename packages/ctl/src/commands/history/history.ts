@@ -24,12 +24,15 @@ export const history: Command = reportingFailures(async (context) => {
   let wanted = flags.int('limit');
   if (wanted < 0n) throw badArgs('--limit cannot be negative');
   const session = await openQuietly(context);
-  const print = wantsJson(session) ? jsonOf : textOf;
+  const isYaml = session.printer.format === 'yaml';
+  const print = !isYaml && wantsJson(session) ? jsonOf : textOf;
   const note = (text: ByteString): void => {
     io.stderr(`${text}\n`);
   };
-  for await (const version of versions(new Cluster(session), key, note)) {
-    io.stdout(print(version));
+  const all = versions(new Cluster(session), key, note);
+  const yaml = isYaml ? await import('./history-yaml.js') : undefined;
+  for await (const each of yaml?.historyYaml(all, flags.bool('show-secrets')) ?? all) {
+    io.stdout(typeof each === 'string' ? each : print(each));
     if (--wanted === 0n) break;
   }
   return ExitCode.success;

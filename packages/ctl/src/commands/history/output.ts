@@ -1,5 +1,6 @@
 /** Prints keys, values and changes. Everything that comes from the store is quoted, so that escape sequences stay text. */
 import { quote, type ByteString } from '@kv/cli';
+import { hiddenText, isSecret } from '@kv/kubernetes/recognize';
 import type { Content, Step } from '../../changes/store.js';
 import type { Session } from '../../connect/session.js';
 import { errorText } from '../../connect/error-text.js';
@@ -23,6 +24,12 @@ export function contentText({ value, lease }: Content, bytesMax: number = Infini
 /** One line without its newline: `+` for a key that is created, `-` for one that is deleted, and `~` for one that changes. */
 export function stepText({ key, before, after }: Step, bytesMax: number = Infinity): ByteString {
   const mark = before === undefined ? '+' : after === undefined ? '-' : '~';
+  // A plan shortens values, and shows them without being asked to. `diff` prints them exactly.
+  if (bytesMax < Infinity && [before, after].some((each) => each && isSecret(each.value))) {
+    const hidden = [before, after].flatMap((each) => (each ? [hiddenText(each.value)] : []));
+    const isChanged = mark === '~' && before?.value !== after?.value;
+    return `${mark} ${quote(key)} ${hidden.join(' -> ')}${isChanged ? ' [the values differ]' : ''}`;
+  }
   const contents = [before, after].flatMap((each) => (each ? [contentText(each, bytesMax)] : []));
   return `${mark} ${quote(key)} ${contents.join(' -> ')}${hiddenDifference(before, after, bytesMax)}`;
 }

@@ -1,0 +1,28 @@
+/** Loads the decoder of Kubernetes' values when the first such value is shown. It is a file of its own, because most stores hold none. */
+import type { Bytes } from '@kv/ctl/browser';
+import { useEffect } from 'preact/hooks';
+import { Cell } from '../data/cell.js';
+import { needsDecoder, type Decoder } from '../data/value.js';
+import { useCell, type Query } from './hooks.js';
+
+const loaded = new Cell<Query<Decoder | undefined>>({ result: undefined, error: undefined });
+
+/** The result holds undefined if none of the values needs the decoder. */
+export function useDecoder(...values: readonly (Bytes | undefined)[]): Query<Decoder | undefined> {
+  const query = useCell(loaded);
+  const isNeeded = values.some((value) => value !== undefined && needsDecoder(value));
+  useEffect(() => {
+    if (!isNeeded || loaded.value.result !== undefined) return;
+    import('@kv/kubernetes').then(
+      ({ decode, forDisplay, jsonText }) => {
+        loaded.set({ result: { value: { decode, forDisplay, jsonText } }, error: undefined });
+      },
+      (cause: unknown) => {
+        // An upgrade of the member renames the file, and a browser does not repeat an import that has failed.
+        const message = 'The decoder for Kubernetes could not be loaded. Reload the page.';
+        loaded.set({ result: { value: undefined }, error: new Error(message, { cause }) });
+      },
+    );
+  }, [isNeeded]);
+  return isNeeded ? query : { result: { value: undefined }, error: undefined };
+}
