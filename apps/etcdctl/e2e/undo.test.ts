@@ -245,9 +245,9 @@ describe('with an audit log', () => {
   test('log --limit finds old revisions behind many others', async () => {
     await ok('put old/a 1');
     await ok('put old/b 1');
-    await fill('/registry/', 1100);
+    await fill('/registry/', 300);
     await ok('put old/c 1');
     expect((await ok('log old/ --limit 2')).match(/".*"/g)).toEqual(['"old/b"', '"old/c"']);
-    expect((await ok('log /registry/')).match(/^revision/gm)).toHaveLength(1100);
+    expect((await ok('log /registry/')).match(/^revision/gm)).toHaveLength(300);
   });
 });

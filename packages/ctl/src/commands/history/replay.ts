@@ -11,7 +11,7 @@ import { OPEN_END } from '../shared/range.js';
 /** etcd ignores a request for progress while a watch is catching up, so the request is repeated. */
 const PROGRESS_MS = 50;
 /** The search for the newest revisions first reads this many, and then goes back in growing steps. */
-const WINDOW_FIRST = 1024n;
+const WINDOW_FIRST = 256n;
 
 export type Change = 'created' | 'changed' | 'deleted';
 
