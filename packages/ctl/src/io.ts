@@ -17,7 +17,7 @@ export interface Io {
   readSecret(prompt: ByteString): ByteString;
   /** Yields lines as they arrive, without blocking the process. Do not mix it with the blocking reads. */
   lines(): AsyncIterable<ByteString>;
-  /** Calls `listener` once, at the first of these signals. A later signal ends the process in the default way. */
+  /** Calls `listener` once, at the first of these signals. A later SIGINT or SIGTERM ends the process in the default way. */
   onStop(signals: readonly StopSignal[], listener: () => void): void;
   /** Whether standard error is a terminal, on which a line may be drawn again. */
   readonly drawsProgress: boolean;
@@ -88,7 +88,11 @@ function writeFully(fd: number, bytes: Uint8Array): void {
   }
 }
 
-function onStop(signals: readonly StopSignal[], listener: () => void): void {
+function onStop(wanted: readonly StopSignal[], listener: () => void): void {
+  // A terminal that closes can send SIGHUP twice, through the shell and through the kernel. That is no second request.
+  if (wanted.includes('SIGHUP')) process.on('SIGHUP', () => undefined);
+  // The launchers set this variable under `nohup`.
+  const signals = wanted.filter((signal) => signal !== 'SIGHUP' || process.env['KV_NOHUP'] !== '1');
   const stop = (): void => {
     for (const signal of signals) process.off(signal, stop);
     listener();
