@@ -73,6 +73,7 @@ export type {
 } from './api/range-query.js';
 export { orderChunk, RangeTask, readsKeysOnly, runRangeQuery } from './api/range-query.js';
 export type { FixedView } from './reads/fixed-view.js';
+export { runOfPairs, type PairRun } from './reads/pair-run.js';
 export { RangeReader } from './reads/range-reader.js';
 export type { ReaderMemory } from './reads/range-reader.js';
 export { sortInSteps } from './api/sort-in-steps.js';

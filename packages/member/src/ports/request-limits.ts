@@ -107,3 +107,9 @@ export const RESPONSE_BYTES_MAX: number = 64 * 1024 * 1024;
  * writes to the WAL at once. The last message may exceed it.
  */
 export const MESSAGE_BYTES_PER_ITERATION_MAX: number = 16 * 1024 * 1024;
+
+/**
+ * A response up to this size is sent in one piece. A part of a larger response exceeds this size only if a single pair
+ * does.
+ */
+export const PART_BYTES_MAX: number = 1024 * 1024;

@@ -4,6 +4,7 @@
  * requests are read by both, also with unknown fields between theirs and with fields that come twice.
  */
 import { bufferOver, counterFromInt64 } from '@kv/base';
+import { runOfPairs } from '@kv/mvcc';
 import type { Key, LeaseId, Revision, StoredKeyValue, StoreEvent } from '@kv/mvcc';
 import {
   DeleteRangeRequest,
@@ -26,7 +27,8 @@ import type { ClusterId, MemberId } from '../ports/ids.js';
 import { ResponseHeaders } from '../context/header.js';
 import {
   encodePutResponse,
-  encodeRangeChunk,
+  RangeChunk,
+  type LastChunk,
   encodeResponse,
   responseSize,
 } from './kv/kv-encode.js';
@@ -157,13 +159,16 @@ describe('responses', () => {
           more: answer.more,
           count: BigInt(answer.count),
         });
-        const last = same(
-          RangeStreamResponse,
-          encodeRangeChunk(answer, { headers, revision: answer.revision }),
-        );
+        const encodeChunk = (end?: LastChunk): Buffer => {
+          const run = runOfPairs(answer.kvs);
+          const message = new RangeChunk(run.fieldBytes, end);
+          message.add(run);
+          return message.finish();
+        };
+        const last = same(RangeStreamResponse, encodeChunk({ ...answer, headers }));
         expect(last.rangeResponse).toEqual(read);
-        const chunk = same(RangeStreamResponse, encodeRangeChunk(answer, undefined));
-        expect(chunk.rangeResponse).toEqual({ ...read, header: undefined });
+        const chunk = same(RangeStreamResponse, encodeChunk());
+        expect(chunk.rangeResponse).toEqual({ kvs: read.kvs, more: false, count: 0n });
       }),
       runs,
     );

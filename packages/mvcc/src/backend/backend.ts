@@ -116,6 +116,11 @@ export interface Backend {
    * Records that do not exist are left out.
    */
   readRecords(seqs: readonly number[]): Uint8Array;
+  /**
+   * Like `readRecords`, but a tail may still be compressed, so that the caller can expand it where it needs the value. A backend that
+   * does not compress omits this method.
+   */
+  readStoredRecords?(seqs: readonly number[]): Uint8Array;
   /** Deletes all records whose sequence numbers are in `[first, last]`. */
   deleteRecords(first: number, last: number): void;
   /**

@@ -13,7 +13,7 @@
 import type { Key } from '../model.js';
 import { unitOf, wordOf } from './block-pool.js';
 import type { BlockPool } from './block-pool.js';
-import { readKey } from './key-text.js';
+import { equalsKey, readKey } from './key-text.js';
 import type { Probe } from './key-text.js';
 
 const HISTORY_WORD = 4;
@@ -55,6 +55,10 @@ export class KeyEntries {
 
   key(entry: number): Key {
     return readKey(this.#pool, entry, ENTRY_KEY_WORD);
+  }
+
+  hasKey(entry: number, bytes: Uint8Array, start: number, end: number): boolean {
+    return equalsKey(this.#pool, entry, ENTRY_KEY_WORD, bytes, start, end);
   }
 
   /** Returns the main revision of the key's newest record. */

@@ -137,6 +137,11 @@ export class KeyIndex {
     return this.#entries.key(entry);
   }
 
+  /** Whether the entry's key is `bytes[start, end)`. Unlike `key`, it creates no string. */
+  hasKey(entry: number, bytes: Uint8Array, start: number, end: number): boolean {
+    return this.#entries.hasKey(entry, bytes, start, end);
+  }
+
   /** Returns the main revision of the key's newest record. */
   main(entry: number): number {
     return this.#entries.main(entry);

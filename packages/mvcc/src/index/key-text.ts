@@ -157,6 +157,23 @@ interface SliceableBuffer extends Buffer {
   latin1Slice(start: number, end: number): string;
 }
 
+/** Whether the key stored in a block equals `bytes[start, end)`. */
+export function equalsKey(
+  pool: BlockPool,
+  address: number,
+  lengthWord: number,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): boolean {
+  const slab = pool.slab(address);
+  if (slab.words[wordOf(address) + lengthWord] !== end - start) return false;
+  const there = slab.bytes;
+  const offset = byteOf(address) + lengthWord * 4 + 4 - start;
+  for (let at = start; at < end; at++) if (there[offset + at] !== bytes[at]) return false;
+  return true;
+}
+
 export function readKey(pool: BlockPool, address: number, lengthWord: number): Key {
   const slab = pool.slab(address);
   const start = byteOf(address) + lengthWord * 4 + 4;

@@ -11,6 +11,7 @@ import { rangeEnd, rangeStart } from '../key-range.js';
 import type { Key, KeyRange, Revision, StoredKeyValue } from '../model.js';
 import type { RangeCount } from '../core/range-counts.js';
 import { keyOnly, RevisionPin } from './read-view.js';
+import { StoredRun } from './stored-run.js';
 import type { StoreCore } from '../core/store-core.js';
 import { COST_US, type Steps, type WorkMeter } from '../api/work-meter.js';
 
@@ -222,6 +223,14 @@ export class FixedView {
     const byteUs = cached === kvs.length ? COST_US.byte / 2 : COST_US.byte;
     meter.spend(cached * COST_US.cached + (kvs.length - cached) * COST_US.record + bytes * byteUs);
     return kvs;
+  }
+
+  /** Reads several records from the backend, for a response that is too large for the caches. The cost includes writing the run. */
+  loadRun(group: IndexMatches, meter: WorkMeter): StoredRun {
+    this.#assertUsable();
+    const run = new StoredRun(this.#core, group);
+    meter.spend(run.count * COST_US.record + run.fieldBytes * COST_US.byte);
+    return run;
   }
 
   /** Loads a pair without its value and lease. For the newest record of a key, this needs only the index. */

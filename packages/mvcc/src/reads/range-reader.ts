@@ -9,6 +9,7 @@ import { rangeEnd, rangeStart } from '../key-range.js';
 import { LARGE_RECORD_BYTES } from '../records/large-records.js';
 import type { Key, StoredKeyValue } from '../model.js';
 import { hasFilter, readsKeysOnly, withoutValue, type RangeQuery } from '../api/range-query.js';
+import { PAIR_FIELD, PAIR_OVERHEAD_BYTES, runOfPairs, type PairRun } from './pair-run.js';
 import { RecordGroup } from './record-group.js';
 import { SortedReferences } from './sorted-references.js';
 import { COST_US, type Steps, type WorkMeter } from '../api/work-meter.js';
@@ -25,6 +26,11 @@ export interface ReaderMemory {
   keep(bytes: number): boolean;
   /** The most that `keep` grants in total. A result that is known to be larger is not kept in part. */
   readonly keptBytesMax?: number;
+  /**
+   * A result that is expected to be larger than this is a list. It is not kept: its size is computed from the index, and `nextRun` reads
+   * it while it is sent. By default, every result is kept if there is room.
+   */
+  readonly listBytesMin?: number;
   /** Releases memory that `keep` granted for holding key-value pairs. */
   drop(bytes: number): void;
   /**
@@ -34,14 +40,10 @@ export interface ReaderMemory {
   addGarbage?(bytes: number): void;
 }
 
-/** The estimated memory of a pair's objects, in addition to its bytes. */
-const PAIR_OVERHEAD_BYTES = 240;
+/** How many of its first records decide whether a result is a list. */
+const SAMPLED_RECORDS = 32;
 
-/**
- * The protobuf field number that is assumed when the size of the pairs is computed. Any number below 16 gives the same
- * size, because its tag takes one byte, as the tag of the pairs does in every response.
- */
-const PAIR_FIELD = 2;
+const NO_PAIRS = runOfPairs([]);
 
 export class RangeReader {
   /** Whether the limit cut the result short. It is known once all pairs have been read or measured. */
@@ -113,7 +115,9 @@ export class RangeReader {
     let keptBytes = 0;
     while (!this.done) {
       if (meter.isSpent) yield;
-      const bytes = this.#measureGroup(kept, meter);
+      const group = this.#nextPlainGroup(meter) ?? this.#nextGroup(meter, Infinity, Infinity);
+      if (kept?.length === 0 && this.#beginsList(group)) kept = undefined;
+      const bytes = this.#measureGroup(group, kept, meter);
       if (kept === undefined) this.#memory.addGarbage?.(bytes);
       else if (this.#memory.keep(bytes)) keptBytes += bytes;
       else {
@@ -140,6 +144,17 @@ export class RangeReader {
     const kvs = this.#load(this.#nextGroup(meter, bytesMax, pairsMax), !this.#isMeasured, meter);
     this.#memory.addGarbage?.(kvs.reduce((bytes, kv) => bytes + kv.encoded.length, 0));
     return kvs;
+  }
+
+  /** Like `next`, for a caller that only sends the pairs. Unless they were kept, it creates no object for each, and uses no cache. */
+  nextRun(meter: WorkMeter, bytesMax: number, pairsMax: number = Infinity): PairRun {
+    const { keysOnly, range } = this.#query;
+    if (this.#kept !== undefined || keysOnly || range.type === 'single') {
+      return runOfPairs(this.next(meter, bytesMax, pairsMax));
+    }
+    const run = this.#loadRun(this.#nextGroup(meter, bytesMax, pairsMax), meter);
+    this.#memory.addGarbage?.(run.memoryBytes);
+    return run;
   }
 
   /**
@@ -186,6 +201,22 @@ export class RangeReader {
     if (countOnly || this.#isFiltered) return false;
     const pairs = limit > 0 ? Math.min(limit, this.count) : this.count;
     return pairs * PAIR_OVERHEAD_BYTES > (this.#memory.keptBytesMax ?? Infinity);
+  }
+
+  /** Returns whether the result is a list, if all its pairs are as large as those of its first group. */
+  #beginsList({ seqs, slots }: IndexMatches): boolean {
+    const { listBytesMin } = this.#memory;
+    const { limit, keysOnly } = this.#query;
+    if (listBytesMin === undefined || this.done || keysOnly || this.#isFiltered) return false;
+    let known = 0;
+    let knownBytes = 0;
+    for (let i = 0; i < Math.min(seqs.length, SAMPLED_RECORDS); i++) {
+      const bytes = this.#view.knownBytesOf(slots[i] ?? 0, seqs[i] ?? 0) ?? 0;
+      if (bytes > 0) known++;
+      knownBytes += bytes;
+    }
+    const pairs = Math.min(limit > 0 ? limit : Infinity, this.#count ?? Infinity);
+    return known > 0 && (pairs * knownBytes) / known > listBytesMin;
   }
 
   #rewind(): void {
@@ -277,13 +308,16 @@ export class RangeReader {
   }
 
   /**
-   * Adds the next group of records to the computed size of the response, and appends their pairs to `kept` if that is
-   * given. Returns the memory that the loaded pairs take.
+   * Adds a group of records to the computed size of the response, and appends their pairs to `kept` if that is given. Returns the memory
+   * that the loaded pairs take.
    */
-  #measureGroup(kept: StoredKeyValue[] | undefined, meter: WorkMeter): number {
-    let group = this.#nextPlainGroup(meter) ?? this.#nextGroup(meter, Infinity, Infinity);
+  #measureGroup(group: IndexMatches, kept: StoredKeyValue[] | undefined, meter: WorkMeter): number {
     this.pairCount += group.seqs.length;
-    if (kept === undefined && !this.#query.keysOnly) group = this.#measureKnown(group, meter);
+    if (kept === undefined && !this.#query.keysOnly) {
+      const run = this.#loadRun(this.#measureKnown(group, meter), meter);
+      this.fieldBytes += run.fieldBytes;
+      return run.memoryBytes;
+    }
     const kvs = this.#load(group, kept !== undefined, meter);
     let fieldBytes = 0;
     let memoryBytes = 0;
@@ -303,16 +337,28 @@ export class RangeReader {
   #measureKnown({ seqs, slots }: IndexMatches, meter: WorkMeter): IndexMatches {
     meter.spend(seqs.length * COST_US.size);
     const unknown: IndexMatches = { seqs: [], slots: [] };
-    for (const [i, seq] of seqs.entries()) {
+    let smallBytes = 0;
+    for (let i = 0; i < seqs.length; i++) {
+      const seq = seqs[i] ?? 0;
       const entry = slots[i] ?? 0;
       const bytes = this.#view.knownBytesOf(entry, seq);
-      if (bytes !== undefined) this.fieldBytes += lengthFieldSize(PAIR_FIELD, bytes);
-      else {
+      if (bytes === undefined) {
         unknown.seqs.push(seq);
         unknown.slots.push(entry);
+        continue;
       }
+      this.fieldBytes += lengthFieldSize(PAIR_FIELD, bytes);
+      if (bytes < LARGE_RECORD_BYTES) smallBytes += bytes;
     }
+    if (smallBytes > 0) this.#smallBytes = smallBytes / (seqs.length - unknown.seqs.length);
     return unknown;
+  }
+
+  #loadRun(group: IndexMatches, meter: WorkMeter): PairRun {
+    if (group.seqs.length === 0) return NO_PAIRS;
+    const run = this.#view.loadRun(group, meter);
+    if (run.smallBytes > 0) this.#smallBytes = run.smallBytes / run.count;
+    return run;
   }
 
   #load(group: IndexMatches, mayCache: boolean, meter: WorkMeter): StoredKeyValue[] {

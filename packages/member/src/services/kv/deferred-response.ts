@@ -7,7 +7,7 @@ import type { Steps } from '@kv/mvcc';
 import { replyInParts, RpcCode } from '@kv/rpc';
 import type { PartialReply, UnaryCall } from '@kv/rpc';
 import { invariant } from '@kv/wire';
-import { MESSAGE_BYTES_MAX } from '../../ports/request-limits.js';
+import { MESSAGE_BYTES_MAX, PART_BYTES_MAX } from '../../ports/request-limits.js';
 import type { DeferredRead, TxnOpOutcome } from '../../requests/outcome.js';
 import type { ResponseHeaders } from '../../context/header.js';
 import { encodePieces, encodeResponse, pieceSize, responseSize } from './kv-encode.js';
@@ -15,11 +15,6 @@ import type { FullOpOutcome, Piece } from './kv-encode.js';
 import type { LongRead } from './long-read.js';
 import { ResponseLayout } from './response-layout.js';
 
-/**
- * A response up to this size is sent in one piece. A part of a larger response exceeds this size only if a single pair
- * does.
- */
-const PART_BYTES_MAX = 1024 * 1024;
 /** The part size that replaces `PART_BYTES_MAX` while the memory budget is nearly used up. */
 export const TIGHT_PART_BYTES_MAX: number = 16 * 1024;
 /**
@@ -176,7 +171,7 @@ export class DeferredResponse {
 
   /** This is not part of the generator, whose temporary values would keep the pairs alive, and uncounted, while it waits. */
   #addPairs(parts: Parts, field: number, reader: RangeReader): void {
-    parts.add({ field, kvs: reader.next(this.#read.meter, this.#partBytesMax()) });
+    parts.add({ field, run: reader.nextRun(this.#read.meter, this.#partBytesMax()) });
   }
 }
 

@@ -4,7 +4,7 @@
  * into a single buffer.
  */
 import { allocate, finished } from '@kv/base';
-import type { StoredKeyValue } from '@kv/mvcc';
+import type { PairRun, StoredKeyValue } from '@kv/mvcc';
 import { singleUse } from '@kv/rpc';
 import {
   assertNever,
@@ -256,11 +256,10 @@ export function prefixBytes(field: number, length: number): Buffer {
 }
 
 /** A piece of a response: either encoded bytes, or key-value pairs to encode as a repeated field. */
-export type Piece =
-  Uint8Array | { readonly field: number; readonly kvs: readonly StoredKeyValue[] };
+export type Piece = Uint8Array | { readonly field: number; readonly run: PairRun };
 
 export function pieceSize(piece: Piece): number {
-  return piece instanceof Uint8Array ? piece.length : pairsSize(piece.field, piece.kvs);
+  return piece instanceof Uint8Array ? piece.length : piece.run.fieldBytes;
 }
 
 export function encodePieces(pieces: readonly Piece[], size: number): Buffer {
@@ -270,22 +269,40 @@ export function encodePieces(pieces: readonly Piece[], size: number): Buffer {
     if (piece instanceof Uint8Array) {
       bytes.set(piece, at);
       at += piece.length;
-    } else at = writePairs(bytes, at, piece.field, piece.kvs);
+    } else at = piece.run.write(bytes, at, piece.field);
   }
   return finished(bytes, at);
 }
 
-/**
- * Encodes one `RangeStreamResponse`, whose field 1 is a `RangeResponse`. Only the last chunk of a stream has a header.
- */
-export function encodeRangeChunk(
-  chunk: Pick<RangeOutcome, 'kvs' | 'more' | 'count'>,
-  last: { readonly headers: ResponseHeaders; readonly revision: number } | undefined,
-): Buffer {
-  const header = last === undefined ? 0 : last.headers.fieldSize(last.revision);
-  const body = header + rangeBodySize(chunk);
-  const bytes = allocateMessage(lengthFieldSize(1, body));
-  let at = writeLengthPrefix(bytes, 0, 1, body);
-  if (last !== undefined) at = last.headers.writeField(bytes, at, last.revision);
-  return finished(bytes, writeRangeBody(bytes, at, chunk));
+/** What only the last chunk of a stream has. */
+export interface LastChunk extends Pick<RangeOutcome, 'revision' | 'more' | 'count'> {
+  readonly headers: ResponseHeaders;
+}
+
+/** One `RangeStreamResponse`, whose field 1 is a `RangeResponse`. It is allocated at its final size, and its pairs are added run by run. */
+export class RangeChunk {
+  readonly byteLength: number;
+  readonly #bytes: Buffer;
+  readonly #last: LastChunk | undefined;
+  #at: number;
+
+  /** `pairBytes` is the sum of `fieldBytes` over all runs that will be added. */
+  constructor(pairBytes: number, last?: LastChunk) {
+    const body =
+      pairBytes + (last ? rangeSize(last.headers, { ...last, type: 'range', kvs: [] }) : 0);
+    this.byteLength = lengthFieldSize(1, body);
+    this.#bytes = allocateMessage(this.byteLength);
+    this.#last = last;
+    this.#at = writeLengthPrefix(this.#bytes, 0, 1, body);
+    if (last) this.#at = last.headers.writeField(this.#bytes, this.#at, last.revision);
+  }
+
+  add(run: PairRun): void {
+    this.#at = run.write(this.#bytes, this.#at, 2);
+  }
+
+  finish(): Buffer {
+    const { more = false, count = 0 } = this.#last ?? {};
+    return finished(this.#bytes, writeRangeBody(this.#bytes, this.#at, { kvs: [], more, count }));
+  }
 }

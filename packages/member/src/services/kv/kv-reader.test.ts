@@ -157,17 +157,20 @@ describe('reading values', () => {
 });
 
 describe('memory', () => {
-  it('many concurrent lists stay within the budget, and all of them complete', async () => {
+  it.each([
+    ['ranges keep their pairs within the budget', 6500, 2 * MIB, 5 * MIB],
+    ['lists keep no pairs', 8000, 0, MIB / 4],
+  ])('many concurrent %s, and all of them complete', async (_, valueBytes, bytesMin, bytesMax) => {
     const bench = await ReaderBench.open(16 * MIB);
-    bench.fill(150, () => Buffer.alloc(8000));
+    bench.fill(150, () => Buffer.alloc(valueBytes));
     const calls = Array.from({ length: 40 }, () => startRange(bench));
     let highest = 0;
     for (let step = bench.steps.shift(); step !== undefined; step = bench.steps.shift()) {
       highest = Math.max(highest, bench.budget.usedBytes);
       step();
     }
-    expect(highest).toBeGreaterThan(2 * MIB);
-    expect(highest).toBeLessThan(5 * MIB);
+    expect(highest).toBeGreaterThan(bytesMin);
+    expect(highest).toBeLessThan(bytesMax);
     expect(calls.map(({ end }) => end?.type)).toEqual(calls.map(() => 'ok'));
     expect(bench.held).toEqual(NOTHING_HELD);
   });

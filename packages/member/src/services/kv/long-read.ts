@@ -11,6 +11,7 @@ import type { UnaryCall } from '@kv/rpc';
 import {
   COMPACTION_HOLD_MS_MAX,
   KEPT_BYTES_MAX,
+  PART_BYTES_MAX,
   READER_STALL_MS,
   READER_STALL_MS_MAX,
   STEP_US,
@@ -48,6 +49,7 @@ export function failAfterStoreError(call: Call, error: unknown, ports: LongReadP
 export class LongRead implements ReaderMemory {
   readonly meter: WorkMeter = new WorkMeter();
   readonly keptBytesMax: number = KEPT_BYTES_MAX;
+  readonly listBytesMin: number;
   readonly #limits: SharedReadLimits;
   readonly #call: Call;
   readonly #isCommitted: boolean;
@@ -71,6 +73,8 @@ export class LongRead implements ReaderMemory {
     this.#limits = limits;
     this.#call = call;
     this.#isCommitted = isCommitted;
+    // The response to a write cannot be requested again. Once its pairs are kept, neither a compaction nor a snapshot can abort it.
+    this.listBytesMin = isCommitted ? Infinity : PART_BYTES_MAX;
   }
 
   get isBudgetTight(): boolean {

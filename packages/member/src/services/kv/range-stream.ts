@@ -2,8 +2,8 @@
  * Serves RangeStream: sends a range of any size in chunks, all from one revision and no faster than the client reads.
  * At most one chunk is in memory.
  */
-import { COST_US, orderChunk, RangeReader, readsKeysOnly } from '@kv/mvcc';
-import type { RangeQuery, Revision, Steps, StoredKeyValue } from '@kv/mvcc';
+import { COST_US, orderChunk, RangeReader, readsKeysOnly, runOfPairs } from '@kv/mvcc';
+import type { PairRun, RangeQuery, Revision, Steps, StoredKeyValue } from '@kv/mvcc';
 import type { StreamCall } from '@kv/rpc';
 import type { RangeCommand } from '../../requests/command.js';
 import type { KeyAccess } from '../../pipeline/access/key-access.js';
@@ -11,7 +11,7 @@ import type { ResponseHeaders } from '../../context/header.js';
 import { rpcErrorOf } from '../../pipeline/status.js';
 import type { Traffic } from '../../pipeline/traffic/traffic.js';
 import { TIGHT_PART_BYTES_MAX } from './deferred-response.js';
-import { encodeRangeChunk } from './kv-encode.js';
+import { RangeChunk, type LastChunk } from './kv-encode.js';
 import { revisionProblem } from './kv-reader.js';
 import { LongRead } from './long-read.js';
 import type { SharedReadLimits } from './shared-read-limits.js';
@@ -21,10 +21,8 @@ import type { SharedReadLimits } from './shared-read-limits.js';
  * approach the target size in bytes.
  */
 const FIRST_CHUNK_KEYS = 10;
-/** The maximum number of pairs in a chunk. It is limited because a chunk is sorted and encoded in a single step. */
+/** The maximum number of pairs in a chunk. It is limited because a chunk is sorted in a single step. */
 const CHUNK_KEYS_MAX = 2000;
-/** The estimated memory of one key-value pair in addition to its encoded bytes. */
-const PAIR_OVERHEAD_BYTES = 240;
 
 export interface RangeStreamPorts {
   readonly limits: SharedReadLimits;
@@ -77,26 +75,12 @@ function* sendChunks(
 ): Steps<void> {
   const { query, reader, read, revision } = source;
   let chunkKeys = FIRST_CHUNK_KEYS;
-  // The encoded chunk is a local of this inner function so that it can be garbage-collected. A paused generator would
-  // keep its own variables alive.
-  const write = (kvs: StoredKeyValue[]): number => {
-    const chunk = encodeRangeChunk(
-      { kvs: orderChunk(query, kvs), more: false, count: 0 },
-      undefined,
-    );
-    const { length } = chunk;
-    read.meter.spend(length * COST_US.byte);
-    if (traffic.isOn) traffic.count('read', call, query.range, 0, length);
-    if (!call.write(chunk)) read.waitForClient();
-    return length;
-  };
-  const kvs: StoredKeyValue[] = [];
+  const runs: PairRun[] = [];
   for (;;) {
-    const heldBytes = yield* collect(source, kvs, chunkKeys, 2 * chunkBytes);
+    yield* collect(source, runs, chunkKeys, 2 * chunkBytes);
     if (reader.done) break;
-    const bytes = write(kvs);
-    kvs.length = 0;
-    read.hold(-heldBytes);
+    const bytes = yield* sendChunk(call, read, runs);
+    if (traffic.isOn) traffic.count('read', call, query.range, 0, bytes);
     if (bytes < chunkBytes / 2) chunkKeys = Math.min(2 * chunkKeys, CHUNK_KEYS_MAX);
     else if (bytes > chunkBytes * 2) chunkKeys = Math.max(1, chunkKeys >>> 1);
     yield;
@@ -106,30 +90,66 @@ function* sendChunks(
     }
   }
   yield* reader.finishCount(read.meter);
-  const last = { kvs: orderChunk(query, kvs), more: reader.more, count: reader.count };
-  const chunk = encodeRangeChunk(last, { headers, revision });
-  if (traffic.isOn) traffic.count('read', call, query.range, 1, chunk.length);
-  call.write(chunk);
+  const { more, count } = reader;
+  const bytes = yield* sendChunk(call, read, runs, { headers, revision, more, count });
+  if (traffic.isOn) traffic.count('read', call, query.range, 1, bytes);
   call.end();
 }
 
-/** Appends the pairs of one chunk to `into`. Returns the number of bytes that it has charged to the read for them. */
+/** Appends the pairs of one chunk to `into`, and charges their memory to the read. */
 function* collect(
-  { reader, read }: Source,
-  into: StoredKeyValue[],
+  { query, reader, read }: Source,
+  into: PairRun[],
   keysMax: number,
   chunkBytesMax: number,
-): Steps<number> {
+): Steps<void> {
+  // Only a chunk that is sorted needs its pairs as objects.
+  const isSorted = query.sortTarget !== 'key' || query.sortOrder === 'descend';
+  const unsorted: StoredKeyValue[] = [];
+  let keys = 0;
   let bytes = 0;
-  while (!reader.done && into.length < keysMax) {
+  while (!reader.done && keys < keysMax) {
     const bytesMax = read.isBudgetTight ? TIGHT_PART_BYTES_MAX / 2 : chunkBytesMax;
     if (bytes >= bytesMax) break;
     if (read.meter.isSpent) yield;
-    for (const kv of reader.next(read.meter, bytesMax - bytes, keysMax - into.length)) {
-      into.push(kv);
-      bytes += kv.encoded.length;
-      read.hold(kv.encoded.length + PAIR_OVERHEAD_BYTES);
-    }
+    const kvs = isSorted ? reader.next(read.meter, bytesMax - bytes, keysMax - keys) : undefined;
+    const run = kvs
+      ? runOfPairs(kvs)
+      : reader.nextRun(read.meter, bytesMax - bytes, keysMax - keys);
+    if (kvs) unsorted.push(...kvs);
+    else into.push(run);
+    keys += run.count;
+    bytes += run.fieldBytes;
+    read.hold(run.memoryBytes);
   }
-  return bytes + into.length * PAIR_OVERHEAD_BYTES;
+  if (!isSorted) return;
+  read.hold(-runOfPairs(unsorted).memoryBytes);
+  const sorted = runOfPairs(orderChunk(query, unsorted));
+  read.hold(sorted.memoryBytes);
+  into.push(sorted);
+}
+
+/**
+ * Writes the runs into one message, in steps, sends it, and returns its size. It empties `runs`. The message is a variable of this generator
+ * and not of its caller, which would keep it alive, and uncounted, while it waits for the client.
+ */
+function* sendChunk(
+  call: StreamCall,
+  read: LongRead,
+  runs: PairRun[],
+  last?: LastChunk,
+): Steps<number> {
+  const pairBytes = runs.reduce((bytes, run) => bytes + run.fieldBytes, 0);
+  const chunk = new RangeChunk(pairBytes, last);
+  read.hold(chunk.byteLength);
+  for (let run = runs.shift(); run !== undefined; run = runs.shift()) {
+    chunk.add(run);
+    read.hold(-run.memoryBytes);
+    // This is the cost of expanding the values, which is paid here and not when they were read.
+    read.meter.spend(2 * run.fieldBytes * COST_US.byte);
+    if (runs.length > 0 && read.meter.isSpent) yield;
+  }
+  read.hold(-chunk.byteLength);
+  if (!call.write(chunk.finish()) && last === undefined) read.waitForClient();
+  return chunk.byteLength;
 }

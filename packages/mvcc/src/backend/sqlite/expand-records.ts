@@ -33,8 +33,8 @@ export function expandRecords(
   while (end < run.length) {
     const isParsed = head.parse(run, end, run.length);
     const { headEnd, tailBytes } = head;
-    const isMarked = isParsed && tailBytes > 0 && run[headEnd] === COMPRESSED_MARK;
-    const next = headEnd + (isMarked ? FRAME_AT + readUint32(run, headEnd + 1) : tailBytes);
+    const isMarked = isParsed && isCompressed(run, headEnd, tailBytes);
+    const next = headEnd + storedTailBytes(run, headEnd, tailBytes);
     // The head of a compressed record is verified first, because its length of the tail decides how much is allocated.
     if (!isParsed || next > run.length || (isMarked && !head.read(run, end, run.length))) {
       plainEnd += run.length - end;
@@ -48,32 +48,52 @@ export function expandRecords(
     if (isMarked) tails.push(headEnd, next, plainHeadEnd, plainEnd);
   }
   if (tails.length === 0) return end === run.length ? run : run.subarray(0, end);
-  if (!HAS_ZSTD) {
-    const what = `${where} has compressed values, which need Node 22.15, 23.8 or newer; this is Node ${process.versions.node}`;
-    throw new MvccError('old-engine', what);
-  }
-  return expandTails(run.subarray(0, end), tails, Buffer.allocUnsafeSlow(plainEnd));
+  return expandTails(run.subarray(0, end), tails, Buffer.allocUnsafeSlow(plainEnd), where);
 }
 
-function expandTails(run: Uint8Array, tails: readonly number[], plain: Buffer): Buffer {
+function expandTails(
+  run: Uint8Array,
+  tails: readonly number[],
+  plain: Buffer,
+  where: string,
+): Buffer {
   let copied = 0;
   let written = 0;
   for (let i = 0; i < tails.length; i += 4) {
     const start = tails[i] ?? 0;
-    const plainStart = tails[i + 2] ?? 0;
     copyBytes(run, copied, start, plain, written);
     copied = tails[i + 1] ?? 0;
     written = tails[i + 3] ?? 0;
-    const bytes = zstd.convert(
-      run,
-      start + FRAME_AT,
-      copied,
-      plain,
-      plainStart,
-      written - plainStart,
-    );
-    if (bytes === undefined) plain.fill(0, plainStart, written);
+    expandTail(run, start, copied, plain, tails[i + 2] ?? 0, written, where);
   }
   copyBytes(run, copied, run.length, plain, written);
   return plain;
+}
+
+/** Whether the tail at `run[at]` is compressed. `tailBytes` is its plain length, from the record's head. */
+export function isCompressed(run: Uint8Array, at: number, tailBytes: number): boolean {
+  return tailBytes > 0 && run[at] === COMPRESSED_MARK;
+}
+
+/** Returns the number of bytes that the tail at `run[at]` takes in `run`. */
+export function storedTailBytes(run: Uint8Array, at: number, tailBytes: number): number {
+  return isCompressed(run, at, tailBytes) ? FRAME_AT + readUint32(run, at + 1) : tailBytes;
+}
+
+/** Expands the compressed tail `run[start, end)` into `plain[plainStart, plainEnd)`. A damaged frame gives zeros. */
+export function expandTail(
+  run: Uint8Array,
+  start: number,
+  end: number,
+  plain: Uint8Array,
+  plainStart: number,
+  plainEnd: number,
+  where: string,
+): void {
+  if (!HAS_ZSTD) {
+    const what = `${where} has compressed values, which need Node 22.15, 23.8 or newer; this is Node ${process.versions.node}`;
+    throw new MvccError('old-engine', what);
+  }
+  const bytes = zstd.convert(run, start + FRAME_AT, end, plain, plainStart, plainEnd - plainStart);
+  if (bytes === undefined) plain.fill(0, plainStart, plainEnd);
 }

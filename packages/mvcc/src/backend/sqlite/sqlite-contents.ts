@@ -127,13 +127,24 @@ export class SqliteContents {
   }
 
   readRecords(seqs: readonly number[]): Uint8Array {
-    const connection = this.stored();
+    return this.#expand(this.readStoredRecords(seqs));
+  }
+
+  readStoredRecords(seqs: readonly number[]): Uint8Array {
+    this.stored();
     const unwritten = this.writer?.unwritten;
-    if (unwritten === undefined || !seqs.some((seq) => unwritten.changes(seq))) {
-      const found = connection.query('readRecords', JSON.stringify(seqs)) ?? NOTHING;
-      return this.#expand(found as Uint8Array);
+    if (unwritten === undefined || unwritten.isEmpty) return this.#queryRecords(seqs);
+    // Under constant writes most groups of a list have an unwritten record. The records between them are still read together.
+    const parts: Uint8Array[] = [];
+    let from = 0;
+    for (let i = 0; i < seqs.length; i++) {
+      const seq = seqs[i] ?? 0;
+      if (!unwritten.changes(seq)) continue;
+      parts.push(this.#queryRecords(seqs.slice(from, i)), this.readRecord(seq) ?? NOTHING);
+      from = i + 1;
     }
-    return Buffer.concat(seqs.map((seq) => this.readRecord(seq) ?? NOTHING));
+    if (from === 0) return this.#queryRecords(seqs);
+    return Buffer.concat([...parts, this.#queryRecords(seqs.slice(from))]);
   }
 
   scanHeads(from: number, countMax: number, bytesMax: number): Uint8Array {
@@ -236,6 +247,11 @@ export class SqliteContents {
       writer.rollback();
     }
     return connection;
+  }
+
+  #queryRecords(seqs: readonly number[]): Uint8Array {
+    if (seqs.length === 0) return NOTHING;
+    return (this.connection.query('readRecords', JSON.stringify(seqs)) ?? NOTHING) as Uint8Array;
   }
 
   #scan(part: 'heads' | 'records', from: number, countMax: number, bytesMax: number): Uint8Array {
