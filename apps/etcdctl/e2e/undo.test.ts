@@ -126,6 +126,9 @@ describe.each([ourServer, etcd, oldEtcd].filter(existsSync))('on %s', (binary) =
       { key: 'j/a', before: { value: '1' }, write: true, notes: [] },
       { result: 'done', written: 1, not_written: 0, unknown: 0 },
     ]);
+    const creation = await all('put j/s {"kind":"Secret","apiVersion":"v1","data":{"a":"Yg=="}}');
+    const [step] = jsonLines(await ok(`undo ${creation} --dry-run -w json`));
+    expect(step?.['before']).toEqual({ hidden: true });
   });
 
   test('a plan points out a trailing space, and a difference that it cuts off', async () => {
@@ -184,7 +187,7 @@ describe.each([ourServer, etcd, oldEtcd].filter(existsSync))('on %s', (binary) =
     const compacted = await all('put d/b later', 'put elsewhere 3');
     await all('put c/a mistake', `compaction ${compacted}`);
     expect(await ok('history c/a')).toContain(`revision ${BigInt(old) - 1n}: version 1 "kept"`);
-    expect(await ok(`get c/a --at ${old}`)).toBe('c/a\nkept\n');
+    expect(await run(`get c/a --at ${old}`)).toMatchObject({ stdout: 'c/a\nkept\n', stderr: '' });
     await fails(`get d/b --at ${old}`, 'compacted');
     await fails(
       `undo --exact-key c/a --exact-key d/b --to ${old} -y`,

@@ -16,7 +16,7 @@ it.each([
   });
   const listener = vi.fn();
   processIo().onStop(['SIGHUP'], listener);
-  const added = (): NodeJS.SignalsListener[] =>
+  const added = (): typeof before =>
     process.listeners('SIGHUP').filter((each) => !before.includes(each));
   for (let count = 0; count < 2; count++) {
     // Without a listener, the signal would terminate the process.

@@ -43,7 +43,8 @@ async function openAt(context: CommandContext, request: RangeRequest): Promise<S
   }
   const { pointOf, revisionOf } = await import('./history/revision.js');
   const point = pointOf(context, 'at');
-  const session = await context.open();
+  const { openQuietly } = await import('./history/cluster.js');
+  const session = await openQuietly(context);
   if (point === undefined) return session;
   request.revision = await orFail(revisionOf(point, session, context.io));
   // A list could lack deleted keys after a compaction, but the surviving version of one key is exact.

@@ -1,12 +1,13 @@
 /** What `undo` and `import` share: they collect a plan, decide which of its steps to make, show it, and resume a saved one. */
 import { quote, type ByteString } from '@kv/cli';
+import { isSecret } from '@kv/kubernetes/recognize';
 import { chooseSteps, omissionOf, type Omission } from '../../changes/choose.js';
-import { bytesMember, contentMembers, lineOf } from '../../changes/json-lines.js';
+import { bytesMember, contentMembers, lineOf, type JsonRecord } from '../../changes/json-lines.js';
 import { readPlan, type SavedPlan } from '../../changes/plan-format.js';
 import { goneLeases, type PlannedStep } from '../../changes/plan.js';
-import type { Step } from '../../changes/store.js';
+import type { Content, Step } from '../../changes/store.js';
 import type { CommandContext } from '../../context.js';
-import { badArgs, ExitCode } from '../../exit.js';
+import { badArgs, type ExitCode } from '../../exit.js';
 import { writeInPieces } from '../../print/pieces.js';
 import { Cluster, openQuietly } from './cluster.js';
 import { parseFile } from './files.js';
@@ -185,8 +186,8 @@ function printSteps(
     }
     return lineOf({
       ...bytesMember('key', step.key),
-      before: step.before && contentMembers(step.before),
-      after: step.after && contentMembers(step.after),
+      before: step.before && contentJson(step.before),
+      after: step.after && contentJson(step.after),
       write: isMade,
       notes,
     });
@@ -195,6 +196,10 @@ function printSteps(
     for (const step of steps) add(lineFor(step));
   });
 }
+
+/** A plan shows values without being asked to, and its output often ends up in the log of a script. */
+const contentJson = (content: Content): JsonRecord =>
+  isSecret(content.value) ? { hidden: true } : contentMembers(content);
 
 function printSummary(context: CommandContext, made: readonly Step[]): void {
   const created = made.filter(({ before }) => before === undefined).length;
