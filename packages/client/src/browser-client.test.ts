@@ -16,6 +16,7 @@ test.each([
   [{ tls: {} }, 'no option `tls`'],
   [{ transport: {} }, 'no option `transport`'],
   [{ endpoints: ['unix:kv.sock'] }, 'cannot use Unix sockets'],
+  [{ endpoints: ['https://kv.example/a', 'https://kv.example:443/b'] }, 'given with two paths'],
   [{ endpoints: undefined }, 'no available endpoints'],
   [{ allowRepeatedWrites: 'false' }, 'allowRepeatedWrites must be true or false'],
 ])('%o is refused', async (options, message) => {

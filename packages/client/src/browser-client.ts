@@ -14,12 +14,15 @@ const NODE_ONLY = ['tls', 'transport', 'syncIntervalMs'] as const;
 
 /** The options of the client for Node, except for `tls`, `transport` and `syncIntervalMs`. */
 export interface ClientOptions extends Omit<NodeOptions, 'endpoints' | (typeof NODE_ONLY)[number]> {
-  /** Origins such as `https://kv.example:2379` or `location.origin`, as a list or separated by commas. */
+  /**
+   * Origins such as `https://kv.example:2379` or `location.origin`, as a list or separated by commas. If a reverse proxy
+   * serves the member under a path prefix, add that path, as in `https://tools.example/kv`.
+   */
   readonly endpoints: readonly string[] | string;
   /**
-   * Allows writes to etcd, which accepts them only by POST. A browser silently repeats a POST when its connection
-   * breaks, so such a write may be applied twice, and its result may describe the second time. Default false, which
-   * refuses writes to etcd.
+   * Allows writes by POST where no WebSocket can carry them: to etcd, and through a proxy that refuses WebSockets. A
+   * browser silently repeats a POST when its connection breaks, so such a write may be applied twice, and its result may
+   * describe the second time. Default false, which refuses these writes.
    */
   readonly allowRepeatedWrites?: boolean;
 }
@@ -53,8 +56,9 @@ export class Client extends BaseClient {
       if ((options as NodeOptions)[name] === undefined) continue;
       throw configError(`the browser client has no option \`${name}\``);
     }
-    const endpoints = withPorts(options.endpoints) as ClientOptions['endpoints'];
-    const transport = gatewayTransport(allowRepeatedWrites);
+    const paths = new Map<string, string>();
+    const endpoints = originsOf(options.endpoints, paths) as ClientOptions['endpoints'];
+    const transport = gatewayTransport(allowRepeatedWrites, paths);
     return new Client(await RawClient.open({ ...common, endpoints, transport }));
   }
 
@@ -82,20 +86,29 @@ function checkBrowser(): void {
   );
 }
 
-/** Adds the default port, which `location.origin` leaves out. Values of the wrong type are left to the common checks. */
-function withPorts(endpoints: unknown): unknown {
-  if (Array.isArray(endpoints)) return endpoints.map(withPort);
-  return typeof endpoints === 'string' ? endpoints.split(',').map(withPort).join() : endpoints;
+/**
+ * Moves the path of each endpoint to `paths`, and adds the default port, which `location.origin` leaves out. Values of the wrong type are left
+ * to the common checks.
+ */
+function originsOf(endpoints: unknown, paths: Map<string, string>): unknown {
+  const convert = (endpoint: unknown): unknown => originOf(endpoint, paths);
+  if (Array.isArray(endpoints)) return endpoints.map(convert);
+  return typeof endpoints === 'string' ? endpoints.split(',').map(convert).join() : endpoints;
 }
 
-function withPort(endpoint: unknown): unknown {
+function originOf(endpoint: unknown, paths: Map<string, string>): unknown {
   if (typeof endpoint !== 'string') return endpoint;
   if (/^\s*unixs?:/.test(endpoint)) {
     throw configError(`endpoint "${endpoint}": a browser cannot use Unix sockets`);
   }
-  const [, origin, secure] =
-    /^\s*(http(s?):\/\/(?:\[[^\]]+\]|[^:/]+?))\/?\s*$/i.exec(endpoint) ?? [];
-  return origin === undefined ? endpoint : `${origin}:${secure === '' ? 80 : 443}`;
+  const [, host, secure, port, path = ''] =
+    /^(http(s?):\/\/(?:\[[^\]]+\]|[^:/]+))(:\d+)?((?:\/[^/?#]+)*)\/?$/i.exec(endpoint.trim()) ?? [];
+  if (host === undefined) return endpoint;
+  const origin = host + (port ?? (secure === '' ? ':80' : ':443'));
+  // The client knows an endpoint by its origin.
+  if ((paths.get(origin) ?? path) !== path) throw configError(`${origin} is given with two paths`);
+  paths.set(origin, path);
+  return origin;
 }
 
 function configError(message: string): KvError {

@@ -30,6 +30,8 @@ export const jsonBytesMax = ({ receiveMessageBytesMax }: GatewayOptions['calls']
   2 * receiveMessageBytesMax;
 
 const SUCCESS_HEADERS = { ...JSON_HEADERS, 'Grpc-Metadata-Content-Type': 'application/grpc' };
+/** Without the added header, nginx would hold back the lines of a stream until they fill its buffer. */
+const STREAM_HEADERS = { ...SUCCESS_HEADERS, 'X-Accel-Buffering': 'no' };
 
 export function gatewayHandler(options: GatewayOptions): HttpHandler {
   return (request, reply) => {
@@ -160,7 +162,8 @@ class GatewayCall {
   }
 
   #start(): void {
-    if (!this.#hasStarted) this.#reply.start(200, SUCCESS_HEADERS);
+    const headers = this.#route.kind === 'unary' ? SUCCESS_HEADERS : STREAM_HEADERS;
+    if (!this.#hasStarted) this.#reply.start(200, headers);
     this.#hasStarted = true;
   }
 }

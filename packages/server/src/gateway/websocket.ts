@@ -179,16 +179,20 @@ function reserveFor(socket: Socket, client: string, budget: MemoryBudget | undef
   return held.reserve(STREAM_BYTES);
 }
 
+/** Returns the token that a WebSocket's handshake has as its subprotocols, in the form `Bearer, TOKEN`. */
+export const protocolTokenOf = (headers: HttpRequest['headers']): string | undefined =>
+  /Bearer,(.*)/.exec(headers['sec-websocket-protocol'] ?? '')?.[1]?.trim();
+
 /**
  * Returns the headers for the inner request. A browser cannot set headers on a WebSocket, so the token comes as a
- * subprotocol (`Bearer, TOKEN`) or as a cookie. The cookie takes precedence. Other metadata comes in the query, under the
- * names of its headers; etcd ignores it there.
+ * subprotocol or as a cookie. Unlike in etcd, the subprotocol takes precedence: the page has chosen it, whereas the cookie
+ * may belong to any application on any port of the host. Other metadata comes in the query, under the names of its
+ * headers; etcd ignores it there.
  */
 function headersOf({ headers, query }: HttpRequest): HttpRequest['headers'] {
   const { origin, referer } = headers;
-  const protocol = /Bearer,(.*)/.exec(headers['sec-websocket-protocol'] ?? '')?.[1]?.trim();
   const cookie = /(?:^|;)\s*token=([^;]*)/.exec(headers['cookie'] ?? '')?.[1]?.trim();
-  const token = cookie ?? protocol;
+  const token = protocolTokenOf(headers) ?? cookie;
   const authorization = token === undefined ? undefined : `Bearer ${token}`;
   const metadata = [...new URLSearchParams(query)].filter(([name]) =>
     name.startsWith('grpc-metadata-'),

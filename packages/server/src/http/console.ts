@@ -46,26 +46,29 @@ interface ConsoleFile {
 
 type ConsoleFiles = ReadonlyMap<string, ConsoleFile>;
 
-async function readFiles(folder: string): Promise<ConsoleFiles> {
+async function readFiles(folder: string, head: string): Promise<ConsoleFiles> {
   const files = new Map<string, ConsoleFile>();
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
     const type = CONTENT_TYPES[extname(entry.name)];
     if (!entry.isFile() || type === undefined) continue;
     const path = join(entry.parentPath, entry.name);
-    const plain = await readFile(path);
+    const name = relative(folder, path).replaceAll(sep, '/');
+    const read = await readFile(path);
+    const plain =
+      name === PAGE ? Buffer.from(read.toString().replace('</head>', `${head}</head>`)) : read;
     const gzipped = await promisify(gzip)(plain);
-    files.set(relative(folder, path).replaceAll(sep, '/'), { type, plain, gzipped });
+    files.set(name, { type, plain, gzipped });
   }
   if (!files.has(PAGE)) throw new Error(`${join(folder, PAGE)} does not exist`);
   return files;
 }
 
-/** `findFolder` returns the folder of the built files. It is not called before the first request. */
-export function consoleHandler(findFolder: () => string, logger: Logger): HttpHandler {
+/** `findFolder` returns the folder of the built files. It is not called before the first request. `head` is HTML to add to the page's head. */
+export function consoleHandler(findFolder: () => string, logger: Logger, head = ''): HttpHandler {
   let loaded: Promise<ConsoleFiles | undefined> | undefined;
   const load = (): Promise<ConsoleFiles | undefined> =>
     Promise.resolve()
-      .then(() => readFiles(findFolder()))
+      .then(() => readFiles(findFolder(), head))
       .catch((error: unknown) => {
         logger.log('warn', 'cannot read the files of the web console', { error: String(error) });
         // The cause may pass, such as a lack of file descriptors.
@@ -79,9 +82,10 @@ export function consoleHandler(findFolder: () => string, logger: Logger): HttpHa
       replyText(reply, 405, 'Method Not Allowed\n', { Allow: 'GET, HEAD' });
       return;
     }
-    // The page refers to its files by relative paths, so its own path must end with a slash.
+    // The page refers to its files by relative paths, so its own path must end with a slash. The redirect is relative too,
+    // because a reverse proxy may serve the member under a path prefix.
     if (!path.startsWith(CONSOLE_PATH)) {
-      redirect(request, reply, CONSOLE_PATH);
+      redirect(request, reply, `.${CONSOLE_PATH}`);
       return;
     }
     const files = await (loaded ??= load());

@@ -112,7 +112,7 @@ export class Reachability {
     const { location } = globalThis as { readonly location?: { readonly origin: string } };
     const page = location?.origin ?? 'ORIGIN';
     const message =
-      page !== this.#origin && (await this.responds('no-cors'))
+      !`${this.#origin}/`.startsWith(`${page}/`) && (await this.responds('no-cors'))
         ? `the endpoint responds, but not to this page: check that the member has --cors=${page}, and that --host-whitelist allows its host name`
         : "no response: check that the member runs, that the browser trusts its certificate, and that the page's content security policy allows the address";
     return new ConnectionError(undefined, message);

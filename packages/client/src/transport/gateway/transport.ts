@@ -28,10 +28,17 @@ const FETCHES_MAX = 5;
 /** After this many failed handshakes with an endpoint that responds otherwise, a write reports the cause instead of retrying until its deadline. */
 const REFUSED_SOCKETS_MAX = 5;
 
-/** `allowRepeatedWrites`: whether writes use `fetch` where the member cannot take them over a WebSocket. Otherwise they are refused there. */
-export function gatewayTransport(allowRepeatedWrites: boolean): Transport {
+/**
+ * `allowRepeatedWrites`: whether writes use `fetch` where no WebSocket can carry them. Otherwise they are refused there. `paths` has the path
+ * prefix of each endpoint, by the endpoint's text.
+ */
+export function gatewayTransport(
+  allowRepeatedWrites: boolean,
+  paths: ReadonlyMap<string, string>,
+): Transport {
   return {
-    channel: (endpoint, options) => new GatewayChannel(endpoint, options, allowRepeatedWrites),
+    channel: (endpoint, options) =>
+      new GatewayChannel(endpoint, options, allowRepeatedWrites, paths.get(endpoint.text)),
   };
 }
 
@@ -52,11 +59,16 @@ class GatewayChannel implements Channel {
   /** Whether anything has arrived since the last keep-alive check. */
   #wasHeard = false;
 
-  constructor(endpoint: Endpoint, options: ChannelOptions, allowRepeatedWrites: boolean) {
+  constructor(
+    endpoint: Endpoint,
+    options: ChannelOptions,
+    allowRepeatedWrites: boolean,
+    path = '',
+  ) {
     this.endpoint = endpoint;
     this.#allowRepeatedWrites = allowRepeatedWrites;
     this.#options = options;
-    const host = `${endpoint.secure ? 's' : ''}://${endpoint.authority}`;
+    const host = `${endpoint.secure ? 's' : ''}://${endpoint.authority}${path}`;
     this.#origin = `http${host}`;
     this.#reachability = new Reachability(this.#origin, options, this.#closing.signal);
     this.#socketOwner = {
@@ -122,8 +134,10 @@ class GatewayChannel implements Channel {
 
   #needsSocket(method: string): boolean {
     if (isRead(method)) return false;
-    if (this.#reachability.hasUnaryWebSockets) return true;
-    if (this.#allowRepeatedWrites) return false;
+    const { hasUnaryWebSockets, refusedSocketCount } = this.#reachability;
+    if (this.#allowRepeatedWrites)
+      return hasUnaryWebSockets && refusedSocketCount < REFUSED_SOCKETS_MAX;
+    if (hasUnaryWebSockets) return true;
     const message = this.#reachability.isMember
       ? `${this.endpoint.text} takes writes only by POST, which a browser may send twice. It is etcd or an older release. To write anyway, set allowRepeatedWrites`
       : `${this.endpoint.text} does not respond to /version as a member does. Check the address, and that any proxy forwards /version`;
@@ -178,7 +192,9 @@ class GatewayChannel implements Channel {
     }
     const explained = `${message}: check that --enable-grpc-gateway is on, that proxies forward WebSockets, and that the page's content security policy allows them`;
     const error = reachability.lost(explained, true);
-    return route.kind === 'unary' ? new StatusError(RpcCode.failedPrecondition, explained) : error;
+    // With `allowRepeatedWrites`, the write's next attempt uses `fetch`.
+    const isFinal = route.kind === 'unary' && !this.#allowRepeatedWrites;
+    return isFinal ? new StatusError(RpcCode.failedPrecondition, explained) : error;
   }
 
   #scheduleKeepAlive(): void {
