@@ -247,9 +247,15 @@ importers:
       '@kv/cli':
         specifier: workspace:*
         version: link:../../packages/cli
+      '@kv/console':
+        specifier: workspace:*
+        version: link:../../packages/console
       '@kv/ctl':
         specifier: workspace:*
         version: link:../../packages/ctl
+      '@kv/proxy':
+        specifier: workspace:*
+        version: link:../../packages/proxy
     devDependencies:
       '@kv/client':
         specifier: workspace:*

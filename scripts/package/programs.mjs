@@ -87,7 +87,7 @@ export async function withMember(installation, flags, use) {
     const isOver = () => hasExited || log.includes('ready to serve client requests');
     await until('the member', isOver, installation.waitMsMax);
     if (hasExited) throw new Error('the member exited');
-    return await use({ kvctl, client, pid: daemon.pid });
+    return await use({ kvctl, client, pid: daemon.pid, installation });
   } catch (error) {
     throw new Error(`${error.message}\n${log}`, { cause: error });
   } finally {
@@ -102,14 +102,44 @@ export function putAndGet({ kvctl }) {
   expect(kvctl('get', 'greeting'), 'hello');
 }
 
-/** Fetches the page of the web console from a member of {@link withMember}, and every file that the page names. */
-export async function openConsole({ client }) {
+/** Fetches the page of the web console, and every file that the page names. */
+async function readConsole(origin) {
   const read = async (name) => {
-    const response = await fetch(new URL(name, `${client}/console/`));
+    const response = await fetch(new URL(name, `${origin}/console/`));
     if (!response.ok) throw new Error(`the console's file ${name} has status ${response.status}`);
     return response.text();
   };
   const page = await read('./');
   expect(page, '<script');
   for (const [, name] of page.matchAll(/(?:src|href)="(\.\/[^"]+)"/g)) await read(name);
+}
+
+/** Opens the console of a member of {@link withMember}, and that of `kvctl console`, through which it also watches a key. */
+export async function openConsole({ client, installation }) {
+  await readConsole(client);
+  const [program, ...rest] = installation.command('kvctl');
+  const args = [...rest, 'console', `--endpoints=${client}`, '--command-timeout=60s'];
+  const kvctl = spawn(program, args, installation.options);
+  const closed = once(kvctl, 'close');
+  let [printed, log] = ['', ''];
+  kvctl.stdout.setEncoding('utf8').on('data', (text) => (printed += text));
+  kvctl.stderr.setEncoding('utf8').on('data', (text) => (log += text));
+  try {
+    await until('kvctl console', () => kvctl.exitCode !== null || printed.endsWith('\n'));
+    const { origin, host, hash } = new URL(printed);
+    await readConsole(origin);
+    const headers = { authorization: hash.slice('#token='.length) };
+    const session = await fetch(`${origin}/_kv/console/session`, { method: 'POST', headers });
+    const socket = new WebSocket(`ws://${host}/v3/watch`, ['Bearer', (await session.json()).key]);
+    socket.onopen = () => socket.send('{"create_request":{"key":"AA=="}}');
+    const { data = 'no response' } = await new Promise((resolve) => {
+      socket.onmessage = socket.onclose = resolve;
+    });
+    expect(data, '"created":true');
+  } catch (error) {
+    throw new Error(`kvctl console: ${error.message}\n${log}`, { cause: error });
+  } finally {
+    kvctl.kill();
+    await closed;
+  }
 }

@@ -83,6 +83,7 @@ export const SKIP_REASONS = [
     'etcd 3.7.1',
     () => hasReference('etcd', 'etcdctl', 'etcdutl'),
     guidesNeeding('etcd'),
+    ['packages/console/test/kvctl.test.ts', /^on etcd 3\.7/],
     'apps/etcd/conformance/{access,conformance,gateway}.test.ts',
     'apps/etcd/e2e/{auth,cluster,discovery,etcd-directory,feature-switches}.test.ts',
     'apps/etcd/e2e/{leader-removal,membership,metrics,mixed-snapshot,promotion-token}.test.ts',
@@ -101,6 +102,7 @@ export const SKIP_REASONS = [
   missing(
     'etcd 3.5.17',
     () => hasReference('v3.5.17/etcd'),
+    ['packages/console/test/kvctl.test.ts', /^on etcd 3\.5/],
     'apps/etcd/e2e/migration/*.test.ts',
     'packages/server/src/config/former-settings.test.ts',
   ),

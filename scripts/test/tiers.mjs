@@ -34,6 +34,7 @@ export const TIERS = [
   ['bench/src/pauses/measure.test.ts', 'release', 150],
   ['packages/client/test/leaks.test.ts', 'release', 50],
   ['packages/console/test/editor.test.ts', 'release', 25],
+  ['packages/console/test/kvctl.test.ts', 'release', 70],
   ['packages/embedded/test/{cluster,process}.test.ts', 'release', 60],
   ['packages/embedded/test/*.test.ts', 'release', 15],
   ['packages/testing/test/lifecycle.test.ts', 'release', 60],
@@ -74,6 +75,7 @@ export const TIERS = [
   ['packages/client/test/recipes/{go-recipes,released}.test.ts', 'slow', 8],
 
   ['packages/console/test/scale.test.ts', 'slow', 80],
+  ['packages/console/test/proxies.test.ts', 'slow', 15],
   ['packages/console/test/*.test.ts', 'slow', 35],
 
   ['packages/member/test/exhaustive/explore.test.ts', 'slow', 30],

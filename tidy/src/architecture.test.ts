@@ -102,6 +102,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/proto',
     '@kv/rpc',
     '@kv/server/listening',
+    '@kv/server/gateway',
   ],
   '@kv/utl': [
     '@kv/base',
@@ -120,7 +121,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   '@kv/testing': ['@kv/member', '@kv/server', '@kv/client', '@kv/rpc', '@kv/wal', '@kv/mvcc'],
   '@kv/embedded': ['@kv/threads', '@kv/server', '@kv/client', '@kv/rpc/client'],
   '@kv/etcd': ['@kv/cli/signals', '@kv/console', '@kv/server', '@kv/proxy'],
-  '@kv/etcdctl': ['@kv/cli/signals', '@kv/ctl'],
+  '@kv/etcdctl': ['@kv/cli/signals', '@kv/console', '@kv/ctl', '@kv/proxy/console'],
   '@kv/sim': [
     '@kv/base',
     '@kv/backup',
@@ -265,7 +266,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
       'threads',
     ],
     ...['peers', 'backup', 'testing', 'handlers.ts', 'warm-up.ts', 'daemon'],
-    ...['listening.ts', 'index.ts'],
+    ...['listening.ts', 'gateway-index.ts', 'index.ts'],
   ],
   '@kv/client': [
     ...['calls', 'data', 'transport', 'operations', 'watch', 'kv', 'lease', 'cluster', 'cache'],
@@ -285,6 +286,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'completion',
     'command-lines.ts',
     'process.ts',
+    'console-server.ts',
     'context.ts',
     'doctor',
     'commands',
@@ -296,7 +298,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/proxy': [
     ...['errors.ts', 'ports.ts', 'addresses.ts', 'discovery.ts', 'resolver.ts', 'commands.ts'],
-    ...['tcp', 'relay.ts', 'upstream.ts', 'watch', 'grpc', 'run.ts', 'index.ts'],
+    ...['tcp', 'relay.ts', 'upstream.ts', 'watch', 'grpc', 'console', 'run.ts', 'index.ts'],
   ],
   '@kv/console': ['data', 'member', 'ui', 'views', 'styles', 'symbols.ts', 'app.ts', 'main.ts'],
   '@kv/embedded': ['shared', 'host', 'store', 'index.ts'],

@@ -6,6 +6,7 @@
  * measures are listed in DESIGN.md.
  */
 import { ignoreStraySignals } from '@kv/cli/signals';
+import type { ServeConsole } from '@kv/ctl';
 
 ignoreStraySignals();
 
@@ -42,7 +43,9 @@ if ('registerHooks' in module) {
   module.registerHooks({
     resolve(specifier, context, next) {
       const { parentURL = '' } = context;
-      if (!parentURL.startsWith('file:')) return next(specifier, context);
+      // The shortcuts hold only for ES modules. Libraries such as ws use `require`, whose specifiers may lack an ending.
+      if (!parentURL.startsWith('file:') || ![...context.conditions].includes('import'))
+        return next(specifier, context);
       // A relative import names its file exactly: there is no link to follow and no package.json to consult.
       if (specifier.startsWith('.')) {
         return { url: new URL(specifier, parentURL).href, format: 'module', shortCircuit: true };
@@ -59,4 +62,6 @@ if ('registerHooks' in module) {
 }
 
 const { run, processArguments, processEnvironment, processIo } = await import('@kv/ctl');
-process.exit(await run(processArguments(), processEnvironment(), processIo()));
+const serveConsole: ServeConsole = async (settings) =>
+  (await import('./console.js')).serve(settings);
+process.exit(await run(processArguments(), processEnvironment(), processIo(), serveConsole));

@@ -2,9 +2,10 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { repeat } from './data/clock.js';
+import { isServedByKvctl, NotAdmitted } from './member/kvctl.js';
 import { needsLogin } from './member/problems.js';
 import { Session } from './member/session.js';
-import { Loading, Problem } from './ui/notices.js';
+import { Loading, Notice, Problem } from './ui/notices.js';
 import { claimEdits, discardEdits } from './views/keys/edits.js';
 import { Gate, Login } from './views/login.js';
 import { Shell } from './views/shell.js';
@@ -30,7 +31,9 @@ export function App(): JSX.Element {
     const connect = (): Promise<void> =>
       Session.open().then(open, (error: unknown) => {
         setState(
-          needsLogin(error) ? { type: 'login', wasRefused: false } : { type: 'connecting', error },
+          needsLogin(error) && !isServedByKvctl()
+            ? { type: 'login', wasRefused: false }
+            : { type: 'connecting', error },
         );
       });
     void repeat(connect, RETRY_MS, stop.signal);
@@ -41,7 +44,8 @@ export function App(): JSX.Element {
 
   useEffect(() => {
     const unsubscribe = session?.link.subscribe(() => {
-      if (session.link.value === 'loggedOut') setState({ type: 'login', wasRefused: true });
+      if (session.link.value !== 'loggedOut') return;
+      setState(isServedByKvctl() ? { type: 'connecting' } : { type: 'login', wasRefused: true });
     });
     return () => {
       unsubscribe?.();
@@ -63,6 +67,19 @@ export function App(): JSX.Element {
     case 'login':
       return <Login wasRefused={state.wasRefused} onOpen={open} />;
     case 'connecting':
+      if (state.error instanceof NotAdmitted || needsLogin(state.error)) {
+        return (
+          <Gate title="No access">
+            <Notice tone="warning">
+              {state.error instanceof NotAdmitted
+                ? 'Only the browser that first opened the address from kvctl can use this console.'
+                : 'The cluster no longer accepts the credentials of kvctl.'}{' '}
+              Start <code class="nowrap">kvctl console</code> again, and open the address that it
+              prints.
+            </Notice>
+          </Gate>
+        );
+      }
       return (
         <Gate title="Connecting">
           {state.error === undefined ? (

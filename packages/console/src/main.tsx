@@ -8,5 +8,7 @@ import './styles/overview.css';
 import './styles/keys.css';
 import { render } from 'preact';
 import { App } from './app.js';
+import { isServedByKvctl, takeToken } from './member/kvctl.js';
 
+if (isServedByKvctl()) takeToken();
 render(<App />, document.body);

@@ -18,29 +18,43 @@ export interface Bench {
   server: TestServer;
   /** Logs in as root with the password `root` once authentication is on. */
   client: Client;
-  /** Opens a tab, which is closed after the test. The test fails if the page has thrown an error or violated its policy. */
+  /** Opens a view of the member's console with `openTab`. */
   open(fragment: string): Promise<Tab>;
+  visit(url: string): Promise<Tab>;
+}
+
+/** Runs in the page. A toast disappears after some seconds, in which a test on a busy machine may not get to look. */
+function rememberToasts(): void {
+  new MutationObserver(() => {
+    const text = document.querySelector('.toast')?.textContent;
+    if (text !== undefined) Reflect.set(globalThis, 'lastToast', text);
+  }).observe(document, { subtree: true, childList: true, characterData: true });
+}
+
+/** Opens a tab, which is closed after the test. The test fails if the page has thrown an error or violated its policy. */
+export async function openTab(browser: Pick<Browser, 'newPage'>, url: string): Promise<Tab> {
+  const page = await browser.newPage();
+  const problems: string[] = [];
+  page.on('pageerror', (error) => problems.push(String(error)));
+  page.on('console', (message) => {
+    if (message.text().includes('Content Security Policy')) problems.push(message.text());
+  });
+  onTestFinished(async () => {
+    await page.close();
+    expect(problems).toEqual([]);
+  });
+  await page.setViewport({ width: 1400, height: 900 });
+  await page.evaluateOnNewDocument(rememberToasts);
+  await page.goto(url);
+  return new Tab(page);
 }
 
 export function useBench(flags: readonly string[] = []): Bench {
   const stack = new AsyncDisposableStack();
   let browser: Browser;
-  const bench = {
-    async open(fragment: string): Promise<Tab> {
-      const page = await browser.newPage();
-      const problems: string[] = [];
-      page.on('pageerror', (error) => problems.push(String(error)));
-      page.on('console', (message) => {
-        if (message.text().includes('Content Security Policy')) problems.push(message.text());
-      });
-      onTestFinished(async () => {
-        await page.close();
-        expect(problems).toEqual([]);
-      });
-      await page.setViewport({ width: 1400, height: 900 });
-      await page.goto(`http://${bench.server.endpoint}/console/#/${fragment}`);
-      return new Tab(page);
-    },
+  const bench: Bench = {
+    open: (fragment) => bench.visit(`http://${bench.server.endpoint}/console/#/${fragment}`),
+    visit: (url) => openTab(browser, url),
   } as Bench;
   beforeAll(async () => {
     bench.server = stack.use(
@@ -80,7 +94,12 @@ export class Tab {
   }
 
   async sees(text: string | RegExp, selector = 'body'): Promise<void> {
-    await expect.poll(() => this.text(selector)).toMatch(text);
+    const shown = async (): Promise<string> => {
+      const present = await this.text(selector);
+      if (selector !== 'body') return present;
+      return `${present} ${await this.page.evaluate(() => String(Reflect.get(globalThis, 'lastToast') ?? ''))}`;
+    };
+    await expect.poll(shown).toMatch(text);
   }
 
   async lists(selector: string, texts: readonly string[]): Promise<void> {
@@ -116,6 +135,14 @@ export class Tab {
       },
       text,
     );
+  }
+
+  /** Edits and saves the key that the tab shows. */
+  async replaceValue(text: string): Promise<void> {
+    await this.press('Edit');
+    await this.fill('textarea', text);
+    await this.press('Save');
+    await this.lists('textarea', []);
   }
 
   async logIn(user: string, password = user): Promise<void> {

@@ -2,6 +2,7 @@
 import type { ByteString, CommandSpec, FlagSet } from '@kv/cli';
 import type { ExitCode } from './exit.js';
 import type { Configuration, ConfigureOptions, Environment, Session } from './connect/session.js';
+import type { ServeConsole } from './console-server.js';
 import type { Io } from './io.js';
 
 export interface CommandContext {
@@ -11,6 +12,7 @@ export interface CommandContext {
   readonly commandLine: readonly ByteString[];
   readonly environment: Environment;
   readonly io: Io;
+  readonly serveConsole?: ServeConsole | undefined;
   /**
    * Checks the global options and the output format, and opens the client. Called once a command has checked its own arguments, since the
    * first mistake is the one that is reported. The run closes the client.

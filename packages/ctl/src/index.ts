@@ -5,5 +5,6 @@ export { processArguments, processEnvironment } from './process.js';
 export { ExitCode, ExitError } from './exit.js';
 
 export type { ByteString } from '@kv/cli';
+export type { ServeConsole } from './console-server.js';
 export type { Environment } from './connect/session.js';
 export type { Io } from './io.js';

@@ -14,6 +14,7 @@ import {
 } from '@kv/cli';
 import type { Command, CommandContext } from './context.js';
 import type { Configuration, ConfigureOptions, Environment, Session } from './connect/session.js';
+import type { ServeConsole } from './console-server.js';
 import { ExitCode, ExitError } from './exit.js';
 import { OutputClosed, type Io } from './io.js';
 import { findKvctlCommand } from './commands/find.js';
@@ -23,14 +24,18 @@ import { explainWaiting } from './waiting.js';
 /** The status that a shell reports for a program whose reader has gone (128 + SIGPIPE). etcdctl dies of that signal. */
 const OUTPUT_CLOSED_CODE = 141;
 
-/** Runs one command line, and resolves with the exit code. `args` and `environment` are byte strings. Never rejects. */
+/**
+ * Runs one command line, and resolves with the exit code. `args` and `environment` are byte strings. Without `serveConsole`, the command
+ * `console` fails. Never rejects.
+ */
 export async function run(
   args: readonly ByteString[],
   environment: Environment,
   io: Io,
+  serveConsole?: ServeConsole,
 ): Promise<ExitCode> {
   try {
-    return await dispatch(args, environment, io);
+    return await dispatch({ args, environment, io, serveConsole });
   } catch (error) {
     if (error instanceof OutputClosed) return OUTPUT_CLOSED_CODE;
     if (error instanceof ExitError) return await report(io, error);
@@ -50,11 +55,8 @@ async function report(io: Io, error: ExitError): Promise<ExitCode> {
   return error.code;
 }
 
-async function dispatch(
-  args: readonly ByteString[],
-  environment: Environment,
-  io: Io,
-): Promise<ExitCode> {
+async function dispatch(invocation: Invocation): Promise<ExitCode> {
+  const { args, io } = invocation;
   try {
     if (isProposalRequest(args[0])) {
       const { propose } = await import('./completion/propose.js');
@@ -62,7 +64,7 @@ async function dispatch(
     }
     const found = findKvctlCommand(args);
     const flags = flagSetOf(found.path);
-    return await execute(found.path, flags, found.args, { args, environment, io });
+    return await execute(found.path, flags, found.args, invocation);
   } catch (error) {
     if (!(error instanceof UnknownCommandError)) throw error;
     io.stderr(`Error: ${error.message}\nRun '${nameOf(commandTree)} --help' for usage.\n`);
@@ -79,6 +81,7 @@ interface Invocation {
   readonly args: readonly ByteString[];
   readonly environment: Environment;
   readonly io: Io;
+  readonly serveConsole: ServeConsole | undefined;
 }
 
 async function execute(
@@ -137,13 +140,14 @@ class Resources {
   }
 
   context(): CommandContext {
-    const { args, environment, io } = this.#invocation;
+    const { args, environment, io, serveConsole } = this.#invocation;
     return {
       flags: this.#flags,
       args: this.#flags.args,
       commandLine: args,
       environment,
       io,
+      serveConsole,
       configure: (options) => this.#configure(options),
       open: () => this.#open(),
     };

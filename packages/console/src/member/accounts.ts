@@ -1,6 +1,6 @@
 /** Reads users and roles. A user without the role `root` may read only itself and its own roles. */
 import { adminOf } from '@kv/client/browser-admin';
-import { permissionsOf, type Permission } from './grants.js';
+import { isAuthEnabled, permissionsOf, type Permission } from './grants.js';
 import { inTurns } from './in-turns.js';
 import type { Session } from './session.js';
 
@@ -22,7 +22,7 @@ export async function readAccounts(
 ): Promise<Accounts> {
   const { client, user = '' } = session;
   const { auth } = adminOf(client);
-  const { isEnabled } = await auth.status({ signal });
+  const isEnabled = await isAuthEnabled(client, signal);
   const [allUsers, allRoles] = session.grants.value.isRoot
     ? await Promise.all([auth.users.list({ signal }), auth.roles.list({ signal })])
     : [[user], await auth.users.get(user, { signal })];

@@ -1,11 +1,13 @@
 /** Follows the changes of a prefix with bounded memory and CPU time, however fast the store is written. */
-import { KvError, type WatchEvent } from '@kv/client/browser';
 import { spanOfPrefix, type Bytes, type Span } from '@kv/ctl/browser';
+import { Event_EventType, type Event } from '@kv/proto/watch';
 import { fromBytes } from '../data/bytes.js';
 import { pause } from '../data/clock.js';
+import { spanOfKey } from '../data/spans.js';
 import { previewOf } from '../data/value.js';
-import { readPage, selectorOf } from './reads.js';
+import { rangeOf, readPage } from './reads.js';
 import type { Session } from './session.js';
+import { overHttp, overWebSocket, type Stream } from './streams.js';
 
 const REVISIONS_KEPT = 100;
 const CHANGES_KEPT = 4;
@@ -22,7 +24,24 @@ const WINDOW_EVENTS_MAX = 2000;
 const WINDOW_BYTES_MAX = 4_000_000;
 /** A watch that has lasted this long had caught up, so its end is a new burst of writes. */
 const CALM_MS = 10_000;
+/** A proxy can stop forwarding a stream without closing it. So each stream is replaced after this time, and must be confirmed within it. */
+const STREAM_MS = 15_000;
+const CHECK_MS = 250;
+/** The recent changes follow the confirmation of the watch, so an empty feed is believed only after a moment. */
+const EMPTY_AFTER_MS = 1000;
 const PREVIEW_BYTES = 256;
+
+const NO_STREAM =
+  'The console cannot follow changes, because neither a WebSocket nor a streamed response reaches it. If there is a proxy, let it forward WebSockets.';
+
+interface Cursor {
+  readonly span: Span;
+  /** The first revision that the feed does not have, or 0 at the start. */
+  next: number;
+}
+
+/** Why a stream has ended. It is `unconfirmed` if it ended before the member had created its watches. */
+type Ending = 'flooded' | 'compacted' | 'expired' | 'broken' | 'unconfirmed';
 
 export interface KeyChange {
   readonly type: 'created' | 'changed' | 'deleted';
@@ -42,11 +61,17 @@ export interface Revision {
 export class Feed {
   /** Whether the store was written faster than the feed reads, so that it has left out revisions. */
   hasSkipped = false;
-  /** Whether the member has responded. */
-  isStarted = false;
+  /** Whether the member has confirmed the watches, and they have not broken since. */
+  isLive = false;
   /** Rises with every change of the feed. */
   version = 0;
   readonly #revisions = new Map<number, Revision>();
+  #knownAtMs = Infinity;
+
+  /** Whether the feed has the recent changes, if there are any. */
+  get isKnown(): boolean {
+    return this.version > 0 || performance.now() >= this.#knownAtMs;
+  }
 
   /** Newest first. */
   get revisions(): Revision[] {
@@ -56,64 +81,126 @@ export class Feed {
   /** Rejects when the signal aborts or a request fails. Resolves at once if the user may read no key of the prefix. */
   async follow(session: Session, prefix: Bytes, signal: AbortSignal): Promise<void> {
     const spans = session.readable(spanOfPrefix(prefix));
-    this.isStarted = spans.length === 0;
-    await Promise.all(spans.map((span) => this.#followSpan(session, span, signal)));
-  }
-
-  async #followSpan(session: Session, span: Span, signal: AbortSignal): Promise<never> {
-    let next = 0;
-    for (let level = 0; ;) {
-      const behind = REVISIONS_BEHIND[level] ?? 0;
-      const head = Number((await readPage(session, span, { countOnly: true }, signal)).revision);
-      this.isStarted = true;
-      if (next > 0 && next < head - behind) this.hasSkipped = true;
-      // A store that was restored from a backup is behind the feed, whose revisions then no longer exist.
-      if (next > head + 1) this.#revisions.clear();
-      next = Math.max(1, head - behind, next > head + 1 ? 0 : next);
-      try {
-        const startMs = performance.now();
-        next = await this.#watch(session, span, next, signal);
+    const [first] = spans;
+    if (first === undefined) {
+      this.#confirm();
+      return;
+    }
+    const cursors = spans.map((span): Cursor => ({ span, next: 0 }));
+    const anyKey = spanOfKey(first.start || '\0');
+    let [stream, level, behind] = [overWebSocket, 0, FIRST_REVISIONS];
+    for (;;) {
+      while (isUnwanted(stream) && !signal.aborted) await pause(CHECK_MS, signal);
+      const head = Number((await readPage(session, anyKey, { countOnly: true }, signal)).revision);
+      this.#advance(cursors, head, behind);
+      const startMs = performance.now();
+      const ending = await this.#watch(session, stream, cursors, head, signal);
+      signal.throwIfAborted();
+      if (ending === 'expired') {
+        [level, behind] = [0, Infinity];
+      } else if (ending === 'flooded') {
         level = performance.now() - startMs > CALM_MS ? 1 : level + 1;
+        behind = REVISIONS_BEHIND[level] ?? 0;
         await pause(WINDOW_MS, signal);
-      } catch (error) {
-        if (!(error instanceof KvError) || error.code !== 'compacted') throw error;
-        const newest = this.revisions[0]?.revision ?? 0;
-        next = error.compactRevision ?? Math.max(newest, head) + 1;
+      } else if (ending !== 'compacted') {
+        this.isLive = false;
+        behind = FIRST_REVISIONS;
+        if (ending === 'broken') await pause(WINDOW_MS, signal);
+        else if (stream === overHttp) throw new Error(NO_STREAM);
+        else stream = overHttp;
       }
     }
   }
 
-  /** Returns the revision at which to go on, once the watch has delivered too much. */
-  async #watch(
-    session: Session,
-    span: Span,
-    startRevision: number,
-    signal: AbortSignal,
-  ): Promise<number> {
-    let window = { startMs: performance.now(), events: 0, bytes: 0 };
-    for await (const { events, revision } of session.client.watch(selectorOf(span), {
-      startRevision,
-      signal,
-    })) {
-      if (performance.now() - window.startMs > WINDOW_MS)
-        window = { startMs: performance.now(), events: 0, bytes: 0 };
-      this.#add(events);
-      window.events += events.length;
-      for (const { kv } of events) window.bytes += kv.bytes.length;
-      if (window.events > WINDOW_EVENTS_MAX || window.bytes > WINDOW_BYTES_MAX) return revision + 1;
-    }
-    throw new Error('the watch has ended');
+  #confirm(): void {
+    this.isLive = true;
+    this.#knownAtMs = Math.min(this.#knownAtMs, performance.now() + EMPTY_AFTER_MS);
   }
 
-  #add(events: readonly WatchEvent[]): void {
-    for (const { type, isCreate, kv } of events) {
-      const revision = kv.modRevision;
+  /** Moves the cursors to at most `behind` revisions before the store's present revision. */
+  #advance(cursors: readonly Cursor[], head: number, behind: number): void {
+    // A store that was restored from a backup is behind the feed, whose revisions then no longer exist.
+    const isRestored = cursors.some(({ next }) => next > head + 1);
+    if (isRestored) {
+      this.#revisions.clear();
+      this.version++;
+    }
+    for (const cursor of cursors) {
+      const isNew = isRestored || cursor.next === 0;
+      if (!isNew && cursor.next < head - behind) this.hasSkipped = true;
+      cursor.next = isNew
+        ? Math.max(1, head - FIRST_REVISIONS)
+        : Math.max(cursor.next, head - behind);
+    }
+  }
+
+  /** Reads one stream, and moves the cursors along. Rejects if the member refuses a watch. */
+  async #watch(
+    session: Session,
+    stream: Stream,
+    cursors: readonly Cursor[],
+    head: number,
+    signal: AbortSignal,
+  ): Promise<Ending> {
+    const watches = cursors.map(({ span, next }, at) => ({
+      ...rangeOf(span),
+      startRevision: BigInt(next),
+      watchId: BigInt(at + 1),
+    }));
+    const stop = new AbortController();
+    const running = AbortSignal.any([signal, stop.signal]);
+    void supervise(session, stream, stop, running);
+    const silent = new Set(cursors);
+    let unconfirmed = watches.length;
+    let refusal: string | undefined;
+    let window = { startMs: performance.now(), events: 0, bytes: 0 };
+    try {
+      for await (const response of stream(session, watches, running)) {
+        const { created, canceled, compactRevision, events } = response;
+        if (created && canceled) refusal = response.cancelReason.replace(/^.* desc = /, '');
+        const cursor = cursors[Number(response.watchId) - 1];
+        if (cursor !== undefined && compactRevision > 0n) {
+          cursor.next = Number(compactRevision);
+          return 'compacted';
+        }
+        if (canceled) break;
+        if (created && --unconfirmed === 0) this.#confirm();
+        const last = events.at(-1)?.kv;
+        if (cursor === undefined || last === undefined) continue;
+        silent.delete(cursor);
+        cursor.next = Number(last.modRevision) + 1;
+        this.#add(events);
+        if (performance.now() - window.startMs > WINDOW_MS)
+          window = { startMs: performance.now(), events: 0, bytes: 0 };
+        window.events += events.length;
+        for (const { kv } of events) window.bytes += kv?.value.length ?? 0;
+        if (window.events > WINDOW_EVENTS_MAX || window.bytes > WINDOW_BYTES_MAX) return 'flooded';
+      }
+    } catch {
+      // If the member has gone, the read before the next stream reports that.
+    } finally {
+      stop.abort();
+    }
+    if (refusal !== undefined) throw new Error(refusal);
+    if (stop.signal.reason === INTERRUPTED) return 'broken';
+    if (unconfirmed > 0) return 'unconfirmed';
+    if (stop.signal.reason !== EXPIRED) return 'broken';
+    // A span that stayed silent had no changes up to the start of this stream. The next one need not search those revisions again.
+    for (const cursor of silent) cursor.next = Math.max(cursor.next, head + 1);
+    return 'expired';
+  }
+
+  #add(events: readonly Event[]): void {
+    for (const { type, kv } of events) {
+      if (kv === undefined) continue;
+      const revision = Number(kv.modRevision);
+      const isCreate = kv.createRevision === kv.modRevision;
       const { count = 0, changes = [] } = this.#revisions.get(revision) ?? {};
       if (changes.length < CHANGES_KEPT) {
         changes.push({
-          type: type === 'delete' ? 'deleted' : isCreate ? 'created' : 'changed',
+          type: type === Event_EventType.DELETE ? 'deleted' : isCreate ? 'created' : 'changed',
           key: fromBytes(kv.key),
-          preview: previewOf(fromBytes(kv.bytes.subarray(0, PREVIEW_BYTES)), fromBytes(kv.key)),
+          preview: previewOf(fromBytes(kv.value.subarray(0, PREVIEW_BYTES)), fromBytes(kv.key)),
         });
       }
       this.#revisions.set(revision, { revision, count: count + 1, changes, repeats: 0 });
@@ -144,5 +231,26 @@ export class Feed {
 
   #sorted(): Revision[] {
     return [...this.#revisions.values()].sort((a, b) => b.revision - a.revision);
+  }
+}
+
+const EXPIRED = new Error('the stream is being replaced');
+const INTERRUPTED = new Error('the stream is not wanted now');
+
+/** All tabs share six connections to a host, so a hidden tab does not hold one. */
+const isUnwanted = (stream: Stream): boolean => stream === overHttp && document.hidden;
+
+/** Ends a stream when its time is up, when it is not wanted, or when the session loses the member, which a stream may never notice. */
+async function supervise(
+  session: Session,
+  stream: Stream,
+  stop: AbortController,
+  running: AbortSignal,
+): Promise<void> {
+  const endMs = performance.now() + STREAM_MS;
+  while (!running.aborted) {
+    await pause(CHECK_MS, running);
+    if (session.link.value !== 'connected' || isUnwanted(stream)) stop.abort(INTERRUPTED);
+    else if (performance.now() > endMs) stop.abort(EXPIRED);
   }
 }

@@ -44,9 +44,19 @@ export async function permissionsOf(client: Client, role: string): Promise<reado
   }
 }
 
+/** etcd 3.5 tells this only to root. A refusal is an answer too, because nothing is refused while authentication is off. */
+export async function isAuthEnabled(client: Client, signal?: AbortSignal): Promise<boolean> {
+  try {
+    return (await adminOf(client).auth.status(signal && { signal })).isEnabled;
+  } catch (error) {
+    if (hasCode(error, 'permissionDenied')) return true;
+    throw error;
+  }
+}
+
 export async function grantsOf(client: Client, user: string): Promise<Grants> {
   const { auth } = adminOf(client);
-  if (!(await auth.status()).isEnabled) return EVERYTHING;
+  if (!(await isAuthEnabled(client))) return EVERYTHING;
   const roles = await auth.users.get(user);
   if (roles.includes('root')) return EVERYTHING;
   const all = (await Promise.all(roles.map((role) => permissionsOf(client, role)))).flat();

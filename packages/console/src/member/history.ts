@@ -1,7 +1,10 @@
 /** Reads the versions of one key, newest first. */
-import type { Bytes, Pair } from '@kv/ctl/browser';
+import { hasCode, type Bytes, type Pair } from '@kv/ctl/browser';
 import { historyService } from '@kv/proto/history';
 import { toBytes } from '../data/bytes.js';
+import { spanOfKey } from '../data/spans.js';
+import { isAbsent } from './problems.js';
+import { readPage } from './reads.js';
 import type { Session } from './session.js';
 
 export interface Change {
@@ -17,10 +20,57 @@ export interface History {
   readonly changes: readonly Change[];
   readonly more: boolean;
   readonly compactRevision: bigint;
+  /** Set if the list ends where the key did not exist, and the member cannot say whether it existed before. */
+  readonly mayHaveEarlier?: boolean;
 }
 
 /** Returns at least `wanted` changes if there are that many. Values are not read. */
 export async function historyOf(
+  session: Session,
+  key: Bytes,
+  wanted: number,
+  signal: AbortSignal,
+): Promise<History> {
+  try {
+    return await listed(session, key, wanted, signal);
+  } catch (error) {
+    if (!isAbsent(error)) throw error;
+    return walked(session, key, wanted, signal);
+  }
+}
+
+/** For etcd. A read just before a version finds the version before it, but that does not lead across a deletion. */
+async function walked(
+  session: Session,
+  key: Bytes,
+  wanted: number,
+  signal: AbortSignal,
+): Promise<History> {
+  const changes: Change[] = [];
+  const read = (revision: bigint): ReturnType<typeof readPage> =>
+    readPage(session, spanOfKey(key), { revision, keysOnly: true }, signal);
+  let page = await read(0n);
+  for (let readAt = page.revision; changes.length <= wanted;) {
+    const revision = page.pairs[0]?.modRevision;
+    if (revision === undefined) {
+      // Revision 1 is the empty store.
+      return { changes, more: false, compactRevision: 0n, mayHaveEarlier: readAt > 1n };
+    }
+    const change = { revision, isDeletion: false, timeMs: 0, readableAt: revision };
+    try {
+      page = await read(revision - 1n);
+    } catch (error) {
+      if (!hasCode(error, 'compacted')) throw error;
+      changes.push({ ...change, readableAt: readAt });
+      return { changes, more: false, compactRevision: revision };
+    }
+    changes.push(change);
+    readAt = revision - 1n;
+  }
+  return { changes, more: true, compactRevision: 0n };
+}
+
+async function listed(
   session: Session,
   key: Bytes,
   wanted: number,

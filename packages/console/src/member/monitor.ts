@@ -48,7 +48,11 @@ export class Monitor {
     if (sample.metrics.failure?.kind === 'unreachable' && observation.members.failure) return;
     const hasRestarted = reading?.startedAt !== (this.#reading ?? reading)?.startedAt;
     this.#addPoint(reading === undefined ? gapAt(timeMs) : pointOf(this.#reading, reading));
-    const diagnosis = diagnosisOf(location.origin, this.#previous ?? observation, observation);
+    const diagnosis = diagnosisOf(
+      this.#session.memberUrl,
+      this.#previous ?? observation,
+      observation,
+    );
     this.#reading = reading;
     this.#previous = hasRestarted ? undefined : observation;
     this.report.set({ observation, diagnosis, points: this.#points });

@@ -1,8 +1,11 @@
 /** Tests what the console concludes from a member's responses: rates, the state of other members, and the holders of locks. */
 import { failed, metricsOf, parseMetrics, type Status } from '@kv/ctl/browser';
+import { Member, ResponseHeader } from '@kv/proto';
+import { StatusResponse } from '@kv/proto/maintenance';
 import { MemberStatus_Kind as Kind, type MemberStatus } from '@kv/proto/members';
 import { expect, it } from 'vitest';
 import { diagnosisOf } from './diagnosis.js';
+import { combined } from './etcd-roster.js';
 import { callersOf, lockNameOf } from './locks.js';
 import type { Observation } from './observe.js';
 import { rosterOf } from './roster.js';
@@ -136,4 +139,30 @@ it('recognises the keys of locks, and lets the leading readers share one', () =>
   ]);
   expect(holders('l/write/1', 'l/read/2')).toEqual([true, false]);
   expect(holders('l/1', 'l/2')).toEqual([true, false]);
+});
+
+it('counts the requests of an etcd that does not measure their duration', () => {
+  const reading = (puts: number, timeMs: number): ReturnType<typeof readingOf> =>
+    readingOf(parseMetrics(`grpc_server_started_total{grpc_method="Put"} ${puts}`), timeMs);
+  expect(pointOf(reading(10, 0), reading(50, 2000))).toMatchObject({ writes: 20, writeMs: null });
+});
+
+it('tells a member of etcd that is down from one that kvctl has no endpoint of', () => {
+  const headerOf = (memberId: bigint): ResponseHeader => ResponseHeader.create({ memberId });
+  const members = [1n, 2n, 3n, 4n].map((ID) =>
+    Member.create({ ID, name: `m${ID}`, clientURLs: [`https://m${ID}:2379`] }),
+  );
+  const status = (id: bigint, raftAppliedIndex: bigint): StatusResponse =>
+    StatusResponse.create({ header: headerOf(id), leader: 2n, raftIndex: 9n, raftAppliedIndex });
+  const { response, unasked } = combined({ header: headerOf(1n), members }, [
+    { url: 'https://m1:2379', status: status(1n, 7n) },
+    { url: 'https://tunnel:2379', status: status(2n, 9n) },
+    { url: 'https://m3:2379', status: undefined },
+  ]);
+  expect(rosterOf(response).slice(0, 3)).toMatchObject([
+    { role: 'Follower', state: 'This member', lag: 2 },
+    { role: 'Leader', state: 'Connected', lag: 0 },
+    { state: 'Unreachable', lag: undefined },
+  ]);
+  expect([...unasked]).toEqual(['4']);
 });

@@ -20,6 +20,8 @@ import { problemText } from './problems.js';
 import type { Session } from './session.js';
 
 const TIMEOUT_MS = 4000;
+/** With this status, kvctl or a proxy reports that the member did not respond. */
+const BAD_GATEWAY = 502;
 
 export interface Observation {
   readonly timeMs: number;
@@ -30,13 +32,11 @@ export interface Observation {
   readonly backup: Observed<Backup>;
 }
 
-async function getPage(path: string): Promise<Observed<Page>> {
+async function getPage(session: Session, path: string): Promise<Observed<Page>> {
   const sentMs = nowMs();
   try {
-    const response = await fetch(path, {
-      cache: 'no-store',
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    });
+    const response = await session.getPage(path.slice(1), AbortSignal.timeout(TIMEOUT_MS));
+    if (response.status === BAD_GATEWAY) return failed('unreachable', `${path} did not respond`);
     const clock = offsetOf(response.headers.get('date') ?? undefined, sentMs, nowMs());
     return { value: { status: response.status, text: await response.text(), clock } };
   } catch {
@@ -71,7 +71,7 @@ export async function observe(
 ): Promise<Observation> {
   const list = { linearizable: false };
   const [page, members, read, backup] = await Promise.all([
-    getPage('/metrics').then((result) => ({ result, timeMs: nowMs() })),
+    getPage(session, '/metrics').then((result) => ({ result, timeMs: nowMs() })),
     observed(
       session.client.raw
         .call(services.cluster.memberList, list, { timeoutMs: TIMEOUT_MS })
@@ -80,7 +80,7 @@ export async function observe(
     confirmQuorum(session),
     previous?.backup.failure?.kind === 'absent'
       ? previous.backup
-      : getPage('/_kv/backup').then(backupOf),
+      : getPage(session, '/_kv/backup').then(backupOf),
   ]);
   const text = textOf(page.result, '/metrics');
   const families = parseMetrics(text.value ?? '');

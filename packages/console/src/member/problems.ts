@@ -11,10 +11,37 @@ const codeOf = (error: unknown): string =>
 
 export const isDenied = (error: unknown): boolean => codeOf(error) === 'permissionDenied';
 
+/** The client describes a response that is not the gateway's by its HTTP status. */
+const httpStatusOf = (error: unknown): string | undefined =>
+  error instanceof KvError
+    ? /^unexpected response with HTTP status (\d+)/.exec(error.details)?.[1]
+    : undefined;
+
 export const needsLogin = (error: unknown): boolean =>
   ['userEmpty', 'authFailed', 'invalidAuthToken'].includes(codeOf(error));
 
+/** Whether the page's key is refused, because another kvctl now listens on the port. */
+export const isShutOut = (error: unknown): boolean => httpStatusOf(error) === '401';
+
+const UNIMPLEMENTED = 12;
+
+/** Why a view is absent, by the method that etcd lacks. A member of ours that has a method but cannot serve it gives its own reason. */
+const ABSENT: Readonly<Record<string, string>> = {
+  Traffic: 'This view is absent, because etcd does not count its traffic by prefix or by client.',
+  Space: 'This view is absent, because etcd does not measure the space of a prefix.',
+  RevisionAt: 'Give a revision, because etcd does not record the times of revisions.',
+};
+
+/** Whether the member does not know the method, as etcd knows none of ours. */
+export const isAbsent = (error: unknown): error is KvError =>
+  error instanceof KvError &&
+  error.grpcCode === UNIMPLEMENTED &&
+  /^unknown (service|method)/.test(error.details);
+
 const NO_RESPONSE = 'The member did not respond.';
+/** A member serves the console only together with the gateway, so the gateway's absence has another cause. */
+const NOT_FORWARDED =
+  'The API of the member was not found. Let the proxy forward all paths of the member, and not only /console/.';
 
 const TEXTS: Readonly<Record<string, string>> = {
   permissionDenied: 'Permission denied: your roles do not allow this.',
@@ -36,7 +63,10 @@ export function problemText(error: unknown): string {
 }
 
 export function reasonText(error: unknown): string {
-  const known = TEXTS[codeOf(error)];
+  if (httpStatusOf(error) === '404') return NOT_FORWARDED;
+  const known = isAbsent(error)
+    ? ABSENT[error.methodPath?.split('/').at(-1) ?? '']
+    : TEXTS[codeOf(error)];
   if (known !== undefined) return known;
   const message =
     error instanceof KvError

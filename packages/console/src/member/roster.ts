@@ -5,10 +5,18 @@ import {
   type MembersStatusResponse,
   type MemberStatus,
 } from '@kv/proto/members';
+import { surveyOf } from './etcd-roster.js';
+import { isAbsent } from './problems.js';
 import type { Session } from './session.js';
 
 export type MemberState =
-  'This member' | 'Connected' | 'Not started' | 'Not connected' | 'No response' | 'Unreachable';
+  | 'This member'
+  | 'Connected'
+  | 'Not started'
+  | 'Not connected'
+  | 'No response'
+  | 'Unreachable'
+  | 'Not asked';
 
 export interface RosterMember {
   readonly id: string;
@@ -68,10 +76,28 @@ export interface Roster {
   readonly members: readonly RosterMember[];
 }
 
-export async function readRoster({ client }: Session, signal: AbortSignal): Promise<Roster> {
-  const response = await client.raw.call(membersService.membersStatus, {}, { signal });
-  return { term: response.header?.raftTerm ?? 0n, members: rosterOf(response) };
+export async function readRoster(session: Session, signal: AbortSignal): Promise<Roster> {
+  const kvctl = session.kvctl.value;
+  const { response, unasked } = await session.client.raw
+    .call(membersService.membersStatus, {}, { signal })
+    .then(
+      (own) => ({ response: own, unasked: undefined }),
+      (error: unknown) => {
+        if (kvctl === undefined || !isAbsent(error)) throw error;
+        return surveyOf(session, kvctl, signal);
+      },
+    );
+  const members = rosterOf(response).map((member): RosterMember => ({
+    ...member,
+    // A user who needs kvctl cannot open the members' own consoles.
+    ...(kvctl && { consoleUrl: undefined }),
+    // A status does not say which program sent it.
+    ...(unasked && { software: undefined }),
+    ...(unasked?.has(member.id) === true &&
+      member.state !== 'This member' && { state: 'Not asked' }),
+  }));
+  return { term: response.header?.raftTerm ?? 0n, members };
 }
 
 export const isWell = ({ state }: RosterMember): boolean =>
-  state === 'This member' || state === 'Connected';
+  state === 'This member' || state === 'Connected' || state === 'Not asked';

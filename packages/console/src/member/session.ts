@@ -1,13 +1,15 @@
-/** The connection to the member that served the page, for one user. The password is kept only in the client's memory. */
+/** The connection to the member that served the page, or to the one that kvctl has chosen, for one user. A password is kept only in memory. */
 import { Client, type AuthOptions } from '@kv/client/browser';
 import { services } from '@kv/client/browser-admin';
-import { RpcStore, statusOf, type Span, type Status } from '@kv/ctl/browser';
+import { hasCode, RpcStore, statusOf, type Span, type Status } from '@kv/ctl/browser';
 import { fromBytes, toBytes } from '../data/bytes.js';
 import { Cell } from '../data/cell.js';
 import { pause, repeat } from '../data/clock.js';
 import { within } from '../data/spans.js';
 import { EVERYTHING, grantsOf, type Grants } from './grants.js';
-import { needsLogin } from './problems.js';
+import { describeKvctl, isServedByKvctl, keyOfPage, urlOf, type Kvctl } from './kvctl.js';
+import { baseUrl, request } from './origin.js';
+import { isShutOut, needsLogin } from './problems.js';
 
 const TIMEOUT_MS = 15_000;
 const HEARTBEAT_MS = 1500;
@@ -17,42 +19,60 @@ const REQUEST_BYTES_MAX = 16 * 1024 * 1024;
 
 export type Link = 'connected' | 'lost' | 'loggedOut';
 
+/** A user logs in to a member with a password. kvctl logs in by itself, and wants its own key from the page. */
+type Credentials =
+  | { readonly auth: AuthOptions | undefined; readonly key?: undefined; readonly kvctl?: undefined }
+  | { readonly auth?: undefined; readonly key: string; readonly kvctl: Kvctl };
+
 export class Session {
   readonly client: Client;
   readonly store: RpcStore;
-  /** Undefined if authentication was off when the session began. */
+  /** Undefined if authentication was off when the session began, or if kvctl's credentials name no user. */
   readonly user: string | undefined;
+  /** Set if kvctl serves the page. */
+  readonly kvctl: Cell<Kvctl | undefined>;
   readonly grants: Cell<Grants>;
   readonly status: Cell<Status>;
   readonly link = new Cell<Link>('connected');
   /** Rises whenever everything on the screen must be read again: after a lost connection, and after a write of the console. */
   readonly epoch = new Cell(0);
   readonly #closing = new AbortController();
+  readonly #credentials: Credentials;
 
   /** Rejects with an error for which `needsLogin` holds if credentials are missing or wrong. */
   static async open(auth?: AuthOptions): Promise<Session> {
+    const key = isServedByKvctl() ? await keyOfPage() : undefined;
+    const credentials: Credentials =
+      key === undefined ? { auth } : { key, kvctl: await describeKvctl(key) };
     const client = await Client.open({
-      endpoints: [location.origin],
+      endpoints: [baseUrl()],
+      // Behind a proxy that refuses WebSockets, writes go by POST, which a browser may repeat. Their guards make that harmless.
+      allowRepeatedWrites: true,
       timeoutMs: TIMEOUT_MS,
       dialTimeoutMs: TIMEOUT_MS,
       requestBytesMax: REQUEST_BYTES_MAX,
-      ...(auth && { auth }),
+      ...(key === undefined ? auth && { auth } : { token: key }),
     });
     try {
       await client.raw.authenticate();
       // Unlike AuthStatus, Status needs no quorum, so the console also opens when it is needed most.
       const status = await readStatus(client);
-      const grants = auth === undefined ? EVERYTHING : await grantsOf(client, auth.user);
-      return new Session(client, auth?.user, grants, status);
+      const user = userOf(credentials);
+      // Reading the roles needs a quorum, but a certificate logs in without one. The roles are then read when the leader is back.
+      const grants =
+        user === undefined || !status.hasLeader ? EVERYTHING : await grantsOf(client, user);
+      return new Session(client, credentials, grants, status);
     } catch (error) {
       await client.close();
       throw error;
     }
   }
 
-  private constructor(client: Client, user: string | undefined, grants: Grants, status: Status) {
+  private constructor(client: Client, credentials: Credentials, grants: Grants, status: Status) {
     this.client = client;
-    this.user = user;
+    this.#credentials = credentials;
+    this.user = userOf(credentials);
+    this.kvctl = new Cell(credentials.kvctl);
     this.grants = new Cell(grants);
     this.status = new Cell(status);
     const { signal } = this.#closing;
@@ -62,6 +82,31 @@ export class Session {
 
   get closed(): AbortSignal {
     return this.#closing.signal;
+  }
+
+  /** The URL of the member that the page shows. */
+  get memberUrl(): string {
+    const kvctl = this.kvctl.value;
+    return kvctl === undefined ? location.origin : urlOf(kvctl.endpoint, kvctl);
+  }
+
+  /** Requests one of the member's HTTP pages, such as `metrics`. */
+  getPage(path: string, signal: AbortSignal): Promise<Response> {
+    return request(path, this.#credentials.key, { signal });
+  }
+
+  /** Returns a token for a request that does not go through the client, which keeps its own token to itself. */
+  async token(signal: AbortSignal): Promise<string | undefined> {
+    const { auth, key } = this.#credentials;
+    if (auth === undefined) return key;
+    const password = typeof auth.password === 'string' ? auth.password : await auth.password();
+    try {
+      const login = { name: auth.user, password };
+      return (await this.client.raw.call(services.auth.authenticate, login, { signal })).token;
+    } catch (error) {
+      if (hasCode(error, 'authNotEnabled')) return undefined;
+      throw error;
+    }
   }
 
   /** Returns a store whose requests end when the signal aborts. */
@@ -99,16 +144,27 @@ export class Session {
   async #beat(): Promise<void> {
     try {
       const status = await readStatus(this.client);
+      const { key } = this.#credentials;
+      const before = this.status.value;
       const hasRecovered =
-        this.link.value === 'lost' || (status.hasLeader && !this.status.value.hasLeader);
+        this.link.value === 'lost' ||
+        status.id !== before.id ||
+        (status.hasLeader && !before.hasLeader);
+      if (hasRecovered && key !== undefined) this.kvctl.set(await describeKvctl(key));
       this.status.set(status);
       this.link.set('connected');
-      if (hasRecovered) this.refresh();
+      if (!hasRecovered) return;
+      this.refresh();
+      // If this fails, the member still checks every request, and the next change of roles causes another attempt.
+      if (status.hasLeader) this.reloadGrants().catch(() => undefined);
     } catch (error) {
-      if (!this.closed.aborted) this.link.set(needsLogin(error) ? 'loggedOut' : 'lost');
+      const isRefused = needsLogin(error) || (this.kvctl.value !== undefined && isShutOut(error));
+      if (!this.closed.aborted) this.link.set(isRefused ? 'loggedOut' : 'lost');
     }
   }
 }
+
+const userOf = ({ auth, kvctl }: Credentials): string | undefined => auth?.user ?? kvctl?.user;
 
 async function readStatus({ raw }: Client): Promise<Status> {
   return statusOf(

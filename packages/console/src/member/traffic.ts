@@ -2,12 +2,15 @@
 import { labelOf, type Families } from '@kv/ctl/browser';
 
 const REQUESTS = 'etcd_server_request_duration_seconds';
+/** Older releases of etcd lack the first metric. This one counts their requests, but has no durations. */
+const CALLS = 'grpc_server_started_total';
 const READ_TYPES: ReadonlySet<string | undefined> = new Set(['Range', 'ReadonlyTxn']);
 const WRITE_TYPES: ReadonlySet<string | undefined> = new Set(['Put', 'DeleteRange', 'Txn']);
 
 interface Total {
   readonly count: number;
-  readonly seconds: number;
+  /** Undefined if the member does not measure it. */
+  readonly seconds: number | undefined;
 }
 
 export interface Reading {
@@ -35,19 +38,23 @@ export interface Point {
 }
 
 export function readingOf(families: Families, timeMs: number): Reading {
-  const sum = (name: string, types?: typeof READ_TYPES): number =>
+  const sum = (name: string, types?: typeof READ_TYPES, label = 'type'): number =>
     (families.get(name) ?? [])
-      .filter((series) => types?.has(labelOf(series, 'type')) ?? true)
+      .filter((series) => types?.has(labelOf(series, label)) ?? true)
       .reduce((total, { value }) => total + value, 0);
   const total = (name: string, types?: typeof READ_TYPES): Total => ({
     count: sum(`${name}_count`, types),
     seconds: sum(`${name}_sum`, types),
   });
+  const requests = (types: typeof READ_TYPES): Total =>
+    families.has(`${REQUESTS}_count`)
+      ? total(REQUESTS, types)
+      : { count: sum(CALLS, types, 'grpc_method'), seconds: undefined };
   return {
     timeMs,
     startedAt: sum('process_start_time_seconds'),
-    reads: total(REQUESTS, READ_TYPES),
-    writes: total(REQUESTS, WRITE_TYPES),
+    reads: requests(READ_TYPES),
+    writes: requests(WRITE_TYPES),
     syncs: total('etcd_disk_wal_fsync_duration_seconds'),
     events: sum('etcd_debugging_mvcc_events_total'),
     sizeBytes: sum('etcd_mvcc_db_total_size_in_bytes'),
@@ -77,7 +84,9 @@ export function pointOf(before: Reading | undefined, now: Reading): Point {
   const rate = (from: number, to: number): number =>
     (1000 * Math.max(0, to - from)) / (timeMs - before.timeMs);
   const meanMs = (from: Total, to: Total): number | null =>
-    to.count > from.count ? (1000 * (to.seconds - from.seconds)) / (to.count - from.count) : null;
+    to.count > from.count && to.seconds !== undefined
+      ? (1000 * (to.seconds - (from.seconds ?? 0))) / (to.count - from.count)
+      : null;
   return {
     timeMs,
     reads: rate(before.reads.count, now.reads.count),

@@ -2,7 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { Cell } from '../data/cell.js';
-import { problemText } from '../member/problems.js';
+import { isAbsent, problemText } from '../member/problems.js';
 import { useCell, type Query } from './hooks.js';
 import { Icon, type IconName } from './icons.js';
 
@@ -29,7 +29,7 @@ export function Problem({
 }: WithChildren & { readonly error: unknown }): JSX.Element | null {
   if (error === undefined) return null;
   return (
-    <Notice tone="critical">
+    <Notice tone={isAbsent(error) ? 'info' : 'critical'}>
       {problemText(error)} {children}
     </Notice>
   );

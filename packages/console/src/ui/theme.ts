@@ -1,18 +1,10 @@
 /** The colour scheme: that of the system, unless the user has chosen the other one. */
 import { Cell } from '../data/cell.js';
+import { withStorage } from '../member/storage.js';
 
 const STORAGE_KEY = 'kv-console-theme';
 
 const system = matchMedia('(prefers-color-scheme: dark)');
-
-/** A browser that blocks site data throws on any access to the storage. The choice then lasts only until the page is closed. */
-function withStorage<T>(use: (storage: Storage) => T): T | undefined {
-  try {
-    return use(localStorage);
-  } catch {
-    return undefined;
-  }
-}
 
 function wantsDark(): boolean {
   const chosen = withStorage((storage) => storage.getItem(STORAGE_KEY)) ?? undefined;

@@ -117,6 +117,9 @@ function Account({
 }): JSX.Element {
   const isConnected = useCell(session.link) === 'connected';
   const dark = useCell(isDark);
+  const kvctl = useCell(session.kvctl);
+  const host = kvctl?.endpoint.replace(/^https?:\/\//, '') ?? location.host;
+  const noUser = kvctl === undefined ? 'No login needed' : 'Through kvctl';
   return (
     <div class="account">
       <p class="link">
@@ -125,19 +128,19 @@ function Account({
           role="img"
           aria-label={isConnected ? 'Connected' : 'Not connected'}
         />
-        <span class="host">{location.host}</span>
+        <span class="host" title={host}>
+          {host}
+        </span>
       </p>
       <div class="actions">
-        <bdi class="user">
-          {session.user === undefined ? 'No login needed' : printable(session.user)}
-        </bdi>
+        <bdi class="user">{session.user === undefined ? noUser : printable(session.user)}</bdi>
         <Button
           kind="quiet"
           icon={dark ? 'sun' : 'moon'}
           label={dark ? 'Use light colours' : 'Use dark colours'}
           onClick={toggleTheme}
         />
-        {session.user !== undefined && (
+        {session.user !== undefined && kvctl === undefined && (
           <Button kind="quiet" icon="exit" label="Log out" onClick={onLogOut} />
         )}
       </div>
@@ -151,8 +154,10 @@ function Outages({ session }: { readonly session: Session }): JSX.Element | null
   if (link === 'lost') {
     return (
       <Notice tone="critical">
-        <strong>The member does not respond.</strong> What you see may be out of date. The console
-        reconnects by itself.
+        <strong>
+          {session.kvctl.value ? 'kvctl or the cluster' : 'The member'} does not respond.
+        </strong>{' '}
+        What you see may be out of date. The console reconnects by itself.
       </Notice>
     );
   }

@@ -1,13 +1,14 @@
 /** Finds the command that the arguments name, without letting a new command break a released abbreviation. */
 import { findCommand, UnknownCommandError, type ByteString } from '@kv/cli';
 import type { Command } from '../context.js';
+import { consoleCommand } from './table-console.js';
 import { doctorCommand } from './table-doctor.js';
 import { historyCommands } from './table-history.js';
 import { topCommand } from './table-top.js';
 import { commandTree } from './table.js';
 
 /** For example, `do` has always meant `downgrade` and `u` has meant `user`. They would be ambiguous with `doctor` and `undo`. */
-const NEWCOMERS = [doctorCommand, topCommand, ...historyCommands];
+const NEWCOMERS = [consoleCommand, doctorCommand, topCommand, ...historyCommands];
 
 /** Throws `UnknownCommandError`. */
 export function findKvctlCommand(

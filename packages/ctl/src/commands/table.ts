@@ -24,6 +24,7 @@ import {
   snapshotCommand,
   downgradeCommand,
 } from './table-cluster.js';
+import { consoleCommand } from './table-console.js';
 import { doctorCommand } from './table-doctor.js';
 import { topCommand } from './table-top.js';
 import { historyCommands } from './table-history.js';
@@ -179,6 +180,7 @@ export const commandTree: CommandEntry = {
     alarmCommand,
     backupCommand,
     defragCommand,
+    consoleCommand,
     doctorCommand,
     endpointCommand,
     featureCommand,

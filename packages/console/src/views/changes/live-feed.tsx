@@ -9,13 +9,12 @@ import { Feed, FIRST_REVISIONS, type KeyChange, type Revision } from '../../memb
 import type { Undo } from '../../member/undo.js';
 import { Key } from '../../ui/code.js';
 import { Button } from '../../ui/controls.js';
-import { useGrants, useSession, useTask } from '../../ui/hooks.js';
+import { useCell, useGrants, useSession, useTask } from '../../ui/hooks.js';
 import { Badge, Empty, Loading, Problem, type Tone } from '../../ui/notices.js';
 import { historyHref } from '../../ui/route.js';
 import { UndoDialog } from './undo-dialog.js';
 
 const RENDER_MS = 250;
-const EMPTY_AFTER_MS = 1000;
 const RETRY_MS = 2000;
 
 const CHANGE_TONES: Readonly<Record<KeyChange['type'], Tone>> = {
@@ -33,10 +32,11 @@ interface Shown {
 function useFeed(
   prefix: Bytes,
   isHeld: { readonly current: boolean },
-): { shown: Shown | undefined; error: unknown } {
+): { shown: Shown | undefined; error: unknown; isLive: boolean } {
   const session = useSession();
   const [shown, setShown] = useState<Shown>();
   const [error, setError] = useState<unknown>();
+  const [isLive, setLive] = useState(false);
   useTask(
     async (signal) => {
       setShown(undefined);
@@ -44,18 +44,11 @@ function useFeed(
         const feed = new Feed();
         const failed = new AbortController();
         const running = AbortSignal.any([signal, failed.signal]);
-        const startedMs = performance.now();
         let version = -1;
         const render = (): Promise<void> => {
-          if (feed.isStarted) setError(undefined);
-          // The recent changes follow the first response, so an empty feed is believed only after a moment.
-          const isKnown = feed.version > 0 || performance.now() - startedMs > EMPTY_AFTER_MS;
-          if (
-            feed.isStarted &&
-            isKnown &&
-            feed.version !== version &&
-            (version < 0 || !isHeld.current)
-          ) {
+          setLive(feed.isLive);
+          if (feed.isLive) setError(undefined);
+          if (feed.isKnown && feed.version !== version && (version < 0 || !isHeld.current)) {
             version = feed.version;
             setShown({ revisions: feed.revisions, hasSkipped: feed.hasSkipped });
           }
@@ -74,7 +67,9 @@ function useFeed(
     },
     [prefix, useGrants()],
   );
-  return { shown, error };
+  // A member without a leader accepts watches, but may not learn of the changes.
+  const { hasLeader } = useCell(session.status);
+  return { shown, error, isLive: isLive && hasLeader && error === undefined };
 }
 
 export function LiveFeed({ prefix }: { readonly prefix: Bytes }): JSX.Element {
@@ -83,7 +78,7 @@ export function LiveFeed({ prefix }: { readonly prefix: Bytes }): JSX.Element {
   const [undo, setUndo] = useState<Undo>();
   const isHeld = useRef(false);
   isHeld.current = isPaused || undo !== undefined;
-  const { shown, error } = useFeed(prefix, isHeld);
+  const { shown, error, isLive } = useFeed(prefix, isHeld);
   const rows = useMemo(
     () =>
       shown?.revisions.map(({ revision, count, changes, repeats }) => (
@@ -123,8 +118,8 @@ export function LiveFeed({ prefix }: { readonly prefix: Bytes }): JSX.Element {
     <>
       <div class="toolbar">
         <p class="live">
-          <span class={`dot ${isPaused || error !== undefined ? 'unknown' : 'ok'}`} />
-          <strong>{isPaused ? 'Paused' : 'Live changes'}</strong>
+          <span class={`dot ${isPaused || !isLive ? 'unknown' : 'ok'}`} />
+          <strong>{isPaused ? 'Paused' : isLive ? 'Live changes' : 'Not live'}</strong>
           {shown?.hasSkipped === true && (
             <span class="muted">Some revisions are left out, because there are too many.</span>
           )}
@@ -141,7 +136,7 @@ export function LiveFeed({ prefix }: { readonly prefix: Bytes }): JSX.Element {
       <Problem error={error} />
       <div class="scroll">
         {rows === undefined && error === undefined && <Loading />}
-        {rows?.length === 0 && (
+        {rows?.length === 0 && isLive && (
           <Empty icon="changes" title="No recent changes">
             This list starts {FIRST_REVISIONS} revisions back, and adds writes as they happen. Older
             changes are in the history of each key.

@@ -34,9 +34,11 @@ export function History(props: {
   return (
     <div class="scroll">
       <Loaded query={query}>
-        {({ changes, more, compactRevision }) => (
+        {({ changes, more, compactRevision, mayHaveEarlier = false }) => (
           <>
-            {changes.length === 0 && <Empty icon="changes" title="This key has no history" />}
+            {changes.length === 0 && !mayHaveEarlier && (
+              <Empty icon="changes" title="This key has no history" />
+            )}
             <ol class="versions">
               {changes.slice(0, wanted).map((change, at) => (
                 <Version
@@ -76,6 +78,11 @@ export function History(props: {
                   Show older versions
                 </Button>
               </div>
+            )}
+            {mayHaveEarlier && (
+              <p class="footnote">
+                Versions from before a deletion are absent, because etcd cannot list them.
+              </p>
             )}
             {!more && compactRevision > 0n && (
               <p class="footnote">

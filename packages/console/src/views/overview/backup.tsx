@@ -13,6 +13,15 @@ export function Backup({
 }): JSX.Element {
   if (backup.failure !== undefined) {
     const isOff = backup.failure.kind === 'absent';
+    if (isOff && sample.metrics.value?.isEtcd === true) {
+      return (
+        <Card title="Backup">
+          <p class="card-body muted">
+            This view is absent, because etcd keeps no continuous backup.
+          </p>
+        </Card>
+      );
+    }
     return (
       <Card title="Backup" about={<Badge>{isOff ? 'Off' : 'Unknown'}</Badge>}>
         <p class="card-body muted">

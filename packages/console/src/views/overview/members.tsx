@@ -17,6 +17,7 @@ const TONES: Readonly<Record<MemberState, Tone>> = {
   'No response': 'warning',
   'Not connected': 'critical',
   Unreachable: 'critical',
+  'Not asked': 'unknown',
 };
 
 function Unknown(): JSX.Element {
@@ -100,6 +101,8 @@ export function Members({ roster }: { readonly roster: Query<Roster> }): JSX.Ele
             {members.length > 1 && (
               <p class="footnote">
                 Lag is the number of committed log entries that a member is behind.
+                {members.some(({ state }) => state === 'Not asked') &&
+                  ' kvctl asks only the members among its endpoints.'}
               </p>
             )}
           </>

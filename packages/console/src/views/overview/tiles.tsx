@@ -47,8 +47,11 @@ export function Tiles({
   }).result;
   const missing = members.filter((member) => !isWell(member)).length;
   const [tone, health] = isLost ? (['unknown', 'Unknown'] as const) : healthOf(report, missing);
-  const { watchers, compactRevision = 0 } = report.observation.sample.metrics.value ?? {};
-  const { sizeBytes, quotaBytes = 0, alarms } = status;
+  const metrics = report.observation.sample.metrics.value;
+  const { watchers, compactRevision = 0 } = metrics ?? {};
+  // The status of older releases of etcd lacks the quota, and for a user other than root it may lack the size.
+  const { quotaBytes = metrics?.quotaBytes ?? 0, alarms } = status;
+  const sizeBytes = status.sizeBytes || (report.points.at(-1)?.sizeBytes ?? 0);
   return (
     <dl class="tiles">
       <Tile

@@ -2,9 +2,10 @@
 import type { Order } from '@kv/ctl/browser';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { isAbsent } from '../../member/problems.js';
 import { Key } from '../../ui/code.js';
 import { Button, Card, Checkbox, Choice, PageHeading } from '../../ui/controls.js';
-import { Loaded, Notice } from '../../ui/notices.js';
+import { Loaded, Notice, Problem } from '../../ui/notices.js';
 import { hrefOf, type Route } from '../../ui/route.js';
 import { Space } from './space.js';
 import { clientName, PrefixLink, TrafficTable, useTraffic } from './traffic.js';
@@ -28,6 +29,14 @@ export function Top({ parameters }: { readonly parameters: Route['parameters'] }
   const [limit, setLimit] = useState(PAGE_ROWS);
   const grouping = { prefix, byKey };
   const traffic = useTraffic(grouping, ORDERS[order]);
+  if (isAbsent(traffic.error)) {
+    return (
+      <>
+        <PageHeading title="Top" />
+        <Problem error={traffic.error} />
+      </>
+    );
+  }
   const about =
     prefix === '' ? (
       'Who causes the load of this member, and what takes its space.'

@@ -28,13 +28,14 @@ export async function getPage(
     // An error after the headers also ends the response, and is reported from there.
     request.on('error', () => undefined);
     const [response] = (await once(request, 'response', { signal })) as [IncomingMessage];
-    const clock = offsetOf(response.headers.date, sentMs, Date.now());
+    const { date } = response.headers;
+    const clock = offsetOf(date, sentMs, Date.now());
     let text = '';
     for await (const chunk of response.setEncoding('utf8')) {
       text += chunk as string;
       if (text.length > PAGE_CHARACTERS_MAX) return failed('other', `${path} is too long`);
     }
-    return { value: { status: response.statusCode ?? 0, text, clock } };
+    return { value: { status: response.statusCode ?? 0, text, clock, date } };
   } catch (error) {
     return signal.aborted ? failed('unreachable', NO_RESPONSE) : socketFailure(error);
   }

@@ -17,6 +17,8 @@ export interface Page {
   readonly status: number;
   readonly text: string;
   readonly clock: Observed<ClockOffset>;
+  /** The header from which `clock` was estimated. */
+  readonly date?: string | undefined;
 }
 
 export const failed = (kind: Failure['kind'], reason: string): Failed => ({

@@ -1,0 +1,101 @@
+/** `console`: serves the web console on this machine, with the endpoints and the credentials of the command line. */
+import { X509Certificate } from 'node:crypto';
+import { fromText, toText, type ByteString } from '@kv/cli';
+import { KvError, type RawClient, type TlsOptions } from '@kv/client/raw';
+import { authService } from '@kv/proto/auth';
+import { isSecure, type ClientConfig } from '../connect/config.js';
+import { readTls } from '../connect/tls-files.js';
+import type { CommandContext } from '../context.js';
+import { getPage } from '../doctor/gather/pages.js';
+import { fieldOf } from '../doctor/gather/responses.js';
+import { targetOf } from '../doctor/gather/target.js';
+import { badArgs, ExitCode, ExitError } from '../exit.js';
+import { logLine, OutputClosed, type Io } from '../io.js';
+import { noArguments, orFail } from './shared/calls.js';
+import { aborted, interruption } from './shared/processes.js';
+
+const PORT_MAX = 65_535n;
+
+export async function webConsole(context: CommandContext): Promise<ExitCode> {
+  const { flags, io, serveConsole } = context;
+  noArguments(context.args, 'console command accepts no arguments');
+  const port = flags.int('port');
+  if (port < 0n || port > PORT_MAX) throw badArgs(`--port must be from 0 to ${PORT_MAX}`);
+  if (serveConsole === undefined) {
+    throw new ExitError(ExitCode.badFeature, 'this program does not include the web console');
+  }
+  const { config, connect } = await context.configure({ logsFailedAttempts: false });
+  const client = await connect(config.endpoints);
+  const isTls = isSecure(config.endpoints[0] ?? '', config.tls);
+  const material = isTls ? await readTls(config.tls) : {};
+  const served = await orFail(
+    serveConsole({
+      client,
+      port: Number(port),
+      user: userOf(config, material),
+      isTls,
+      suspectAfterMs: config.dialTimeoutMs,
+      timeoutMs: config.commandTimeoutMs,
+      getPage: async (endpoint, path, signal) => {
+        const page = await getPage(targetOf(endpoint, isTls, material), path, signal);
+        if (page.failure !== undefined) throw new Error(page.failure.reason);
+        return page.value;
+      },
+      onOpened: () => {
+        note(io, 'A browser has opened the console. The address works in no other.\n');
+      },
+      warn: (message, fields) => {
+        note(io, logLine('warn', message, fields));
+      },
+    }).catch(explainPort),
+  );
+  try {
+    await orFail(checkLogin(client, config));
+    const stop = interruption(io, ['SIGINT', 'SIGTERM', 'SIGHUP']);
+    note(io, 'Open this address in a browser. It works once. Press Ctrl-C to stop the console.\n');
+    io.stdout(`${served.address}\n`);
+    await aborted(stop);
+    return ExitCode.success;
+  } finally {
+    await served.close();
+  }
+}
+
+/** No RPC tells a client who it is. A member takes the user from the token, and without one from the certificate's common name. */
+function userOf({ auth, token }: ClientConfig, { cert }: TlsOptions): string | undefined {
+  if (auth !== undefined && auth.password !== '') return toText(auth.user);
+  if (token !== undefined) {
+    const claims = Buffer.from(token.split('.')[1] ?? '', 'base64url').toString();
+    const name = fieldOf(claims, 'username');
+    return typeof name === 'string' ? name : undefined;
+  }
+  if (cert === undefined) return undefined;
+  // Of several common names, Go takes the last.
+  return [new X509Certificate(cert).toLegacyObject().subject.CN].flat().at(-1);
+}
+
+/** etcd 3.5 reports its status to anybody, so missing credentials would otherwise show only in the browser. */
+async function checkLogin(client: RawClient, config: ClientConfig): Promise<void> {
+  try {
+    await client.call(authService.authStatus, {}, { timeoutMs: config.dialTimeoutMs });
+  } catch (error) {
+    // Any other failure, such as a lack of a quorum, is a reason to look at the console.
+    if (error instanceof KvError && ['userEmpty', 'invalidAuthToken'].includes(error.code))
+      throw error;
+  }
+}
+
+function explainPort(error: unknown): never {
+  const { syscall, message } = error as NodeJS.ErrnoException;
+  if (syscall !== 'listen') throw error;
+  throw new ExitError(ExitCode.error, `${fromText(message)}. Leave out --port to use a free port`);
+}
+
+/** The console keeps running when nobody reads its messages, as after `kvctl console 2>&1 | head -2`. */
+function note(io: Io, text: ByteString): void {
+  try {
+    io.stderr(text);
+  } catch (error) {
+    if (!(error instanceof OutputClosed)) throw error;
+  }
+}
