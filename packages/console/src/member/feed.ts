@@ -90,7 +90,7 @@ export class Feed {
     const anyKey = spanOfKey(first.start || '\0');
     let [stream, level, behind] = [overWebSocket, 0, FIRST_REVISIONS];
     for (;;) {
-      while (isUnwanted(stream) && !signal.aborted) await pause(CHECK_MS, signal);
+      while (isUnwanted(session, stream) && !signal.aborted) await pause(CHECK_MS, signal);
       const head = Number((await readPage(session, anyKey, { countOnly: true }, signal)).revision);
       this.#advance(cursors, head, behind);
       const startMs = performance.now();
@@ -237,10 +237,11 @@ export class Feed {
 const EXPIRED = new Error('the stream is being replaced');
 const INTERRUPTED = new Error('the stream is not wanted now');
 
-/** All tabs share six connections to a host, so a hidden tab does not hold one. */
-const isUnwanted = (stream: Stream): boolean => stream === overHttp && document.hidden;
+/** A stream may never notice that the member is lost. And all tabs share six HTTP connections to a host, so a hidden tab does not hold one. */
+const isUnwanted = ({ link }: Session, stream: Stream): boolean =>
+  link.value !== 'connected' || (stream === overHttp && document.hidden);
 
-/** Ends a stream when its time is up, when it is not wanted, or when the session loses the member, which a stream may never notice. */
+/** Ends a stream when its time is up, or when it is not wanted. */
 async function supervise(
   session: Session,
   stream: Stream,
@@ -250,7 +251,7 @@ async function supervise(
   const endMs = performance.now() + STREAM_MS;
   while (!running.aborted) {
     await pause(CHECK_MS, running);
-    if (session.link.value !== 'connected' || isUnwanted(stream)) stop.abort(INTERRUPTED);
+    if (isUnwanted(session, stream)) stop.abort(INTERRUPTED);
     else if (performance.now() > endMs) stop.abort(EXPIRED);
   }
 }

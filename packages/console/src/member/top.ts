@@ -22,17 +22,21 @@ const groupingOf = ({ prefix, byKey }: Grouping): KeyGrouping => ({
   byKey,
 });
 
-/** Takes about the same time whether it succeeds or fails, so that the caller can ask again at once. */
+/** The callers, by their signals, whose last sample has failed. */
+const failing = new WeakSet<AbortSignal>();
+
+/** The caller can ask again at once, because a sample takes its time, and the attempt after a failure waits as long. */
 export async function sampleTraffic(
   { client }: Session,
   grouping: Grouping,
   signal: AbortSignal,
 ): Promise<TrafficResponse> {
+  if (failing.delete(signal)) await pause(SAMPLE_MS, signal);
   try {
     const request = { grouping: groupingOf(grouping), durationMs: BigInt(SAMPLE_MS) };
     return await client.raw.call(topService.traffic, request, { signal });
   } catch (error) {
-    await pause(SAMPLE_MS, signal);
+    failing.add(signal);
     throw error;
   }
 }
