@@ -1,5 +1,6 @@
 /** Compares two values line by line. */
 import type { Bytes } from '@kv/ctl/browser';
+import { hexDump } from './bytes.js';
 import { inspect, linesOf, type Format, type Viewing } from './value.js';
 
 export interface DiffLine {
@@ -10,6 +11,7 @@ export interface DiffLine {
 /** The table of the longest common subsequence has at most this many cells. Beyond that, all lines in between count as replaced. */
 const CELLS_MAX = 4_000_000;
 const CONTEXT_LINES = 3;
+const HEX_LINE_BYTES = 16;
 
 const marked = (mark: DiffLine['mark'], lines: readonly string[]): DiffLine[] =>
   lines.map((text) => ({ mark, text }));
@@ -51,6 +53,20 @@ function diffMiddle(before: readonly string[], after: readonly string[]): DiffLi
   return lines.concat(marked('-', before.slice(i)), marked('+', after.slice(j)));
 }
 
+/** Bytes that were inserted or removed shift all later lines of a dump. This compares the ends as bytes, and gives them their new offsets. */
+function diffShiftedHex(before: Bytes, after: Bytes): DiffLine[] {
+  const shorter = Math.min(before.length, after.length);
+  let head = 0;
+  while (head < shorter && before[head] === after[head]) head++;
+  let tail = 0;
+  while (head + tail < shorter && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
+  const end = Math.ceil((after.length - tail) / HEX_LINE_BYTES);
+  const tailBytes = Math.max(0, after.length - end * HEX_LINE_BYTES);
+  const old = hexDump(before.slice(0, before.length - tailBytes), HEX_LINE_BYTES);
+  const made = hexDump(after, HEX_LINE_BYTES);
+  return diffLines(old, made.slice(0, end)).concat(marked(' ', made.slice(end)));
+}
+
 /** Replaces each run of unchanged lines that are far from a change with its length. */
 export function folded(lines: readonly DiffLine[]): (DiffLine | number)[] {
   const result: (DiffLine | number)[] = [];
@@ -86,6 +102,10 @@ export function diffValues(
   const isText = values.every((value) => value === undefined || value.text !== undefined);
   const formats = new Set<Format>([best, isText ? 'Text' : 'Hex', 'Hex']);
   for (const format of [...formats].filter(suits)) {
+    const [first, second] = values;
+    if (format === 'Hex' && first && second && first.bytes.length !== second.bytes.length) {
+      return { format, lines: diffShiftedHex(first.bytes, second.bytes) };
+    }
     const [old = [], made = []] = values.map((value) => (value ? linesOf(value, format) : []));
     const lines = diffLines(old, made);
     if (lines.some(({ mark }) => mark !== ' ')) return { format, lines };

@@ -158,3 +158,12 @@ it('highlights any text without changing it', () => {
   );
   expect(types).toEqual([['name', 'literal'], ['name', 'string']]);
 });
+
+it('shows a byte that was inserted into a binary value as a change of one line', () => {
+  const value = Array.from({ length: 1000 }, (_, at) => String.fromCharCode(at % 251)).join('');
+  const { lines } = diffValues(value, `${value.slice(0, 20)}\xff${value.slice(20)}`);
+  expect(lines.filter(({ mark }) => mark !== ' ').map(({ mark, text }) => mark + text.slice(0, 22))).toEqual([
+    '-000010  10 11 12 13 14',
+    '+000010  10 11 12 13 ff',
+  ]);
+});
