@@ -1,5 +1,5 @@
 /**
- * Goal: `@kv/kubernetes` reads and edits values exactly as Kubernetes does. Method: the real API server stores objects of about 50 kinds in
+ * Goal: `@kv/kubernetes` reads and edits values exactly as Kubernetes does. Method: the real API server stores objects of over 40 kinds in
  * a member. Each stored value must decode to the JSON that the API server returns, and the API server must read edited values.
  */
 import { join } from 'node:path';

@@ -67,22 +67,24 @@ export function DraftField(props: {
           <Parts start={draft.around.head.length} bytes={bytes} onChange={onChange} />
         )}
         <span class="muted size">{bytes === undefined ? INVALID_HEX : sizeText(bytes.length)}</span>
-        <Button
-          kind="quiet"
-          icon="upload"
-          label="Upload a file in place of this text"
-          isDisabled={isLocked}
-          onClick={() => picker.current?.click()}
-        />
-        <Button
-          kind="quiet"
-          icon="download"
-          label="Download this value"
-          isDisabled={bytes === undefined}
-          onClick={() => {
-            downloadValue(props.name, bytes ?? '');
-          }}
-        />
+        <div class="files">
+          <Button
+            kind="quiet"
+            icon="upload"
+            label="Upload a file in place of this text"
+            isDisabled={isLocked}
+            onClick={() => picker.current?.click()}
+          />
+          <Button
+            kind="quiet"
+            icon="download"
+            label="Download this value"
+            isDisabled={bytes === undefined}
+            onClick={() => {
+              downloadValue(props.name, bytes ?? '');
+            }}
+          />
+        </div>
         <input
           ref={picker}
           type="file"

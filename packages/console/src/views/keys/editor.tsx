@@ -5,6 +5,7 @@ import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { bytesOf, jsonProblemOf, type Draft } from '../../data/draft.js';
 import { leaseText } from '../../data/format.js';
+import { kubernetesPrefix } from '../../member/kubernetes-prefix.js';
 import { writeSteps } from '../../member/writes.js';
 import { Diff } from '../../ui/code.js';
 import { Button, Form } from '../../ui/controls.js';
@@ -81,7 +82,7 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
           if (conflict === undefined && json.allows()) save();
         }}
       >
-        {encodingOf(base?.value ?? '') !== undefined && name.startsWith('/registry/') && (
+        {isOfKubernetes(name, base?.value ?? '') && (
           <Notice tone="warning">
             Kubernetes does not validate what is written here. Prefer <code>kubectl edit</code>.
           </Notice>
@@ -166,6 +167,12 @@ export function Editor({ name, present, edit, onChange, onEnd }: EditorProps): J
       </Form>
     </div>
   );
+}
+
+function isOfKubernetes(key: Bytes, value: Bytes): boolean {
+  const encoding = encodingOf(value);
+  // Applications keep manifests as JSON too, and no API server reads those.
+  return encoding === 'json' ? key.startsWith(kubernetesPrefix()) : encoding !== undefined;
 }
 
 function leaseSentence(before: bigint, after: bigint): string {

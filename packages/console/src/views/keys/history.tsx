@@ -138,7 +138,11 @@ function Version(
           ) : (
             at === 0 && <Badge tone="ok">Current</Badge>
           )}
-          {change.timeMs > 0 && <span class="detail">no later than {timeText(change.timeMs)}</span>}
+          {change.timeMs > 0 && (
+            <span class="detail">
+              no later than <span class="nowrap">{timeText(change.timeMs)}</span>
+            </span>
+          )}
         </button>
         {props.children}
       </div>
