@@ -28,10 +28,6 @@ export interface Comparison {
   readonly unit: string;
   /** `neither` is for a figure that only describes the measurement. */
   readonly better: 'more' | 'less' | 'neither';
-  /** How many times better ours should be; absent where nothing is promised. */
-  readonly goal?: number;
-  /** The goal as the report prints it. A row without this text shows no goal. */
-  readonly goalText?: string;
   /** The name of the other side, if it is not etcd. All rows of a section have the same. */
   readonly peer?: string;
   readonly ours: Series;

@@ -30,10 +30,10 @@ const reference = await findReference(say).catch((error: unknown) => {
 });
 
 const h2load = await isInstalled('h2load');
-// These two suites make their own load.
+// These suites make their own load.
+const ownLoad = ['kubernetes', 'control-plane', 'zookeeper', 'snapshot', 'ready'];
 const usesGenerator =
-  options.only.length === 0 ||
-  options.only.some((word) => word !== 'kubernetes' && word !== 'zookeeper');
+  options.only.length === 0 || options.only.some((word) => !ownLoad.includes(word));
 if (!h2load && usesGenerator) {
   say(
     "bench: h2load is not installed (package nghttp2-client): etcd's benchmark tool makes the load, and takes most of the machine",
@@ -48,6 +48,12 @@ const conditions = [
     ? `load by ${generator.name}; ${String(options.rounds)} alternating rounds of about ${String(options.seconds)} s each; members on each side: ${String(options.members)}`
     : `${options.rounds} alternating rounds with --seconds ${options.seconds}; members on each side: ${options.members}`,
 ];
+for (const [whose, flags] of [
+  ['all', options.flags],
+  ['our', options.ourFlags],
+] as const) {
+  if (flags.length > 0) conditions.push(`further flags of ${whose} members: ${flags.join(' ')}`);
+}
 const run = new Run({ options, reference, generator, h2load, say });
 
 /** Prints and writes what has been measured. */

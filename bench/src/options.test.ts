@@ -15,6 +15,11 @@ test('without words everything is measured', () => {
       pods: 20_000,
       rate: 1100,
       tls: 'off',
+      values: 'real',
+      nodes: 50,
+      commitWindow: undefined,
+      flags: [],
+      ourFlags: [],
       baseline: undefined,
       markdownFile: undefined,
       jsonFile: undefined,
@@ -54,6 +59,20 @@ test('bad options of the Kubernetes workload are named', () => {
       '--baseline: /no/etcd does not exist',
       '--pods is 10, not a whole number from 1000 to 500000',
       '--rate is fast, not a whole number from 1 to 100000',
+    ],
+  });
+});
+
+test('further flags are split at spaces, and a commit window must be a duration', () => {
+  expect(
+    parseOptions(['--flags=--a=1,2 --b', '--our-flags=--c', '--commit-window=5ms']),
+  ).toMatchObject({
+    options: { flags: ['--a=1,2', '--b'], ourFlags: ['--c'], commitWindow: '5ms' },
+  });
+  expect(parseOptions(['--values=fake', '--commit-window=5'])).toEqual({
+    problems: [
+      '--values is fake, not real, random or both',
+      '--commit-window is 5, not a duration such as 5ms',
     ],
   });
 });

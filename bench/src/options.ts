@@ -8,7 +8,9 @@ import { allShapes, clusterShapes, parseShape } from './shape.js';
 export const SUITE_NAMES = [
   'durability',
   'shapes',
+  'new-shapes',
   'start',
+  'ready',
   'idle',
   'requests',
   'access',
@@ -17,7 +19,9 @@ export const SUITE_NAMES = [
   'fairness',
   'watchers',
   'store',
+  'snapshot',
   'kubernetes',
+  'control-plane',
   'zookeeper',
 ] as const;
 export type SuiteName = (typeof SUITE_NAMES)[number];
@@ -38,11 +42,20 @@ export interface Options {
   readonly rate: number;
   /** Whether it runs without TLS, with TLS, or once each way. */
   readonly tls: (typeof TLS_CHOICES)[number];
+  /** Whether its objects are recorded ones, random ones, or each in turn. */
+  readonly values: (typeof VALUES_CHOICES)[number];
+  /** Nodes of the real control plane. */
+  readonly nodes: number;
+  /** With this duration, both Kubernetes suites also measure ours with `--commit-window`. */
+  readonly commitWindow: string | undefined;
+  /** Further flags of the members of every side, and of our members alone. */
+  readonly flags: readonly string[];
+  readonly ourFlags: readonly string[];
   /** The `etcd` program of another build of this store, which it also measures. */
   readonly baseline: string | undefined;
   readonly markdownFile: string | undefined;
   readonly jsonFile: string | undefined;
-  /** The first of the ports on 127.0.0.1 that servers listen on; they take fewer than twenty. */
+  /** The first of the ports on 127.0.0.1 that servers listen on; they take fewer than thirty. */
   readonly firstPort: number;
 }
 
@@ -53,14 +66,28 @@ const DEFAULTS = {
   members: '1',
   pods: '20000',
   tls: 'off',
+  values: 'real',
+  nodes: '50',
   port: '21700',
 };
 const TLS_CHOICES = ['off', 'on', 'both'] as const;
+const VALUES_CHOICES = ['real', 'random', 'both'] as const;
 /** 5,000 nodes make about 1,100 writes/s. Three members that share two cores would be too close to saturation at that rate. */
 const RATES = { single: '1100', cluster: '500' };
 
 type Values = Partial<
-  Record<'only' | 'shapes' | 'markdown' | 'json' | 'rate' | 'baseline', string>
+  Record<
+    | 'only'
+    | 'shapes'
+    | 'markdown'
+    | 'json'
+    | 'rate'
+    | 'baseline'
+    | 'commitWindow'
+    | 'flags'
+    | 'ourFlags',
+    string
+  >
 > &
   Record<keyof typeof DEFAULTS, string>;
 
@@ -68,7 +95,8 @@ function benchCommand(): Command {
   const suites = SUITE_NAMES.join(', ');
   const preset = (flags: string, name: keyof typeof DEFAULTS, description: string): Option =>
     new Option(flags, description).default(DEFAULTS[name], DEFAULTS[name]);
-  const cluster = 'three local members on each side, for puts and kubernetes only';
+  const cluster =
+    'three local members on each side, for shapes, new-shapes, kubernetes and control-plane';
   const markdown = 'between the marks of docs/benchmarks.md, or as a new file';
   return new Command('npm run bench --')
     .description('Measures this store and etcd 3.7.1 side by side, in one run.')
@@ -87,7 +115,24 @@ function benchCommand(): Command {
       `kubernetes: writes/s of the steady phases (default: ${RATES.single}, or ${RATES.cluster} with three members)`,
     )
     .addOption(preset('--tls <off|on|both>', 'tls', 'kubernetes: TLS for clients and peers'))
-    .option('--baseline <program>', 'kubernetes: also measures this bin/etcd of another build')
+    .addOption(
+      preset(
+        '--values <real|random|both>',
+        'values',
+        'kubernetes: recorded objects, or the worst case for compression',
+      ),
+    )
+    .addOption(preset('--nodes <number>', 'nodes', 'control-plane: nodes, each with six pods'))
+    .option(
+      '--commit-window <duration>',
+      'kubernetes, control-plane: also measures ours with this commit window',
+    )
+    .option(
+      '--baseline <program>',
+      'shapes, new-shapes, ready, snapshot, kubernetes, control-plane: also measures this bin/etcd of another build',
+    )
+    .option('--flags <flags>', 'further flags of all members, separated by spaces')
+    .option('--our-flags <flags>', 'further flags of our members only')
     .option('--markdown <file>', `writes the report there too: ${markdown}`)
     .option('--json <file>', 'writes every round there')
     .addOption(preset('--port <number>', 'port', 'first of the ports that servers take'));
@@ -129,6 +174,12 @@ export function parseOptions(
   if (members !== '1' && members !== '3') problems.push(`--members is ${members}, not 1 or 3`);
   const tls = TLS_CHOICES.find((choice) => choice === values.tls);
   if (tls === undefined) problems.push(`--tls is ${values.tls}, not off, on or both`);
+  const kind = VALUES_CHOICES.find((choice) => choice === values.values);
+  if (kind === undefined) problems.push(`--values is ${values.values}, not real, random or both`);
+  const { commitWindow } = values;
+  if (commitWindow !== undefined && !/^\d+(\.\d+)?(us|ms|s)$/.test(commitWindow)) {
+    problems.push(`--commit-window is ${commitWindow}, not a duration such as 5ms`);
+  }
   const baseline = values.baseline === undefined ? undefined : resolve(values.baseline);
   if (baseline !== undefined && !existsSync(baseline))
     problems.push(`--baseline: ${baseline} does not exist`);
@@ -142,6 +193,11 @@ export function parseOptions(
     pods: number('pods', 1000, 500_000),
     rate: number('rate', 1, 100_000),
     tls: tls ?? 'off',
+    values: kind ?? 'real',
+    nodes: number('nodes', 1, 1000),
+    commitWindow,
+    flags: words(values.flags, ' '),
+    ourFlags: words(values.ourFlags, ' '),
     baseline,
     markdownFile: values.markdown,
     jsonFile: values.json,
@@ -150,9 +206,9 @@ export function parseOptions(
   return problems.length > 0 ? { problems } : { options };
 }
 
-const words = (list: string | undefined): string[] =>
+const words = (list: string | undefined, separator = ','): string[] =>
   (list ?? '')
-    .split(',')
+    .split(separator)
     .map((word) => word.trim())
     .filter((word) => word !== '');
 

@@ -9,7 +9,6 @@ const put: Comparison = {
   name: 'put 1x1',
   unit: 'requests/s',
   better: 'more',
-  goal: 2,
   ours: {
     values: [100, 300, 200],
     p50Ms: [1, 2, 3],
@@ -28,7 +27,6 @@ const memory: Comparison = {
   name: 'memory',
   unit: 'MiB',
   better: 'less',
-  goal: 1,
   ours: { values: [100] },
   theirs: { values: [250] },
 };
@@ -49,12 +47,13 @@ test('the report shows tails and processor time of both, and marks what is scatt
     'put 1x1',
     '200',
     '125',
+    '0.625',
     '~1.60x better',
     '9 / 8',
     '25 / 50',
     '',
   ]);
-  expect(cells('| memory')).toEqual(['', 'memory, MiB', '100', '250', '2.50x better', '']);
+  expect(cells('| memory')).toEqual(['', 'memory, MiB', '100', '250', '0.4', '2.50x better', '']);
   expect(text).toContain('- watch: no clean result');
 });
 
@@ -98,15 +97,13 @@ test('a report replaces what stands between its marks, and nothing else', () => 
   expect(withinMarks('no marks', 'new\n', 3)).toBe('new\n');
 });
 
-test('a section with stated goals says which are met, and names its peer', () => {
+test('a section names its peer, and a figure that only describes the run has no ratio', () => {
   const rows: Comparison[] = [
-    { ...memory, name: 'a', goal: 2.5, goalText: '2.5x better', peer: 'baseline' },
-    { ...memory, name: 'b', goal: 3, goalText: '3x better' },
-    { ...memory, name: 'c', better: 'neither' },
+    { ...memory, name: 'a', peer: 'baseline' },
+    { ...memory, name: 'b', better: 'neither' },
   ];
   const lines = markdownReport([], rows, []).replace(/ +/g, ' ').split('\n');
-  expect(lines).toContain('| workload | ours | baseline | ours is | goal |');
-  expect(lines).toContain('| a, MiB | 100 | 250 | 2.50x better | 2.5x better: met |');
-  expect(lines).toContain('| b, MiB | 100 | 250 | 2.50x better | 3x better: **missed** |');
-  expect(lines).toContain('| c, MiB | 100 | 250 | | |');
+  expect(lines).toContain('| workload | ours | baseline | ratio | ours is |');
+  expect(lines).toContain('| a, MiB | 100 | 250 | 0.4 | 2.50x better |');
+  expect(lines).toContain('| b, MiB | 100 | 250 | | |');
 });

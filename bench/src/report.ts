@@ -37,16 +37,10 @@ function cellsOf(row: Comparison, shown: readonly (typeof PAIRS)[number][]): str
     unit === 'requests/s' ? name : `${name}, ${unit}`,
     figure(median(ours.values)),
     figure(median(theirs.values)),
+    row.better === 'neither' ? '' : figure(1 / timesBetter(row)),
     row.better === 'neither' ? '' : verdict(timesBetter(row), spreadOf(row) > SPREAD_MAX),
     ...shown.map(([, key]) => pair(ours[key], theirs[key])),
   ];
-}
-
-function goalCell(row: Comparison): string {
-  const { goal, goalText = '' } = row;
-  const ratio = timesBetter(row);
-  if (goal === undefined || goalText === '' || Number.isNaN(ratio)) return goalText;
-  return `${goalText}: ${ratio >= goal ? 'met' : '**missed**'}`;
 }
 
 /** Renders rows as a Markdown table whose columns line up, the first to the left and the others to the right. */
@@ -66,16 +60,15 @@ export function markdownTable(
 function sectionText(title: string, rows: readonly Comparison[]): string {
   const shown = PAIRS.filter(([, key]) => rows.some((row) => row.ours[key] !== undefined));
   const peer = rows[0]?.peer ?? 'etcd 3.7.1';
-  const header = ['workload', 'ours', peer, 'ours is', ...shown.map(([title]) => title)];
-  const hasGoals = rows.some((row) => row.goalText !== undefined);
+  const header = ['workload', 'ours', peer, 'ratio', 'ours is', ...shown.map(([title]) => title)];
   const table = markdownTable(
-    hasGoals ? [...header, 'goal'] : header,
-    rows.map((row) => [...cellsOf(row, shown), goalCell(row)]),
+    header,
+    rows.map((row) => cellsOf(row, shown)),
   );
   return `### ${title}\n\n${table}`;
 }
 
-const LEGEND = `Figures are medians of the rounds. The p99 and the servers' CPU time for each operation are given as ours / theirs. \`~\` marks rounds that lie more than ${String(SPREAD_MAX * 100)} % apart.`;
+const LEGEND = `Figures are medians of the rounds. The ratio is our cost divided by theirs; for a rate, the cost is the time per operation. The p99 and the servers' CPU time for each operation are given as ours / theirs. \`~\` marks rounds that lie more than ${String(SPREAD_MAX * 100)} % apart.`;
 
 /** What it ran on, a table for each section in order of appearance, and what went wrong. */
 export function markdownReport(

@@ -24,7 +24,6 @@ test('each round warms up and measures both sides, and the other begins the next
       section: 'puts',
       name: 'put',
       unit: 'requests/s',
-      goal: 2,
       guessPerSecond: 100,
       run: (at, requests) => {
         runs.push(`${at.name} ${String(requests)}`);
@@ -40,7 +39,7 @@ test('each round warms up and measures both sides, and the other begins the next
     ...['ours 50', 'ours 2000', 'etcd 50', 'etcd 800'],
     ...['etcd 200', 'etcd 800', 'ours 500', 'ours 2000'],
   ]);
-  expect(row).toMatchObject({ better: 'more', goal: 2, ours: { values: [1000, 1000] } });
+  expect(row).toMatchObject({ better: 'more', ours: { values: [1000, 1000] } });
   expect(row.ours.processorMicros).toEqual([20, 20]);
   expect(row.theirs).toEqual({
     values: [400, 400],

@@ -1,26 +1,33 @@
 /** One run: the suites in their order, each on servers of its own; what fails is noted and the rest goes on. */
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { isInstalled } from './command.js';
 import type { Comparison } from './comparison.js';
+import { contendersOf } from './contenders.js';
+import type { Contender } from './contenders.js';
+import { NO_KUBERNETES, hasKubernetes } from './control-plane/programs.js';
 import type { LoadGenerator } from './generators.js';
 import { isChosen } from './options.js';
 import type { Options } from './options.js';
 import { root } from './reference.js';
 import type { Reference } from './reference.js';
-import { compare } from './rounds.js';
+import { compare, compareAll } from './rounds.js';
 import type { Setting, Workload } from './rounds.js';
 import { Side } from './side.js';
 import type { Access } from './side.js';
 import { accessWorkloads } from './suites/access.js';
+import { compareControlPlanes } from './suites/control-plane.js';
+import type { ControlPlaneSetting } from './suites/control-plane.js';
 import { compareDisturbances } from './suites/disturbance.js';
 import { checkDurability } from './suites/durability.js';
 import { compareFairness } from './suites/fairness.js';
 import { compareFirstSeconds } from './suites/first-second.js';
 import { compareIdleCosts } from './suites/idle.js';
 import { compareKubernetes } from './suites/kubernetes.js';
-import type { Contender } from './suites/kubernetes.js';
+import { compareReadiness } from './suites/ready.js';
 import { requestWorkloads } from './suites/requests.js';
-import { shapeWorkloads } from './suites/shapes.js';
+import { compareOnNewProcesses, shapeWorkloads, warmUp } from './suites/shapes.js';
+import { compareSnapshots } from './suites/snapshot.js';
 import { compareStores } from './suites/store.js';
 import { toolWorkloads } from './suites/tool.js';
 import { compareWatchers } from './suites/watchers.js';
@@ -40,6 +47,8 @@ export interface RunOptions {
 
 /** Ports that one side takes at most: two for each of three members, with room. */
 const PORTS_PER_SIDE = 8;
+/** Ours with a commit window takes our ports, because the two never run at the same time. */
+const PORT_RANGES = { ours: 0, window: 0, etcd: 1, baseline: 2 };
 
 export class Run {
   readonly rows: Comparison[] = [];
@@ -69,12 +78,13 @@ export class Run {
 
   async all(): Promise<void> {
     const { options, reference, generator } = this.#context;
-    const { shapes, members } = options;
+    const { members } = options;
     if (members === 1) await this.#durability();
-    await this.#workloads(
-      shapeWorkloads(shapes, generator, members).filter((w) => isChosen(options, 'shapes', w.name)),
-    );
+    await this.#warmShapes();
+    await this.#newShapes();
     await this.#kubernetes();
+    // This suite always has three members, so a run on one member includes it only by name.
+    if (members > 1 || options.only.includes('control-plane')) await this.#controlPlane();
     if (members > 1) {
       if (options.only.includes('zookeeper'))
         this.notes.push('zookeeper: not measured, the suite needs --members 1');
@@ -82,6 +92,7 @@ export class Run {
     }
     await this.#zooKeeper();
     await this.#start();
+    await this.#ready();
     await this.#idle();
     const larger = requestWorkloads().filter((w) => isChosen(options, 'requests', w.name));
     if (larger.length > 0 && this.#hasH2load('requests')) await this.#workloads(larger);
@@ -97,20 +108,37 @@ export class Run {
     await this.#fairness();
     await this.#watchers();
     await this.#store();
+    await this.#snapshot();
   }
 
   #open(access: Access = 'plain'): { readonly ours: Side; readonly theirs: Side } {
     return { ours: this.#openSide('ours', access), theirs: this.#openSide('etcd', access) };
   }
 
-  /** The baseline takes our ports, because it never runs at the same time. */
-  #openSide(name: Contender, access: Access, flags: readonly string[] = []): Side {
+  #daemonOf(name: Contender): { readonly executable: string; readonly flags: readonly string[] } {
     if (this.isAbandoned()) throw new Error('the run was interrupted');
     const { options, reference } = this.#context;
-    const { members, baseline = '' } = options;
-    const executable = { ours: join(root, 'bin', 'etcd'), etcd: reference.etcd, baseline }[name];
-    const firstPort = options.firstPort + (name === 'etcd' ? PORTS_PER_SIDE : 0);
-    const side = new Side({ name, executable, members, firstPort, access, flags });
+    const { flags, ourFlags, baseline = '', commitWindow = '' } = options;
+    const executable = join(root, 'bin', 'etcd');
+    return {
+      ours: { executable, flags: [...flags, ...ourFlags] },
+      window: { executable, flags: [...flags, ...ourFlags, `--commit-window=${commitWindow}`] },
+      etcd: { executable: reference.etcd, flags },
+      baseline: { executable: baseline, flags },
+    }[name];
+  }
+
+  #openSide(name: Contender, access: Access = 'plain', suiteFlags: readonly string[] = []): Side {
+    const { options } = this.#context;
+    const { executable, flags } = this.#daemonOf(name);
+    const side = new Side({
+      name,
+      executable,
+      members: options.members,
+      firstPort: options.firstPort + PORTS_PER_SIDE * PORT_RANGES[name],
+      access,
+      flags: [...suiteFlags, ...flags],
+    });
     this.#sides.add(side);
     return side;
   }
@@ -147,14 +175,85 @@ export class Run {
 
   async #workloads(workloads: readonly Workload[], access?: Access): Promise<void> {
     if (workloads.length === 0) return;
-    const compareAll = async (setting: Setting): Promise<void> => {
+    const compareEach = async (setting: Setting): Promise<void> => {
       for (const workload of workloads) {
         await this.#guarded(workload.name, async () => {
           this.rows.push(await compare(workload, setting));
         });
       }
     };
-    await this.#onBoth('starting both sides', compareAll, access);
+    await this.#onBoth('starting both sides', compareEach, access);
+  }
+
+  async #warmShapes(): Promise<void> {
+    const { options, generator } = this.#context;
+    const workloads = shapeWorkloads(options.shapes, generator, options.members, 'warm').filter(
+      ({ name }) => isChosen(options, 'shapes', name),
+    );
+    if (workloads.length === 0) return;
+    await this.#onBoth('starting and warming up', async (setting) => {
+      await using baseline =
+        options.baseline === undefined ? undefined : this.#openSide('baseline');
+      await baseline?.start();
+      const sides = [setting.ours, setting.theirs, ...(baseline === undefined ? [] : [baseline])];
+      await warmUp(workloads, sides, options.seconds);
+      for (const workload of workloads) {
+        await this.#guarded(workload.name, async () => {
+          this.rows.push(...(await compareAll(workload, setting, baseline)));
+        });
+      }
+    });
+  }
+
+  async #newShapes(): Promise<void> {
+    const { options, generator, say } = this.#context;
+    const { shapes, members, rounds, seconds, baseline } = options;
+    const open = (name: Contender): Side => this.#openSide(name);
+    const setting = { contenders: contendersOf({ baseline }), open, rounds, seconds, say };
+    for (const workload of shapeWorkloads(shapes, generator, members, 'new')) {
+      if (!isChosen(options, 'new-shapes', workload.name)) continue;
+      await this.#guarded(`${workload.name} on new processes`, async () => {
+        this.rows.push(...(await compareOnNewProcesses(workload, setting)));
+      });
+    }
+  }
+
+  async #ready(): Promise<void> {
+    const { options, say } = this.#context;
+    if (!isChosen(options, 'ready')) return;
+    await this.#guarded('ready', async () => {
+      this.rows.push(...(await compareReadiness(options, (name) => this.#openSide(name), say)));
+    });
+  }
+
+  async #snapshot(): Promise<void> {
+    const { options, reference, say } = this.#context;
+    if (!isChosen(options, 'snapshot')) return;
+    const folder = dirname(reference.etcd);
+    if (!['etcdctl', 'etcdutl'].every((tool) => existsSync(join(folder, tool)))) {
+      this.notes.push(`snapshot: not measured, ${folder} lacks etcdctl or etcdutl`);
+      return;
+    }
+    await this.#guarded('snapshot', async () => {
+      const open = (name: Contender): Side => this.#openSide(name);
+      this.rows.push(...(await compareSnapshots({ options, reference, open, say })));
+    });
+  }
+
+  async #controlPlane(): Promise<void> {
+    const { options, say } = this.#context;
+    if (!isChosen(options, 'control-plane')) return;
+    if (!hasKubernetes()) {
+      this.notes.push(`control-plane: not measured, ${NO_KUBERNETES}`);
+      return;
+    }
+    await this.#guarded('control-plane', async () => {
+      const daemonOf: ControlPlaneSetting['daemonOf'] = (name) => this.#daemonOf(name);
+      this.rows.push(...(await compareControlPlanes({ options, daemonOf, say })));
+      this.notes.push(
+        'control-plane: three members with mutual TLS and users, ours with --join, --autopilot, --compression and a continuous backup; every deployment converged, and the members agreed',
+      );
+    });
   }
 
   async #durability(): Promise<void> {
@@ -212,14 +311,22 @@ export class Run {
   async #kubernetes(): Promise<void> {
     const { options, say } = this.#context;
     if (!isChosen(options, 'kubernetes')) return;
-    for (const isTls of { off: [false], on: [true], both: [false, true] }[options.tls]) {
-      await this.#guarded(isTls ? 'kubernetes with TLS' : 'kubernetes', async () => {
-        const open = (name: Contender): Side =>
-          this.#openSide(name, isTls ? 'tls' : 'plain', name === 'ours' ? ['--compression'] : []);
-        const { rows, note } = await compareKubernetes({ options, isTls, open, say });
-        this.rows.push(...rows);
-        this.notes.push(note);
-      });
+    const kinds = options.values === 'both' ? (['real', 'random'] as const) : [options.values];
+    for (const values of kinds) {
+      for (const isTls of { off: [false], on: [true], both: [false, true] }[options.tls]) {
+        await this.#guarded(
+          `kubernetes with ${values} pods${isTls ? ' and TLS' : ''}`,
+          async () => {
+            const open = (name: Contender): Side => {
+              const isOurs = name === 'ours' || name === 'window';
+              return this.#openSide(name, isTls ? 'tls' : 'plain', isOurs ? ['--compression'] : []);
+            };
+            const { rows, note } = await compareKubernetes({ options, isTls, values, open, say });
+            this.rows.push(...rows);
+            this.notes.push(note);
+          },
+        );
+      }
     }
   }
 

@@ -100,6 +100,11 @@ export const SKIP_REASONS = [
     'packages/wal/test/etcd.test.ts',
   ),
   missing(
+    'etcd 3.7.1 with its benchmark tool',
+    () => hasReference('etcd', 'etcdctl', 'etcdutl', 'benchmark'),
+    'bench/src/run.test.ts',
+  ),
+  missing(
     'etcd 3.5.17',
     () => hasReference('v3.5.17/etcd'),
     ['packages/console/test/kvctl.test.ts', /^on etcd 3\.5/],
@@ -166,6 +171,12 @@ export const SKIP_REASONS = [
     guidesNeeding('kube-apiserver'),
     ['apps/etcd/e2e/deploy.test.ts', /^Kubernetes/],
     'apps/etcd/e2e/kubernetes*.test.ts',
+  ),
+  missing(
+    'a program of the Kubernetes control plane',
+    () =>
+      ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'].every(isOnPath),
+    'bench/src/control-plane/round.test.ts',
   ),
   missing(
     'apt-get or dpkg-deb',

@@ -31,6 +31,8 @@ export const TIERS = [
   ['apps/etcd/e2e/starting-state.test.ts', 'release', 75],
   ['apps/etcd/e2e/upgrade.test.ts', 'release', 270],
   ['apps/sim/src/engine-stores.test.ts', 'release', 40],
+  ['bench/src/control-plane/round.test.ts', 'release', 90],
+  ['bench/src/run.test.ts', 'release', 40],
   ['bench/src/pauses/measure.test.ts', 'release', 150],
   ['packages/client/test/leaks.test.ts', 'release', 50],
   ['packages/console/test/editor.test.ts', 'release', 25],
@@ -64,7 +66,7 @@ export const TIERS = [
   ['apps/etcdctl/e2e/{history,undo}.test.ts', 'slow', 20],
   ['apps/etcdctl/e2e/{commands,inputs,remedies,top,users}.test.ts', 'slow', 20],
   ['apps/sim/src/{main,lifecycle/simulate}.test.ts', 'slow', 40],
-  ['bench/src/kubernetes/round.test.ts', 'slow', 20],
+  ['bench/src/kubernetes/round.test.ts', 'slow', 35],
 
   ['packages/client/test/{faults,suite}.test.ts', 'slow', 150],
   ['packages/client/test/browser/{browser,packed}.test.ts', 'slow', 45],
@@ -103,6 +105,7 @@ export const TIERS = [
 
   ['packages/mvcc/src/**/{power-loss,store.model,backend.contract}.test.ts', 'quick', 35],
   ['packages/mvcc/src/**/{kill,replace,sqlite-backend}.test.ts', 'quick', 20],
+  ['bench/src/kubernetes/{real-objects,workload}.test.ts', 'quick', 5],
   ['packages/raft/test/simulation.test.ts', 'quick', 25],
   ['packages/utl/src/**/{places,takeover}.test.ts', 'quick', 25],
   ['tidy/src/{architecture,style}.test.ts', 'quick', 18],

@@ -137,7 +137,7 @@ export class FakeNodes {
           const { type, object } = JSON.parse(line) as { type: string; object: Pod };
           version = type === 'ERROR' ? undefined : object.metadata.resourceVersion;
           if (type === 'ADDED' || type === 'MODIFIED') this.#consider(object);
-          if (type === 'DELETED') this.#waiting.delete(object.metadata.uid);
+          if (type === 'DELETED') this.#forget(object);
         }
       } catch {
         // The API server is away, or is still filling its cache.
@@ -149,6 +149,11 @@ export class FakeNodes {
   #consider(pod: Pod): void {
     this.#waiting.set(pod.metadata.uid, pod);
     this.#dispatch();
+  }
+
+  #forget({ metadata }: Pod): void {
+    this.#waiting.delete(metadata.uid);
+    this.#written.delete(metadata.uid);
   }
 
   #dispatch(): void {

@@ -17,12 +17,10 @@ import { FieldCutter } from './field-cutter.js';
 import type { FieldSink } from './field-cutter.js';
 import type { Ledger } from './ledger.js';
 import { Listing } from './listing.js';
-import type { Random } from './random.js';
 import { readRevision } from './records.js';
 import { RESOURCES, rangeOf } from './resources.js';
 import type { Resource } from './resources.js';
 import { encodeTransaction } from './transaction.js';
-import { fillValue } from './values.js';
 import { WatchLog } from './watch-log.js';
 import type { Write } from './write-mix.js';
 
@@ -81,7 +79,6 @@ export interface ApiserverOptions {
   readonly name: string;
   readonly url: string;
   readonly ledger: Ledger;
-  readonly random: Random;
   /** Receives failed checks and lost connections. Promises that are pending then never settle. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -92,7 +89,6 @@ export class Apiserver {
   readonly #options: ApiserverOptions;
   readonly #watchStreams: ((message: Uint8Array) => void)[] = [];
   #lease: SharedLease | undefined;
-  #compactions = 0;
   #writes = 0;
 
   constructor(options: ApiserverOptions) {
@@ -166,10 +162,10 @@ export class Apiserver {
    * Claims the compaction by a transaction, and compacts. Kubernetes does not ask for a physical compaction. The store does the same
    * work either way, but only the response to a physical one shows when the work is done.
    */
-  async compact(revision: number): Promise<void> {
+  async compact(revision: number, earlierCompactions: number): Promise<void> {
     const { ledger } = this.#options;
     const [key, value] = [Buffer.from(COMPACTION_KEY), Buffer.from(String(revision))];
-    const version = { $case: 'version' as const, value: BigInt(this.#compactions++) };
+    const version = { $case: 'version' as const, value: BigInt(earlierCompactions) };
     const claim = TxnRequest.create({
       compare: [{ key, targetUnion: version }],
       success: [{ request: { $case: 'requestPut', value: { key, value } } }],
@@ -197,11 +193,11 @@ export class Apiserver {
     leaseExpiresMs: number,
     onDone: (revision: number) => void,
   ): void {
-    const { ledger, random } = this.#options;
+    const { ledger } = this.#options;
     const { resource, key } = write.object;
     const { message, value } = encodeTransaction(write, lease);
-    fillValue(value, random);
     const { isDelete } = write;
+    if (!isDelete) write.object.fill(value);
     const sent = {
       resource,
       key,

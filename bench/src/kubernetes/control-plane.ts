@@ -4,10 +4,10 @@ import { Apiserver } from './apiserver.js';
 import type { ListForm } from './apiserver.js';
 import { Ledger } from './ledger.js';
 import type { Listing } from './listing.js';
-import { Random } from './random.js';
 import type { Resource } from './resources.js';
 import type { WatchLog } from './watch-log.js';
 import { IN_FLIGHT_MAX, WriteMix } from './write-mix.js';
+import type { Values } from './write-mix.js';
 
 const APISERVERS = 3;
 const PROGRESS_MS = 100;
@@ -21,6 +21,7 @@ export interface ControlPlaneOptions {
   /** The revision of the store, which has no keys yet. */
   readonly revision: number;
   readonly pods: number;
+  readonly values: Values;
   readonly seed: number;
 }
 
@@ -45,16 +46,18 @@ export class ControlPlane {
     events: 0,
   };
   readonly #mix: WriteMix;
-  readonly #apiservers: readonly Apiserver[];
-  readonly #first: Apiserver;
+  #apiservers: readonly Apiserver[] = [];
   readonly #timer: NodeJS.Timeout;
   readonly #failure = new AbortController();
   readonly #failed: Promise<never>;
   #listings: Listing[] = [];
+  #compactions = 0;
+  /** The events that had expired when the current watchers started. */
+  #expiredBefore = 0;
 
-  constructor({ urls, revision, pods, seed }: ControlPlaneOptions) {
+  constructor({ urls, revision, pods, values, seed }: ControlPlaneOptions) {
     this.ledger = new Ledger(revision);
-    this.#mix = new WriteMix(pods, seed);
+    this.#mix = new WriteMix(pods, seed, values);
     const { signal } = this.#failure;
     this.#failed = new Promise((_, reject) => {
       signal.addEventListener('abort', () => {
@@ -63,31 +66,31 @@ export class ControlPlane {
     });
     // A failure between two operations is reported by the next one.
     this.#failed.catch(() => undefined);
-    const random = new Random(~seed);
-    const connect = (i: number): Apiserver =>
-      new Apiserver({
-        name: `apiserver ${i + 1}`,
-        url: urls[i % urls.length] ?? '',
-        ledger: this.ledger,
-        random,
-        onFailure: (error) => {
-          this.#failure.abort(error);
-        },
-      });
-    this.#first = connect(0);
-    const others = Array.from({ length: APISERVERS - 1 }, (_, i) => connect(i + 1));
-    this.#apiservers = [this.#first, ...others];
+    this.#connect(urls);
     this.#timer = setInterval(() => {
       this.#tick();
     }, PROGRESS_MS);
   }
 
-  /** Creates the nodes and the pods, and then starts the watchers. */
+  /** Creates the cluster's objects, compacts as a cluster has done that has run for a while, and then starts the watchers. */
   async populate(): Promise<void> {
     await this.saturate(this.#mix.initialWrites);
+    await this.compact(await this.check());
+    await this.#watch(await this.check());
+  }
+
+  /**
+   * Disconnects, lets `restart` restart the members, and connects to the URLs that it returns. The watchers resume where they were. No
+   * write may be in flight.
+   */
+  async reconnect(restart: () => Promise<readonly string[]>): Promise<void> {
+    // A restart prolongs leases, and no watcher would see them expire meanwhile.
+    await this.awaitExpiry();
     const revision = await this.check();
-    for (const apiserver of this.#apiservers) apiserver.watch(revision);
-    await this.#untilAll('was not created', (log) => log.isCreated);
+    this.#expiredBefore = this.written.events;
+    this.#disconnect();
+    this.#connect(await restart());
+    await this.#watch(revision);
   }
 
   /** Makes a number of writes as fast as the store takes them. Resolves when every watcher has received their events. */
@@ -116,21 +119,23 @@ export class ControlPlane {
     return timings;
   }
 
-  /** The next `check` verifies the content of the list. */
-  async list(resource: Resource, form: ListForm): Promise<void> {
+  /** Returns the number of objects. The next `check` verifies the content of the list. */
+  async list(resource: Resource, form: ListForm): Promise<number> {
     const listing = await this.#unlessFailed(this.#first.list(resource, form));
     this.#listings.push(listing);
+    return listing.records.length;
   }
 
   compact(revision: number): Promise<void> {
-    return this.#unlessFailed(this.#first.compact(revision));
+    return this.#unlessFailed(this.#first.compact(revision, this.#compactions++));
   }
 
   /** Resolves when every watcher has seen every Kubernetes event deleted by the expiry of its lease. */
   awaitExpiry(): Promise<void> {
     return this.#untilAll(
       'did not see all leases expire',
-      (log) => log.resource !== 'events' || log.deletions >= this.written.events,
+      (log) =>
+        log.resource !== 'events' || log.deletions >= this.written.events - this.#expiredBefore,
     );
   }
 
@@ -146,7 +151,38 @@ export class ControlPlane {
   [Symbol.dispose](): void {
     clearInterval(this.#timer);
     this.#failure.abort(new Error('the apiservers were stopped'));
-    for (const { connection } of this.#apiservers) connection.close();
+    this.#disconnect();
+  }
+
+  get #first(): Apiserver {
+    const [first] = this.#apiservers;
+    if (first === undefined) throw new Error('the apiservers are not connected');
+    return first;
+  }
+
+  #connect(urls: readonly string[]): void {
+    this.#apiservers = Array.from({ length: APISERVERS }, (_, i) => {
+      const apiserver: Apiserver = new Apiserver({
+        name: `apiserver ${i + 1}`,
+        url: urls[i % urls.length] ?? '',
+        ledger: this.ledger,
+        onFailure: (error) => {
+          if (this.#apiservers.includes(apiserver)) this.#failure.abort(error);
+        },
+      });
+      return apiserver;
+    });
+  }
+
+  #disconnect(): void {
+    const connected = this.#apiservers;
+    this.#apiservers = [];
+    for (const { connection } of connected) connection.close();
+  }
+
+  async #watch(revision: number): Promise<void> {
+    for (const apiserver of this.#apiservers) apiserver.watch(revision);
+    await this.#untilAll('was not created', (log) => log.isCreated);
   }
 
   #tick(): void {

@@ -15,17 +15,27 @@ import { MessageCutter, framed } from '../rpc-client.js';
 import { Side } from '../side.js';
 import type { Access } from '../side.js';
 import { ControlPlane } from './control-plane.js';
-import { p99Within, runRound } from './round.js';
+import type { Timing } from './control-plane.js';
+import { compactionShare, p99Within, runRound } from './round.js';
+import type { Plan } from './round.js';
 
 const PODS = 510;
 const TIMEOUT_MS = 600_000;
+const PLAN: Plan = {
+  pods: PODS,
+  values: 'real',
+  steadyPerSecond: 100,
+  steadySeconds: 0.5,
+  warmUpSeconds: 0.1,
+  saturationWrites: 400,
+};
 
 const openSide = (access: Access, flags: readonly string[] = []): Side =>
   new Side({
     name: 'ours',
     executable: join(root, 'bin', 'etcd'),
     members: 1,
-    firstPort: 25_480,
+    firstPort: 22_480,
     access,
     flags,
   });
@@ -40,27 +50,36 @@ test('a p99 counts the writes that overlap the interval, from the time when they
   expect(p99Within(timings, 100, 200)).toBe(15);
 });
 
+test('a compaction is charged to the writes that it removed, without the cost of the writes beside it', () => {
+  const writes = (length: number): Timing[] =>
+    Array.from({ length }, () => ({ dueMs: 0, doneMs: 1 }));
+  const without = { timings: writes(10), micros: 20_000 };
+  expect(compactionShare({ timings: writes(30), micros: 560_000 }, without, 50_000)).toBe(10);
+  expect(compactionShare({ timings: writes(30), micros: 59_000 }, without, 50_000)).toBe(0);
+});
+
 test(
   'a round over TLS checks what it receives, and yields every figure',
   { timeout: TIMEOUT_MS },
   async () => {
     await using side = openSide('tls');
-    const plan = { pods: PODS, saturationWrites: 400, steadyPerSecond: 100, steadySeconds: 0.5 };
-    const { figures, checked } = await runRound(side, plan, 1);
-    // A short compaction may overlap no write, and a temporary folder in memory causes no disk writes.
-    const { compactionP99Ms: _, writtenPerStored, ...others } = figures;
-    for (const [name, value] of Object.entries(others)) expect(value, name).toBeGreaterThan(0);
-    expect(writtenPerStored).toBeGreaterThanOrEqual(0);
+    const { figures, checked } = await runRound(side, PLAN, 1);
+    // A short compaction may overlap no write.
+    const { compactionP99Ms: _, ...others } = figures;
+    for (const [name, value] of Object.entries(others)) {
+      // Short work may take less than a tick of CPU time, and a temporary folder in memory causes no disk writes.
+      const mayBeZero = name.endsWith('Micros') || name === 'writtenPerStored';
+      expect(value, name).toBeGreaterThanOrEqual(mayBeZero ? 0 : Number.MIN_VALUE);
+    }
     expect(checked.expired).toBeGreaterThan(80);
     expect(checked.events).toBeGreaterThan(3 * (500 + checked.expired));
-    expect(checked.listed).toBeGreaterThanOrEqual(3 * (PODS - 5) + 600);
+    expect(checked.listed).toBeGreaterThanOrEqual(7 * (PODS - 5) + 600);
   },
 );
 
 test('a write that the member refuses fails with its reason', { timeout: TIMEOUT_MS }, async () => {
   await using side = openSide('plain', ['--max-request-bytes=2000']);
-  const plan = { pods: PODS, saturationWrites: 1, steadyPerSecond: 1, steadySeconds: 1 };
-  await expect(runRound(side, plan, 1)).rejects.toThrow(
+  await expect(runRound(side, PLAN, 1)).rejects.toThrow(
     /got an error .*: etcdserver: request is too large$/,
   );
 });
@@ -126,7 +145,13 @@ describe('behind a proxy', { timeout: TIMEOUT_MS }, () => {
     await side.start();
     using proxy = await proxyOf(side.url, tamper);
     const revision = await side.revision();
-    using plane = new ControlPlane({ urls: [proxy.url], revision, pods: PODS, seed: 1 });
+    using plane = new ControlPlane({
+      urls: [proxy.url],
+      revision,
+      pods: PODS,
+      values: 'random',
+      seed: 1,
+    });
     await plane.populate();
     await plane.saturate(50);
     await plane.list('pods', 500);

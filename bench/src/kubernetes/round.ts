@@ -1,4 +1,4 @@
-/** One round of the Kubernetes workload on a new store of one side: load, saturation, a steady rate with a compaction, and lists. */
+/** One round of the Kubernetes workload on a new store of one side: a steady rate, saturation, a compaction, and lists. */
 import { availableParallelism } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberProcess } from '../member-process.js';
@@ -9,15 +9,19 @@ import { ControlPlane } from './control-plane.js';
 import type { Timing } from './control-plane.js';
 import type { Ledger } from './ledger.js';
 import { RESOURCES } from './resources.js';
+import type { Values } from './write-mix.js';
 
 export interface Plan {
   readonly pods: number;
-  /** Both sides make the same number of writes at saturation, so that they have the same history to compact. */
-  readonly saturationWrites: number;
+  readonly values: Values;
   readonly steadyPerSecond: number;
-  /** The steady phase is longer if its compaction needs more time. */
+  /** The length of each measured phase at the steady rate. */
   readonly steadySeconds: number;
-  /** Release 0.2.0 refuses a response of more than 64 MiB. Without pages of 10,000, their figure is NaN. */
+  /** The steady writes between the phase on new processes and the one on warm processes. */
+  readonly warmUpSeconds: number;
+  /** Both sides make the same number of writes at saturation, so that they have the same history to store and to compact. */
+  readonly saturationWrites: number;
+  /** Release 0.2.0 refuses a response of more than 64 MiB. Without pages of 10,000, their figures are NaN. */
   readonly skipsLargePages?: boolean;
 }
 
@@ -30,31 +34,54 @@ interface SaturationFigures {
 }
 
 interface SteadyFigures {
-  readonly steadyMicros: number;
-  readonly steadyP99Ms: number;
+  /** These two include `compactionMicros`. */
+  readonly newMicros: number;
+  readonly warmMicros: number;
+  readonly newP99Ms: number;
+  readonly warmP99Ms: number;
+}
+
+interface CompactionFigures {
+  /** The CPU time of the compaction for each write in the history that it removed. */
+  readonly compactionMicros: number;
   readonly compactionP99Ms: number;
   readonly compactionSeconds: number;
 }
 
-interface ListFigures {
-  readonly smallPagesSeconds: number;
-  readonly largePagesSeconds: number;
-  readonly streamSeconds: number;
-  readonly listsP99Ms: number;
-  readonly listsGeneratorPercent: number;
+const LIST_FORMS = { smallPages: 500, largePages: 10_000, stream: 'stream' } as const;
+type ListName = keyof typeof LIST_FORMS;
+
+/** The time of a list, and the members' CPU time for each pod. */
+interface ListCost {
+  readonly seconds: number;
+  readonly micros: number;
 }
+
+/** The CPU times are for one pod. `newList` is in pages of 500, on processes that have just started. */
+type ListFigures = Readonly<
+  Record<
+    `${ListName | 'newList'}${'Seconds' | 'Micros'}` | 'listsP99Ms' | 'listsGeneratorPercent',
+    number
+  >
+>;
 
 /** Each is that of the member with the most. */
 interface SizeFigures {
   readonly storeMiB: number;
+  readonly compactedStoreMiB: number;
   readonly dataDirMiB: number;
   readonly anonymousMiB: number;
+  readonly anonymousBetweenListsMiB: number;
   readonly anonymousPeakMiB: number;
   readonly residentMiB: number;
   readonly residentPeakMiB: number;
 }
 
-export type Figures = SaturationFigures & SteadyFigures & ListFigures & SizeFigures;
+export type Figures = SaturationFigures &
+  SteadyFigures &
+  CompactionFigures &
+  ListFigures &
+  SizeFigures;
 
 export interface RoundResult {
   readonly figures: Figures;
@@ -62,9 +89,9 @@ export interface RoundResult {
 }
 
 const MEBIBYTE = 1024 * 1024;
-const WARM_UP_SHARE = 0.25;
-/** The compaction begins after this share of the steady phase. */
-const COMPACTION_START_SHARE = 0.1;
+const WARM_UP_SHARE = 0.1;
+/** The watchers keep their events until they are checked, so saturation pauses for a check after this many writes. */
+const UNCHECKED_WRITES_MAX = 30_000;
 const MEMORY_SAMPLE_MS = 100;
 
 /** Returns the p99 of the writes that were due or in flight at some time in the interval. */
@@ -80,11 +107,12 @@ interface Usage {
   readonly seconds: number;
   readonly serverMicros: number;
   readonly generatorMicros: number;
-  /** The generator's share of all cores. */
-  readonly generatorPercent: number;
 }
 
-async function usageOf(side: Side, work: () => Promise<void>): Promise<Usage> {
+const percentOfCores = (micros: number, seconds: number): number =>
+  (100 * micros) / (seconds * 1e6 * availableParallelism());
+
+async function usageOf(side: Side, work: () => Promise<unknown>): Promise<Usage> {
   const [serverBefore, generatorBefore] = [side.processorMicros(), process.cpuUsage()];
   const startedMs = performance.now();
   await work();
@@ -94,109 +122,216 @@ async function usageOf(side: Side, work: () => Promise<void>): Promise<Usage> {
     seconds,
     serverMicros: side.processorMicros() - serverBefore,
     generatorMicros: user + system,
-    generatorPercent: (100 * (user + system)) / (seconds * 1e6 * availableParallelism()),
   };
 }
 
-async function saturation(side: Side, plane: ControlPlane, plan: Plan): Promise<SaturationFigures> {
-  const writes = plan.saturationWrites;
-  const diskWrites = (): number =>
-    side.members.reduce((sum, member) => sum + member.writtenBytes(), 0) / side.members.length;
-  const [writtenBefore, storedBefore] = [diskWrites(), plane.written.bytes];
-  await plane.saturate(Math.ceil(writes * WARM_UP_SHARE));
-  const usage = await usageOf(side, () => plane.saturate(writes));
-  // The faster side has more leases left, whose expiry would count towards the next phase. The wait also lets deferred disk writes finish.
-  await plane.awaitExpiry();
-  return {
-    writesPerSecond: writes / usage.seconds,
-    saturationMicros: usage.serverMicros / writes,
-    generatorMicros: usage.generatorMicros / writes,
-    generatorPercent: usage.generatorPercent,
-    writtenPerStored: (diskWrites() - writtenBefore) / (plane.written.bytes - storedBefore),
-  };
+/** The writes of one phase at the steady rate, and the CPU time that all members used during it. */
+interface SteadyPhase {
+  readonly timings: readonly Timing[];
+  readonly micros: number;
 }
 
-async function steady(
-  side: Side,
-  plane: ControlPlane,
-  plan: Plan,
-  compactionRevision: number,
-): Promise<SteadyFigures> {
-  let [fromMs, toMs] = [0, 0];
-  const compact = async (): Promise<void> => {
-    await delay(plan.steadySeconds * 1000 * COMPACTION_START_SHARE);
-    fromMs = performance.now();
-    await plane.compact(compactionRevision);
-    toMs = performance.now();
-  };
-  const before = side.processorMicros();
-  const timings = await plane.writeSteadily(plan.steadyPerSecond, async () => {
-    await Promise.all([compact(), delay(plan.steadySeconds * 1000)]);
-  });
-  return {
-    steadyMicros: (side.processorMicros() - before) / timings.length,
-    steadyP99Ms: p99Within(timings, 0, Infinity),
-    compactionP99Ms: p99Within(timings, fromMs, toMs),
-    compactionSeconds: (toMs - fromMs) / 1000,
-  };
+/**
+ * Returns the CPU time of a compaction for each write that it removed. A real cluster compacts every write exactly once, so this is what
+ * compaction adds to a write. The writes beside the compaction are subtracted at what they cost in the phase `without` one.
+ */
+export function compactionShare(
+  during: SteadyPhase,
+  without: SteadyPhase,
+  removedWrites: number,
+): number {
+  const writesMicros = (during.timings.length * without.micros) / without.timings.length;
+  return Math.max(0, during.micros - writesMicros) / removedWrites;
 }
 
-async function lists(side: Side, plane: ControlPlane, plan: Plan): Promise<ListFigures> {
-  const seconds = { smallPagesSeconds: 0, largePagesSeconds: 0, streamSeconds: 0 };
-  const list = async (form: ListForm): Promise<number> =>
-    (await usageOf(side, () => plane.list('pods', form))).seconds;
-  let timings: Timing[] = [];
-  const usage = await usageOf(side, async () => {
-    timings = await plane.writeSteadily(plan.steadyPerSecond, async () => {
-      seconds.smallPagesSeconds = await list(500);
-      seconds.largePagesSeconds = plan.skipsLargePages === true ? NaN : await list(10_000);
-      seconds.streamSeconds = await list('stream');
+class Round {
+  readonly #side: Side;
+  readonly #plane: ControlPlane;
+  readonly #plan: Plan;
+
+  constructor(side: Side, plane: ControlPlane, plan: Plan) {
+    this.#side = side;
+    this.#plane = plane;
+    this.#plan = plan;
+  }
+
+  async run(): Promise<Figures> {
+    const plane = this.#plane;
+    const { steadySeconds, warmUpSeconds } = this.#plan;
+    const anonymous = (): number => this.#mostMiB((member) => member.anonymousBytes());
+    const store = (): number => this.#mostMiB((member) => member.storeBytes());
+    await plane.populate();
+    const initialWrites = plane.written.writes;
+    await this.#restart();
+    // The kernel keeps the peak of the resident memory, but not that of its anonymous part.
+    let anonymousPeakMiB = 0;
+    using _sampling = setInterval(() => {
+      try {
+        anonymousPeakMiB = Math.max(anonymousPeakMiB, anonymous());
+      } catch {
+        // The member is restarting, or it has exited, which its apiserver reports.
+      }
+    }, MEMORY_SAMPLE_MS);
+
+    const onNew = await this.#steadily(() => delay(steadySeconds * 1000));
+    await this.#steadily(() => delay(warmUpSeconds * 1000));
+    const onWarm = await this.#steadily(() => delay(steadySeconds * 1000));
+    const atSaturation = await this.#saturation();
+    const storeMiB = store();
+    const compaction = await this.#compaction(onWarm, plane.written.writes - initialWrites);
+    const perWrite = ({ micros, timings }: SteadyPhase): number =>
+      micros / timings.length + compaction.compactionMicros;
+    const sizes = {
+      storeMiB,
+      compactedStoreMiB: store(),
+      dataDirMiB: this.#mostMiB((member) => member.diskBytes()),
+      anonymousMiB: anonymous(),
+      residentMiB: this.#mostMiB((member) => member.residentBytes()),
+    };
+    const besideWrites = await this.#listsBesideWrites();
+    await this.#steadily(() => delay(steadySeconds * 1000));
+    const anonymousBetweenListsMiB = anonymous();
+    await plane.awaitExpiry();
+    const alone = await this.#listInEveryForm();
+    const residentPeakMiB = this.#mostMiB((member) => member.residentPeakBytes());
+    for (const resource of RESOURCES) if (resource !== 'pods') await plane.list(resource, 500);
+    await this.#restart();
+    const newList = await this.#list(LIST_FORMS.smallPages);
+    await plane.check();
+    return {
+      newMicros: perWrite(onNew),
+      warmMicros: perWrite(onWarm),
+      newP99Ms: p99Within(onNew.timings, 0, Infinity),
+      warmP99Ms: p99Within(onWarm.timings, 0, Infinity),
+      ...atSaturation,
+      ...compaction,
+      ...besideWrites,
+      smallPagesMicros: alone.smallPages.micros,
+      largePagesMicros: alone.largePages.micros,
+      streamMicros: alone.stream.micros,
+      newListSeconds: newList.seconds,
+      newListMicros: newList.micros,
+      ...sizes,
+      anonymousBetweenListsMiB,
+      anonymousPeakMiB: Math.max(anonymousPeakMiB, sizes.anonymousMiB, anonymousBetweenListsMiB),
+      residentPeakMiB,
+    };
+  }
+
+  #mostMiB(bytesOf: (member: MemberProcess) => number): number {
+    return Math.max(...this.#side.members.map(bytesOf)) / MEBIBYTE;
+  }
+
+  #restart(): Promise<void> {
+    return this.#plane.reconnect(async () => {
+      await this.#side.stop();
+      await this.#side.start();
+      return this.#side.urls;
     });
-  });
-  return {
-    ...seconds,
-    listsP99Ms: p99Within(timings, 0, Infinity),
-    listsGeneratorPercent: usage.generatorPercent,
-  };
+  }
+
+  /** Writes at the steady rate until `work` is done, and then checks what has been received. */
+  async #steadily(work: () => Promise<void>): Promise<SteadyPhase> {
+    const before = this.#side.processorMicros();
+    const timings = await this.#plane.writeSteadily(this.#plan.steadyPerSecond, work);
+    const micros = this.#side.processorMicros() - before;
+    await this.#plane.check();
+    return { timings, micros };
+  }
+
+  async #saturation(): Promise<SaturationFigures> {
+    const [side, plane] = [this.#side, this.#plane];
+    const diskWrites = (): number =>
+      side.members.reduce((sum, member) => sum + member.writtenBytes(), 0) / side.members.length;
+    const [writtenBefore, storedBefore] = [diskWrites(), plane.written.bytes];
+    // Large batches run code that the steady rate has seldom run.
+    const warmUpWrites = Math.floor(this.#plan.saturationWrites * WARM_UP_SHARE);
+    await plane.saturate(warmUpWrites);
+    const writes = this.#plan.saturationWrites - warmUpWrites;
+    const serverBefore = side.processorMicros();
+    let [seconds, generatorMicros] = [0, 0];
+    for (let left = writes; left > 0; left -= UNCHECKED_WRITES_MAX) {
+      const usage = await usageOf(side, () => plane.saturate(Math.min(left, UNCHECKED_WRITES_MAX)));
+      seconds += usage.seconds;
+      generatorMicros += usage.generatorMicros;
+      await plane.check();
+    }
+    // What a member defers into the pauses counts too.
+    const serverMicros = side.processorMicros() - serverBefore;
+    // The faster side has more leases left, whose expiry would count towards the next phase. The wait also lets deferred disk writes finish.
+    await plane.awaitExpiry();
+    return {
+      writesPerSecond: writes / seconds,
+      saturationMicros: serverMicros / writes,
+      generatorMicros: generatorMicros / writes,
+      generatorPercent: percentOfCores(generatorMicros, seconds),
+      writtenPerStored: (diskWrites() - writtenBefore) / (plane.written.bytes - storedBefore),
+    };
+  }
+
+  /** Removes the whole history, while the steady writes go on. */
+  async #compaction(without: SteadyPhase, historyWrites: number): Promise<CompactionFigures> {
+    const revision = await this.#plane.check();
+    const steadyMs = this.#plan.steadySeconds * 1000;
+    let [fromMs, toMs] = [0, 0];
+    const during = await this.#steadily(async () => {
+      await delay(steadyMs / 10);
+      fromMs = performance.now();
+      await this.#plane.compact(revision);
+      toMs = performance.now();
+      // The response shows only that one member is done. The others, and any work that a store defers, get as long again.
+      await delay(Math.max(toMs - fromMs, steadyMs / 3));
+    });
+    return {
+      compactionMicros: compactionShare(during, without, historyWrites),
+      compactionP99Ms: p99Within(during.timings, fromMs, toMs),
+      compactionSeconds: (toMs - fromMs) / 1000,
+    };
+  }
+
+  async #listsBesideWrites(): Promise<
+    Pick<ListFigures, `${ListName}Seconds` | 'listsP99Ms' | 'listsGeneratorPercent'>
+  > {
+    let lists: Record<ListName, ListCost> | undefined;
+    let listsGeneratorPercent = 0;
+    const { timings } = await this.#steadily(async () => {
+      const usage = await usageOf(this.#side, async () => (lists = await this.#listInEveryForm()));
+      listsGeneratorPercent = percentOfCores(usage.generatorMicros, usage.seconds);
+    });
+    return {
+      smallPagesSeconds: lists?.smallPages.seconds ?? NaN,
+      largePagesSeconds: lists?.largePages.seconds ?? NaN,
+      streamSeconds: lists?.stream.seconds ?? NaN,
+      listsP99Ms: p99Within(timings, 0, Infinity),
+      listsGeneratorPercent,
+    };
+  }
+
+  async #listInEveryForm(): Promise<Record<ListName, ListCost>> {
+    const skipped = { seconds: NaN, micros: NaN };
+    return {
+      smallPages: await this.#list(LIST_FORMS.smallPages),
+      largePages:
+        this.#plan.skipsLargePages === true ? skipped : await this.#list(LIST_FORMS.largePages),
+      stream: await this.#list(LIST_FORMS.stream),
+    };
+  }
+
+  async #list(form: ListForm): Promise<ListCost> {
+    let pods = 0;
+    const usage = await usageOf(
+      this.#side,
+      async () => (pods = await this.#plane.list('pods', form)),
+    );
+    return { seconds: usage.seconds, micros: usage.serverMicros / pods };
+  }
 }
 
 /** Starts the side, and rejects if an event or a list differs from what was acknowledged. The caller stops the side. */
 export async function runRound(side: Side, plan: Plan, seed: number): Promise<RoundResult> {
   await side.start();
-  const mostMiB = (bytesOf: (member: MemberProcess) => number): number =>
-    Math.max(...side.members.map(bytesOf)) / MEBIBYTE;
-  const anonymous = (): number => mostMiB((member) => member.anonymousBytes());
+  const { pods, values } = plan;
   const revision = await side.revision();
-  using plane = new ControlPlane({ urls: side.urls, revision, pods: plan.pods, seed });
-  // The kernel keeps the peak of the resident memory, but not that of its anonymous part.
-  let anonymousPeakMiB = 0;
-  using _sampling = setInterval(() => {
-    try {
-      anonymousPeakMiB = Math.max(anonymousPeakMiB, anonymous());
-    } catch {
-      // The member has exited, which its apiserver reports.
-    }
-  }, MEMORY_SAMPLE_MS);
-
-  await plane.populate();
-  const atSaturation = await saturation(side, plane, plan);
-  const atSteadyRate = await steady(side, plane, plan, await plane.check());
-  const sizes = {
-    storeMiB: mostMiB((member) => member.storeBytes()),
-    dataDirMiB: mostMiB((member) => member.diskBytes()),
-    anonymousMiB: anonymous(),
-    residentMiB: mostMiB((member) => member.residentBytes()),
-  };
-  await plane.check();
-  const duringLists = await lists(side, plane, plan);
-  const peaks = {
-    anonymousPeakMiB: Math.max(anonymousPeakMiB, sizes.anonymousMiB, anonymous()),
-    residentPeakMiB: mostMiB((member) => member.residentPeakBytes()),
-  };
-  for (const resource of RESOURCES) if (resource !== 'pods') await plane.list(resource, 500);
-  await plane.check();
-  return {
-    figures: { ...atSaturation, ...atSteadyRate, ...duringLists, ...sizes, ...peaks },
-    checked: plane.ledger.checked,
-  };
+  using plane = new ControlPlane({ urls: side.urls, revision, pods, values, seed });
+  return { figures: await new Round(side, plane, plan).run(), checked: plane.ledger.checked };
 }

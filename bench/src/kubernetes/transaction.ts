@@ -2,7 +2,7 @@
  * Encodes the transaction that an apiserver sends for every write: compare `mod_revision`, then put or delete, or else read the key.
  * A creation compares with 0 and reads nothing. The generated codec would copy the value once for each level of nesting.
  */
-import type { Write } from './write-mix.js';
+import type { KubeObject } from './objects.js';
 
 /** Protobuf tags: the field's number times 8, plus 2 for a field with a length. */
 const TXN = { compare: 0x0a, success: 0x12, failure: 0x1a };
@@ -44,7 +44,13 @@ function leaseField(lease: bigint): number[] {
 
 /** Returns the TxnRequest, and the part of it that the caller must fill with the value. That part is empty for a deletion. */
 export function encodeTransaction(
-  { object, isDelete }: Write,
+  {
+    object,
+    isDelete,
+  }: {
+    readonly object: Pick<KubeObject, 'key' | 'valueBytes' | 'modRevision'>;
+    readonly isDelete: boolean;
+  },
   lease: bigint,
 ): { readonly message: Buffer; readonly value: Buffer } {
   const { key, modRevision } = object;

@@ -7,10 +7,10 @@ import { perResource } from './resources.js';
 import { encodeTransaction } from './transaction.js';
 import { fillValue } from './values.js';
 import { IN_FLIGHT_MAX, WriteMix } from './write-mix.js';
-import type { Write } from './write-mix.js';
+import type { Values, Write } from './write-mix.js';
 
-function loadedMix(pods: number): { mix: WriteMix; live: Set<string> } {
-  const mix = new WriteMix(pods, 1);
+function loadedMix(pods: number, values: Values): { mix: WriteMix; live: Set<string> } {
+  const mix = new WriteMix(pods, 1, values);
   const live = new Set<string>();
   for (let i = 0; i < mix.initialWrites; i += 1) {
     const write = mix.next();
@@ -20,8 +20,10 @@ function loadedMix(pods: number): { mix: WriteMix; live: Set<string> } {
   return { mix, live };
 }
 
-test('the writes have the shares and the sizes of a Kubernetes cluster', () => {
-  const { mix, live } = loadedMix(1000);
+const KINDS = ['real', 'random'] as const;
+
+test.each(KINDS)('%s writes have the shares and the sizes of a Kubernetes cluster', (values) => {
+  const { mix, live } = loadedMix(1000, values);
   const sizes = perResource((): number[] => []);
   const pods = { created: 0, updated: 0, deleted: 0 };
   for (let i = 0; i < 50_000; i += 1) {
@@ -30,6 +32,7 @@ test('the writes have the shares and the sizes of a Kubernetes cluster', () => {
     if (live.has(key) !== modRevision > 0) expect.unreachable(`${key} has a wrong revision`);
     if (write.isDelete) live.delete(key);
     else live.add(key);
+    if (resource === undefined) expect.unreachable(`${key} is not watched`);
     sizes[resource].push(valueBytes);
     const change = modRevision === 0 ? 'created' : 'updated';
     if (resource === 'pods') pods[write.isDelete ? 'deleted' : change] += 1;
@@ -39,6 +42,10 @@ test('the writes have the shares and the sizes of a Kubernetes cluster', () => {
   for (const resource of ['leases', 'nodes', 'pods', 'events'] as const) {
     expect(sizes[resource].length / 500 / shares[resource], resource).toBeCloseTo(1, 1);
   }
+  expect(pods.created - pods.deleted).toBeOneOf([0, 1]);
+  expect(pods.updated / pods.created).toBeCloseTo(4, 0);
+  // The sizes of real objects are compared with the recording in their own test.
+  if (values === 'real') return;
   expect([sizes.leases, sizes.nodes, sizes.events].map((all) => [...new Set(all)])).toEqual([
     [500],
     [6000],
@@ -46,12 +53,10 @@ test('the writes have the shares and the sizes of a Kubernetes cluster', () => {
   ]);
   expect(Math.round(Math.min(...sizes.pods) / 100)).toBe(40);
   expect(Math.round(Math.max(...sizes.pods) / 100)).toBe(100);
-  expect(pods.created - pods.deleted).toBeOneOf([0, 1]);
-  expect(pods.updated / pods.created).toBeCloseTo(4, 0);
 });
 
-test('no object has two writes in flight', () => {
-  const { mix } = loadedMix(IN_FLIGHT_MAX + 1);
+test.each(KINDS)('no %s object has two writes in flight', (values) => {
+  const { mix } = loadedMix(IN_FLIGHT_MAX + 1, values);
   const inFlight = new Map<string, Write>();
   let collisions = 0;
   for (let i = 0; i < 20_000; i += 1) {

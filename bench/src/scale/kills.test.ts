@@ -1,13 +1,14 @@
 /** Goal: the campaign of kills notices a lost, changed or invented write, and passes on a real member. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import type { KubeObject } from '../kubernetes/objects.js';
 import { root } from '../reference.js';
 import { Side } from '../side.js';
 import { checkHistory, KillCampaign } from './kills.js';
 import type { Sent } from './kills.js';
 
 const put = (key: string, revision?: number): Sent => ({
-  write: { object: { resource: 'pods', key, valueBytes: 1, modRevision: 0 }, isDelete: false },
+  write: { object: { resource: 'pods', key } as KubeObject, isDelete: false },
   checksum: 7,
   ...(revision === undefined ? {} : { revision }),
 });

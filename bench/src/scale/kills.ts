@@ -16,7 +16,6 @@ import {
 import { Random } from '../kubernetes/random.js';
 import { PREFIXES } from '../kubernetes/resources.js';
 import { encodeTransaction } from '../kubernetes/transaction.js';
-import { fillValue } from '../kubernetes/values.js';
 import { IN_FLIGHT_MAX, WriteMix } from '../kubernetes/write-mix.js';
 import type { Write } from '../kubernetes/write-mix.js';
 import { RpcClient } from '../rpc-client.js';
@@ -99,7 +98,7 @@ async function readHistory(url: string, after: number, through: number): Promise
 export class KillCampaign {
   acknowledged = 0;
   readonly #side: Side;
-  readonly #mix = new WriteMix(PODS, 1);
+  readonly #mix = new WriteMix(PODS, 1, 'random');
   readonly #random = new Random(1);
   /** The keys that the campaign has written and that exist at revision `#checked`. */
   readonly #live = new Map<string, Change>();
@@ -178,7 +177,7 @@ export class KillCampaign {
       write,
       write.object.resource === 'events' ? lease : 0n,
     );
-    if (!write.isDelete) fillValue(value, this.#random);
+    if (!write.isDelete) write.object.fill(value);
     const sent: Sent = { write, checksum: write.isDelete ? undefined : crc32(value) };
     this.#sent.push(sent);
     const call = this.#side.client.open(kvService.txn.path, (response) => {

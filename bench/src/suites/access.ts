@@ -17,7 +17,6 @@ export function accessWorkloads(
   const common = {
     section: SECTION,
     unit: 'requests/s',
-    goal: 1.5,
     guessPerSecond: GUESS_PER_SECOND,
   };
   return [

@@ -89,16 +89,15 @@ async function putsDuring(side: Side, disturbance: Disturbance): Promise<Tail> {
 function rowOf(name: string, ours: readonly Tail[], theirs: readonly Tail[]): Comparison[] {
   const section = `puts 10x1 with ${STORE_KEYS.toLocaleString('en-US')} keys while something else runs`;
   const values = (tails: readonly Tail[], key: keyof Tail): number[] => tails.map((t) => t[key]);
-  const row = (what: string, key: keyof Tail, goal?: number): Comparison => ({
+  const row = (what: string, key: keyof Tail): Comparison => ({
     section,
     name: `${name}: ${what}`,
     unit: 'ms',
     better: 'less',
-    ...(goal === undefined ? {} : { goal }),
     ours: { values: values(ours, key) },
     theirs: { values: values(theirs, key) },
   });
-  const rows = [row('p99 of puts', 'p99Ms', 1), row('slowest put', 'maxMs')];
+  const rows = [row('p99 of puts', 'p99Ms'), row('slowest put', 'maxMs')];
   return name === 'nothing' ? rows : [...rows, row('it takes', 'durationMs')];
 }
 

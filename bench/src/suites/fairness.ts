@@ -138,7 +138,7 @@ export async function compareFairness(setting: Setting): Promise<Comparison[]> {
       theirs: { values: (results.get(theirs) ?? []).map(valueOf) },
     });
     rows.push(
-      { ...row("the polite client's p99", 'ms', (result) => result.politeP99Ms), goal: 5 },
+      row("the polite client's p99", 'ms', (result) => result.politeP99Ms),
       row('the heavy client alone', 'requests/s', (result) => result.alonePerSecond),
       row(
         'what it keeps of that',

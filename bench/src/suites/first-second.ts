@@ -46,7 +46,7 @@ export async function compareFirstSeconds(
     }
   }
   return {
-    section: 'puts',
+    section: 'puts on new processes',
     name: `put ${shapeName(SHAPE)}, first second`,
     unit: 'requests/s',
     better: 'more',

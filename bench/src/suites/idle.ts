@@ -1,4 +1,4 @@
-/** The costs of a member that does no work: printing its version, becoming ready, and waiting with watchers. */
+/** The costs of a member that does no work: printing its version and waiting with watchers. */
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { runCommand } from '../command.js';
@@ -14,20 +14,17 @@ const WATCHERS = 1000;
 const SETTLE_MS = 12_000;
 /** The kernel counts CPU time in steps of 10 ms, which is 0.05 % of this time. */
 const IDLE_MS = 20_000;
-/** etcd's first election comes after a random time of up to a second, so a few starts would say little. */
-const STARTS_PER_ROUND = 3;
+const VERSIONS_PER_ROUND = 3;
 
 type Sides = Pick<Setting, 'ours' | 'theirs'>;
 const NAMES = { ours: 'ours', theirs: 'theirs' } as const;
 
-function rowOf(name: string, unit: string, timesMax: number): Comparison & Values {
+function rowOf(name: string, unit: string): Comparison & Values {
   return {
     section: 'starting and idling',
     name,
     unit,
     better: 'less',
-    goal: 1 / timesMax,
-    goalText: `at most ${timesMax}x`,
     ours: { values: [] },
     theirs: { values: [] },
   };
@@ -36,7 +33,7 @@ function rowOf(name: string, unit: string, timesMax: number): Comparison & Value
 type Values = Record<keyof Sides, { readonly values: number[] }>;
 
 async function compareVersions(runs: number): Promise<Comparison> {
-  const row = rowOf('etcd --version', 'ms', 2);
+  const row = rowOf('etcd --version', 'ms');
   const commands = { ours: ['etcd', '--version'], theirs: ['kvctl', 'version'] } as const;
   for (let run = 0; run < runs; run++) {
     for (const which of inTurn(NAMES, run)) {
@@ -49,20 +46,6 @@ async function compareVersions(runs: number): Promise<Comparison> {
   return { ...row, section: 'printing the version', peer: 'kvctl version' };
 }
 
-async function compareStarts(open: () => Sides, runs: number): Promise<Comparison> {
-  const row = rowOf('a new member until it answers a read', 'ms', 1.2);
-  for (let run = 0; run < runs; run++) {
-    const sides = open();
-    await using _ours = sides.ours;
-    await using _theirs = sides.theirs;
-    for (const which of inTurn(NAMES, run)) {
-      row[which].values.push(await sides[which].start());
-      await sides[which].stop();
-    }
-  }
-  return row;
-}
-
 async function idlePercent(side: Side): Promise<number> {
   const beforeMicros = side.processorMicros();
   await delay(IDLE_MS);
@@ -71,7 +54,7 @@ async function idlePercent(side: Side): Promise<number> {
 
 /** Both sides idle at the same time, because neither takes enough of a core to disturb the other. */
 async function compareIdling(open: () => Sides, rounds: number): Promise<Comparison> {
-  const row = rowOf(`idle with ${WATCHERS.toLocaleString('en-US')} watchers`, '% of a core', 1.2);
+  const row = rowOf(`idle with ${WATCHERS.toLocaleString('en-US')} watchers`, '% of a core');
   const sides = open();
   await using ours = sides.ours;
   await using theirs = sides.theirs;
@@ -93,9 +76,5 @@ async function compareIdling(open: () => Sides, rounds: number): Promise<Compari
 
 /** `open` creates both sides anew, without starting them. */
 export async function compareIdleCosts(open: () => Sides, rounds: number): Promise<Comparison[]> {
-  return [
-    await compareVersions(STARTS_PER_ROUND * rounds),
-    await compareStarts(open, STARTS_PER_ROUND * rounds),
-    await compareIdling(open, rounds),
-  ];
+  return [await compareVersions(VERSIONS_PER_ROUND * rounds), await compareIdling(open, rounds)];
 }

@@ -1,70 +1,102 @@
-/** Puts and reads by shape: from one request at a time to a thousand in flight. */
+/** Small puts and reads by shape, from one request at a time to thousands in flight, on new and on warm processes. */
+import type { Comparison, Sample } from '../comparison.js';
+import { inOrderOf } from '../contenders.js';
+import type { Contender } from '../contenders.js';
 import type { LoadGenerator } from '../generators.js';
+import { loadAverage } from '../machine.js';
+import { comparisonsOf, measureOnce, progressOf } from '../rounds.js';
 import type { Workload } from '../rounds.js';
 import { inFlight, shapeName } from '../shape.js';
 import type { Shape } from '../shape.js';
+import type { Side } from '../side.js';
 
-/** What puts should reach: fewer requests in flight leave less to batch. */
-function putGoal(shape: Shape, members: number): number | undefined {
-  const count = inFlight(shape);
-  if (members > 1) return count >= 100 ? 2 : undefined;
-  if (count >= 100) return 2;
-  return count >= 10 ? 1.5 : 1.2;
-}
+/** What one second of `--seconds` stands for, in requests. V8 has compiled a request's path after about 15,000 of them. */
+const REQUESTS = { onNewAlone: 1000, onNew: 5000, warmUp: 10_000 };
 
-function getGoal(shape: Shape): number | undefined {
-  const count = inFlight(shape);
-  if (count >= 100) return 2;
-  return count === 1 ? 1.2 : undefined;
+export interface ShapeWorkload extends Workload {
+  readonly shape: Shape;
 }
 
 /** Slow servers and slow disks manage this; the first warm-up corrects it. */
 const guessPerSecond = (shape: Shape): number => Math.min(10_000, 1000 * inFlight(shape));
 
-/** A lone writer that comes first ends before V8 has compiled its way, so it is measured once more behind the others. */
-const warmAgain = ([first, second]: readonly Shape[]): readonly Shape[] =>
-  first !== undefined && second !== undefined && inFlight(first) === 1 ? [first] : [];
-
-const asWarm = (workload: Workload): Workload => ({ ...workload, name: `${workload.name}, warm` });
-
 export function shapeWorkloads(
   shapes: readonly Shape[],
   generator: LoadGenerator,
   members: number,
-): Workload[] {
+  processes: 'new' | 'warm',
+): ShapeWorkload[] {
   const workload = (
-    section: string,
+    what: string,
     verb: string,
     shape: Shape,
-    goal: number | undefined,
     run: Workload['run'],
-  ): Workload => ({
-    section,
+  ): ShapeWorkload => ({
+    section: `${what} on ${processes} processes${members > 1 ? `, ${members} members` : ''}`,
     name: `${verb} ${shapeName(shape)}`,
     unit: 'requests/s',
-    ...(goal === undefined ? {} : { goal }),
     guessPerSecond: guessPerSecond(shape),
+    shape,
     run,
   });
-  const putSection = members > 1 ? `puts, ${String(members)} members` : 'puts';
-  const put = (shape: Shape): Workload =>
-    workload(putSection, 'put', shape, putGoal(shape, members), (side, requests) =>
-      generator.put(side, shape, requests),
+  const get = (verb: string, shape: Shape, serializable: boolean): ShapeWorkload =>
+    workload('reads', verb, shape, (side, requests) =>
+      generator.get(side, shape, requests, serializable),
     );
-  const puts = [...shapes.map(put), ...warmAgain(shapes).map((shape) => asWarm(put(shape)))];
-  if (members > 1) return puts;
-  const gets = shapes.map((shape) =>
-    workload('reads', 'get', shape, getGoal(shape), (side, requests) =>
-      generator.get(side, shape, requests, false),
+  return [
+    ...shapes.map((shape) =>
+      workload('puts', 'put', shape, (side, requests) => generator.put(side, shape, requests)),
     ),
+    ...shapes.map((shape) => get('get', shape, false)),
+    // One shape is enough to show what confirming the leader costs.
+    ...shapes.slice(-1).map((shape) => get('get (serializable)', shape, true)),
+  ];
+}
+
+/**
+ * Makes running sides warm. A lone client and many clients run different code, so the first and the last shape of each section get the same
+ * large number of requests.
+ */
+export async function warmUp(
+  workloads: readonly Workload[],
+  sides: readonly Side[],
+  seconds: number,
+): Promise<void> {
+  for (const ofSection of Map.groupBy(workloads, ({ section }) => section).values()) {
+    for (const workload of ofSection.filter((_, at) => at === 0 || at === ofSection.length - 1)) {
+      for (const side of sides) await workload.run(side, Math.ceil(REQUESTS.warmUp * seconds));
+    }
+  }
+}
+
+export interface NewSetting {
+  readonly contenders: readonly Contender[];
+  /** Returns a side with an empty store that has not been started. */
+  readonly open: (contender: Contender) => Side;
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly say: (line: string) => void;
+}
+
+/** Each round starts new processes, and measures their first requests. Every side gets the same number of them. */
+export async function compareOnNewProcesses(
+  workload: ShapeWorkload,
+  { contenders, open, rounds, seconds, say }: NewSetting,
+): Promise<Comparison[]> {
+  const count = inFlight(workload.shape);
+  const requests = Math.max(
+    2 * count,
+    Math.ceil(seconds * (count === 1 ? REQUESTS.onNewAlone : REQUESTS.onNew)),
   );
-  // A lone member asks nobody before either kind of read: one shape shows that.
-  const serializable = shapes
-    .slice(-1)
-    .map((shape) =>
-      workload('reads', 'get (serializable)', shape, undefined, (side, requests) =>
-        generator.get(side, shape, requests, true),
-      ),
-    );
-  return [...puts, ...gets, ...serializable];
+  const measured = contenders.map((name) => ({ name, samples: [] as Sample[] }));
+  for (let round = 0; round < rounds; round += 1) {
+    const load = loadAverage();
+    for (const { name, samples } of inOrderOf(round, measured)) {
+      await using side = open(name);
+      await side.start();
+      samples.push(await measureOnce(workload, side, requests));
+    }
+    say(`new processes, ${progressOf(workload, round, load, measured)}`);
+  }
+  return comparisonsOf(workload, measured);
 }

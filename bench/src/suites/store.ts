@@ -137,14 +137,12 @@ function rowsOf(
     name: string,
     unit: string,
     key: keyof StoreFigures,
-    goal: number | undefined,
     better: 'more' | 'less' = 'less',
   ): Comparison => ({
     section,
     name,
     unit,
     better,
-    ...(goal === undefined ? {} : { goal }),
     ours: { values: ours.map((f) => f[key]) },
     theirs: { values: theirs.map((f) => f[key]) },
   });
@@ -154,19 +152,19 @@ function rowsOf(
     p50Ms: figures.map((f) => f.p50Ms),
     p99Ms: figures.map((f) => f.p99Ms),
   });
-  const load = row('load by single puts 10x100', 'requests/s', 'loadPerSecond', 2, 'more');
+  const load = row('load by single puts 10x100', 'requests/s', 'loadPerSecond', 'more');
   return [
     {
       ...load,
       ours: { ...load.ours, ...latencies(ours) },
       theirs: { ...load.theirs, ...latencies(theirs) },
     },
-    row('resident memory after the load', 'MiB', 'residentMiB', 1),
-    row('resident memory after a restart', 'MiB', 'residentAfterRestartMiB', 1),
-    row('disk', 'MiB', 'diskMiB', undefined),
-    row('restart until a linearizable read is answered', 'ms', 'restartMs', 1),
-    row('count all', 'ms', 'countMs', 1),
-    row(`read all in pages of ${PAGE_KEYS.toLocaleString('en-US')}`, 'ms', 'pagesMs', 1),
+    row('resident memory after the load', 'MiB', 'residentMiB'),
+    row('resident memory after a restart', 'MiB', 'residentAfterRestartMiB'),
+    row('disk', 'MiB', 'diskMiB'),
+    row('restart until a linearizable read is answered', 'ms', 'restartMs'),
+    row('count all', 'ms', 'countMs'),
+    row(`read all in pages of ${PAGE_KEYS.toLocaleString('en-US')}`, 'ms', 'pagesMs'),
   ];
 }
 

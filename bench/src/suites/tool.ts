@@ -15,7 +15,6 @@ const SIZES = ['--key-size=32', '--val-size=256'];
 interface ToolWorkload {
   readonly name: string;
   readonly unit?: string;
-  readonly goal?: number;
   readonly guessPerSecond: number;
   args(requests: number): readonly string[];
   /** Latencies of a watch are measured within the client: not between put and event. */
@@ -71,7 +70,6 @@ const requestWorkloads: readonly ToolWorkload[] = [
   },
   {
     name: 'txn-put of 10 keys 10x10',
-    goal: 1.5,
     guessPerSecond: 3000,
     args: (n) => [...HUNDRED, 'txn-put', total(n), '--txn-ops=10', ...SIZES, THOUSAND_KEYS],
     answered: all,
@@ -79,7 +77,6 @@ const requestWorkloads: readonly ToolWorkload[] = [
   },
   {
     name: 'txn-mixed, half reads of 10 keys 10x10',
-    goal: 1.5,
     guessPerSecond: 5000,
     args: (n) => [...HUNDRED, 'txn-mixed', '', total(n), '--limit=10', ...SIZES, THOUSAND_KEYS],
     choose: joined,
@@ -88,7 +85,6 @@ const requestWorkloads: readonly ToolWorkload[] = [
   },
   {
     name: 'stm on 1000 keys 10x10',
-    goal: 1.5,
     guessPerSecond: 3000,
     args: (n) => [...HUNDRED, 'stm', total(n), '--keys=1000', '--txn-wr-percent=100'],
     answered: all,
@@ -100,7 +96,6 @@ const otherWorkloads: readonly ToolWorkload[] = [
   {
     name: 'watch: 1000 watchers of one key, events',
     unit: 'events/s',
-    goal: 1.5,
     guessPerSecond: 100_000,
     withoutLatencies: true,
     args: (n) => ['--clients=10', '--conns=10', 'watch', `--put-total=${String(putsOf(n))}`],
@@ -123,7 +118,6 @@ const otherWorkloads: readonly ToolWorkload[] = [
   },
   {
     name: 'lease-keepalive 10x10',
-    goal: 1.5,
     guessPerSecond: 8000,
     args: (n) => [...HUNDRED, 'lease-keepalive', total(n)],
     answered: all,
@@ -157,12 +151,11 @@ async function run(
 /** `program` is the path of the benchmark tool. */
 export function toolWorkloads(program: string): Workload[] {
   return [...requestWorkloads, ...otherWorkloads].map((workload) => {
-    const { name, unit = 'requests/s', goal, guessPerSecond } = workload;
+    const { name, unit = 'requests/s', guessPerSecond } = workload;
     return {
       section: SECTION,
       name,
       unit,
-      ...(goal === undefined ? {} : { goal }),
       guessPerSecond,
       run: (side, requests) => run(program, workload, side, requests),
     };

@@ -34,7 +34,6 @@ async function wakeAll(side: Side, opened: IdleWatchers): Promise<number> {
 const row = (
   name: string,
   unit: string,
-  goal: number | undefined,
   ours: readonly number[],
   theirs: readonly number[],
 ): Comparison => ({
@@ -42,7 +41,6 @@ const row = (
   name,
   unit,
   better: 'less',
-  ...(goal === undefined ? {} : { goal }),
   ours: { values: ours },
   theirs: { values: theirs },
 });
@@ -64,7 +62,6 @@ export async function compareWatchers(
         section: SECTION,
         name: 'put 100x1 of another key',
         unit: 'requests/s',
-        goal: 2,
         guessPerSecond: 10_000,
         run: (side, requests) => generator.put(side, SHAPE, requests),
       },
@@ -78,9 +75,9 @@ export async function compareWatchers(
       }
     }
     return [
-      row('memory that they add', 'MiB', undefined, [mine.grownMiB], [others.grownMiB]),
+      row('memory that they add', 'MiB', [mine.grownMiB], [others.grownMiB]),
       puts,
-      row('one event for each, until all have it', 'ms', undefined, wakingMs.ours, wakingMs.theirs),
+      row('one event for each, until all have it', 'ms', wakingMs.ours, wakingMs.theirs),
     ];
   } finally {
     mine.watchers.close();

@@ -12,8 +12,8 @@ import { countSyncs } from './durability.js';
 const SINGLE_PUTS = 200;
 /** Both servers compile their code while they run, and the JVM needs tens of thousands of requests for that. */
 const WARM_UP = { shape: { connections: 10, streams: 10 }, requestsPerSecond: 40_000 };
-/** From this many requests in flight, a put should take at most half of ZooKeeper's CPU time. */
-const GOAL_IN_FLIGHT = 100;
+/** From this many requests in flight, the CPU time of a put gets a row of its own. */
+const CPU_ROW_IN_FLIGHT = 100;
 
 /** Returns a line for the head of the report, and rejects if a server responds to puts without syncing them. */
 export async function checkZooKeeperDurability({
@@ -40,8 +40,6 @@ function cpuRowOf(puts: Comparison): Comparison {
     name: `${puts.name}: CPU per put`,
     unit: 'µs',
     better: 'less',
-    goal: 2,
-    goalText: '2x better',
     ours: { values: puts.ours.processorMicros ?? [] },
     theirs: { values: puts.theirs.processorMicros ?? [] },
   };
@@ -73,7 +71,7 @@ export async function compareWithZooKeeper(
       };
       const row = { ...(await compare(workload, setting)), peer };
       rows.push(row);
-      if (verb === 'put' && inFlight(shape) >= GOAL_IN_FLIGHT) rows.push(cpuRowOf(row));
+      if (verb === 'put' && inFlight(shape) >= CPU_ROW_IN_FLIGHT) rows.push(cpuRowOf(row));
     }
   }
   return rows;

@@ -1,0 +1,43 @@
+/** Goal: the suites of small requests, starts and snapshots yield their rows on both programs. Method: their shortest run. */
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { toolGenerator } from './generators.js';
+import { parseOptions } from './options.js';
+import { Run } from './run.js';
+
+const folder = process.env['REF'] ?? join(homedir(), 'ref');
+const reference = {
+  etcd: join(folder, 'etcd'),
+  benchmark: join(folder, 'benchmark'),
+  zooKeeperJars: '',
+};
+const hasReference = ['etcd', 'etcdctl', 'etcdutl', 'benchmark'].every((name) =>
+  existsSync(join(folder, name)),
+);
+
+test.skipIf(!hasReference)(
+  'a short run has every row, and no problem',
+  { timeout: 900_000 },
+  async () => {
+    const sizes = '--shapes=2x3 --rounds=1 --seconds=0.1 --keys=1000 --port=22440'.split(' ');
+    const parsed = parseOptions(['--only=put 2x3,ready,snapshot', ...sizes]);
+    if ('problems' in parsed) throw new Error(parsed.problems.join('\n'));
+    const generator = toolGenerator(reference.benchmark);
+    const run = new Run({ ...parsed, reference, generator, h2load: false, say: () => undefined });
+    await run.all();
+    expect(run.problems).toEqual([]);
+    expect([...new Set(run.rows.map(({ section }) => section))]).toEqual([
+      'puts on warm processes',
+      'puts on new processes',
+      'starting and idling',
+      'a snapshot of 1,000 keys of 32 B with 256 B',
+    ]);
+    for (const { name, ours, theirs } of run.rows) {
+      expect(Math.min(...ours.values), name).toBeGreaterThan(0);
+      // etcd can become ready in less than one tick of CPU time.
+      expect(Math.min(...theirs.values), name).toBeGreaterThanOrEqual(0);
+    }
+  },
+);
