@@ -130,7 +130,10 @@ export async function openConsole({ client, installation }) {
     await readConsole(origin);
     const headers = { authorization: hash.slice('#token='.length) };
     const session = await fetch(`${origin}/_kv/console/session`, { method: 'POST', headers });
-    const socket = new WebSocket(`ws://${host}/v3/watch`, ['Bearer', (await session.json()).key]);
+    const socket = new globalThis.WebSocket(`ws://${host}/v3/watch`, [
+      'Bearer',
+      (await session.json()).key,
+    ]);
     socket.onopen = () => socket.send('{"create_request":{"key":"AA=="}}');
     const { data = 'no response' } = await new Promise((resolve) => {
       socket.onmessage = socket.onclose = resolve;
