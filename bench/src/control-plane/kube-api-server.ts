@@ -13,6 +13,7 @@ import { kubernetesProgram } from './programs.js';
 import { Service, until } from './services.js';
 
 const TOKEN = 'secret';
+const START_ATTEMPTS_MAX = 3;
 
 export interface StoreAccess {
   /** The client URLs of the members. */
@@ -62,6 +63,8 @@ export class KubeApiServer {
   readonly accountsKeyFile: string;
   /** The kubectl arguments for connecting to this API server. */
   readonly access: readonly string[];
+  /** How often the process gave up during its start, as it does on an overloaded machine, and was started again. */
+  failedStarts = 0;
   readonly #flags: readonly string[];
   readonly #agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
 
@@ -120,13 +123,18 @@ export class KubeApiServer {
 
   /** Kills the process if it runs, starts it on the same port, and waits until it is ready. `moreFlags` apply only to this start. */
   async restart(moreFlags: readonly string[] = []): Promise<void> {
-    await this.service.stop();
-    this.service.start([...this.#flags, ...moreFlags]);
-    for (const path of ['/readyz', '/api/v1/namespaces/default']) {
-      await until(`kube-apiserver serves ${path}`, [this.service], async () => {
-        await this.call(path);
-        return true;
-      });
+    for (let attempt = 1; ; attempt += 1) {
+      await this.service.stop();
+      this.service.start([...this.#flags, ...moreFlags]);
+      try {
+        await this.#untilReady();
+        return;
+      } catch (error) {
+        // kube-apiserver exits if one of its start-up checks takes a minute, and relies on its supervisor to start it again.
+        const gaveUp = /PostStartHook "[^"]+" failed/.test(String(error));
+        if (!gaveUp || attempt === START_ATTEMPTS_MAX) throw error;
+        this.failedStarts += 1;
+      }
     }
   }
 
@@ -168,5 +176,14 @@ export class KubeApiServer {
   async end(): Promise<void> {
     this.#agent.destroy();
     await this.service.stop();
+  }
+
+  async #untilReady(): Promise<void> {
+    for (const path of ['/readyz', '/api/v1/namespaces/default']) {
+      await until(`kube-apiserver serves ${path}`, [this.service], async () => {
+        await this.call(path);
+        return true;
+      });
+    }
   }
 }

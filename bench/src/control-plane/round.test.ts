@@ -12,8 +12,8 @@ test.skipIf(!hasKubernetes())(
     const plan = { nodes: 2, pods: 5, idleSeconds: 0.5, tailSeconds: 0, warmUpRollouts: 0 };
     const figures = await runRound(plan, { ports: freePorts, memberFlags: PATIENT_FLAGS });
     // Half a second may pass without a write, and without a tick of CPU time.
-    const { idleCpuSeconds, idleWrites, ...others } = figures;
-    expect(Math.min(idleCpuSeconds, idleWrites)).toBeGreaterThanOrEqual(0);
+    const { idleCpuSeconds, idleWrites, failedStarts, ...others } = figures;
+    expect(Math.min(idleCpuSeconds, idleWrites, failedStarts)).toBeGreaterThanOrEqual(0);
     for (const [name, value] of Object.entries(others)) expect(value, name).toBeGreaterThan(0);
     // A new pod is created, bound and made ready, and an old one is marked and deleted.
     expect(figures.warmRolloutWrites).toBeGreaterThanOrEqual(5 * plan.pods);

@@ -31,7 +31,8 @@ export type Figures = Readonly<
     | `${Phase | 'start'}CpuSeconds`
     | `${'newRollout' | 'idle' | 'warmRollout'}Writes`
     | `${'newRollout' | 'warmRollout' | 'restart'}Seconds`
-    | `${'idle' | 'final' | 'finalOwn'}MiB`,
+    | `${'idle' | 'final' | 'finalOwn'}MiB`
+    | 'failedStarts',
     number
   >
 >;
@@ -90,6 +91,7 @@ class Round {
       idleMiB,
       finalMiB,
       finalOwnMiB,
+      failedStarts: this.#plane.api.failedStarts,
     };
   }
 

@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 /** Only a failure takes this long, even on a very busy machine. */
 const PATIENCE_MS = 600_000;
 const POLL_MS = 250;
-const LOG_TAIL_CHARACTERS = 2000;
+const LOG_TAIL_CHARACTERS = 4000;
 
 const running = new Set<ChildProcess>();
 process.on('exit', () => {

@@ -29,6 +29,7 @@ const rowsFor = ({ idleSeconds }: Plan): readonly FigureRow<keyof Figures>[] => 
   ['newRolloutWrites', 'the rollout on new members makes', 'writes', 'neither'],
   ['warmRolloutWrites', 'the rollout on warm members makes', 'writes', 'neither'],
   ['idleWrites', 'the idle control plane makes', 'writes', 'neither'],
+  ['failedStarts', 'the API server gave up starting', 'times', 'neither'],
 ];
 
 export interface ControlPlaneSetting {
