@@ -3,12 +3,14 @@
  * a member. Each stored value must decode to the JSON that the API server returns, and the API server must read edited values.
  */
 import { join } from 'node:path';
+import { has } from '@kv/bench/command';
+import { KubeApiServer } from '@kv/bench/control-plane';
 import { Client, prefix } from '@kv/client';
 import { decode, fieldAt, parseJson, removeField, setField } from '@kv/kubernetes';
 import type { Json, JsonObject } from '@kv/kubernetes';
+import { freePorts } from '@kv/rpc/testing';
 import { describe, expect, it, vi } from 'vitest';
 import { DaemonProcess, memberArgs, temporaryDirectory } from './daemon-process.js';
-import { KubeApiServer, has } from './kube-api-server.js';
 
 const WAIT = { timeout: 120_000, interval: 500 };
 
@@ -28,10 +30,13 @@ describe.skipIf(!has('kube-apiserver') || !has('kubectl'))('the values of Kubern
     const url = `http://${await member.ready()}`;
     const limits = { timeoutMs: 60_000, dialTimeoutMs: 60_000 };
     const client = stack.use(await Client.open({ endpoints: [url], ...limits }));
-    const server = await KubeApiServer.start(directory, { endpoints: [url] });
+    const server = await KubeApiServer.start(directory, {
+      store: { endpoints: [url] },
+      ports: freePorts,
+    });
     stack.defer(() => server.end());
     const kubectl = async (...args: string[]): Promise<string> => {
-      const { ok, text } = await server.kubectl(`--cache-dir=${directory}/cache`, ...args);
+      const { ok, text } = await server.kubectl(...args);
       expect(ok, text).toBe(true);
       return text;
     };
