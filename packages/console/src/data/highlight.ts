@@ -2,6 +2,7 @@
 import { highlightCode, tagHighlighter, tags } from '@lezer/highlight';
 import { parser as json } from '@lezer/json';
 import { parser as yaml } from '@lezer/yaml';
+import { nowMs } from './clock.js';
 
 export interface Token {
   readonly text: string;
@@ -21,6 +22,23 @@ const TYPES = tagHighlighter([
 /** YAML's grammar does not tell these from strings. */
 const LITERAL = /^(-?\d+(\.\d+)?(e[+-]?\d+)?|true|false|null)$/i;
 
+/** The time for parsing grows with the square of the nesting, so one stored value could otherwise stall the page for minutes. */
+const PARSE_MS_MAX = 150;
+const STEPS_PER_CHECK = 512;
+
+/** When the time is up, the tree covers only the start of the text. */
+function parse(text: string, language: Language): ReturnType<typeof json.parse> {
+  const parsing = (language === 'JSON' ? json : yaml).startParse(text);
+  const endMs = nowMs() + PARSE_MS_MAX;
+  for (let steps = 1; ; steps++) {
+    const tree = parsing.advance();
+    if (tree !== null) return tree;
+    if (steps % STEPS_PER_CHECK === 0 && parsing.stoppedAt === null && nowMs() > endMs) {
+      parsing.stopAt(parsing.parsedPos);
+    }
+  }
+}
+
 /** Guesses the language from the start of a text. */
 export function languageOf(text: string): Language | undefined {
   const start = text.slice(0, 2000);
@@ -37,17 +55,18 @@ export function highlight(
   let room = charactersMax;
   const end = lines.findIndex((line) => (room -= line.length + 1) < 0);
   if (end === 0) return [];
-  const text = (end < 0 ? lines : lines.slice(0, end)).join('\n');
+  const shown = end < 0 ? lines : lines.slice(0, end);
+  const text = shown.join('\n');
   const result: Token[][] = [[]];
-  highlightCode(
-    text,
-    (language === 'JSON' ? json : yaml).parse(text),
-    TYPES,
-    (piece, type) => {
-      const isLiteral = type === 'string' && LITERAL.test(piece);
-      result.at(-1)?.push({ text: piece, type: isLiteral ? 'literal' : type });
-    },
-    () => result.push([]),
-  );
-  return result;
+  const add = (piece: string, type: string): void => {
+    const isLiteral = type === 'string' && LITERAL.test(piece);
+    result.at(-1)?.push({ text: piece, type: isLiteral ? 'literal' : type });
+  };
+  try {
+    highlightCode(text, parse(text, language), TYPES, add, () => result.push([]));
+    return result;
+  } catch {
+    // The library recurses, so a text that is nested deeply enough overflows the stack.
+    return shown.map((line) => [{ text: line, type: '' }]);
+  }
 }

@@ -167,3 +167,9 @@ it('shows a byte that was inserted into a binary value as a change of one line',
     '+000010  10 11 12 13 ff',
   ]);
 });
+
+it.each(['[', '- ', '&a '])('gives up highlighting %j repeated without end, but keeps the text', (unit) => {
+  const lines = ['a:', unit.repeat(30_000), 'b: 1'];
+  const tokens = highlight(lines, 'YAML', Infinity);
+  expect(tokens.map((line) => line.map(({ text }) => text).join(''))).toEqual(lines);
+});
