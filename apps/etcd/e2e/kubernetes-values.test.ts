@@ -33,6 +33,8 @@ describe.skipIf(!has('kube-apiserver') || !has('kubectl'))('the values of Kubern
     const server = await KubeApiServer.start(directory, {
       store: { endpoints: [url] },
       ports: freePorts,
+      // Without a controller manager there is no default account for a pod.
+      apiServerFlags: ['--disable-admission-plugins=ServiceAccount'],
     });
     stack.defer(() => server.end());
     const kubectl = async (...args: string[]): Promise<string> => {

@@ -42,7 +42,7 @@ async function put(key: string, value: string): Promise<number> {
 async function documents(args: string): Promise<unknown[]> {
   const text = Buffer.from(await ok(`${args} -w yaml`), 'latin1').toString();
   expect(text).not.toMatch(/[^\P{C}\t\n]/u);
-  return parseAllDocuments(text, { version: '1.1' }).map((each): unknown => each.toJS());
+  return Array.from(parseAllDocuments(text, { version: '1.1' }), (each) => each.toJS() as unknown);
 }
 
 it('prints an object of Kubernetes as kubectl does', async () => {

@@ -24,7 +24,7 @@ const LITERAL = /^(-?\d+(\.\d+)?(e[+-]?\d+)?|true|false|null)$/i;
 
 /** The time for parsing grows with the square of the nesting, so one stored value could otherwise stall the page for minutes. */
 const PARSE_MS_MAX = 150;
-const STEPS_PER_CHECK = 512;
+const STEPS_PER_CHECK = 64;
 
 /** When the time is up, the tree covers only the start of the text. */
 function parse(text: string, language: Language): ReturnType<typeof json.parse> {
