@@ -12,7 +12,7 @@ import { kubernetesProgram } from './programs.js';
 import { Service, until } from './services.js';
 
 export interface ControlPlaneOptions
-  extends ClusterOptions, FakeNodesOptions, Omit<ApiServerOptions, 'store'> {
+  extends ClusterOptions, FakeNodesOptions, Omit<ApiServerOptions, 'store' | 'hasControllers'> {
   /** A store that is already running. Without it, the control plane starts three members of `program`. */
   readonly store?: StoreAccess | undefined;
   /** Further flags of kube-controller-manager. */
@@ -74,7 +74,8 @@ export class ControlPlane implements Parts {
       cluster = own(await ProductionCluster.start(directory, options));
       store = cluster.access;
     }
-    const api = own(await KubeApiServer.start(directory, { ...options, store }));
+    const apiOptions = { ...options, store, hasControllers: true };
+    const api = own(await KubeApiServer.start(directory, apiOptions));
     const run = (name: 'kube-controller-manager' | 'kube-scheduler', flags: string[]): Service => {
       const service = new Service(name, directory, kubernetesProgram(name));
       service.start([`--kubeconfig=${api.kubeconfigFile}`, ...CONTROLLER_FLAGS, ...flags]);

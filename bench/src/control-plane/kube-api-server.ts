@@ -14,6 +14,16 @@ import { Service, until } from './services.js';
 
 const TOKEN = 'secret';
 const START_ATTEMPTS_MAX = 3;
+/** A bad flag gives the exit code 1 instead. */
+const FATAL_EXIT_CODE = 255;
+
+const CLUSTER_FLAGS = ['--service-cluster-ip-range=10.96.0.0/16', '--authorization-mode=RBAC'];
+/** Only the controller manager creates the service accounts that pods need. Without RBAC, the start writes far fewer objects. */
+const ALONE_FLAGS = [
+  '--service-cluster-ip-range=10.0.0.0/24',
+  '--authorization-mode=AlwaysAllow',
+  '--disable-admission-plugins=ServiceAccount',
+];
 
 export interface StoreAccess {
   /** The client URLs of the members. */
@@ -25,6 +35,8 @@ export interface StoreAccess {
 export interface ApiServerOptions {
   readonly store: StoreAccess;
   readonly ports: PortSource;
+  /** Whether a controller manager will run beside it. */
+  readonly hasControllers?: boolean;
   /** Further flags of kube-apiserver. */
   readonly apiServerFlags?: readonly string[] | undefined;
 }
@@ -101,8 +113,7 @@ export class KubeApiServer {
       `--service-account-issuer=${this.url}`,
       `--service-account-key-file=${this.accountsKeyFile}`,
       `--service-account-signing-key-file=${this.accountsKeyFile}`,
-      '--service-cluster-ip-range=10.96.0.0/16',
-      '--authorization-mode=RBAC',
+      ...(options.hasControllers === true ? CLUSTER_FLAGS : ALONE_FLAGS),
       `--token-auth-file=${tokenFile}`,
       ...(options.apiServerFlags ?? []),
     ];
@@ -131,7 +142,7 @@ export class KubeApiServer {
         return;
       } catch (error) {
         // kube-apiserver exits if one of its start-up checks takes a minute, and relies on its supervisor to start it again.
-        const gaveUp = /PostStartHook "[^"]+" failed/.test(String(error));
+        const gaveUp = String(error).includes(`exited with ${FATAL_EXIT_CODE}`);
         if (!gaveUp || attempt === START_ATTEMPTS_MAX) throw error;
         this.failedStarts += 1;
       }
