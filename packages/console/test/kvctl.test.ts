@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { freePorts } from '@kv/rpc/testing';
 import type { Browser } from 'puppeteer-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { launchChromium } from '../../client/test/browser/chromium.js';
@@ -41,7 +42,9 @@ describe.skipIf(lacksChromium)('kvctl console', () => {
 
   it('admits one browser, with reloads and more tabs, until it is stopped', async () => {
     const { cluster, browser } = parts;
-    const { address, process } = await cluster.console('root', PATIENT);
+    // A port that the kernel has chosen could go to another connection before the second kvctl takes it.
+    const port = `--port=${(await freePorts(1)).join()}`;
+    const { address, process } = await cluster.console('root', PATIENT, port);
     const tab = await openTab(browser, address);
     await tab.sees(/(m\d \w+ \w+ (This member|Connected) .*){3}/, '[aria-label=Members]');
     await tab.sees(/On disk [\d.]+ [kM]B/, '.charts');
@@ -61,7 +64,7 @@ describe.skipIf(lacksChromium)('kvctl console', () => {
     expect(await stop(process, 'SIGINT')).toBe(0);
     await tab.sees(/kvctl or the cluster does not respond.*Not live/);
 
-    const next = await cluster.console('app', PATIENT, `--port=${new URL(address).port}`);
+    const next = await cluster.console('app', PATIENT, port);
     await tab.sees('No access');
     await tab.page.evaluate((href) => (location.href = href), next.address);
     await expect.poll(() => tab.text('.account').catch(() => '')).toMatch('app');
