@@ -17,6 +17,7 @@ import {
   inImage,
   openConsole,
   putAndGet,
+  restoreNamespace,
   runIn,
   step,
   until,
@@ -130,6 +131,7 @@ async function checkEngines(installation, addBinding) {
   // After the engines, because adding one must not remove SQLite's driver.
   await withMember(installation, ['--data-dir=sqlite'], async (member) => {
     putAndGet(member);
+    restoreNamespace(member);
     await openConsole(member);
     expect(readFileSync(`/proc/${member.pid}/comm`, 'utf8'), 'etcd');
   });
@@ -213,6 +215,7 @@ async function checkNpm(source, { folder, bucket }, mayLackNode) {
   }
   await withMember(installation, [], async (member) => {
     putAndGet(member);
+    restoreNamespace(member);
     await openConsole(member);
     const args = ['--input-type=module', '--eval', READ_WITH_CLIENT, member.client];
     expect(run('node', args, { cwd: folder, env }), 'hello');

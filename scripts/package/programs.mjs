@@ -146,3 +146,13 @@ export async function openConsole({ client, installation }) {
     await closed;
   }
 }
+
+/** `kvctl undo --backup` starts kvutl, so it has to find that program in every kind of installation. */
+export function restoreNamespace({ kvctl }) {
+  for (const name of ['kube-system', 'shop']) {
+    kvctl('put', `/registry/namespaces/${name}`, '{"apiVersion":"v1","kind":"Namespace"}');
+  }
+  kvctl('snapshot', 'save', 'namespace.db');
+  kvctl('del', '/registry/namespaces/shop');
+  expect(kvctl('undo', '--namespace=shop', '--backup=namespace.db', '--yes'), 'Done: 1 object.');
+}

@@ -177,6 +177,7 @@ export const SKIP_REASONS = [
     () =>
       ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'].every(isOnPath),
     'bench/src/control-plane/round.test.ts',
+    'apps/etcd/e2e/namespace/restore.test.ts',
   ),
   missing(
     'apt-get or dpkg-deb',

@@ -289,6 +289,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'console-server.ts',
     'context.ts',
     'doctor',
+    'namespace',
     'commands',
     'remedy.ts',
     'waiting.ts',

@@ -80,15 +80,32 @@ export const historyCommands: readonly CommandEntry[] = [
     load: async () => (await import('./history/diff.js')).diff,
   },
   {
-    use: 'undo [options] (<revision> | (--prefix <prefix> | --exact-key <key>) --to <revision or time>)',
-    short: 'Reverts one revision, or rolls prefixes or keys back',
+    use: 'undo [options] (<revision> | (--prefix <prefix> | --exact-key <key> | --namespace <name>) --to <revision or time>)',
+    short: 'Reverts one revision, rolls keys back, or restores a Kubernetes namespace',
     group: KEY_VALUE,
     flags: [
       repeated('prefix', 'Change the keys with this prefix (may be repeated)'),
       repeated('exact-key', 'Change this one key (may be repeated)'),
       string('to', `Roll the keys back to this ${POINT}`),
       bool('all-keys', 'Allow an empty --prefix with --to, which rolls back the whole store'),
-      bool('overwrite', 'Revert a revision even for keys that have changed again since'),
+      bool(
+        'overwrite',
+        'Revert a revision even for keys that have changed again since. With --namespace, also roll back objects that have changed',
+      ),
+      string(
+        'namespace',
+        'Create the missing objects of this Kubernetes namespace, as they were at --to. --exclude then takes KIND or KIND/NAME',
+      ),
+      string(
+        'backup',
+        'Read the namespace from this snapshot, or from the continuous backup in this folder or bucket',
+      ),
+      string('history', 'From a --backup with several histories, read this one'),
+      bool('skip-hash-check', 'Accept a --backup file without an integrity hash'),
+      repeated(
+        'known-encryption-key',
+        'Restore objects with this encryption key, such as aescbc:v1:key1, which the apiserver must still have (may be repeated)',
+      ),
       ...planFlags,
     ],
     load: async () => (await import('./history/undo.js')).undo,

@@ -16,9 +16,19 @@ import { pointOf, revisionsOf } from './revision.js';
 import { scopeOfPrefix, scopesOf, type Scope } from './scope.js';
 
 const USAGE = 'undo command needs either a revision above 1, or --prefix and --to';
+const NAMESPACE_FLAGS = [
+  'namespace',
+  'backup',
+  'history',
+  'skip-hash-check',
+  'known-encryption-key',
+];
 
 export const undo: Command = planCommand(async (context) => {
   const { flags } = context;
+  if (NAMESPACE_FLAGS.some((name) => flags.isSet(name))) {
+    return (await import('./undo-namespace.js')).undoNamespace(context);
+  }
   if (flags.isSet('resume')) {
     if (flags.isSet('to') || flags.isSet('prefix')) {
       throw badArgs('--resume cannot be combined with --prefix or --to');

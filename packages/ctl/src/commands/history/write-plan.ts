@@ -117,7 +117,7 @@ function save(path: ByteString, plan: SavedPlan): void {
 }
 
 /** Returns false for a dry run. Checks all permissions first, so that a missing one does not leave the plan half written. */
-async function mayWrite(
+export async function mayWrite(
   { flags, io }: CommandContext,
   cluster: Cluster,
   steps: readonly Step[],
@@ -142,7 +142,7 @@ async function mayWrite(
 }
 
 /** Asks, and then calls `write`. From then on, a signal lets the transaction in flight finish, so that its outcome is known. */
-function afterConsent(
+export function afterConsent(
   context: CommandContext,
   write: (context: CommandContext, stop: AbortSignal) => Promise<ExitCode>,
 ): Promise<ExitCode> {

@@ -1,0 +1,230 @@
+/** `undo --namespace`: brings back a Kubernetes namespace from the history or from a backup. The planning is in `namespace/`. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { quote, toText } from '@kv/cli';
+import { applyPlan } from '../../changes/apply.js';
+import type { Point } from '../../changes/point.js';
+import type { Step } from '../../changes/store.js';
+import { errorText } from '../../connect/error-text.js';
+import type { Session } from '../../connect/session.js';
+import type { CommandContext } from '../../context.js';
+import { badArgs, ExitError, type ExitCode } from '../../exit.js';
+import { readBackup } from '../../namespace/backup.js';
+import { Refusal, type State } from '../../namespace/objects.js';
+import { NAMESPACES, SYSTEM_NAMESPACE_PATH } from '../../namespace/paths.js';
+import { checkPast, planNamespace } from '../../namespace/plan.js';
+import type { ObjectStep, Plan, PlanOptions } from '../../namespace/plan.js';
+import { readPast, readPresent, revisionBeforeDeletion } from '../../namespace/read.js';
+import type { Registry } from '../../namespace/read.js';
+import { planLines, planRecord, printable } from '../../namespace/report.js';
+import { writeApproved, type Outcome } from '../../namespace/write.js';
+import { Cluster, hasCode, openQuietly } from './cluster.js';
+import { failure, isJson, kubernetesPrefixIn, say, sayJson } from './plan-command.js';
+import { pointOf, revisionsOf, timeText } from './revision.js';
+import { afterConsent, mayWrite, reportResult, type Wording } from './write-plan.js';
+
+/** A controller sees a write within milliseconds, unless the control plane is overloaded. */
+const CONTROLLER_DELAY_MS = 1000;
+
+const NAME = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
+const FLAGS_FOR_KEYS = [
+  'prefix',
+  'exact-key',
+  'all-keys',
+  'resume',
+  'plan-file',
+  'gone-leases',
+  'live-leases',
+  'skip-changed',
+];
+const FLAGS_FOR_BACKUPS = ['history', 'skip-hash-check'];
+
+const BACKUP_HINT =
+  'Hint: The cluster no longer has that part of its history. Add --backup with a continuous backup or a snapshot.';
+
+const objectsText = (count: number): string => `${count} ${count === 1 ? 'object' : 'objects'}`;
+
+interface Target extends Registry {
+  readonly store: Cluster;
+  readonly namespace: string;
+}
+
+export async function undoNamespace(context: CommandContext): Promise<ExitCode> {
+  const options = optionsOf(context);
+  const point = pointOf(context, 'to');
+  const { namespace } = options;
+  const session = await openQuietly(context);
+  const target = { store: new Cluster(session), prefix: kubernetesPrefixIn(context), namespace };
+  await checkRegistry(target);
+  try {
+    const past =
+      point === undefined || context.flags.isSet('backup')
+        ? await fromBackup(context, target, point)
+        : await fromHistory(context, session, target, point);
+    const plan = async (): Promise<Plan> => {
+      const { revision } = await target.store.head(target.prefix);
+      return planNamespace(past, await readPresent(target, namespace, revision, past), options);
+    };
+    return await carryOut(context, target, plan);
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    throw failure(`${printable(error.message)}. Nothing was written`);
+  }
+}
+
+function optionsOf(context: CommandContext): PlanOptions {
+  const { flags, args } = context;
+  const namespace = flags.string('namespace');
+  if (!flags.isSet('namespace'))
+    throw badArgs(
+      '--backup, --history, --skip-hash-check and --known-encryption-key need --namespace',
+    );
+  if (!NAME.test(namespace)) throw badArgs(`${quote(namespace)} is not the name of a namespace`);
+  const other = FLAGS_FOR_KEYS.find((name) => flags.isSet(name));
+  if (other !== undefined) throw badArgs(`--namespace cannot be combined with --${other}`);
+  if (args.length > 0 || !(flags.isSet('to') || flags.isSet('backup'))) {
+    throw badArgs('--namespace needs --to with a revision or a time, and takes no arguments');
+  }
+  if (flags.isSet('backup') && flags.string('backup') === '')
+    throw badArgs('--backup cannot be empty');
+  const forBackup = FLAGS_FOR_BACKUPS.find((name) => flags.isSet(name));
+  if (forBackup !== undefined && !flags.isSet('backup'))
+    throw badArgs(`--${forBackup} needs --backup`);
+  if (kubernetesPrefixIn(context) === '')
+    throw badArgs('--namespace cannot be combined with --kubernetes-prefix=none');
+  return {
+    namespace,
+    exclusions: flags.strings('exclude'),
+    overwrites: flags.bool('overwrite'),
+    knownKeys: flags.strings('known-encryption-key'),
+  };
+}
+
+/** With the wrong endpoint, a restore from a backup would copy the namespace's Secrets into a store that no API server reads. */
+async function checkRegistry({ store, prefix }: Target): Promise<void> {
+  if ((await store.get(prefix + SYSTEM_NAMESPACE_PATH, 0n)) !== undefined) return;
+  throw failure(
+    `this cluster has no Kubernetes objects below ${quote(prefix)}. If the API server has another --etcd-prefix, give that with --kubernetes-prefix`,
+  );
+}
+
+async function fromHistory(
+  context: CommandContext,
+  session: Session,
+  target: Target,
+  point: Point,
+): Promise<State> {
+  const { namespace } = target;
+  const { revision } = await revisionsOf(point, session, context.io).catch((error: unknown) => {
+    if (!(error instanceof ExitError && error.message.includes('compacted'))) throw error;
+    throw failure(`${error.message.split('\n')[0] ?? ''}\n${BACKUP_HINT}`);
+  });
+  let past: State;
+  try {
+    const earlier = await revisionBeforeDeletion(target, namespace, revision);
+    if (earlier !== undefined) {
+      throw new Refusal(
+        `the namespace ${namespace} was already being deleted at revision ${revision}, so objects may be missing. Give --to ${earlier}, the last revision before its deletion began`,
+      );
+    }
+    past = await readPast(target, namespace, revision);
+  } catch (error) {
+    if (!hasCode(error, 'compacted')) throw error;
+    throw failure(`${errorText(error)}\n${BACKUP_HINT}`);
+  }
+  if (past.has(`${NAMESPACES}/${namespace}`)) return past;
+  throw new Refusal(
+    `the namespace ${namespace} did not exist at revision ${revision}. \`kvctl log ${target.prefix}${NAMESPACES}/${namespace}\` lists its revisions`,
+  );
+}
+
+async function fromBackup(
+  { flags, io }: CommandContext,
+  { prefix, namespace }: Target,
+  point: Point | undefined,
+): Promise<State> {
+  // A relative time is resolved here, so that it means the same with and without a backup.
+  const at = point && ('revision' in point ? String(point.revision) : timeText(point.timeMs));
+  const past = await readBackup({
+    namespace,
+    prefix,
+    place: toText(flags.string('backup')),
+    flags: [
+      ...(at === undefined ? [] : [`--at=${at}`]),
+      ...(flags.isSet('history') ? [`--history=${toText(flags.string('history'))}`] : []),
+      ...(flags.bool('skip-hash-check') ? ['--skip-hash-check'] : []),
+    ],
+    log: (bytes) => {
+      // kvutl's name for --to is --at.
+      io.stderr(bytes.replace(/--at\b/g, '--to'));
+    },
+  });
+  checkPast(past, namespace);
+  return past;
+}
+
+async function carryOut(
+  context: CommandContext,
+  { store, prefix }: Target,
+  plan: () => Promise<Plan>,
+): Promise<ExitCode> {
+  const approved = await plan();
+  if (isJson(context)) sayJson(context, planRecord(approved));
+  else say(context, planLines(approved).join('\n'));
+  if (approved.steps.length === 0) return reportResult(context, 'nothing_to_change');
+  const stepOf = ({ path, value, present }: ObjectStep): Step => ({
+    key: prefix + path,
+    guard: present?.modRevision ?? 0n,
+    before: present && { value: present.value, lease: 0n },
+    after: { value, lease: 0n },
+  });
+  const wording: Wording = {
+    name: ({ key }) =>
+      printable(approved.steps.find(({ path }) => prefix + path === key)?.label ?? key),
+    count: objectsText,
+  };
+  if (!(await mayWrite(context, store, approved.steps.map(stepOf), wording)))
+    return reportResult(context, 'dry_run');
+  return afterConsent(context, async (quiet, stop) => {
+    const write = async (step: ObjectStep): Promise<boolean> => {
+      if (stop.aborted) throw new Error('interrupted');
+      const { left, failure: stopped } = await applyPlan(store, [stepOf(step)], {
+        policy: 'fail',
+        kubernetesPrefix: prefix,
+      });
+      if (stopped !== undefined) throw stopped.error;
+      if (left[0]?.reason === 'tooLarge') {
+        throw new Error(`${step.label} does not fit --max-request-bytes of the server or of kvctl`);
+      }
+      return left.length === 0;
+    };
+    return conclude(
+      quiet,
+      await writeApproved(approved, { plan, write, wait: () => delay(CONTROLLER_DELAY_MS) }),
+    );
+  });
+}
+
+function conclude(
+  context: CommandContext,
+  { written, missed, remaining, stopped }: Outcome,
+): ExitCode {
+  for (const { label, reason } of missed)
+    say(context, printable(`Not restored: ${label}: ${reason}.`));
+  const isDone = stopped === undefined && missed.length === 0;
+  const code = reportResult(context, isDone ? 'done' : 'incomplete', {
+    written,
+    not_written: missed.length + remaining,
+  });
+  if (stopped !== undefined) {
+    throw failure(
+      `${printable(errorText(stopped.error))}. Stopped after ${objectsText(written)}. Run the command again to continue`,
+      stopped.error,
+    );
+  }
+  if (!isDone)
+    throw failure(
+      `${objectsText(missed.length)} of the plan could not be restored. Run the command again to see what remains to do`,
+    );
+  say(context, `Done: ${objectsText(written)}.`);
+  return code;
+}

@@ -1,0 +1,142 @@
+/** Decides for each object of the past whether it is created again, and with which owners. */
+import { addressConflict, heldAddresses } from './addresses.js';
+import {
+  isBeingDeleted,
+  labelOf,
+  unreadable,
+  type KubeObject,
+  type OwnerReference,
+  type State,
+} from './objects.js';
+import { isBuiltIn, isNeededBy, isRecreated, OwnerIndex, ownersOf } from './owners.js';
+import { CLAIMS, definitionNameOf, definitionPathOf, isCustom, SERVICES } from './paths.js';
+
+export type Fate =
+  /** `owners` are the references that it keeps. `after` are those of its owners that are created too. */
+  | {
+      readonly type: 'create';
+      readonly owners: readonly OwnerReference[];
+      readonly after: readonly KubeObject[];
+    }
+  | { readonly type: 'exists'; readonly present: KubeObject }
+  /** A controller creates it, or it belongs to such an object. */
+  | { readonly type: 'recreated' }
+  | { readonly type: 'leftOut'; readonly reason: string };
+
+/** These can be restored without reading them: they hold no address or volume, and no built-in controller owns them. */
+const RESTORED_UNREAD: ReadonlySet<string> = new Set(['secrets', 'configmaps']);
+
+const RECREATED: Fate = { type: 'recreated' };
+const ADOPTED: Fate = { type: 'create', owners: [], after: [] };
+const leftOut = (reason: string): Fate => ({ type: 'leftOut', reason });
+
+/** `exclusion` is a kind or resource in any case, which may be followed by `/NAME`. */
+export function isExcludedBy(exclusion: string, object: KubeObject): boolean {
+  const [kind = '', name = object.name] = exclusion.split('/');
+  const spellings = [object.kind, object.body?.kind, definitionNameOf(object.resource)];
+  return (
+    name === object.name && spellings.some((each) => each?.toLowerCase() === kind.toLowerCase())
+  );
+}
+
+export class Fates {
+  readonly #past: State;
+  readonly #present: State;
+  readonly #exclusions: readonly string[];
+  readonly #pastOwners: OwnerIndex;
+  readonly #presentOwners: OwnerIndex;
+  readonly #fates = new Map<KubeObject, Fate>();
+  #held: ReadonlyMap<string, string> | undefined;
+
+  constructor(past: State, present: State, exclusions: readonly string[]) {
+    this.#past = past;
+    this.#present = present;
+    this.#exclusions = exclusions;
+    this.#pastOwners = new OwnerIndex(past.values());
+    this.#presentOwners = new OwnerIndex(present.values());
+  }
+
+  /** Throws `Refusal` if the decision needs an object that cannot be read. */
+  of(object: KubeObject): Fate {
+    let fate = this.#fates.get(object);
+    if (fate !== undefined) return fate;
+    // No order satisfies owners that form a cycle, so an object that is reached again during its own decision counts as missing.
+    this.#fates.set(object, leftOut('its owners form a cycle'));
+    fate = this.#decide(object);
+    this.#fates.set(object, fate);
+    return fate;
+  }
+
+  #decide(object: KubeObject): Fate {
+    if (this.#exclusions.some((each) => isExcludedBy(each, object))) {
+      return leftOut('--exclude names it');
+    }
+    const present = this.#present.get(object.path);
+    if (isRecreated(object, this.#past)) {
+      // Written before its owner and without the reference, it is safe from the garbage collector, and the owner adopts it at once.
+      return present === undefined && this.#isNeeded(object) ? ADOPTED : RECREATED;
+    }
+    if (present !== undefined) return { type: 'exists', present };
+    const isOpaque = object.encryptionKey !== undefined && RESTORED_UNREAD.has(object.resource);
+    if (object.body === undefined && !isOpaque) throw unreadable(object, object);
+    if (isBeingDeleted(object)) return leftOut('it was already being deleted');
+    const obstacle = this.#obstacle(object);
+    return obstacle === undefined ? this.#withOwners(object) : leftOut(obstacle);
+  }
+
+  #isNeeded(object: KubeObject): boolean {
+    return ownersOf(object).some((reference) => {
+      const owner = this.#pastOwners.find(reference);
+      return owner !== undefined && isNeededBy(object, owner) && this.of(owner).type === 'create';
+    });
+  }
+
+  #obstacle(object: KubeObject): string | undefined {
+    if (object.resource === SERVICES) {
+      this.#held ??= heldAddresses(this.#present);
+      return addressConflict(object, this.#held);
+    }
+    if (!isCustom(object.resource)) return undefined;
+    const name = definitionNameOf(object.resource);
+    const definition = this.#present.get(definitionPathOf(object.resource));
+    if (definition === undefined || isBeingDeleted(definition)) {
+      return `the CustomResourceDefinition ${name} was deleted. Install it, and run this command again`;
+    }
+    if (definition.body === undefined) throw unreadable(definition, object);
+    // One stored object in a version that the API server cannot convert makes every list of the resource fail, in all namespaces.
+    const { scope, versions = [] } = definition.body.spec ?? {};
+    const version = object.body?.apiVersion.split('/')[1] ?? '';
+    if (scope === 'Namespaced' && versions.some((each) => each.name === version)) return undefined;
+    return `the CustomResourceDefinition ${name} no longer has the namespaced version ${version}`;
+  }
+
+  /** The garbage collector deletes an object as soon as it finds none of its owners. */
+  #withOwners(object: KubeObject): Fate {
+    // A claim must precede its StatefulSet, which would create an empty one. The controller adds the reference again.
+    const references = ownersOf(object).filter(
+      (reference) => object.resource !== CLAIMS || !isBuiltIn(reference, ['StatefulSet']),
+    );
+    const owners: OwnerReference[] = [];
+    const after: KubeObject[] = [];
+    let hasRecreatedOwner = false;
+    for (const reference of references) {
+      const present = this.#presentOwners.find(reference);
+      const past = this.#pastOwners.find(reference);
+      if (present !== undefined) {
+        if (!isBeingDeleted(present)) owners.push(reference);
+      } else if (past !== undefined && this.of(past).type === 'create') {
+        owners.push(reference);
+        after.push(past);
+      } else if (past !== undefined && this.of(past).type === 'recreated') {
+        hasRecreatedOwner = true;
+      }
+    }
+    const [first] = references;
+    if (first === undefined || owners.length > 0) return { type: 'create', owners, after };
+    if (hasRecreatedOwner) return RECREATED;
+    const owner = labelOf({ kind: first.kind ?? '', name: first.name ?? '' });
+    return leftOut(
+      `its owner ${owner} is gone or has another UID, so the garbage collector would delete it`,
+    );
+  }
+}

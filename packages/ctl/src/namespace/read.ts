@@ -1,0 +1,199 @@
+/** Reads from a cluster what the planner needs, at one fixed revision. */
+import { decode } from '@kv/kubernetes';
+import { scan } from '../changes/scan.js';
+import { keyAfter, spanOfPrefix, type Store } from '../changes/store.js';
+import { ALLOCATION_PATHS, clusterIpsOf } from './addresses.js';
+import { keyNameOf } from './encryption.js';
+import {
+  encryptionKeyOf,
+  isBeingDeleted,
+  objectOf,
+  type KubeObject,
+  type State,
+} from './objects.js';
+import { groupOf, OwnerIndex, ownersOf } from './owners.js';
+import {
+  CLAIMS,
+  definitionPathOf,
+  isCustom,
+  isTransient,
+  NAMESPACES,
+  resourceOf,
+  SERVICES,
+  SYSTEM_NAMESPACE_PATH,
+  VOLUMES,
+} from './paths.js';
+import type { Present } from './plan.js';
+import { volumeNameOf } from './volumes.js';
+
+/** The keys of one API server. `prefix` ends with a slash. */
+export interface Registry {
+  readonly store: Store;
+  readonly prefix: string;
+}
+
+const READS_AT_A_TIME = 32;
+
+async function inGroups<T>(items: Iterable<T>, work: (item: T) => Promise<void>): Promise<void> {
+  const all = [...items];
+  for (let from = 0; from < all.length; from += READS_AT_A_TIME) {
+    await Promise.all(all.slice(from, from + READS_AT_A_TIME).map(work));
+  }
+}
+
+class Reader {
+  readonly #objects = new Map<string, KubeObject>();
+  readonly #store: Store;
+  readonly #prefix: string;
+  readonly #revision: bigint;
+
+  constructor({ store, prefix }: Registry, revision: bigint) {
+    this.#store = store;
+    this.#prefix = prefix;
+    this.#revision = revision;
+  }
+
+  /** What was read so far, in key order, so that a plan does not depend on the order of the responses. */
+  state(): State {
+    return new Map([...this.#objects].sort(([a], [b]) => (a < b ? -1 : 1)));
+  }
+
+  /** Reads the first key of each resource and skips the others, because a large cluster has millions. */
+  async resources(): Promise<readonly string[]> {
+    const resources: string[] = [];
+    const { end } = spanOfPrefix(this.#prefix);
+    for (let start: string | undefined = this.#prefix; start !== undefined;) {
+      const { pairs } = await this.#store.page({ start, end }, this.#revision, 1, true);
+      const key: string | undefined = pairs[0]?.key;
+      if (key === undefined) break;
+      const resource = resourceOf(key.slice(this.#prefix.length));
+      if (resource !== undefined) resources.push(resource);
+      start =
+        resource === undefined ? keyAfter(key) : spanOfPrefix(`${this.#prefix}${resource}/`).end;
+    }
+    return resources;
+  }
+
+  async readNamespace(namespace: string, resources: readonly string[]): Promise<void> {
+    await this.readEach([`${NAMESPACES}/${namespace}`, SYSTEM_NAMESPACE_PATH]);
+    const lasting = resources.filter((resource) => !isTransient(resource));
+    await inGroups(lasting, (resource) => this.readFolder(`${resource}/${namespace}`));
+  }
+
+  async readFolder(folder: string): Promise<void> {
+    for await (const { key, value, modRevision } of this.#scan(folder))
+      this.#add(key, value, modRevision);
+  }
+
+  readEach(paths: Iterable<string>): Promise<void> {
+    return inGroups(new Set(paths), async (path) => {
+      const pair = await this.#store.get(this.#prefix + path, this.#revision);
+      if (pair !== undefined) this.#add(pair.key, pair.value, pair.modRevision);
+    });
+  }
+
+  /** Finds out how the API server stores these objects' resources. It stops once it has seen their keys, which usually takes one page. */
+  async sample(objects: Iterable<KubeObject>): Promise<Omit<Present, 'objects'>> {
+    const wanted = new Map<string, Set<string>>();
+    for (const object of objects) {
+      wanted.set(
+        object.resource,
+        (wanted.get(object.resource) ?? new Set<string>()).add(keyNameOf(object)),
+      );
+    }
+    const keysInUse = new Map<string, Set<string>>();
+    const versionsInUse = new Map<string, string | undefined>();
+    await inGroups(wanted, async ([resource, missing]) => {
+      const seen = new Set<string>();
+      keysInUse.set(resource, seen);
+      for await (const { value } of this.#scan(resource)) {
+        if (seen.size === 0) versionsInUse.set(resource, decode(value)?.object?.apiVersion);
+        const name = keyNameOf({ encryptionKey: encryptionKeyOf(value) });
+        seen.add(name);
+        missing.delete(name);
+        if (missing.size === 0) return;
+      }
+    });
+    return { keysInUse, versionsInUse };
+  }
+
+  #scan(folder: string): ReturnType<typeof scan> {
+    return scan(this.#store, spanOfPrefix(`${this.#prefix}${folder}/`), this.#revision);
+  }
+
+  #add(key: string, value: string, modRevision: bigint): void {
+    const object = objectOf(key.slice(this.#prefix.length), value, modRevision);
+    if (object !== undefined) this.#objects.set(object.path, object);
+  }
+}
+
+export async function readPast(
+  registry: Registry,
+  namespace: string,
+  revision: bigint,
+): Promise<State> {
+  const reader = new Reader(registry, revision);
+  await reader.readNamespace(namespace, await reader.resources());
+  return reader.state();
+}
+
+export async function readPresent(
+  registry: Registry,
+  namespace: string,
+  revision: bigint,
+  past: State,
+): Promise<Present> {
+  const reader = new Reader(registry, revision);
+  const resources = await reader.resources();
+  await reader.readNamespace(namespace, resources);
+  const objects = [...past.values()];
+  const services = objects.filter(({ resource }) => resource === SERVICES);
+  if (services.length > 0) await reader.readFolder(SERVICES);
+  await reader.readEach([
+    ...ALLOCATION_PATHS,
+    ...services.flatMap(clusterIpsOf).map((ip) => `ipaddresses/${ip}`),
+    ...objects
+      .filter(({ resource }) => resource === CLAIMS)
+      .map((claim) => `${VOLUMES}/${volumeNameOf(claim)}`),
+    ...objects
+      .filter(({ resource }) => isCustom(resource))
+      .map(({ resource }) => definitionPathOf(resource)),
+    ...outsideOwnerPaths(objects, resources),
+  ]);
+  return { objects: reader.state(), ...(await reader.sample(objects)) };
+}
+
+/** The paths that a cluster-scoped owner may have. A reference names a kind, not a resource, so each resource of its group is tried. */
+function outsideOwnerPaths(
+  objects: readonly KubeObject[],
+  resources: readonly string[],
+): readonly string[] {
+  const inside = new OwnerIndex(objects);
+  const outside = objects.flatMap(ownersOf).filter((owner) => inside.find(owner) === undefined);
+  return [...new Map(outside.map((owner) => [owner.uid, owner])).values()].flatMap(
+    ({ apiVersion, name = '' }) =>
+      resources
+        .filter((resource) => !isCustom(resource) || resource.startsWith(`${groupOf(apiVersion)}/`))
+        .map((resource) => `${resource}/${name}`),
+  );
+}
+
+/**
+ * If the namespace was being deleted at `revision`, this returns the last revision before that began. The API server marks the Namespace
+ * object before anything in it is deleted.
+ */
+export async function revisionBeforeDeletion(
+  { store, prefix }: Registry,
+  namespace: string,
+  revision: bigint,
+): Promise<bigint | undefined> {
+  const path = `${NAMESPACES}/${namespace}`;
+  for (let at = revision; at > 0n;) {
+    const pair = await store.get(prefix + path, at);
+    const object = pair && objectOf(path, pair.value, pair.modRevision);
+    if (object === undefined) return undefined;
+    if (!isBeingDeleted(object)) return at === revision ? undefined : at;
+    at = object.modRevision - 1n;
+  }
+  return undefined;
+}
