@@ -1,4 +1,5 @@
 /** One watcher: its request, its position and its state. */
+import { NO_SLOT } from '@kv/wire';
 import { afterRevision } from './revision.js';
 import type { KeyRange, Revision, StoreEvent } from '@kv/mvcc/model';
 import type { WatchCreateRequest } from './create-request.js';
@@ -57,7 +58,7 @@ export class Watcher {
   matched: EventSubset | undefined;
   /** The heap that holds it while queued, its slot there, and its rank among equals. */
   heap: PositionHeap | undefined;
-  heapSlot = -1;
+  heapSlot: number = NO_SLOT;
   heapRank = 0;
 
   constructor(id: WatchId, sink: WatcherSink, request: WatchCreateRequest, revision: Revision) {

@@ -1,6 +1,8 @@
 /** What every other package stands on: bytes of protobuf, brands, assertions, and the form of error classes. */
 export type { Brand } from './brand.js';
 export { brandError, CodedError } from './errors.js';
+export { Heap, NO_SLOT } from './heap.js';
+export type { HeapItem } from './heap.js';
 export { assertNever, brokenFact, invariant, InvariantError, unreachable } from './invariant.js';
 export { LinkedList } from './linked-list.js';
 export type { Link } from './linked-list.js';

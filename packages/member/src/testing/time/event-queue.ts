@@ -7,15 +7,17 @@
  * 3. Turns run in order, and in a later batch than the one that scheduled them.
  * 4. The events of a paused actor wait until it resumes. Those of an actor that has exited never run.
  */
+import { Heap, NO_SLOT, type HeapItem } from '@kv/wire';
 import type { Actor } from './actor.js';
-import { TimerQueue, type QueuedTimer } from './timer-queue.js';
 
-interface TimedEvent extends QueuedTimer {
+interface TimedEvent extends HeapItem {
+  dueMs: number;
+  readonly order: number;
+  cancelled: boolean;
   readonly actor: Actor;
   readonly run: () => void;
   /** The interval of a repeating timer. It is undefined for a timer that fires once. */
   readonly periodMs: number | undefined;
-  isQueued: boolean;
 }
 
 interface Turn {
@@ -32,7 +34,7 @@ export class EventQueue {
   #nowMs = 0;
   #order = 0;
   #activity = 0;
-  readonly #timers = new TimerQueue<TimedEvent>();
+  readonly #timers = new Heap<TimedEvent>((a, b) => (a.dueMs - b.dueMs || a.order - b.order) < 0);
   #turns: Turn[] = [];
 
   /** Milliseconds since the beginning of simulated time. */
@@ -108,9 +110,9 @@ export class EventQueue {
 
   /** Advances time to the next timer and runs it. Returns whether a callback ran. */
   runNext(): boolean {
-    const next = this.#timers.take();
+    const next = this.#timers.peek();
     if (next === undefined) return false;
-    next.isQueued = false;
+    this.#timers.remove(next);
     if (next.actor.hasEnded) return false;
     this.passTo(next.dueMs);
     return this.#run(next);
@@ -126,7 +128,10 @@ export class EventQueue {
    */
   jumpTo(atMs: number): void {
     this.passTo(atMs);
-    this.#timers.postpone(this.#nowMs);
+    for (const timer of this.#timers.clear()) {
+      timer.dueMs = Math.max(timer.dueMs, this.#nowMs);
+      this.#timers.add(timer);
+    }
   }
 
   /** Drops all scheduled timers and immediate callbacks. */
@@ -143,7 +148,7 @@ export class EventQueue {
       actor,
       run,
       periodMs,
-      isQueued: true,
+      heapSlot: NO_SLOT,
     };
     this.#timers.add(event);
     return { cancel: () => this.#cancel(event) };
@@ -151,7 +156,7 @@ export class EventQueue {
 
   #cancel(event: TimedEvent): boolean {
     if (event.cancelled) return false;
-    if (event.isQueued) this.#timers.cancel(event);
+    if (event.heapSlot !== NO_SLOT) this.#timers.remove(event);
     event.cancelled = true;
     return true;
   }
@@ -175,7 +180,6 @@ export class EventQueue {
     const lateMs = this.#nowMs - event.dueMs;
     const periods = lateMs < periodMs ? 1 : Math.floor(lateMs / periodMs) + 1;
     event.dueMs += periods * periodMs;
-    event.isQueued = true;
     this.#timers.add(event);
   }
 
