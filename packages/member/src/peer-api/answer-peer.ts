@@ -5,7 +5,7 @@
  * The routes are `GET /members`, `/members/hashkv` and `/downgrade/enabled`, and `POST /members/promote/<decimal id>`,
  * `/leases` and `/leases/internal`. The routes below `/kv/` are our own additions.
  */
-import { bufferOver, errorOf, hexOf, utf8 } from '@kv/base';
+import { bufferOver, errorOf, fieldsOf, hexOf, parseJson, utf8 } from '@kv/base';
 import { encodeRepairMessage, STANDING_PATH } from '../autopilot/founding-and-repair/protocol.js';
 import { identitiesDiffer, IDENTITY_HEADER, IDENTITY_MISMATCH } from '../ports/cluster-identity.js';
 import type { MemberId } from '../ports/ids.js';
@@ -163,15 +163,10 @@ async function answerHash(api: PeerApi, { headers, body }: PeerQuestion): Promis
  * invalid.
  */
 function revisionIn(body: Uint8Array): number | undefined {
-  try {
-    const parsed: unknown = JSON.parse(new TextDecoder().decode(body));
-    if (typeof parsed !== 'object' || parsed === null) return undefined;
-    const fields: Readonly<Record<string, unknown>> = { ...parsed };
-    const revision = fields['revision'] ?? 0;
-    return Number.isSafeInteger(revision) ? Number(revision) : undefined;
-  } catch {
-    return undefined;
-  }
+  const parsed = parseJson(new TextDecoder().decode(body));
+  if (typeof parsed !== 'object' || parsed === null) return undefined;
+  const revision = fieldsOf(parsed)['revision'] ?? 0;
+  return Number.isSafeInteger(revision) ? Number(revision) : undefined;
 }
 
 /** Handles a request to promote a learner, which another member has forwarded to the leader. */

@@ -1,4 +1,5 @@
 /** The cluster's record of one member, and its conversion to and from the JSON that etcd stores and sends. */
+import { parseJson, textIn, textsIn } from '@kv/base';
 import type { MemberId } from './ids.js';
 
 export interface MemberRecord {
@@ -72,11 +73,7 @@ export function membersFromJson(text: string): readonly MemberRecord[] | undefin
  * cannot match inside a JSON string, where the quotes would be escaped.
  */
 function parseWithIds(text: string): unknown {
-  try {
-    return JSON.parse(text.replace(/"id":\s*(\d+)/g, '"id":"$1"'));
-  } catch {
-    return undefined;
-  }
+  return parseJson(text.replace(/"id":\s*(\d+)/g, '"id":"$1"'));
 }
 
 function fieldsOf(value: unknown): Readonly<Record<string, unknown>> | undefined {
@@ -87,16 +84,11 @@ function memberOf(value: unknown): MemberRecord | undefined {
   const fields = fieldsOf(value);
   const id = fields?.['id'];
   if (fields === undefined || typeof id !== 'string' || !/^\d{1,20}$/.test(id)) return undefined;
-  const name = fields['name'];
   return {
     id: BigInt(id) as MemberId,
-    peerUrls: strings(fields['peerURLs']),
+    peerUrls: textsIn(fields['peerURLs']),
     isLearner: fields['isLearner'] === true,
-    name: typeof name === 'string' ? name : '',
-    clientUrls: strings(fields['clientURLs']),
+    name: textIn(fields['name']) ?? '',
+    clientUrls: textsIn(fields['clientURLs']),
   };
-}
-
-function strings(value: unknown): readonly string[] {
-  return Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];
 }

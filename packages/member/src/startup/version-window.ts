@@ -2,7 +2,7 @@
  * Checks whether this release may join a running cluster. At least one member must report the cluster version, and no
  * member may report one that is too low or too high (etcd v3.7.1 etcdserver/cluster_util.go `isCompatibleWithCluster`).
  */
-import { errorOf, type Logger } from '@kv/base';
+import { errorOf, fieldsOf, parseJson, type Logger } from '@kv/base';
 import { FEATURE_VERSION } from '../ports/version.js';
 import type { BootstrapNetwork } from '../ports/bootstrap-network.js';
 import type { MemberRecord } from '../ports/member-record.js';
@@ -129,14 +129,7 @@ async function ask(
 }
 
 function versionIn(json: string | undefined): MajorMinor | undefined {
-  try {
-    const parsed: unknown = JSON.parse(json ?? '');
-    if (typeof parsed !== 'object' || parsed === null) return undefined;
-    const fields: Readonly<Record<string, unknown>> = { ...parsed };
-    return majorMinorOf(fields['etcdcluster']);
-  } catch {
-    return undefined;
-  }
+  return majorMinorOf(fieldsOf(parseJson(json ?? ''))['etcdcluster']);
 }
 
 function majorMinorOf(version: unknown): MajorMinor | undefined {

@@ -5,7 +5,7 @@
  * This is replicated state. Log entries change it, and it is stored in the same transaction as their other effects, in
  * etcd's buckets `members`, `members_removed` and `cluster`.
  */
-import { hexOf, textOf, utf8 } from '@kv/base';
+import { fieldsOf, hexOf, textIn, textOf, utf8 } from '@kv/base';
 import type { BucketName, BucketReader, BucketWriter } from '@kv/mvcc';
 import type { ConfChange, ConfChangeType } from '@kv/raft';
 import type { Row } from '@kv/snapshot';
@@ -289,12 +289,6 @@ function rowKey(id: MemberId): Buffer {
 }
 
 function downgradeFromJson(text: string): Downgrade {
-  const parsed: unknown = JSON.parse(text);
-  if (typeof parsed !== 'object' || parsed === null) return NO_DOWNGRADE;
-  const fields: Readonly<Record<string, unknown>> = { ...parsed };
-  const target = fields['target-version'];
-  return {
-    enabled: fields['enabled'] === true,
-    targetVersion: typeof target === 'string' ? target : '',
-  };
+  const { enabled, 'target-version': target } = fieldsOf(JSON.parse(text));
+  return { enabled: enabled === true, targetVersion: textIn(target) ?? '' };
 }

@@ -1,7 +1,7 @@
 /** Stores the record of a join in `member/join.json`. It lies in `member`, so that it is moved or deleted together with the data. */
 import { open, readFile, rename, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { hexOf } from '@kv/base';
+import { fieldsOf, hexOf, parseJson } from '@kv/base';
 import { syncDirectory, systemCode } from '@kv/base/files';
 import type { ClusterId, MemberId } from '@kv/member';
 import { JoinError, type JoinRecord, type RecordStore } from './ports.js';
@@ -64,15 +64,7 @@ const isTexts = (value: unknown): value is readonly string[] =>
   Array.isArray(value) && value.every((item) => typeof item === 'string');
 
 function decode(text: string): JoinRecord | undefined {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-  if (typeof parsed !== 'object' || parsed === null) return undefined;
-  const fields: Readonly<Record<string, unknown>> = { ...parsed };
-  const { clusterId, memberId, peerUrls, clientUrls } = fields;
+  const { clusterId, memberId, peerUrls, clientUrls } = fieldsOf(parseJson(text));
   if (!isId(clusterId) || !isTexts(peerUrls) || !isTexts(clientUrls)) return undefined;
   if (memberId !== undefined && !isId(memberId)) return undefined;
   return {

@@ -2,14 +2,13 @@
  * The exchange by which two connected members tell each other their identities: `POST /kv/identity` on the peer port, with
  * JSON in both directions. It is sent only to peers that are known to have this path.
  */
-import { fieldsOf, hexOf, parseJson, textOf, utf8 } from '@kv/base';
+import { hexOf, utf8 } from '@kv/base';
+import { askPeer, fieldsIn } from '../../context/ask-peer.js';
 import { identityIn } from '../../ports/cluster-identity.js';
 import { idIn, type MemberId } from '../../ports/ids.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 
 export const IDENTITY_PATH = '/kv/identity';
-
-const TIMEOUT_MS = 1000;
 
 /** Both the request and the response. */
 export interface IdentityReport {
@@ -26,7 +25,7 @@ export function encodeIdentityReport(report: IdentityReport): Uint8Array {
 
 /** Returns undefined if the bytes are not a report. */
 export function decodeIdentityReport(bytes: Uint8Array): IdentityReport | undefined {
-  const { from, identity, index, term } = fieldsOf(parseJson(textOf(bytes)));
+  const { from, identity, index, term } = fieldsIn(bytes);
   const id = idIn(from);
   if (id === undefined || typeof index !== 'number' || typeof term !== 'number') return undefined;
   return { from: id, identity: identityIn(identity), index, term };
@@ -38,19 +37,8 @@ export async function exchangeIdentities(
   id: MemberId,
   own: IdentityReport,
 ): Promise<IdentityReport | undefined> {
-  try {
-    const { status, body } = await peers.call(id, {
-      method: 'POST',
-      path: IDENTITY_PATH,
-      body: encodeIdentityReport(own),
-      timeoutMs: TIMEOUT_MS,
-      isBackground: true,
-    });
-    const report = status === 200 ? decodeIdentityReport(body) : undefined;
-    // Another member may have taken over the peer's address.
-    return report?.from === id ? report : undefined;
-  } catch {
-    // The peer is asked again in the next round.
-    return undefined;
-  }
+  const request = { method: 'POST', path: IDENTITY_PATH, body: encodeIdentityReport(own) } as const;
+  const report = decodeIdentityReport(await askPeer(peers, id, request));
+  // Another member may have taken over the peer's address.
+  return report?.from === id ? report : undefined;
 }

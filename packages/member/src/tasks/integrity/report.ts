@@ -2,15 +2,15 @@
  * The exchange by which members compare their stores and report findings: `POST /kv/integrity` on the peer port, with JSON in both
  * directions. It is sent only to peers that are known to have this path.
  */
-import { fieldsOf, hexOf, parseJson, textIn, textOf, utf8 } from '@kv/base';
+import { fieldsOf, hexOf, textIn, utf8 } from '@kv/base';
 import type { ContentSummary } from '@kv/mvcc';
+import { askPeer, fieldsIn } from '../../context/ask-peer.js';
 import { idIn, type MemberId } from '../../ports/ids.js';
 import type { PeerRequest, PeerTransport } from '../../ports/peer-transport.js';
 import { findingIn, type Finding, type FindingKind } from './finding.js';
 
 export const INTEGRITY_PATH = '/kv/integrity';
 
-const TIMEOUT_MS = 1000;
 const SUMMARIES_MAX = 8;
 const TEXT_LENGTH_MAX = 200;
 
@@ -49,7 +49,7 @@ export function encodeReport(report: Report): Uint8Array {
 
 /** Returns undefined if the bytes are not a report. */
 export function decodeReport(bytes: Uint8Array): Report | undefined {
-  const { from, summaries, finding, conflict, history } = fieldsOf(parseJson(textOf(bytes)));
+  const { from, summaries, finding, conflict, history } = fieldsIn(bytes);
   const id = idIn(from);
   if (id === undefined) return undefined;
   if (!Array.isArray(summaries) || summaries.length > SUMMARIES_MAX) return undefined;
@@ -74,19 +74,8 @@ export async function exchangeReports(
   own: Report,
   { isBackground = false }: Pick<PeerRequest, 'isBackground'> = {},
 ): Promise<Report | undefined> {
-  try {
-    const { status, body } = await peers.call(id, {
-      method: 'POST',
-      path: INTEGRITY_PATH,
-      body: encodeReport(own),
-      timeoutMs: TIMEOUT_MS,
-      isBackground,
-    });
-    const report = status === 200 ? decodeReport(body) : undefined;
-    // Another member may have taken over the peer's address, and must not be counted twice.
-    return report?.from === id ? report : undefined;
-  } catch {
-    // A peer that does not respond has no part in this round.
-    return undefined;
-  }
+  const request = { method: 'POST', path: INTEGRITY_PATH, body: encodeReport(own) } as const;
+  const report = decodeReport(await askPeer(peers, id, { ...request, isBackground }));
+  // Another member may have taken over the peer's address, and must not be counted twice.
+  return report?.from === id ? report : undefined;
 }
