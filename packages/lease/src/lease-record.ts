@@ -2,14 +2,12 @@
  * Bytes of a stored lease: `leasepb.Lease { int64 ID = 1; int64 TTL = 2; int64 RemainingTTL = 3 }`, under its identifier as
  * 8 bytes big endian (etcd server/storage/schema/lease.go). Fields that are 0 are left out, as proto3 has it.
  */
-import { WireReader, writeVarint64 } from '@kv/wire';
+import { WireReader, WireWriter } from '@kv/wire';
 import { LeaseError } from './errors.js';
 import { leaseId } from './lease.js';
 import type { LeaseId, LeaseRecord } from './lease.js';
 
 const KEY_BYTES = 8;
-const VARINT_BYTES_MAX = 10;
-const RECORD_BYTES_MAX = 3 * (1 + VARINT_BYTES_MAX);
 
 /** Tag of an int64 field: number in the upper bits, wire type 0. */
 const TAG_ID = 0x08;
@@ -25,17 +23,12 @@ export function leaseRecordKey(id: LeaseId): Uint8Array {
 
 /** The stored bytes of a lease; a new array that the caller owns. */
 export function encodeLeaseRecord(lease: LeaseRecord): Uint8Array {
-  const out = new Uint8Array(RECORD_BYTES_MAX);
-  let end = putField(out, 0, TAG_ID, lease.id);
-  end = putField(out, end, TAG_TTL, BigInt(lease.ttlSeconds));
-  end = putField(out, end, TAG_REMAINING_TTL, BigInt(lease.remainingTtlSeconds));
-  return out.slice(0, end);
-}
-
-function putField(out: Uint8Array, start: number, tag: number, value: bigint): number {
-  if (value === 0n) return start;
-  out[start] = tag;
-  return writeVarint64(out, start + 1, value);
+  const writer = new WireWriter();
+  if (lease.id !== 0n) writer.uint32(TAG_ID).int64(lease.id);
+  if (lease.ttlSeconds !== 0) writer.uint32(TAG_TTL).int64(BigInt(lease.ttlSeconds));
+  const remaining = lease.remainingTtlSeconds;
+  if (remaining !== 0) writer.uint32(TAG_REMAINING_TTL).int64(BigInt(remaining));
+  return writer.finish();
 }
 
 /**

@@ -1,15 +1,7 @@
 /** The few protobuf fields of etcd's own small messages: walpb.Snapshot and snappb.snapshot. Cold paths only. */
 import { toIndex, toTerm, EMPTY_CONF_STATE, type SnapshotMeta } from '@kv/raft';
 import { decodeConfState, encodeConfState } from '@kv/raft/codec';
-import {
-  varintSize,
-  WireError,
-  WireReader,
-  WireType,
-  WireWriter,
-  writeLengthPrefix,
-  writeVarint,
-} from '@kv/wire';
+import { WireError, WireReader, WireType, WireWriter } from '@kv/wire';
 import { numberOf } from './record.js';
 
 /** walpb.Snapshot: index = 1, term = 2, conf_state = 3; the last only above index 0, as etcd writes it. */
@@ -45,13 +37,7 @@ export function decodeSnapshotRecord(bytes: Uint8Array): SnapshotMeta | undefine
 
 /** snappb.snapshot: crc = 1, data = 2. */
 export function encodeSnapshotFile(crc: number, data: Uint8Array): Uint8Array {
-  const dataAt = 1 + varintSize(crc) + 1 + varintSize(data.length);
-  const bytes = new Uint8Array(dataAt + data.length);
-  bytes[0] = 0x08;
-  const at = writeVarint(bytes, 1, crc);
-  writeLengthPrefix(bytes, at, 2, data.length);
-  bytes.set(data, dataAt);
-  return bytes;
+  return new WireWriter().uint32(0x08).uint32(crc).uint32(0x12).bytes(data).finish();
 }
 
 /** Undefined if these are not its bytes. `data` is borrowed. */

@@ -13,46 +13,25 @@
  * It is therefore sent as an `AuthStatusRequest`, which etcd skips without looking inside (etcd v3.7.1
  * server/etcdserver/apply/apply.go, noSideEffect).
  */
-import { allocate, counterFromHalves, finished, utf8 } from '@kv/base';
-import {
-  lengthFieldSize,
-  varintSize,
-  WireReader,
-  WireType,
-  writeLengthPrefix,
-  writeVarint,
-} from '@kv/wire';
+import { counterFromHalves, textOf } from '@kv/base';
+import { tagOf, WireReader, WireType, WireWriter } from '@kv/wire';
 import type { FeaturesPurgedCommand, FeatureSwitchCommand } from './command.js';
 
 const NUMBER_FIELD = 1;
-const NUMBER_TAG = 0x08;
 const NAME_FIELD = 2;
 const PURGED_FIELD = 20_003;
-const PURGED_TAG: number = PURGED_FIELD * 8;
 
 export function encodeFeatureSwitch(name: string, isAllowed: boolean): Uint8Array {
-  const text = utf8(name);
-  const bytes = allocate(2 + lengthFieldSize(NAME_FIELD, text.length));
-  bytes[0] = NUMBER_TAG;
-  bytes[1] = isAllowed ? 1 : 0;
-  const at = writeLengthPrefix(bytes, 2, NAME_FIELD, text.length);
-  bytes.set(text, at);
-  return finished(bytes, at + text.length);
+  return Buffer.concat([encodeNumber(Number(isAllowed)), encodeText(name, NAME_FIELD)]);
 }
 
 export function decodeFeatureSwitch(bytes: Buffer): FeatureSwitchCommand {
-  const reader = new WireReader(bytes);
-  let name = '';
-  while (reader.next()) {
-    if (reader.is(NAME_FIELD, WireType.length))
-      name = bytes.toString('utf8', reader.from, reader.to);
-  }
+  const name = decodeText(bytes, NAME_FIELD);
   return { type: 'featureSwitch', name, isAllowed: decodeNumber(bytes) === 1 };
 }
 
 export function encodeFeaturesPurged(index: number): Uint8Array {
-  const bytes = allocate(varintSize(PURGED_TAG) + varintSize(index));
-  return finished(bytes, writeVarint(bytes, writeVarint(bytes, 0, PURGED_TAG), index));
+  return encodeNumber(index, PURGED_FIELD);
 }
 
 /**
@@ -64,11 +43,9 @@ export function decodeFeaturesPurged(bytes: Buffer): FeaturesPurgedCommand | und
   return index === 0 ? undefined : { type: 'featuresPurged', index };
 }
 
-/** Encodes a number, by default in field 1. `field` must be below 16, and `value` must be a non-negative safe integer. */
+/** Encodes a number, by default in field 1. `value` must be a non-negative safe integer. */
 export function encodeNumber(value: number, field: number = NUMBER_FIELD): Uint8Array {
-  const bytes = allocate(1 + varintSize(value));
-  bytes[0] = field << 3;
-  return finished(bytes, writeVarint(bytes, 1, value));
+  return new WireWriter().uint32(tagOf(field, WireType.varint)).int64(BigInt(value)).finish();
 }
 
 /** Reads a number from a request. A field that is missing or negative gives 0. */
@@ -79,4 +56,18 @@ export function decodeNumber(bytes: Buffer, field: number = NUMBER_FIELD): numbe
     if (reader.is(field, WireType.varint)) value = counterFromHalves(reader.low, reader.high);
   }
   return Math.max(0, value);
+}
+
+export function encodeText(text: string, field: number): Uint8Array {
+  return new WireWriter().uint32(tagOf(field, WireType.length)).string(text).finish();
+}
+
+/** Reads a text from a request. A field that is missing gives an empty one. */
+export function decodeText(request: Uint8Array, field: number): string {
+  const reader = new WireReader(request);
+  let text = '';
+  while (reader.next()) {
+    if (reader.is(field, WireType.length)) text = textOf(request.subarray(reader.from, reader.to));
+  }
+  return text;
 }

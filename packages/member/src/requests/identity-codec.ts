@@ -10,11 +10,11 @@
  * An `AuthStatusRequest` has no effect in etcd (`noSideEffect` in server/etcdserver/apply.go of v3.5.17, and in
  * apply/apply.go of v3.7.1).
  */
-import { bufferOver, hexOf, utf8 } from '@kv/base';
-import { lengthFieldSize, WireReader, WireType, writeLengthPrefix } from '@kv/wire';
+import { hexOf } from '@kv/base';
 import { identityIn } from '../ports/cluster-identity.js';
 import type { MemberRecord } from '../ports/member-record.js';
 import type { IdentitySetCommand } from './command.js';
+import { decodeText, encodeText } from './feature-codec.js';
 
 const IDENTITY_FIELD = 20_004;
 const MEMBERS_FIELD = 20_005;
@@ -26,38 +26,21 @@ export function memberListOf(members: readonly MemberRecord[]): string {
 
 /** Returns the encoded request with an identity added to it. */
 export function withIdentity(request: Uint8Array, identity: string): Uint8Array {
-  return Buffer.concat([request, textField(IDENTITY_FIELD, identity)]);
+  return Buffer.concat([request, encodeText(identity, IDENTITY_FIELD)]);
 }
 
 /** Returns the identity in an encoded request, or undefined if it has none. */
 export function decodeIdentityField(request: Uint8Array): string | undefined {
-  return identityIn(textIn(request, IDENTITY_FIELD));
+  return identityIn(decodeText(request, IDENTITY_FIELD));
 }
 
 export function encodeIdentitySet(identity: string, members: string): Uint8Array {
-  return withIdentity(textField(MEMBERS_FIELD, members), identity);
+  return withIdentity(encodeText(members, MEMBERS_FIELD), identity);
 }
 
 /** Returns undefined for an `AuthStatusRequest` without an identity. */
 export function decodeIdentitySet(request: Uint8Array): IdentitySetCommand | undefined {
   const identity = decodeIdentityField(request);
   if (identity === undefined) return undefined;
-  return { type: 'identitySet', identity, members: textIn(request, MEMBERS_FIELD) };
-}
-
-function textField(field: number, text: string): Uint8Array {
-  const value = utf8(text);
-  const bytes = new Uint8Array(lengthFieldSize(field, value.length));
-  bytes.set(value, writeLengthPrefix(bytes, 0, field, value.length));
-  return bytes;
-}
-
-function textIn(request: Uint8Array, field: number): string {
-  const bytes = bufferOver(request);
-  const reader = new WireReader(bytes);
-  let text = '';
-  while (reader.next()) {
-    if (reader.is(field, WireType.length)) text = bytes.toString('utf8', reader.from, reader.to);
-  }
-  return text;
+  return { type: 'identitySet', identity, members: decodeText(request, MEMBERS_FIELD) };
 }
