@@ -63,6 +63,25 @@ function localLogins({ replica, state, storage, auth }: Dependencies): LocalLogi
   };
 }
 
+type AuthRpc = Rpcs<typeof authService, AuthService>['userAdd'];
+
+const RULES = { access: 'valid', admission: 'voters', work: 'write' } as const;
+
+/** Declares a method that changes users or roles. `read` decodes a request that contains a password. */
+function change(route: `/v3/${string}`, field: AuthField, read?: typeof readUserAdd): AuthRpc {
+  const hasSubjects = field !== AuthField.authEnable && field !== AuthField.authDisable;
+  return {
+    ...RULES,
+    handler: (auth) => (read ? auth.changeWithPassword(field, read) : auth.change(field)),
+    audit: { record: 'all', subjects: hasSubjects ? authSubjects(field) : 'none' },
+    routes: [route],
+  };
+}
+
+function query(route: `/v3/${string}`, handler: AuthRpc['handler']): AuthRpc {
+  return { ...RULES, handler, audit: { record: 'refusals', subjects: 'none' }, routes: [route] };
+}
+
 export const AUTH_RPCS: Rpcs<typeof authService, AuthService> = {
   authenticate: {
     handler: (auth) => auth.authenticate,
@@ -73,135 +92,26 @@ export const AUTH_RPCS: Rpcs<typeof authService, AuthService> = {
     routes: ['/v3/auth/authenticate'],
     survivesWithdrawal: true,
   },
-  authEnable: {
-    handler: (auth) => auth.change(AuthField.authEnable),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'all', subjects: 'none' },
-    routes: ['/v3/auth/enable'],
-  },
-  authDisable: {
-    handler: (auth) => auth.change(AuthField.authDisable),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'all', subjects: 'none' },
-    routes: ['/v3/auth/disable'],
-  },
-  userAdd: {
-    handler: (auth) => auth.changeWithPassword(AuthField.userAdd, readUserAdd),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'all', subjects: authSubjects(AuthField.userAdd) },
-    routes: ['/v3/auth/user/add'],
-  },
-  userDelete: {
-    handler: (auth) => auth.change(AuthField.userDelete),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'all', subjects: authSubjects(AuthField.userDelete) },
-    routes: ['/v3/auth/user/delete'],
-  },
-  userChangePassword: {
-    handler: (auth) =>
-      auth.changeWithPassword(AuthField.userChangePassword, readUserChangePassword),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'all', subjects: authSubjects(AuthField.userChangePassword) },
-    routes: ['/v3/auth/user/changepw'],
-  },
-  userGrantRole: {
-    handler: (auth) => auth.change(AuthField.userGrantRole),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'all', subjects: authSubjects(AuthField.userGrantRole) },
-    routes: ['/v3/auth/user/grant'],
-  },
-  userRevokeRole: {
-    handler: (auth) => auth.change(AuthField.userRevokeRole),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'all', subjects: authSubjects(AuthField.userRevokeRole) },
-    routes: ['/v3/auth/user/revoke'],
-  },
-  roleAdd: {
-    handler: (auth) => auth.change(AuthField.roleAdd),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'all', subjects: authSubjects(AuthField.roleAdd) },
-    routes: ['/v3/auth/role/add'],
-  },
-  roleDelete: {
-    handler: (auth) => auth.change(AuthField.roleDelete),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'all', subjects: authSubjects(AuthField.roleDelete) },
-    routes: ['/v3/auth/role/delete'],
-  },
-  roleGrantPermission: {
-    handler: (auth) => auth.change(AuthField.roleGrantPermission),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'all', subjects: authSubjects(AuthField.roleGrantPermission) },
-    routes: ['/v3/auth/role/grant'],
-  },
-  roleRevokePermission: {
-    handler: (auth) => auth.change(AuthField.roleRevokePermission),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'all', subjects: authSubjects(AuthField.roleRevokePermission) },
-    routes: ['/v3/auth/role/revoke'],
-  },
-  authStatus: {
-    handler: (auth) => auth.query(AuthStatusRequest, auth.status),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'refusals', subjects: 'none' },
-    routes: ['/v3/auth/status'],
-  },
-  userGet: {
-    handler: (auth) => auth.query(AuthUserGetRequest, auth.user),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'refusals', subjects: 'none' },
-    routes: ['/v3/auth/user/get'],
-  },
-  userList: {
-    handler: (auth) => auth.query(AuthUserListRequest, auth.users),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'refusals', subjects: 'none' },
-    routes: ['/v3/auth/user/list'],
-  },
-  roleGet: {
-    handler: (auth) => auth.query(AuthRoleGetRequest, auth.role),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'refusals', subjects: 'none' },
-    routes: ['/v3/auth/role/get'],
-  },
-  roleList: {
-    handler: (auth) => auth.query(AuthRoleListRequest, auth.roles),
-    access: 'valid',
-    admission: 'voters',
-    work: 'write',
-    audit: { record: 'refusals', subjects: 'none' },
-    routes: ['/v3/auth/role/list'],
-  },
+  authEnable: change('/v3/auth/enable', AuthField.authEnable),
+  authDisable: change('/v3/auth/disable', AuthField.authDisable),
+  userAdd: change('/v3/auth/user/add', AuthField.userAdd, readUserAdd),
+  userDelete: change('/v3/auth/user/delete', AuthField.userDelete),
+  userChangePassword: change(
+    '/v3/auth/user/changepw',
+    AuthField.userChangePassword,
+    readUserChangePassword,
+  ),
+  userGrantRole: change('/v3/auth/user/grant', AuthField.userGrantRole),
+  userRevokeRole: change('/v3/auth/user/revoke', AuthField.userRevokeRole),
+  roleAdd: change('/v3/auth/role/add', AuthField.roleAdd),
+  roleDelete: change('/v3/auth/role/delete', AuthField.roleDelete),
+  roleGrantPermission: change('/v3/auth/role/grant', AuthField.roleGrantPermission),
+  roleRevokePermission: change('/v3/auth/role/revoke', AuthField.roleRevokePermission),
+  authStatus: query('/v3/auth/status', (auth) => auth.query(AuthStatusRequest, auth.status)),
+  userGet: query('/v3/auth/user/get', (auth) => auth.query(AuthUserGetRequest, auth.user)),
+  userList: query('/v3/auth/user/list', (auth) => auth.query(AuthUserListRequest, auth.users)),
+  roleGet: query('/v3/auth/role/get', (auth) => auth.query(AuthRoleGetRequest, auth.role)),
+  roleList: query('/v3/auth/role/list', (auth) => auth.query(AuthRoleListRequest, auth.roles)),
 };
 
 export const AUTH_SERVICE: DeclaredService<Dependencies> = declareService({
