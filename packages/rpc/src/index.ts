@@ -16,6 +16,7 @@ export type {
 } from './server/handler.js';
 export { StreamCallWrapper, UnaryCallWrapper } from './server/call-wrappers.js';
 export { TransportCall } from './server/transport-call.js';
+export { Routes } from './server/grpc/routes.js';
 export { consume } from './server/consume.js';
 export { MemoryBudget, ThreadBudget, acceptBursts, mirrorBudget } from '@kv/load';
 export type { BudgetAccount, BudgetHolder, MemoryBudgetOptions } from '@kv/load';

@@ -6,24 +6,15 @@ import { createRequire } from 'node:module';
 import type { Duplex } from 'node:stream';
 import type * as GrpcJs from '@grpc/grpc-js';
 import type { ConnectionInjector, Server, ServerInterceptor } from '@grpc/grpc-js';
-import type { CallType, Method, Transport, TransportOptions } from '@kv/rpc';
+import { bufferOver } from '@kv/base';
+import { Routes, RpcCode, type Transport, type TransportOptions } from '@kv/rpc';
 import { invariant } from '@kv/wire';
 import { GrpcJsStreamCall, GrpcJsUnaryCall } from './grpc-js-call.js';
-import type { MethodContext } from './grpc-js-call.js';
-import { unimplementedStatus } from './grpc-js-status.js';
-
-interface Registered {
-  readonly method: Method;
-  readonly context: MethodContext;
-}
+import { grpcStatus } from './grpc-js-status.js';
 
 const require = createRequire(import.meta.url);
 /** Loads grpc-js on first use. A member with the default transport never loads it. */
 const library = (): typeof GrpcJs => require('@grpc/grpc-js') as typeof GrpcJs;
-
-/** Wraps a handler's Uint8Array in a Buffer without copying it, because grpc-js calls Buffer methods on messages. */
-const asBuffer = (bytes: Uint8Array): Buffer =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
 const asBytes = (bytes: Buffer): Uint8Array => bytes;
 
@@ -33,46 +24,21 @@ const asBytes = (bytes: Buffer): Uint8Array => bytes;
  */
 const neverCalled = (): void => undefined;
 
-/**
- * Returns the call type under which the metrics report a method. No method of ours is client-streaming only; such a
- * method would be reported as bidirectional.
- */
-function callType(method: Method): CallType {
-  if (method.type === 'unary') return 'unary';
-  return method.requestStream ? 'bidi_stream' : 'server_stream';
-}
-
-function registerAll(options: TransportOptions): Map<string, Registered> {
-  const table = new Map<string, Registered>();
-  for (const service of options.services) {
-    for (const [name, method] of Object.entries(service.methods)) {
-      const path = `/${service.name}/${name}`;
-      const context: MethodContext = {
-        path,
-        observer: options.observe?.(service.name, name, callType(method)),
-        bufferedBytesMax: options.limits.bufferedBytesPerCallMax,
-        onHandlerError: options.onHandlerError,
-        budget: options.budget,
-      };
-      table.set(path, { method, context });
-    }
-  }
-  return table;
-}
-
 function takeOver(options: TransportOptions): ServerInterceptor {
-  const table = registerAll(options);
-  const serviceNames = new Set(options.services.map((service) => service.name));
+  const routes = new Routes(options.services, options.observe);
+  const { limits, onHandlerError, budget } = options;
+  const shared = { bufferedBytesMax: limits.bufferedBytesPerCallMax, onHandlerError, budget };
   return (definition, wire) =>
     new (library().ServerInterceptingCall)(wire, {
       // Do not call the `next` callback of `start`, which would pass the call on to the stream wrappers of grpc-js.
       start() {
-        const found = table.get(definition.path);
-        if (found === undefined) {
-          wire.sendStatus(unimplementedStatus(definition.path, (name) => serviceNames.has(name)));
+        const route = routes.find(definition.path);
+        if (typeof route === 'string') {
+          wire.sendStatus(grpcStatus(RpcCode.unimplemented, route));
           return;
         }
-        const { method, context } = found;
+        const { path, method, observer } = route;
+        const context = { ...shared, path, observer };
         if (method.type === 'unary') {
           new GrpcJsUnaryCall(wire, context, method.handler).serve();
         } else {
@@ -98,7 +64,7 @@ function serverOf(options: TransportOptions): Server {
   });
   for (const service of options.services) {
     for (const name of Object.keys(service.methods)) {
-      server.register(`/${service.name}/${name}`, neverCalled, asBuffer, asBytes, 'bidi');
+      server.register(`/${service.name}/${name}`, neverCalled, bufferOver, asBytes, 'bidi');
     }
   }
   // Give unknown paths a handler too, so that they reach the interceptor, which responds with etcd's error text.
@@ -113,7 +79,7 @@ function answerUnknownPaths(server: Server): void {
   handlers.get = (path: string): unknown =>
     find(path) ?? {
       func: neverCalled,
-      serialize: asBuffer,
+      serialize: bufferOver,
       deserialize: asBytes,
       type: 'bidi',
       path,
