@@ -1,5 +1,5 @@
 /** `lease`: grants, renews, inspects and revokes leases. */
-import { NumError, parseInt64, type ByteString } from '@kv/cli';
+import { parseInt64, type ByteString } from '@kv/cli';
 import { keepAliveMessages, renewOnce } from '@kv/client/lease-messages';
 import {
   LeaseGrantRequest,
@@ -8,17 +8,18 @@ import {
   leaseService,
 } from '@kv/proto/lease';
 import type { CommandContext } from '../context.js';
-import { ExitCode, badArgs } from '../exit.js';
+import { ExitCode } from '../exit.js';
 import { leaseHex } from '../print/rows.js';
-import { orFail } from './shared/calls.js';
+import { idArgument, numberArgument, oneArgument, orFail } from './shared/calls.js';
 
 /** `lease grant`: makes a lease. */
 export async function grant(context: CommandContext): Promise<ExitCode> {
-  const [text] = context.args;
-  if (text === undefined || context.args.length !== 1) {
-    throw badArgs('lease grant command needs TTL argument');
-  }
-  const request = LeaseGrantRequest.create({ TTL: parseTtl(text) });
+  const text = oneArgument(context.args, 'lease grant command needs TTL argument');
+  const TTL = numberArgument(
+    () => parseInt64(text, 10),
+    (reason) => `bad TTL (${reason})`,
+  );
+  const request = LeaseGrantRequest.create({ TTL });
   const { client, config, printer } = await context.open();
   const call = client.call(leaseService.leaseGrant, request, {
     timeoutMs: config.commandTimeoutMs,
@@ -29,21 +30,9 @@ export async function grant(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-function parseTtl(text: string): bigint {
-  try {
-    return parseInt64(text, 10);
-  } catch (cause) {
-    if (!(cause instanceof NumError)) throw cause;
-    throw badArgs(`bad TTL (${cause.message})`, { cause });
-  }
-}
-
 /** `lease revoke`: ends a lease and deletes its keys. */
 export async function revoke(context: CommandContext): Promise<ExitCode> {
-  const [text] = context.args;
-  if (text === undefined || context.args.length !== 1) {
-    throw badArgs('lease revoke command needs 1 argument');
-  }
+  const text = oneArgument(context.args, 'lease revoke command needs 1 argument');
   const ID = parseLeaseId(text);
   const { client, config, printer } = await context.open();
   const settings = { timeoutMs: config.commandTimeoutMs };
@@ -57,10 +46,7 @@ export async function revoke(context: CommandContext): Promise<ExitCode> {
 
 /** `lease timetolive`: the remaining time of a lease. */
 export async function timetolive(context: CommandContext): Promise<ExitCode> {
-  const [text] = context.args;
-  if (text === undefined || context.args.length !== 1) {
-    throw badArgs('lease timetolive command needs lease ID as argument');
-  }
+  const text = oneArgument(context.args, 'lease timetolive command needs lease ID as argument');
   const keys = context.flags.bool('keys');
   // etcdctl makes its client first; a bad option is then reported before a bad ID.
   const { client, printer } = await context.open();
@@ -81,10 +67,7 @@ export async function list(context: CommandContext): Promise<ExitCode> {
 
 /** `lease keep-alive`: renews a lease once, or until it is gone. */
 export async function keepAlive(context: CommandContext): Promise<ExitCode> {
-  const [text] = context.args;
-  if (text === undefined || context.args.length !== 1) {
-    throw badArgs('lease keep-alive command needs lease ID as argument');
-  }
+  const text = oneArgument(context.args, 'lease keep-alive command needs lease ID as argument');
   const id = parseLeaseId(text);
   const { client, printer } = await context.open();
   if (context.flags.bool('once')) {
@@ -101,12 +84,4 @@ export async function keepAlive(context: CommandContext): Promise<ExitCode> {
   return ExitCode.success;
 }
 
-/** Throws `ExitError`. */
-function parseLeaseId(text: ByteString): bigint {
-  try {
-    return parseInt64(text, 16);
-  } catch (cause) {
-    if (!(cause instanceof NumError)) throw cause;
-    throw badArgs(`bad lease ID arg (${cause.message}), expecting ID in Hex`, { cause });
-  }
-}
+const parseLeaseId = (text: ByteString): bigint => idArgument(text, parseInt64, 'lease ID arg');

@@ -1,5 +1,5 @@
 /** `compaction`, `defrag` and `move-leader`. */
-import { NumError, parseInt64, parseUint64, type ByteString } from '@kv/cli';
+import { parseInt64, parseUint64 } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import { CompactionRequest, kvService } from '@kv/proto/kv';
 import { MoveLeaderRequest, maintenanceService } from '@kv/proto/maintenance';
@@ -10,14 +10,11 @@ import { ExitCode, badArgs } from '../exit.js';
 import { sentenceReport } from '../print/reports.js';
 import { hexId } from '../print/rows.js';
 import { endpointsOf } from './endpoint.js';
-import { Stopwatch, oneArgument, orFail } from './shared/calls.js';
+import { numberArgument, oneArgument, orFail, Stopwatch } from './shared/calls.js';
 
 /** `compaction`: discards the history before a revision. */
 export async function compaction(context: CommandContext): Promise<ExitCode> {
-  const [text] = context.args;
-  if (text === undefined || context.args.length !== 1) {
-    throw badArgs('compaction command needs 1 argument');
-  }
+  const text = oneArgument(context.args, 'compaction command needs 1 argument');
   const revision = parseInt64(text, 10);
   const physical = context.flags.bool('physical');
   const { client, config } = await context.open();
@@ -56,7 +53,8 @@ export async function defrag(context: CommandContext): Promise<ExitCode> {
 
 /** `move-leader`: finds the leader among the endpoints, and asks it to transfer leadership to another member. */
 export async function moveLeader(context: CommandContext): Promise<ExitCode> {
-  const target = memberId(oneArgument(context.args, 'move-leader command needs 1 argument'));
+  const text = oneArgument(context.args, 'move-leader command needs 1 argument');
+  const target = numberArgument(() => parseUint64(text, 16), String);
   const configuration = await context.configure();
   const { config, printer } = configuration;
   const settings = { timeoutMs: config.commandTimeoutMs };
@@ -67,15 +65,6 @@ export async function moveLeader(context: CommandContext): Promise<ExitCode> {
   const sentence = `Leadership transferred from ${hexId(id)} to ${hexId(target)}`;
   printer.report(sentenceReport(method, answer, sentence));
   return ExitCode.success;
-}
-
-function memberId(text: ByteString): bigint {
-  try {
-    return parseUint64(text, 16);
-  } catch (cause) {
-    if (!(cause instanceof NumError)) throw cause;
-    throw badArgs(cause.message, { cause });
-  }
 }
 
 /** As in etcdctl, an endpoint that does not respond ends the search. */

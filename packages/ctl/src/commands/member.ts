@@ -1,5 +1,5 @@
 /** `member`: lists, adds, updates, promotes and removes members. */
-import { fromText, NumError, parseUint64, quote, type ByteString } from '@kv/cli';
+import { fromText, parseUint64, quote, type ByteString } from '@kv/cli';
 import {
   MemberAddRequest,
   MemberListRequest,
@@ -17,7 +17,7 @@ import * as shapes from '../print/json-shapes.js';
 import { always, unlessEmpty } from '../print/json-value.js';
 import type { AnswerOf, Report } from '../print/reports.js';
 import { requirePeerUrls, splitPeerUrls } from './peer-urls.js';
-import { oneArgument, orFail } from './shared/calls.js';
+import { idArgument, oneArgument, orFail } from './shared/calls.js';
 import { isSerializable } from './shared/range.js';
 
 /** `member list`: the members of the cluster. */
@@ -118,13 +118,7 @@ export async function promote(context: CommandContext): Promise<ExitCode> {
 
 /** Parses the only argument as a member ID. Throws `ExitError`. */
 function memberIdArgument(args: readonly ByteString[]): bigint {
-  const text = oneArgument(args, 'member ID is not provided');
-  try {
-    return parseUint64(text, 16);
-  } catch (cause) {
-    if (!(cause instanceof NumError)) throw cause;
-    throw badArgs(`bad member ID arg (${cause.message}), expecting ID in Hex`, { cause });
-  }
+  return idArgument(oneArgument(args, 'member ID is not provided'), parseUint64, 'member ID arg');
 }
 
 /** The fields that all responses to a change of membership share. */

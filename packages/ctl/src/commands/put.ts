@@ -1,10 +1,10 @@
 /** `put`: one key, its value from the arguments or from standard input. */
-import { NumError, parseInt64, toBytes, type ByteString, type FlagSet } from '@kv/cli';
+import { parseInt64, toBytes, type ByteString, type FlagSet } from '@kv/cli';
 import { PutRequest, kvService } from '@kv/proto/kv';
 import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
 import type { Io } from '../io.js';
-import { orFail } from './shared/calls.js';
+import { idArgument, orFail } from './shared/calls.js';
 
 const WRONG_ARGUMENTS = 'put command needs 1 argument and input from stdin or 2 arguments';
 
@@ -28,7 +28,7 @@ export function putRequest(flags: FlagSet, args: readonly ByteString[], io: Io):
   return PutRequest.create({
     key: toBytes(key),
     value,
-    lease: leaseOf(flags.string('lease')),
+    lease: idArgument(flags.string('lease'), parseInt64, 'lease ID'),
     prevKv: flags.bool('prev-kv'),
     ignoreValue,
     ignoreLease: flags.bool('ignore-lease'),
@@ -41,13 +41,4 @@ function valueOf(args: readonly ByteString[], io: Io): Uint8Array {
   const input = io.readAll();
   if (input.length === 0) throw badArgs(WRONG_ARGUMENTS);
   return input;
-}
-
-function leaseOf(text: ByteString): bigint {
-  try {
-    return parseInt64(text, 16);
-  } catch (cause) {
-    if (!(cause instanceof NumError)) throw cause;
-    throw badArgs(`bad lease ID (${cause.message}), expecting ID in Hex`, { cause });
-  }
 }

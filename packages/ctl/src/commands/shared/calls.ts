@@ -1,5 +1,5 @@
 /** Helpers that most commands use to check their arguments, report failures, and limit and measure time. */
-import { formatDuration, type ByteString, type FlagSet } from '@kv/cli';
+import { formatDuration, NumError, type ByteString, type FlagSet, type parseInt64 } from '@kv/cli';
 import type { ClientConfig } from '../../connect/config.js';
 import { errorText } from '../../connect/error-text.js';
 import { ExitCode, ExitError, badArgs } from '../../exit.js';
@@ -73,4 +73,25 @@ export class Stopwatch {
   elapsed(): ByteString {
     return formatDuration(process.hrtime.bigint() - this.#start);
   }
+}
+
+/** Returns the number that `parse` reads from an argument. If there is none, `complain` builds the message from Go's reason. */
+export function numberArgument(
+  parse: () => bigint,
+  complain: (reason: ByteString) => ByteString,
+): bigint {
+  try {
+    return parse();
+  } catch (cause) {
+    if (!(cause instanceof NumError)) throw cause;
+    throw badArgs(complain(cause.message), { cause });
+  }
+}
+
+/** Parses the hexadecimal ID of a lease or a member, which the error message calls `what`. */
+export function idArgument(text: ByteString, parse: typeof parseInt64, what: string): bigint {
+  return numberArgument(
+    () => parse(text, 16),
+    (reason) => `bad ${what} (${reason}), expecting ID in Hex`,
+  );
 }
