@@ -200,3 +200,14 @@ export function readSettings(bytes: Buffer, start: number, end: number): PeerSet
   }
   return settings;
 }
+
+/** Returns one whole frame in a buffer of its own, for code that stands in for a client. */
+export function frame(type: number, flags: number, streamId: number, payload: Uint8Array): Buffer {
+  const bytes = Buffer.allocUnsafe(FRAME_HEADER_BYTES + payload.length);
+  bytes.writeUIntBE(payload.length, 0, 3);
+  bytes[3] = type;
+  bytes[4] = flags;
+  bytes.writeUInt32BE(streamId, 5);
+  bytes.set(payload, FRAME_HEADER_BYTES);
+  return bytes;
+}

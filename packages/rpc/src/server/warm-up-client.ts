@@ -4,7 +4,14 @@
  */
 import { Duplex } from 'node:stream';
 import { pushString } from '../hpack/encoder.js';
-import { FrameType, Flag, SettingId, CLIENT_PREFACE, FRAME_HEADER_BYTES } from '../http2/frame.js';
+import {
+  CLIENT_PREFACE,
+  Flag,
+  frame,
+  FRAME_HEADER_BYTES,
+  FrameType,
+  SettingId,
+} from '../http2/frame.js';
 
 /**
  * The field `te: trailers`, with its value in Huffman code, so that the warm-up builds the decoder's tables, which
@@ -17,16 +24,6 @@ const STATIC_FIELDS = [0x83, 0x86];
 const TABLED_FIELDS = [0xc1, 0xc0, 0xbf, 0xbe];
 const WIDE_WINDOW = [0x3f, 0, 0, 0];
 const NOTHING = new Uint8Array(0);
-
-function frame(type: number, flags: number, streamId: number, payload: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(FRAME_HEADER_BYTES + payload.length);
-  bytes.writeUIntBE(payload.length, 0, 3);
-  bytes[3] = type;
-  bytes[4] = flags;
-  bytes.writeUInt32BE(streamId, 5);
-  bytes.set(payload, FRAME_HEADER_BYTES);
-  return bytes;
-}
 
 /** RFC 7541 §6.2.1 and §6.2.2. */
 function literal(name: string, value: string, isTabled: boolean): readonly number[] {

@@ -140,6 +140,13 @@ export class TransportBench {
     return socket;
   }
 
+  /** The same, after the preface and these settings. */
+  async greeted(...settings: readonly Buffer[]): Promise<FrameSocket> {
+    const frames = await this.frames();
+    frames.greet(...settings);
+    return frames;
+  }
+
   async close(): Promise<void> {
     for (const close of this.closers.splice(0)) close();
     await this.#transport?.stop(0);

@@ -6,13 +6,13 @@ import { expect } from 'vitest';
 import type { CallOptions, Transport as ClientTransport, StreamCall } from '../client/port.js';
 import { StatusError } from '../client/status-error.js';
 import { RpcCode, RpcError } from '../errors.js';
-import type { UnaryCall, StreamCall as ServerStream } from '../server/handler.js';
 import { BIDI_PATH, SERVER_STREAM_PATH, TEST_SERVICE, UNARY_PATH } from './bench.js';
 import type { OpenTransport } from './bench.js';
 import { CallBench } from './call-bench.js';
 import { checkAll } from './checks.js';
 import type { Check, ExpectedExceptions } from './checks.js';
 import { bytes, deferred, text } from './deferred.js';
+import { echo, echoStream, endAtHalfClose, recorder } from './handlers.js';
 import type { SelfSigned } from './self-signed.js';
 
 type CallCheck = Check<CallBench>;
@@ -22,19 +22,6 @@ const options = (some: Partial<CallOptions> = {}): CallOptions => ({
   signal: new AbortController().signal,
   ...some,
 });
-
-const echo = (call: UnaryCall): void => {
-  call.reply(call.request.slice());
-};
-
-const echoStream = (call: ServerStream): void => {
-  call.onMessage((message) => {
-    call.write(message.slice());
-  });
-  call.onHalfClose(() => {
-    call.end();
-  });
-};
 
 const filled = (size: number): Uint8Array => new Uint8Array(size).fill(size % 251);
 
@@ -100,9 +87,7 @@ const messages: readonly CallCheck[] = [
           call.onMessage((message) => {
             for (const part of text(message).split(' ')) call.write(bytes(part));
           });
-          call.onHalfClose(() => {
-            call.end();
-          });
+          endAtHalfClose(call);
         },
       });
       const stream = (await bench.channel()).stream(SERVER_STREAM_PATH, options());
@@ -234,16 +219,13 @@ const ends: readonly CallCheck[] = [
     name: 'the server knows the time limit of a call, and ends it',
     async run(bench) {
       const remaining: (number | undefined)[] = [];
-      const cancelled = deferred();
+      const { handler, cancelled } = recorder();
       await bench.serve({
         unary: (call) => {
           const { deadlineMs } = call;
           remaining.push(deadlineMs === undefined ? undefined : deadlineMs - performance.now());
           if (text(call.request) === 'answer') call.reply(bytes(''));
-          else
-            call.onCancel(() => {
-              cancelled.resolve();
-            });
+          else handler(call);
         },
       });
       const channel = await bench.channel();
@@ -254,22 +236,14 @@ const ends: readonly CallCheck[] = [
       expect(remaining[1]).toBeLessThan(7_300_000);
       const call = channel.unary(UNARY_PATH, bytes('wait'), options({ timeoutMs: 50 }));
       await expect(call).rejects.toMatchObject({ grpcCode: RpcCode.deadlineExceeded });
-      await cancelled.promise;
+      await cancelled;
     },
   },
   {
     name: 'a client that gives a call up gets its own reason, and the server is notified',
     async run(bench) {
-      const started = deferred();
-      const cancelled = deferred();
-      await bench.serve({
-        unary: (call) => {
-          call.onCancel(() => {
-            cancelled.resolve();
-          });
-          started.resolve();
-        },
-      });
+      const { handler, started, cancelled } = recorder();
+      await bench.serve({ unary: handler });
       const channel = await bench.channel();
       const controller = new AbortController();
       const reason = new Error('enough');
@@ -277,21 +251,19 @@ const ends: readonly CallCheck[] = [
       const outcome = expect(
         channel.unary(UNARY_PATH, bytes(''), options({ signal })),
       ).rejects.toBe(reason);
-      await started.promise;
+      await started;
       controller.abort(reason);
       await outcome;
-      await cancelled.promise;
+      await cancelled;
     },
   },
   {
     name: 'leaving the loop over a stream cancels it at the server',
     async run(bench) {
-      const cancelled = deferred();
+      const { handler, cancelled } = recorder();
       await bench.serve({
         bidi: (call) => {
-          call.onCancel(() => {
-            cancelled.resolve();
-          });
+          handler(call);
           call.write(bytes('first'));
         },
       });
@@ -300,7 +272,7 @@ const ends: readonly CallCheck[] = [
         expect(text(message)).toBe('first');
         break;
       }
-      await cancelled.promise;
+      await cancelled;
     },
   },
   {
@@ -379,15 +351,11 @@ const connections: readonly CallCheck[] = [
   {
     name: 'calls of a server that stops at once end with an error',
     async run(bench) {
-      const started = deferred();
-      await bench.serve({
-        unary: () => {
-          started.resolve();
-        },
-      });
+      const { handler, started } = recorder();
+      await bench.serve({ unary: handler });
       const channel = await bench.channel();
       const call = channel.unary(UNARY_PATH, bytes(''), options()).catch((error: unknown) => error);
-      await started.promise;
+      await started;
       await bench.transport.stop(0);
       const error = await call;
       expect(error).toBeInstanceOf(StatusError);

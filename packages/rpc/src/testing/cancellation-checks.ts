@@ -1,38 +1,14 @@
 /** Who may end a call besides its handler: the client, its deadline, its connection. */
 import { expect } from 'vitest';
 import { RpcCode } from '../errors.js';
-import type { StreamCall, UnaryCall } from '../server/handler.js';
 import { BIDI_PATH, UNARY_PATH } from './bench.js';
 import { bytes, deferred } from './deferred.js';
-import { ErrorCode, Flag, FrameType, callFields, headerBlock, uint32 } from './frame-socket.js';
+import { ErrorCode, FrameType, uint32 } from './frame-socket.js';
+import { recorder } from './handlers.js';
 import { Http2Call } from './http2-call.js';
 import type { TransportCheck } from './transport-contract.js';
 
 const NGHTTP2_CANCEL = 8;
-
-/** Notes each call and each cancellation. */
-function recorder(): {
-  readonly started: Promise<UnaryCall | StreamCall>;
-  readonly cancelled: Promise<void>;
-  readonly count: () => number;
-  readonly handler: (call: UnaryCall | StreamCall) => void;
-} {
-  const started = deferred<UnaryCall | StreamCall>();
-  const cancelled = deferred();
-  let count = 0;
-  return {
-    started: started.promise,
-    cancelled: cancelled.promise,
-    count: () => count,
-    handler(call) {
-      call.onCancel(() => {
-        count += 1;
-        cancelled.resolve();
-      });
-      started.resolve(call);
-    },
-  };
-}
 
 export const cancellationChecks: readonly TransportCheck[] = [
   {
@@ -160,8 +136,7 @@ export const cancellationChecks: readonly TransportCheck[] = [
           seen.handler(call);
         },
       });
-      const frames = await bench.frames();
-      frames.greet();
+      const frames = await bench.greeted();
       frames.call(1, UNARY_PATH, bytes(''));
       const server = await seen.started;
       frames.send(FrameType.rstStream, 0, 1, uint32(ErrorCode.cancel));
@@ -182,9 +157,8 @@ export const cancellationChecks: readonly TransportCheck[] = [
           call.reply(bytes(''));
         },
       });
-      const frames = await bench.frames();
-      frames.greet();
-      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(UNARY_PATH)));
+      const frames = await bench.greeted();
+      frames.open(1, UNARY_PATH);
       frames.send(FrameType.data, 0, 1, Buffer.from([0, 0, 0, 0, 9, 1]));
       frames.send(FrameType.rstStream, 0, 1, uint32(ErrorCode.cancel));
       frames.call(3, UNARY_PATH, bytes(''));

@@ -3,15 +3,16 @@ import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import {
+  CLIENT_PREFACE as preface,
   ErrorCode,
   Flag,
+  frame,
   FrameType,
-  CLIENT_PREFACE as preface,
   settingsPayload,
 } from '../http2/frame.js';
 import { FrameReader } from '../http2/frame-reader.js';
 
-export { ErrorCode, Flag, FrameType, preface };
+export { ErrorCode, Flag, frame, FrameType, preface };
 
 export interface Frame {
   readonly type: number;
@@ -22,15 +23,6 @@ export interface Frame {
 
 /** How a connection ended: by GOAWAY with a code, or by closing the socket. */
 export type ConnectionEnd = { readonly goaway: number } | { readonly goaway: undefined };
-
-export function frame(type: number, flags: number, streamId: number, payload: Uint8Array): Buffer {
-  const head = Buffer.alloc(9);
-  head.writeUIntBE(payload.length, 0, 3);
-  head.writeUInt8(type, 3);
-  head.writeUInt8(flags, 4);
-  head.writeUInt32BE(streamId, 5);
-  return Buffer.concat([head, payload]);
-}
 
 /** Header fields as literals that are neither indexed nor Huffman coded (RFC 7541 §6.2.2); each string is under 127 bytes. */
 export function headerBlock(fields: readonly (readonly [string, string])[]): Buffer {
@@ -133,9 +125,14 @@ export class FrameSocket {
     this.send(FrameType.settings, 0, 0, Buffer.concat(settings));
   }
 
+  /** The headers of a call on this stream. */
+  open(streamId: number, path: string): void {
+    this.send(FrameType.headers, Flag.endHeaders, streamId, headerBlock(callFields(path)));
+  }
+
   /** A whole unary call on this stream. */
   call(streamId: number, path: string, message: Uint8Array): void {
-    this.send(FrameType.headers, Flag.endHeaders, streamId, headerBlock(callFields(path)));
+    this.open(streamId, path);
     this.send(FrameType.data, Flag.endStream, streamId, grpcMessage(message));
   }
 

@@ -1,16 +1,13 @@
 /** Length-prefixed messages: sizes, flags, and pieces of any length. */
 import { expect } from 'vitest';
 import { RpcCode } from '../errors.js';
-import type { UnaryCall } from '../server/handler.js';
 import { BIDI_PATH, UNARY_PATH } from './bench.js';
-import { bytes, deferred, text } from './deferred.js';
-import { Flag, FrameType, callFields, grpcMessage, headerBlock } from './frame-socket.js';
+import { bytes, text } from './deferred.js';
+import { exchangeCheck } from './exchange-check.js';
+import { Flag, FrameType, grpcMessage } from './frame-socket.js';
+import { echo, endAtHalfClose, recorder } from './handlers.js';
 import { Http2Call } from './http2-call.js';
 import type { TransportCheck } from './transport-contract.js';
-
-const echo = (call: UnaryCall): void => {
-  call.reply(call.request.slice());
-};
 
 const LIMIT = 2 * 1024 * 1024;
 
@@ -58,29 +55,22 @@ export const framingChecks: readonly TransportCheck[] = [
   {
     name: 'a message over the limit in a stream cancels the call',
     async run(bench) {
-      const cancelled = deferred();
-      await bench.serve({
-        bidi: (call) => {
-          call.onCancel(() => {
-            cancelled.resolve();
-          });
-        },
-      });
+      const { handler, cancelled } = recorder();
+      await bench.serve({ bidi: handler });
       const result = await new Http2Call(bench.http2(), BIDI_PATH)
         .message(bytes('fine'))
         .write(grpcMessage(bytes(''), 0, LIMIT + 1)).result;
       expect(result.grpcStatus).toBe(RpcCode.resourceExhausted);
-      await cancelled.promise;
+      await cancelled;
     },
   },
   {
     name: 'a message in frames of one byte is served',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const frames = await bench.frames();
-      frames.greet();
+      const frames = await bench.greeted();
       const message = bytes('one byte at a time, as slowly as anyone can');
-      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(UNARY_PATH)));
+      frames.open(1, UNARY_PATH);
       for (const byte of grpcMessage(message))
         frames.send(FrameType.data, 0, 1, Buffer.from([byte]));
       frames.send(FrameType.data, Flag.endStream, 1, Buffer.alloc(0));
@@ -95,16 +85,13 @@ export const framingChecks: readonly TransportCheck[] = [
       await bench.serve({
         bidi: (call) => {
           call.onMessage((message) => seen.push(text(message)));
-          call.onHalfClose(() => {
-            call.end();
-          });
+          endAtHalfClose(call);
         },
       });
       const both = Buffer.concat([grpcMessage(bytes('first')), grpcMessage(bytes('second'))]);
       for (let cut = 1; cut < both.length; cut += 3) {
-        const frames = await bench.frames();
-        frames.greet();
-        frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(BIDI_PATH)));
+        const frames = await bench.greeted();
+        frames.open(1, BIDI_PATH);
         frames.send(FrameType.data, 0, 1, both.subarray(0, cut));
         frames.send(FrameType.data, Flag.endStream, 1, both.subarray(cut));
         await frames.streamEnd(1);
@@ -120,29 +107,19 @@ export const framingChecks: readonly TransportCheck[] = [
       expect(result).toMatchObject({ grpcStatus: RpcCode.unknown, grpcMessage: 'EOF' });
     },
   },
-  {
-    name: 'a message cut short by the half-close is UNKNOWN "unexpected EOF"',
-    async run(bench) {
-      await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), UNARY_PATH)
-        .write(grpcMessage(bytes('short'), 0, 100))
-        .end().result;
-      expect(result).toMatchObject({ grpcStatus: RpcCode.unknown, grpcMessage: 'unexpected EOF' });
+  exchangeCheck(
+    'a message cut short by the half-close is UNKNOWN "unexpected EOF"',
+    { body: grpcMessage(bytes('short'), 0, 100) },
+    { grpcStatus: RpcCode.unknown, grpcMessage: 'unexpected EOF' },
+  ),
+  exchangeCheck(
+    'a compressed message without an encoding is INTERNAL',
+    { body: grpcMessage(bytes('x'), 1) },
+    {
+      grpcStatus: RpcCode.internal,
+      grpcMessage: 'grpc: compressed flag set with identity or empty encoding',
     },
-  },
-  {
-    name: 'a compressed message without an encoding is INTERNAL',
-    async run(bench) {
-      await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), UNARY_PATH)
-        .write(grpcMessage(bytes('x'), 1))
-        .end().result;
-      expect(result).toMatchObject({
-        grpcStatus: RpcCode.internal,
-        grpcMessage: 'grpc: compressed flag set with identity or empty encoding',
-      });
-    },
-  },
+  ),
   {
     name: 'a flag byte of 2 or more is INTERNAL',
     async run(bench) {

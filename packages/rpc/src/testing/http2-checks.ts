@@ -1,7 +1,7 @@
 /** RFC 9113 from the side of a server, and bad frames: they end one connection, or one stream, never more. */
 import { expect } from 'vitest';
 import { RpcCode, RpcError } from '../errors.js';
-import { readSettings } from '../http2/frame.js';
+import { readSettings, SettingId } from '../http2/frame.js';
 import type { UnaryCall } from '../server/handler.js';
 import { UNARY_PATH } from './bench.js';
 import type { TransportBench } from './bench.js';
@@ -18,13 +18,10 @@ import {
   uint32,
 } from './frame-socket.js';
 import type { FrameSocket } from './frame-socket.js';
+import { echo } from './handlers.js';
 import { Http2Call } from './http2-call.js';
 import type { TransportCheck } from './transport-contract.js';
 import { unary } from './unary-checks.js';
-
-const echo = (call: UnaryCall): void => {
-  call.reply(call.request.slice());
-};
 
 const headers = headerBlock(callFields(UNARY_PATH));
 
@@ -36,8 +33,7 @@ function connectionError(name: string, attack: (frames: FrameSocket) => void): T
       await bench.serve({ unary: echo });
       const bystander = bench.grpcClient();
       await unary(bystander, bytes('before'));
-      const frames = await bench.frames();
-      frames.greet();
+      const frames = await bench.greeted();
       attack(frames);
       const { goaway } = await frames.end();
       if (goaway !== undefined) expect(goaway).not.toBe(0);
@@ -58,8 +54,7 @@ function streamError(name: string, fields: readonly (readonly [string, string])[
           echo(call);
         },
       });
-      const frames = await bench.frames();
-      frames.greet();
+      const frames = await bench.greeted();
       frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(fields));
       frames.send(FrameType.data, Flag.endStream, 1, grpcMessage(bytes('')));
       frames.call(3, UNARY_PATH, bytes('next'));
@@ -69,28 +64,12 @@ function streamError(name: string, fields: readonly (readonly [string, string])[
   };
 }
 
-async function greeted(
-  bench: TransportBench,
-  ...settings: readonly Buffer[]
-): Promise<FrameSocket> {
-  const frames = await bench.frames();
-  frames.greet(...settings);
-  return frames;
-}
-
-const Setting = {
-  headerTableSize: 1,
-  enablePush: 2,
-  initialWindowSize: 4,
-  maxFrameSize: 5,
-} as const;
-
 const legalUses: readonly TransportCheck[] = [
   {
     name: 'SETTINGS are acknowledged and PING is answered with its own bytes',
     async run(bench) {
       await bench.serve({});
-      const frames = await greeted(bench);
+      const frames = await bench.greeted();
       await frames.next((f) => f.type === FrameType.settings && f.flags === Flag.ack);
       frames.send(FrameType.ping, 0, 0, Buffer.from('12345678'));
       const pong = await frames.nextOf(FrameType.ping);
@@ -115,7 +94,7 @@ const legalUses: readonly TransportCheck[] = [
     name: 'headers over CONTINUATION frames, padding and priority are understood',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const frames = await greeted(bench);
+      const frames = await bench.greeted();
       const padded = Buffer.concat([
         Buffer.from([3]),
         uint32(0),
@@ -136,7 +115,7 @@ const legalUses: readonly TransportCheck[] = [
     name: 'trailers of the client are a half-close',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const frames = await greeted(bench);
+      const frames = await bench.greeted();
       frames.send(FrameType.headers, Flag.endHeaders, 1, headers);
       frames.send(FrameType.data, 0, 1, grpcMessage(bytes('x')));
       const trailers = headerBlock([['x-checksum', '1']]);
@@ -148,7 +127,7 @@ const legalUses: readonly TransportCheck[] = [
     name: 'frames of unknown types and settings of unknown numbers are ignored',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const frames = await greeted(bench, setting(0xffff, 1));
+      const frames = await bench.greeted(setting(0xffff, 1));
       frames.send(0x42, 0xff, 0, Buffer.from('?'));
       frames.send(0x42, 0, 1, Buffer.from('?'));
       frames.call(1, UNARY_PATH, bytes('x'));
@@ -187,7 +166,7 @@ const legalUses: readonly TransportCheck[] = [
     name: 'without a limit on streams none is announced, and a limit is',
     async run(bench) {
       const announced = async (): Promise<number | undefined> => {
-        const { payload } = await (await greeted(bench)).nextOf(FrameType.settings);
+        const { payload } = await (await bench.greeted()).nextOf(FrameType.settings);
         return readSettings(payload, 0, payload.length).concurrentStreamsMax;
       };
       await bench.serve({ unary: echo });
@@ -201,7 +180,7 @@ const legalUses: readonly TransportCheck[] = [
     name: 'a reply waits for the window of its stream, and takes what it gets',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const frames = await greeted(bench, setting(Setting.initialWindowSize, 0));
+      const frames = await bench.greeted(setting(SettingId.initialWindowSize, 0));
       frames.call(1, UNARY_PATH, bytes('windowed'));
       await frames.nextOf(FrameType.headers, 1);
       frames.send(FrameType.ping, 0, 0, Buffer.alloc(8));
@@ -229,11 +208,11 @@ const legalUses: readonly TransportCheck[] = [
           else call.reply(new Uint8Array(100));
         },
       });
-      const frames = await greeted(bench, setting(Setting.initialWindowSize, 50));
+      const frames = await bench.greeted(setting(SettingId.initialWindowSize, 50));
       frames.call(1, UNARY_PATH, bytes('go'));
       const first = await frames.nextOf(FrameType.data, 1);
       expect(first.payload).toHaveLength(50);
-      frames.send(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 0));
+      frames.send(FrameType.settings, 0, 0, setting(SettingId.initialWindowSize, 0));
       await frames.next((f) => f.type === FrameType.settings && f.flags === Flag.ack);
       // The window is now -50: these 60 leave room for 10.
       frames.send(FrameType.windowUpdate, 0, 1, uint32(60));
@@ -249,7 +228,7 @@ const legalUses: readonly TransportCheck[] = [
           call.reply(new Uint8Array(60_000));
         },
       });
-      const frames = await greeted(bench, setting(Setting.initialWindowSize, 1 << 20));
+      const frames = await bench.greeted(setting(SettingId.initialWindowSize, 1 << 20));
       frames.call(1, UNARY_PATH, bytes(''));
       frames.call(3, UNARY_PATH, bytes(''));
       let received = 0;
@@ -269,7 +248,7 @@ const legalUses: readonly TransportCheck[] = [
           call.reply(new Uint8Array(60_000));
         },
       });
-      const frames = await greeted(bench);
+      const frames = await bench.greeted();
       frames.call(1, UNARY_PATH, bytes(''));
       for (let received = 0; received < 60_005;) {
         const { payload } = await frames.nextOf(FrameType.data, 1);
@@ -311,7 +290,7 @@ const legalUses: readonly TransportCheck[] = [
         },
         limits: { concurrentStreamsMax: 2 },
       });
-      const frames = await greeted(bench);
+      const frames = await bench.greeted();
       await frames.next((f) => f.type === FrameType.settings && f.flags === Flag.ack);
       frames.send(FrameType.settings, Flag.ack, 0, Buffer.alloc(0));
       frames.call(1, UNARY_PATH, bytes(''));
@@ -330,13 +309,13 @@ const connectionErrors: readonly TransportCheck[] = [
     frames.send(FrameType.settings, 0, 0, Buffer.alloc(5));
   }),
   connectionError('a window larger than 2^31-1 in SETTINGS', (frames) => {
-    frames.send(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 0x8000_0000));
+    frames.send(FrameType.settings, 0, 0, setting(SettingId.initialWindowSize, 0x8000_0000));
   }),
   connectionError('a largest frame below 16384 in SETTINGS', (frames) => {
-    frames.send(FrameType.settings, 0, 0, setting(Setting.maxFrameSize, 100));
+    frames.send(FrameType.settings, 0, 0, setting(SettingId.maxFrameSize, 100));
   }),
   connectionError('ENABLE_PUSH with a value that is no boolean', (frames) => {
-    frames.send(FrameType.settings, 0, 0, setting(Setting.enablePush, 2));
+    frames.send(FrameType.settings, 0, 0, setting(SettingId.enablePush, 2));
   }),
   connectionError('SETTINGS on a stream', (frames) => {
     frames.send(FrameType.settings, 0, 1, Buffer.alloc(0));
@@ -389,7 +368,7 @@ const connectionErrors: readonly TransportCheck[] = [
     for (let index = 0; index < 20_000; index += 1) frames.send(FrameType.continuation, 0, 1, more);
   }),
   connectionError('a flood of SETTINGS', (frames) => {
-    const entry = setting(Setting.headerTableSize, 4096);
+    const entry = setting(SettingId.headerTableSize, 4096);
     for (let index = 0; index < 200_000; index += 1) frames.send(FrameType.settings, 0, 0, entry);
   }),
   connectionError('a storm of streams that are reset at once', (frames) => {
@@ -422,7 +401,7 @@ const streamErrors: readonly TransportCheck[] = [
           if (text(call.request) === 'x') call.reply(bytes('y'));
         },
       });
-      const frames = await greeted(bench);
+      const frames = await bench.greeted();
       frames.call(1, UNARY_PATH, bytes('hold'));
       frames.send(FrameType.windowUpdate, 0, 1, uint32(0x7fff_ffff));
       const reset = await frames.nextOf(FrameType.rstStream, 1);

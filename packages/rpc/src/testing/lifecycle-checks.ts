@@ -2,10 +2,11 @@
 import { once } from 'node:events';
 import { expect } from 'vitest';
 import { RpcCode } from '../errors.js';
-import type { StreamCall, UnaryCall } from '../server/handler.js';
+import type { UnaryCall } from '../server/handler.js';
 import { BIDI_PATH, UNARY_PATH } from './bench.js';
 import { bytes, deferred, text } from './deferred.js';
-import { Flag, FrameType, callFields, headerBlock } from './frame-socket.js';
+import { FrameType } from './frame-socket.js';
+import { echo, recorder, replyEmpty } from './handlers.js';
 import { Http2Call } from './http2-call.js';
 import type { TransportCheck } from './transport-contract.js';
 import { unary } from './unary-checks.js';
@@ -18,14 +19,11 @@ export const lifecycleChecks: readonly TransportCheck[] = [
     async run(bench) {
       await bench.serve({
         putBack: true,
-        unary: (call) => {
-          call.reply(call.request.slice());
-        },
+        unary: echo,
       });
       const first = new Http2Call(bench.http2(), UNARY_PATH).message(bytes('one')).end();
       expect((await first.result).messages.map(text)).toEqual(['one']);
-      const frames = await bench.frames();
-      frames.greet();
+      const frames = await bench.greeted();
       frames.call(1, UNARY_PATH, bytes('two'));
       expect(await frames.streamEnd(1)).toEqual({ reset: undefined });
     },
@@ -62,11 +60,7 @@ export const lifecycleChecks: readonly TransportCheck[] = [
   {
     name: 'a graceful stop ends idle connections at once',
     async run(bench) {
-      await bench.serve({
-        unary: (call) => {
-          call.reply(bytes(''));
-        },
-      });
+      await bench.serve({ unary: replyEmpty });
       const session = bench.http2();
       await new Http2Call(session, UNARY_PATH).message(bytes('')).end().result;
       const closed = once(session, 'close');
@@ -77,20 +71,12 @@ export const lifecycleChecks: readonly TransportCheck[] = [
   {
     name: 'what is left after the grace is cut, and its calls are cancelled',
     async run(bench) {
-      const started = deferred<StreamCall>();
-      const cancelled = deferred();
-      await bench.serve({
-        bidi: (call) => {
-          call.onCancel(() => {
-            cancelled.resolve();
-          });
-          started.resolve(call);
-        },
-      });
+      const { handler, started, cancelled } = recorder();
+      await bench.serve({ bidi: handler });
       const call = new Http2Call(bench.http2(), BIDI_PATH).message(bytes(''));
-      const server = await started.promise;
+      const server = await started;
       await bench.transport.stop(50);
-      await cancelled.promise;
+      await cancelled;
       expect(server.cancelled).toBe(true);
       expect((await call.result).grpcStatus).not.toBe(RpcCode.ok);
     },
@@ -98,14 +84,10 @@ export const lifecycleChecks: readonly TransportCheck[] = [
   {
     name: 'a second stop with a shorter grace wins',
     async run(bench) {
-      const started = deferred();
-      await bench.serve({
-        bidi: () => {
-          started.resolve();
-        },
-      });
+      const { handler, started } = recorder();
+      await bench.serve({ bidi: handler });
       new Http2Call(bench.http2(), BIDI_PATH).message(bytes(''));
-      await started.promise;
+      await started;
       const patient = bench.transport.stop(LONG_MS);
       await bench.transport.stop(0);
       await patient;
@@ -116,19 +98,14 @@ export const lifecycleChecks: readonly TransportCheck[] = [
     async run(bench) {
       await bench.serve({});
       await bench.transport.stop(0);
-      const frames = await bench.frames();
-      frames.greet();
+      const frames = await bench.greeted();
       await frames.end();
     },
   },
   {
     name: 'a connection on which nothing ever came is closed by stop',
     async run(bench) {
-      await bench.serve({
-        unary: (call) => {
-          call.reply(bytes(''));
-        },
-      });
+      await bench.serve({ unary: replyEmpty });
       const silent = await bench.frames();
       await unary(bench.grpcClient(), bytes(''));
       await bench.transport.stop(50);
@@ -138,20 +115,15 @@ export const lifecycleChecks: readonly TransportCheck[] = [
   {
     name: 'a server ping that is not answered ends the connection',
     async run(bench) {
-      const cancelled = deferred();
+      const { handler, cancelled } = recorder();
       await bench.serve({
-        bidi: (call) => {
-          call.onCancel(() => {
-            cancelled.resolve();
-          });
-        },
+        bidi: handler,
         limits: { keepaliveIntervalMs: 30, keepaliveTimeoutMs: 30 },
       });
-      const frames = await bench.frames();
-      frames.greet();
-      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(BIDI_PATH)));
+      const frames = await bench.greeted();
+      frames.open(1, BIDI_PATH);
       await frames.nextOf(FrameType.ping);
-      await cancelled.promise;
+      await cancelled;
       await frames.end();
     },
   },

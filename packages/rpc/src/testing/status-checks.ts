@@ -2,16 +2,13 @@
 import { gzipSync } from 'node:zlib';
 import { expect } from 'vitest';
 import { RpcCode } from '../errors.js';
-import type { UnaryCall } from '../server/handler.js';
 import { TEST_SERVICE, UNARY_PATH } from './bench.js';
-import { bytes, text } from './deferred.js';
+import { bytes } from './deferred.js';
+import { exchangeCheck } from './exchange-check.js';
 import { grpcMessage } from './frame-socket.js';
+import { echo } from './handlers.js';
 import { Http2Call } from './http2-call.js';
 import type { TransportCheck } from './transport-contract.js';
-
-const echo = (call: UnaryCall): void => {
-  call.reply(call.request.slice());
-};
 
 function unimplemented(name: string, path: string, words: string): TransportCheck {
   return {
@@ -34,48 +31,33 @@ function unimplemented(name: string, path: string, words: string): TransportChec
 
 /** An invalid `grpc-timeout`, to which grpc-go responds with HTTP 400 and status 13. */
 function badTimeout(value: string): TransportCheck {
-  return {
-    name: `grpc-timeout "${value}" is refused with HTTP 400`,
-    async run(bench) {
-      await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'grpc-timeout': value })
-        .message(bytes(''))
-        .end().result;
-      expect(result).toMatchObject({ httpStatus: 400, grpcStatus: RpcCode.internal });
-      expect(result.grpcMessage).toMatch(/^malformed grpc-timeout: /);
+  return exchangeCheck(
+    `grpc-timeout "${value}" is refused with HTTP 400`,
+    { headers: { 'grpc-timeout': value } },
+    {
+      httpStatus: 400,
+      grpcStatus: RpcCode.internal,
+      grpcMessage: expect.stringMatching(/^malformed grpc-timeout: /),
     },
-  };
+  );
 }
 
 function badContentType(value: string): TransportCheck {
-  return {
-    name: `content-type "${value}" is refused with HTTP 415 and status 3`,
-    async run(bench) {
-      await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'content-type': value })
-        .message(bytes(''))
-        .end().result;
-      expect(result).toMatchObject({
-        httpStatus: 415,
-        grpcStatus: RpcCode.invalidArgument,
-        grpcMessage: `invalid gRPC request content-type "${value}"`,
-      });
-    },
-  };
+  const grpcMessage = `invalid gRPC request content-type "${value}"`;
+  return exchangeCheck(
+    `content-type "${value}" is refused with HTTP 415 and status 3`,
+    { headers: { 'content-type': value } },
+    { httpStatus: 415, grpcStatus: RpcCode.invalidArgument, grpcMessage },
+  );
 }
 
 function goodContentType(value: string): TransportCheck {
-  return {
-    name: `content-type "${value}" is served`,
-    async run(bench) {
-      await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'content-type': value })
-        .message(bytes('x'))
-        .end().result;
-      expect(result).toMatchObject({ httpStatus: 200, grpcStatus: RpcCode.ok });
-      expect(result.contentType).toMatch(/^application\/grpc/);
-    },
-  };
+  const contentType: unknown = expect.stringMatching(/^application\/grpc/);
+  return exchangeCheck(
+    `content-type "${value}" is served`,
+    { headers: { 'content-type': value }, body: grpcMessage(bytes('x')) },
+    { httpStatus: 200, grpcStatus: RpcCode.ok, contentType },
+  );
 }
 
 export const statusChecks: readonly TransportCheck[] = [
@@ -143,58 +125,34 @@ export const statusChecks: readonly TransportCheck[] = [
       expect(result.grpcStatus).toBe(RpcCode.deadlineExceeded);
     },
   },
-  {
-    name: 'a request that is not a POST is refused with HTTP 405',
-    async run(bench) {
-      await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), UNARY_PATH, { ':method': 'PUT' })
-        .message(bytes(''))
-        .end().result;
-      expect(result).toMatchObject({ httpStatus: 405, grpcStatus: RpcCode.internal });
+  exchangeCheck(
+    'a request that is not a POST is refused with HTTP 405',
+    { headers: { ':method': 'PUT' } },
+    { httpStatus: 405, grpcStatus: RpcCode.internal },
+  ),
+  exchangeCheck(
+    'a missing te header is accepted',
+    { headers: { te: undefined } },
+    { grpcStatus: RpcCode.ok },
+  ),
+  exchangeCheck(
+    'binary metadata that is not base64 is refused with HTTP 400',
+    { headers: { 'x-bin': '@@@' } },
+    { httpStatus: 400, grpcStatus: RpcCode.internal },
+  ),
+  exchangeCheck(
+    'gzip requests are served',
+    { headers: { 'grpc-encoding': 'gzip' }, body: grpcMessage(gzipSync('squeezed'), 1) },
+    { grpcStatus: RpcCode.ok, messages: [Buffer.from('squeezed')] },
+  ),
+  exchangeCheck(
+    'broken gzip is INTERNAL',
+    { headers: { 'grpc-encoding': 'gzip' }, body: grpcMessage(bytes('not gzip'), 1) },
+    {
+      grpcStatus: RpcCode.internal,
+      grpcMessage: expect.stringMatching(/^grpc: failed to decompress the message/),
     },
-  },
-  {
-    name: 'a missing te header is accepted',
-    async run(bench) {
-      await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), UNARY_PATH, { te: undefined })
-        .message(bytes(''))
-        .end().result;
-      expect(result.grpcStatus).toBe(RpcCode.ok);
-    },
-  },
-  {
-    name: 'binary metadata that is not base64 is refused with HTTP 400',
-    async run(bench) {
-      await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'x-bin': '@@@' })
-        .message(bytes(''))
-        .end().result;
-      expect(result).toMatchObject({ httpStatus: 400, grpcStatus: RpcCode.internal });
-    },
-  },
-  {
-    name: 'gzip requests are served',
-    async run(bench) {
-      await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'grpc-encoding': 'gzip' })
-        .write(grpcMessage(gzipSync(bytes('squeezed')), 1))
-        .end().result;
-      expect(result.grpcStatus).toBe(RpcCode.ok);
-      expect(result.messages.map(text)).toEqual(['squeezed']);
-    },
-  },
-  {
-    name: 'broken gzip is INTERNAL',
-    async run(bench) {
-      await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'grpc-encoding': 'gzip' })
-        .write(grpcMessage(bytes('not gzip'), 1))
-        .end().result;
-      expect(result.grpcStatus).toBe(RpcCode.internal);
-      expect(result.grpcMessage).toMatch(/^grpc: failed to decompress the message/);
-    },
-  },
+  ),
   {
     name: 'a small message that unpacks to more than the limit is RESOURCE_EXHAUSTED',
     async run(bench) {
@@ -206,17 +164,12 @@ export const statusChecks: readonly TransportCheck[] = [
       expect(result.grpcStatus).toBe(RpcCode.resourceExhausted);
     },
   },
-  {
-    name: 'an unknown encoding of a compressed message is UNIMPLEMENTED',
-    async run(bench) {
-      await bench.serve({ unary: echo });
-      const result = await new Http2Call(bench.http2(), UNARY_PATH, { 'grpc-encoding': 'zstd' })
-        .write(grpcMessage(bytes('x'), 1))
-        .end().result;
-      expect(result).toMatchObject({
-        grpcStatus: RpcCode.unimplemented,
-        grpcMessage: 'grpc: Decompressor is not installed for grpc-encoding "zstd"',
-      });
+  exchangeCheck(
+    'an unknown encoding of a compressed message is UNIMPLEMENTED',
+    { headers: { 'grpc-encoding': 'zstd' }, body: grpcMessage(bytes('x'), 1) },
+    {
+      grpcStatus: RpcCode.unimplemented,
+      grpcMessage: 'grpc: Decompressor is not installed for grpc-encoding "zstd"',
     },
-  },
+  ),
 ];

@@ -5,17 +5,9 @@ import type { StreamCall } from '../server/handler.js';
 import { BIDI_PATH, SERVER_STREAM_PATH } from './bench.js';
 import { bytes, deferred, text } from './deferred.js';
 import { grpcMessage } from './frame-socket.js';
+import { echoStream, endAtHalfClose, replyEmpty } from './handlers.js';
 import { Http2Call } from './http2-call.js';
 import type { TransportCheck } from './transport-contract.js';
-
-const echoStream = (call: StreamCall): void => {
-  call.onMessage((message) => {
-    call.write(message.slice());
-  });
-  call.onHalfClose(() => {
-    call.end();
-  });
-};
 
 export const streamChecks: readonly TransportCheck[] = [
   {
@@ -39,9 +31,7 @@ export const streamChecks: readonly TransportCheck[] = [
           call.onMessage(() => {
             count += 1;
           });
-          call.onHalfClose(() => {
-            call.end();
-          });
+          endAtHalfClose(call);
         },
       });
       const all = Buffer.concat(Array.from({ length: 10_000 }, () => grpcMessage(bytes(''))));
@@ -78,17 +68,13 @@ export const streamChecks: readonly TransportCheck[] = [
     async run(bench) {
       let started = false;
       await bench.serve({
-        unary: (call) => {
-          call.reply(bytes(''));
-        },
+        unary: replyEmpty,
         serverStream: (call) => {
           started = true;
           call.onMessage((message) => {
             for (const part of text(message).split(' ')) call.write(bytes(part));
           });
-          call.onHalfClose(() => {
-            call.end();
-          });
+          endAtHalfClose(call);
         },
       });
       const session = bench.http2();
@@ -174,9 +160,7 @@ export const streamChecks: readonly TransportCheck[] = [
       const seen: string[] = [];
       const paused = deferred<StreamCall>();
       await bench.serve({
-        unary: (call) => {
-          call.reply(bytes(''));
-        },
+        unary: replyEmpty,
         bidi: (call) => {
           call.onMessage((message) => {
             seen.push(text(message));
@@ -185,9 +169,7 @@ export const streamChecks: readonly TransportCheck[] = [
               paused.resolve(call);
             }
           });
-          call.onHalfClose(() => {
-            call.end();
-          });
+          endAtHalfClose(call);
         },
       });
       const session = bench.http2();
@@ -233,15 +215,11 @@ export const streamChecks: readonly TransportCheck[] = [
     async run(bench) {
       const held = deferred<StreamCall>();
       await bench.serve({
-        unary: (call) => {
-          call.reply(bytes(''));
-        },
+        unary: replyEmpty,
         bidi: (call) => {
           call.pause();
           call.onMessage(() => undefined);
-          call.onHalfClose(() => {
-            call.end();
-          });
+          endAtHalfClose(call);
           held.resolve(call);
         },
       });

@@ -6,7 +6,8 @@ import { RpcCode, RpcError } from '../errors.js';
 import type { UnaryCall } from '../server/handler.js';
 import { UNARY_PATH } from './bench.js';
 import { bytes, deferred, text } from './deferred.js';
-import { Flag, FrameType, callFields, grpcMessage, headerBlock } from './frame-socket.js';
+import { Flag, FrameType, grpcMessage } from './frame-socket.js';
+import { echo } from './handlers.js';
 import { Http2Call } from './http2-call.js';
 import type { TransportCheck } from './transport-contract.js';
 
@@ -36,10 +37,6 @@ export function unary(
     );
   });
 }
-
-const echo = (call: UnaryCall): void => {
-  call.reply(call.request.slice());
-};
 
 export const unaryChecks: readonly TransportCheck[] = [
   {
@@ -207,9 +204,8 @@ export const unaryChecks: readonly TransportCheck[] = [
     name: 'an answer before the half-close frees the stream',
     async run(bench) {
       await bench.serve({ unary: echo });
-      const frames = await bench.frames();
-      frames.greet();
-      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(UNARY_PATH)));
+      const frames = await bench.greeted();
+      frames.open(1, UNARY_PATH);
       frames.send(FrameType.data, 0, 1, grpcMessage(bytes('x')));
       // RFC 9113 §8.1: RST_STREAM with NO_ERROR after a complete response. The pong says when to stop waiting for it.
       await frames.streamEnd(1);
@@ -254,10 +250,9 @@ export const unaryChecks: readonly TransportCheck[] = [
           if (order.length === 201) all.resolve();
         },
       });
-      const frames = await bench.frames();
-      frames.greet();
+      const frames = await bench.greeted();
       const late = grpcMessage(bytes('late'));
-      frames.send(FrameType.headers, Flag.endHeaders, 1, headerBlock(callFields(UNARY_PATH)));
+      frames.open(1, UNARY_PATH);
       frames.send(FrameType.data, 0, 1, late.subarray(0, 7));
       for (let index = 0; index < 200; index += 1) {
         frames.call(3 + 2 * index, UNARY_PATH, bytes(String(index)));
