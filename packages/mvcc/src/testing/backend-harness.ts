@@ -34,3 +34,25 @@ export function inTransaction(backend: Backend, work: () => void): void {
   work();
   backend.commit();
 }
+
+/** Appends these test records in a transaction of their own. */
+export function commitRecords(backend: Backend, ...seqs: readonly number[]): void {
+  inTransaction(backend, () => {
+    append(backend, ...seqs);
+  });
+}
+
+/** A case that needs only one empty backend, which is closed afterwards. */
+export function backendCase(
+  name: string,
+  check: (backend: Backend) => void | Promise<void>,
+): ContractCase {
+  return {
+    name,
+    async run(harness) {
+      const backend = await harness.open();
+      await check(backend);
+      await backend.close();
+    },
+  };
+}

@@ -4,10 +4,10 @@
  * backends without data formats.
  */
 import { deepStrictEqual, ok, strictEqual, throws } from 'node:assert/strict';
-import { Buffer } from 'node:buffer';
 import type { Backend } from '../backend/backend.js';
 import type { BackendFormats, RevisionTime } from '../backend/format-port.js';
-import type { BackendHarness, ContractCase } from './backend-harness.js';
+import { backendCase, type BackendHarness, type ContractCase } from './backend-harness.js';
+import { imageOf } from './image-contract.js';
 
 const time = (timeMs: number, revision: number): RevisionTime => ({
   timeMs,
@@ -33,31 +33,17 @@ async function raised(harness: BackendHarness, ...rows: readonly RevisionTime[])
 
 const timesOf = (backend: Backend): RevisionTime[] => formatsOf(backend).scanTimes(-1, 1e6);
 
-async function imageOf(backend: Backend): Promise<Uint8Array> {
-  const image = await backend.exportImage();
-  const parts: Uint8Array[] = [];
-  for await (const chunk of image.chunks) parts.push(chunk);
-  await image.close();
-  return Buffer.concat(parts);
-}
-
 export const formatContract: readonly ContractCase[] = [
-  {
-    name: 'begins with format 1, which has no table of revision times',
-    async run(harness) {
-      const backend = await harness.open();
-      const formats = formatsOf(backend);
-      strictEqual(formats.current, 1);
-      ok(formats.newest >= 2);
-      throws(() => formats.scanTimes(-1, 1));
-      throws(() => formats.findTime(5));
-      await backend.close();
-    },
-  },
-  {
-    name: 'raises its format with the other changes of a transaction, or not at all',
-    async run(harness) {
-      const backend = await harness.open();
+  backendCase('begins with format 1, which has no table of revision times', (backend) => {
+    const formats = formatsOf(backend);
+    strictEqual(formats.current, 1);
+    ok(formats.newest >= 2);
+    throws(() => formats.scanTimes(-1, 1));
+    throws(() => formats.findTime(5));
+  }),
+  backendCase(
+    'raises its format with the other changes of a transaction, or not at all',
+    (backend) => {
       const formats = formatsOf(backend);
       backend.begin();
       formats.raise(2);
@@ -72,9 +58,8 @@ export const formatContract: readonly ContractCase[] = [
       backend.commit();
       strictEqual(formats.current, 2);
       deepStrictEqual(timesOf(backend), []);
-      await backend.close();
     },
-  },
+  ),
   {
     name: 'finds the last time at or below one, and replaces the row of a time',
     async run(harness) {

@@ -6,7 +6,7 @@ import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import type { Backend, BackendImage } from '../backend/backend.js';
 import { MvccError } from '../errors.js';
-import { append, bytes, inTransaction, text } from './backend-harness.js';
+import { append, bytes, commitRecords, inTransaction, text } from './backend-harness.js';
 import type { BackendHarness, ContractCase } from './backend-harness.js';
 
 async function bytesOf(image: BackendImage): Promise<Uint8Array> {
@@ -15,7 +15,7 @@ async function bytesOf(image: BackendImage): Promise<Uint8Array> {
   return Buffer.concat(parts);
 }
 
-async function imageOf(backend: Backend): Promise<Uint8Array> {
+export async function imageOf(backend: Backend): Promise<Uint8Array> {
   const image = await backend.exportImage();
   const whole = await bytesOf(image);
   await image.close();
@@ -81,9 +81,7 @@ export const imageContract: readonly ContractCase[] = [
         backend.writeRow('b', bytes('k'), bytes('v'));
       });
       const exporting = backend.exportImage();
-      inTransaction(backend, () => {
-        append(backend, 3);
-      });
+      commitRecords(backend, 3);
       const image = await exporting;
       const whole = await bytesOf(image);
       strictEqual(whole.length, image.bytes);
@@ -123,9 +121,7 @@ export const imageContract: readonly ContractCase[] = [
       strictEqual(next.name, backend.name);
       strictEqual(text(next.readRow('b', bytes('k'))), 'new');
       strictEqual(text(next.scanHeads(1, 9, 1e6)), 'h7');
-      inTransaction(next, () => {
-        append(next, 8);
-      });
+      commitRecords(next, 8);
       await next.checkpoint();
       next = await harness.reopen(next);
       strictEqual(text(next.scanHeads(1, 9, 1e6)), 'h7h8');
@@ -137,9 +133,7 @@ export const imageContract: readonly ContractCase[] = [
     name: 'a crash after the replacement was prepared finds the new database',
     async run(harness) {
       const { backend, file } = await withReplacement(harness);
-      inTransaction(backend, () => {
-        append(backend, 3);
-      });
+      commitRecords(backend, 3);
       await backend.prepareReplacement(file);
       const survivor = await harness.crash(backend);
       strictEqual(text(survivor.scanHeads(1, 9, 1e6)), 'h7');
@@ -184,9 +178,7 @@ export const imageContract: readonly ContractCase[] = [
       );
       await backend.prepareReplacement(file);
       const next = backend.replace();
-      inTransaction(next, () => {
-        append(next, 8);
-      });
+      commitRecords(next, 8);
       await copied;
       await next.checkpoint();
       const survivor = await harness.crash(next);

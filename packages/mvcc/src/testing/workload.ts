@@ -3,6 +3,7 @@
  * store that is killed and to the model that checks what survived.
  */
 import type { WriteTxn } from '../api/api.js';
+import { bytes } from './backend-harness.js';
 import type { NaiveModel } from './naive-model.js';
 import type { Key, LeaseId, Revision } from '../model.js';
 
@@ -13,7 +14,6 @@ type WorkloadOperation =
 
 const keys = Array.from({ length: 40 }, (_, i) => `key-${String(i).padStart(2, '0')}` as Key);
 const NO_LEASE = 0n as LeaseId;
-const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'latin1'));
 
 /** A small deterministic hash of two numbers, which stands in for a random number generator. */
 function mix(a: number, b: number): number {
