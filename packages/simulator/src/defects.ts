@@ -12,7 +12,8 @@ import {
   WatchResponse,
 } from '@kv/proto';
 import { skipCommitInTermCheck } from '@kv/raft/testing';
-import { LeaseEngine, Proposer } from '@kv/member/internals';
+import { LeaseEngine } from '@kv/member/internals';
+import { crc32c } from '@kv/wire/crc32c';
 import { CALM_NETWORK } from './network.js';
 import type { Mistake } from './operator/actions.js';
 import type { DamageKind, FaultKind, SimulationOptions } from './options.js';
@@ -37,7 +38,7 @@ import {
   reusedIds,
 } from './planted-repair.js';
 import { uncheckedSnapshots } from './planted-snapshot.js';
-import { replaced, type Sabotage } from './sabotage.js';
+import { all, changed, replaced, type Sabotage } from './sabotage.js';
 import type { Check } from './violation.js';
 
 export interface Defect {
@@ -67,18 +68,6 @@ const crashes: Partial<SimulationOptions> = {
   faultEveryMs: often('powerCut', 'blackout'),
 };
 
-/** Wraps a backend, replacing some of its methods. */
-function changed(backend: Backend, changes: Partial<Backend>): Backend {
-  return new Proxy(backend, {
-    get: (target, name) => {
-      const own: unknown = Reflect.get(changes, name);
-      if (own !== undefined) return own;
-      const value: unknown = Reflect.get(target, name);
-      return typeof value === 'function' ? (value.bind(target) as unknown) : value;
-    },
-  });
-}
-
 /** The size of the store's state row. `POSITION` is the byte range of the consistent index and term within that row. */
 const STATE_ROW_BYTES = 88;
 const POSITION: readonly [number, number] = [4, 20];
@@ -101,18 +90,6 @@ function lateIndex(backend: Backend): Backend {
       before = position;
     },
   });
-}
-
-/**
- * Computes CRC-32C bit by bit (RFC 3720 B.4). The inputs are short, and this shares no code with the system under test.
- */
-function crc32c(bytes: Uint8Array): number {
-  let crc = 0xffffffff;
-  for (const byte of bytes) {
-    crc ^= byte;
-    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
-  }
-  return ~crc >>> 0;
 }
 
 /** A defect: a compaction deletes one record too many, which may be the newest version of a key. */
@@ -163,23 +140,12 @@ function earlyProgress(path: string, message: Uint8Array): readonly Uint8Array[]
 
 /** A defect: a deposed leader keeps revoking expired leases. */
 function leasesOfTheDeposed(): () => void {
-  const removers = [
+  return all(
     replaced(LeaseEngine.prototype, 'demote', () => () => undefined),
     replaced(LeaseEngine.prototype, 'confirmLeadership', () => (then) => {
       then(true);
     }),
-    replaced(
-      Proposer.prototype,
-      'propose',
-      (propose) =>
-        function (this: Proposer, draft, waiter) {
-          propose.call(this, draft, waiter);
-        },
-    ),
-  ];
-  return () => {
-    for (const remove of removers) remove();
-  };
+  );
 }
 
 const calm: Partial<SimulationOptions> = { faultEveryMs: new Map() };

@@ -8,13 +8,7 @@ import {
   RollbackGuard,
   Scrubber,
 } from '@kv/member/internals';
-import { replaced } from './sabotage.js';
-
-function all(...removers: readonly (() => void)[]): () => void {
-  return () => {
-    for (const remove of removers) remove();
-  };
-}
+import { all, replaced } from './sabotage.js';
 
 /** A defect: a member ignores what its peers have seen of it. */
 export function ignoredWitnesses(): () => void {

@@ -5,7 +5,7 @@
 import { NONE, RawNode } from '@kv/raft';
 import { Wal } from '@kv/wal';
 import { Membership, ReadIndexRounds } from '@kv/member/internals';
-import { replaced } from './sabotage.js';
+import { all, replaced } from './sabotage.js';
 
 /**
  * The number of bytes at the start of a read index context that identify the member. The remaining bytes are a counter.
@@ -20,7 +20,7 @@ export function reusedReadIds(): () => void {
   /** The real context of each member's latest request, by the member's prefix. */
   const asked = new Map<number, Uint8Array>();
   const prefixOf = (context: Uint8Array): number => ((context[0] ?? 0) << 8) | (context[1] ?? 0);
-  const removers = [
+  return all(
     replaced(
       RawNode.prototype,
       'readIndex',
@@ -40,10 +40,7 @@ export function reusedReadIds(): () => void {
           confirmed.call(this, asked.get(prefixOf(context)) ?? context, index);
         },
     ),
-  ];
-  return () => {
-    for (const remove of removers) remove();
-  };
+  );
 }
 
 /** A defect: the WAL stores the term, but not the vote that was cast in it. */

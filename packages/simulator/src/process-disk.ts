@@ -2,7 +2,7 @@
  * A machine's disk and store as one process sees them. Syncs take simulated time, and power can fail in the middle of
  * any operation. Once the process has ended, code of it that is still running can no longer reach them.
  */
-import type { Backend, BackendFormats, BackendImage, BackendRow, BackendSize } from '@kv/mvcc';
+import type { Backend, BackendFormats, BackendSize } from '@kv/mvcc';
 import type { FileHandle, FileSystem, OpenMode } from '@kv/wal';
 import { PowerLoss, type FaultyDisk } from '@kv/wal/testing';
 import type { Actor } from '@kv/member/testing';
@@ -155,6 +155,23 @@ export class ProcessBackend implements Backend {
   readonly compact?: () => Promise<void>;
   /** The underlying store, which checkers can inspect without triggering faults. */
   inner: SimulatedStore;
+  readonly begin: Backend['begin'] = this.#guarded('begin');
+  readonly commit: Backend['commit'] = this.#guarded('commit');
+  readonly rollback: Backend['rollback'] = this.#guarded('rollback');
+  readonly appendRecord: Backend['appendRecord'] = this.#guarded('appendRecord');
+  readonly readRecord: Backend['readRecord'] = this.#guarded('readRecord');
+  readonly readRecords: Backend['readRecords'] = this.#guarded('readRecords');
+  readonly deleteRecords: Backend['deleteRecords'] = this.#guarded('deleteRecords');
+  readonly scanHeads: Backend['scanHeads'] = this.#guarded('scanHeads');
+  readonly scanRecords: Backend['scanRecords'] = this.#guarded('scanRecords');
+  readonly readRow: Backend['readRow'] = this.#guarded('readRow');
+  readonly writeRow: Backend['writeRow'] = this.#guarded('writeRow');
+  readonly deleteRow: Backend['deleteRow'] = this.#guarded('deleteRow');
+  readonly scanRows: Backend['scanRows'] = this.#guarded('scanRows');
+  readonly bucketNames: Backend['bucketNames'] = this.#guarded('bucketNames');
+  readonly reclaim: Backend['reclaim'] = this.#guarded('reclaim');
+  readonly exportImage: Backend['exportImage'] = this.#guarded('exportImage');
+  readonly verify: Backend['verify'] = this.#guarded('verify');
   readonly #guard: Guard;
   readonly #latency: () => Promise<void>;
 
@@ -167,76 +184,6 @@ export class ProcessBackend implements Backend {
     if (inner.compact !== undefined) {
       this.compact = () => this.#guard.wait(async () => this.inner.compact?.());
     }
-  }
-
-  begin(): void {
-    this.#guard.run(() => {
-      this.inner.begin();
-    });
-  }
-
-  commit(): void {
-    this.#guard.run(() => {
-      this.inner.commit();
-    });
-  }
-
-  rollback(): void {
-    this.#guard.run(() => {
-      this.inner.rollback();
-    });
-  }
-
-  appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void {
-    this.#guard.run(() => {
-      this.inner.appendRecord(seq, head, tail);
-    });
-  }
-
-  readRecord(seq: number): Uint8Array | undefined {
-    return this.#guard.run(() => this.inner.readRecord(seq));
-  }
-
-  readRecords(seqs: readonly number[]): Uint8Array {
-    return this.#guard.run(() => this.inner.readRecords(seqs));
-  }
-
-  deleteRecords(first: number, last: number): void {
-    this.#guard.run(() => {
-      this.inner.deleteRecords(first, last);
-    });
-  }
-
-  scanHeads(from: number, countMax: number, bytesMax: number): Uint8Array {
-    return this.#guard.run(() => this.inner.scanHeads(from, countMax, bytesMax));
-  }
-
-  scanRecords(from: number, countMax: number, bytesMax: number): Uint8Array {
-    return this.#guard.run(() => this.inner.scanRecords(from, countMax, bytesMax));
-  }
-
-  readRow(bucket: string, key: Uint8Array): Uint8Array | undefined {
-    return this.#guard.run(() => this.inner.readRow(bucket, key));
-  }
-
-  writeRow(bucket: string, key: Uint8Array, value: Uint8Array): void {
-    this.#guard.run(() => {
-      this.inner.writeRow(bucket, key, value);
-    });
-  }
-
-  deleteRow(bucket: string, key: Uint8Array): void {
-    this.#guard.run(() => {
-      this.inner.deleteRow(bucket, key);
-    });
-  }
-
-  scanRows(bucket: string, after: Uint8Array | undefined, countMax: number): BackendRow[] {
-    return this.#guard.run(() => this.inner.scanRows(bucket, after, countMax));
-  }
-
-  bucketNames(): string[] {
-    return this.#guard.run(() => this.inner.bucketNames());
   }
 
   async checkpoint(commitOpen?: () => void): Promise<void> {
@@ -252,14 +199,6 @@ export class ProcessBackend implements Backend {
     return this.inner.size();
   }
 
-  reclaim(pagesMax: number): 'more' | 'done' {
-    return this.#guard.run(() => this.inner.reclaim(pagesMax));
-  }
-
-  exportImage(...how: Parameters<Backend['exportImage']>): Promise<BackendImage> {
-    return this.#guard.run(() => this.inner.exportImage(...how));
-  }
-
   prepareReplacement(path: string): Promise<void> {
     return this.#guard.wait(() => this.inner.prepareReplacement(path));
   }
@@ -271,12 +210,15 @@ export class ProcessBackend implements Backend {
     return this;
   }
 
-  verify(): string[] {
-    return this.#guard.run(() => this.inner.verify());
-  }
-
   async close(): Promise<void> {
     if (!this.#guard.hasEnded) await this.inner.close();
+  }
+
+  /** Returns a method that passes its call on to the current store, unless the process has ended or power fails. */
+  #guarded<Name extends keyof Backend>(name: Name): Backend[Name] {
+    const call = (...args: readonly unknown[]): unknown =>
+      this.#guard.run(() => (this.inner[name] as typeof call)(...args));
+    return call as Backend[Name];
   }
 
   /**

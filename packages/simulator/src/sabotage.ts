@@ -37,3 +37,22 @@ export function replaced<K extends string, T extends Record<K, unknown>>(
     prototype[name] = original;
   };
 }
+
+/** Combines the functions that remove the parts of one defect. */
+export function all(...removers: readonly (() => void)[]): () => void {
+  return () => {
+    for (const remove of removers) remove();
+  };
+}
+
+/** Wraps a port, replacing some of its methods. */
+export function changed<Port extends object>(port: Port, changes: Partial<Port>): Port {
+  return new Proxy(port, {
+    get: (target, name) => {
+      const own: unknown = Reflect.get(changes, name);
+      if (own !== undefined) return own;
+      const value: unknown = Reflect.get(target, name);
+      return typeof value === 'function' ? (value.bind(target) as unknown) : value;
+    },
+  });
+}

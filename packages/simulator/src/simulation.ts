@@ -172,9 +172,7 @@ class Simulation {
       timeline: this.#timeline,
       connections: this.#connections,
       fleet: this.#fleet,
-      note: (text: string) => {
-        this.#note(text);
-      },
+      note: this.#note,
     };
     const faultsChance = chance.fork();
     this.#churn = new Churn({
@@ -314,9 +312,7 @@ class Simulation {
       watchers: this.#watchers,
       log: this.#log,
       hashes: this.#hashes,
-      note: (text) => {
-        this.#note(text);
-      },
+      note: this.#note,
     });
   }
 
@@ -381,9 +377,7 @@ class Simulation {
       sabotage: this.#sabotage,
       openStore: this.#openStore,
       listener: {
-        note: (text) => {
-          this.#note(text);
-        },
+        note: this.#note,
         logged: (from, _, message, fields) => {
           this.#damage.logged(from, message, fields);
           this.#statistics.logged(message);
@@ -508,9 +502,7 @@ class Simulation {
       count: (action) => {
         this.#statistics.acted(action);
       },
-      note: (text) => {
-        this.#note(text);
-      },
+      note: this.#note,
     });
     this.#network.started = (process, id) => {
       operator.started(process, id);
@@ -530,9 +522,7 @@ class Simulation {
       connections: this.#connections,
       clients: Array.from({ length: clients }, (_, n) => `c${n}`),
       everyMs: users.everyMs,
-      note: (text) => {
-        this.#note(text);
-      },
+      note: this.#note,
     });
   }
 
@@ -559,9 +549,7 @@ class Simulation {
       fleet: this.#fleet,
       connections: this.#connections,
       everyMs,
-      note: (text) => {
-        this.#note(text);
-      },
+      note: this.#note,
     });
   }
 
@@ -615,7 +603,7 @@ class Simulation {
     });
   }
 
-  #note(text: string): void {
+  readonly #note = (text: string): void => {
     this.#trace.line(this.#timeline.nowMs, text);
-  }
+  };
 }

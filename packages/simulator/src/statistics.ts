@@ -13,6 +13,10 @@ export interface CountedLog {
   readonly membership: Pick<MembershipModel, 'counts'>;
 }
 
+type Counter = {
+  [Name in keyof Statistics]: Statistics[Name] extends number ? Name : never;
+}[keyof Statistics];
+
 export class Statistics {
   readonly faults: Map<FaultKind, number> = new Map<FaultKind, number>();
   /** How often the careless operator has done each of its actions. */
@@ -122,40 +126,9 @@ export class Statistics {
       this.faults.set(kind, (this.faults.get(kind) ?? 0) + count);
     }
     for (const [action, count] of other.actions) this.acted(action, count);
-    this.operations += other.operations;
-    this.acknowledged += other.acknowledged;
-    this.unknown += other.unknown;
-    this.entries += other.entries;
-    this.revisions += other.revisions;
-    this.leaders += other.leaders;
-    this.leadersLost += other.leadersLost;
-    this.watchEvents += other.watchEvents;
-    this.locks += other.locks;
-    this.membersAdded += other.membersAdded;
-    this.membersPromoted += other.membersPromoted;
-    this.membersRemoved += other.membersRemoved;
-    this.membersMoved += other.membersMoved;
-    this.changesRefused += other.changesRefused;
-    this.changesRejected += other.changesRejected;
-    this.disksLost += other.disksLost;
-    this.quorumsLost += other.quorumsLost;
-    this.endedAsRemoved += other.endedAsRemoved;
-    this.snapshots += other.snapshots;
-    this.transfers += other.transfers;
-    this.transfersDamaged += other.transfersDamaged;
-    this.tornWrites += other.tornWrites;
-    this.formatsRaised += other.formatsRaised;
-    this.featureSwitches += other.featureSwitches;
-    this.logPurges += other.logPurges;
-    this.usersChanged += other.usersChanged;
-    this.entriesForbidden += other.entriesForbidden;
-    this.diskFailures += other.diskFailures;
-    this.disksDamaged += other.disksDamaged;
-    this.damageFound += other.damageFound;
-    this.storesRepaired += other.storesRepaired;
-    this.logsRepaired += other.logsRepaired;
-    this.majoritiesDamaged += other.majoritiesDamaged;
-    this.foundedAgain += other.foundedAgain;
+    for (const [name, count] of Object.entries(other)) {
+      if (typeof count === 'number') (this as Statistics)[name as Counter] += count;
+    }
   }
 
   toString(): string {
