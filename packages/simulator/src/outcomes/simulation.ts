@@ -14,13 +14,14 @@ import {
   maintenanceService,
   type UnaryMethod,
 } from '@kv/proto';
-import { Chance } from '../chance.js';
-import { Connections } from '../connection.js';
-import { machineName, peerUrlOf, type Machine } from '../machine.js';
-import { CALM_NETWORK, Network } from '../network.js';
-import { plainMachine, type PlainMachineParts } from '../plain-machine.js';
-import { Timeline } from '../timeline.js';
-import { Trace } from '../trace.js';
+import type { Machine } from '../machine.js';
+import { CALM_NETWORK } from '../network.js';
+import {
+  PlainCluster,
+  type PlainDefect,
+  type PlainResult,
+  type PlainSettings,
+} from '../plain-cluster.js';
 import { Violation } from '../violation.js';
 import type { Application } from './application.js';
 import type { Client, OpenClient } from './client.js';
@@ -35,82 +36,39 @@ const FAULTS_MS = 7_000;
 const FAULT_EVERY_MS = 800;
 const FAULT_LASTS_MS = 1_000;
 const MAKE_ROOM_EVERY_MS = 250;
-const RECOVERY_MS = 30_000;
 const MEMBERS: readonly number[] = [0, 1, 2];
 const WRITERS = 3;
 const LOCKERS = 3;
 
-export interface OutcomeDefect {
-  readonly name: string;
-  /** Plants the defect, and returns a function that removes it. */
-  readonly install: () => () => void;
-}
+export type OutcomeDefect = PlainDefect;
 
-export interface OutcomeSettings {
+export interface OutcomeSettings extends PlainSettings {
   readonly openClient: OpenClient;
-  readonly defect?: OutcomeDefect;
-  /** Receives each line of the trace as it is produced. */
-  readonly print?: (line: string) => void;
 }
 
-export interface OutcomeResult {
-  readonly traceHash: string;
-  readonly counts: Readonly<OutcomeCounts>;
-  /** The violation that the simulation found, or undefined if it passed. */
-  readonly violation: Violation | undefined;
-  /** The last lines of the trace. */
-  readonly lines: readonly string[];
-}
+export type OutcomeResult = PlainResult<Readonly<OutcomeCounts>>;
 
 /** Runs one outcome simulation. A violation is returned in the result, and does not reject the promise. */
-export async function simulateOutcomes(
-  seed: number,
-  settings: OutcomeSettings,
-): Promise<OutcomeResult> {
-  const remove = settings.defect?.install();
-  try {
-    return await new OutcomeSimulation(seed, settings).run();
-  } finally {
-    remove?.();
-  }
+export function simulateOutcomes(seed: number, settings: OutcomeSettings): Promise<OutcomeResult> {
+  return new OutcomeSimulation(seed, settings).run();
 }
 
-class OutcomeSimulation {
-  readonly #timeline = new Timeline();
+class OutcomeSimulation extends PlainCluster<OutcomeCounts> {
   readonly #operator = new Actor('operator');
-  readonly #ledger = new Ledger(() => this.#timeline.nowMs);
+  readonly #ledger = new Ledger(() => this.timeline.nowMs);
   readonly #counts = noCounts();
   readonly #clients: Client[] = [];
   readonly #openClient: OpenClient;
-  readonly #trace: Trace;
-  readonly #chance: Chance;
-  readonly #network: Network;
-  readonly #connections: Connections;
   readonly #machines: readonly Machine[];
   #lastLease = 0n;
   #isCalm = false;
 
-  constructor(seed: number, { openClient, print }: OutcomeSettings) {
-    const [timeline, chance, trace] = [this.#timeline, new Chance(seed), new Trace(print)];
-    this.#openClient = openClient;
-    this.#chance = chance;
-    this.#trace = trace;
-    const conditions = {
-      ...CALM_NETWORK,
-      loss: chance.pick([0, 0.02]),
-      straggling: chance.pick([0, 0.02]),
-      reordering: chance.happens(0.5),
-    };
-    const network = new Network(timeline, chance.fork(), trace, conditions, undefined);
-    this.#network = network;
-    this.#connections = new Connections(timeline, network, trace, undefined);
+  constructor(seed: number, settings: OutcomeSettings) {
+    super(seed, settings);
+    const { chance } = this;
+    this.#openClient = settings.openClient;
     const config = {
-      initialCluster: MEMBERS.map((n) => ({ name: machineName(n), peerUrls: [peerUrlOf(n)] })),
       snapshotCount: chance.pick([20, 1000]),
-      snapshotCatchupEntries: 2,
-      // Idle heartbeats would take most of the CPU time of a seed.
-      heartbeatIntervalMs: 150,
-      electionTimeoutMs: 750,
       requestTimeoutMs: chance.pick([400, 1_200]),
       maxRequestBytes: REQUEST_BYTES_MAX,
       quotaBackendBytes: chance.pick([0, 16_000, 24_000]),
@@ -119,27 +77,17 @@ class OutcomeSimulation {
         idempotencyBytesMax: chance.pick([600, 3_000]),
       }),
     };
-    const applied: PlainMachineParts['applied'] = (_, changes) => {
+    this.#machines = this.found(MEMBERS, config, (_, changes) => {
       this.#ledger.applied(changes);
-    };
-    const parts = { timeline, network, chance, note: this.#note, applied };
-    this.#machines = MEMBERS.map((index) => plainMachine(index, config, parts));
+    });
   }
 
-  async run(): Promise<OutcomeResult> {
-    let violation: Violation | undefined;
-    try {
-      await this.#phases();
-    } catch (error) {
-      if (!(error instanceof Violation)) throw error;
-      violation = error;
-    }
-    const { hash: traceHash, lines } = this.#trace;
-    return { traceHash, counts: this.#counts, violation, lines };
+  protected totals(): OutcomeCounts {
+    return this.#counts;
   }
 
-  async #phases(): Promise<void> {
-    const timeline = this.#timeline;
+  protected async phases(): Promise<void> {
+    const timeline = this.timeline;
     for (const machine of this.#machines) machine.start();
     await timeline.run(START_MS);
     const writers: Writer[] = [];
@@ -151,15 +99,15 @@ class OutcomeSimulation {
     const work = [...writers, ...lockers].map((each) => each.run());
     const finished = this.#watch(Promise.all([...work, this.#keepMakingRoom()]));
     while (timeline.nowMs < FAULTS_MS) {
-      await timeline.run(timeline.nowMs + this.#chance.waitMs(FAULT_EVERY_MS));
+      await timeline.run(timeline.nowMs + this.chance.waitMs(FAULT_EVERY_MS));
       this.#fault();
     }
     this.#calmDown();
-    await this.#await('the applications do not finish', finished);
+    await this.until('the applications do not finish', finished);
     // A request that has stalled may still be applied.
     await timeline.run(timeline.nowMs + STALL_MS_MAX);
     const checked = this.#watch(this.#checkFinalState(writers.flatMap(({ leases }) => leases)));
-    await this.#await('the cluster accepts no write', checked);
+    await this.until('the cluster accepts no write', checked);
     await Promise.all(this.#clients.map((client) => client.close()));
   }
 
@@ -170,22 +118,17 @@ class OutcomeSimulation {
       () => (isFinished = true),
       (cause: unknown) => {
         const crash = new Violation('crash', 'member-ended', 'a client threw', { cause });
-        this.#timeline.fail(cause instanceof Violation ? cause : crash);
+        this.timeline.fail(cause instanceof Violation ? cause : crash);
       },
     );
     return () => isFinished;
-  }
-
-  async #await(failure: string, holds: () => boolean): Promise<void> {
-    await this.#timeline.run(this.#timeline.nowMs + RECOVERY_MS, holds);
-    if (!holds()) throw new Violation('liveness', 'progress', failure);
   }
 
   /** A member that has applied a write of its own has every earlier entry, so its list of leases is final. */
   async #checkFinalState(asked: readonly bigint[]): Promise<void> {
     const request = DeleteRangeRequest.create({ key: Buffer.from('none') });
     for (;;) {
-      const machine = this.#chance.pick(this.#machines);
+      const machine = this.chance.pick(this.#machines);
       if ((await this.#call(machine, kvService.deleteRange, request)) === undefined) continue;
       const listed = await this.#call(machine, leaseService.leaseLeases, {});
       if (listed === undefined) continue;
@@ -197,12 +140,12 @@ class OutcomeSimulation {
   /** Does what an operator does about the alarm NOSPACE, so that a seed reaches the quota several times. */
   async #keepMakingRoom(): Promise<void> {
     while (!this.#isCalm) {
-      await this.#timeline.wait(this.#chance.waitMs(MAKE_ROOM_EVERY_MS), this.#operator);
-      const machine = this.#chance.pick(this.#machines);
+      await this.timeline.wait(this.chance.waitMs(MAKE_ROOM_EVERY_MS), this.#operator);
+      const machine = this.chance.pick(this.#machines);
       const found = await this.#call(machine, maintenanceService.alarm, AlarmRequest.create());
       if (found === undefined || found.alarms.length === 0) continue;
       const revision = found.header?.revision ?? 0n;
-      this.#note(`the operator compacts at revision ${revision}, and clears the alarm`);
+      this.note(`the operator compacts at revision ${revision}, and clears the alarm`);
       const compaction = CompactionRequest.create({ revision, physical: true });
       await this.#call(machine, kvService.compact, compaction);
       for (const alarm of found.alarms) {
@@ -218,12 +161,12 @@ class OutcomeSimulation {
     method: UnaryMethod<Request, Response>,
     request: Request,
   ): Promise<Response | undefined> {
-    const outcome = await this.#connections.call(this.#operator, machine, method, request, 300);
+    const outcome = await this.connections.call(this.#operator, machine, method, request, 300);
     return outcome.type === 'ok' ? outcome.response : undefined;
   }
 
   #fault(): void {
-    const chance = this.#chance;
+    const chance = this.chance;
     const machine = chance.pick(this.#machines);
     const kind = chance.below(10);
     if (kind < 5) this.#cutOff(machine, chance.pick(['both', 'both', 'inbound', 'outbound']));
@@ -235,7 +178,7 @@ class OutcomeSimulation {
       if (kind < 9) machine.kill('killed');
       else machine.cutPower(chance.pick(['none', 'prefix'] as const), chance.below(3) / 2);
     }
-    this.#timeline.after(chance.waitMs(FAULT_LASTS_MS), this.#operator, () => {
+    this.timeline.after(chance.waitMs(FAULT_LASTS_MS), this.#operator, () => {
       this.#revive(machine);
     });
   }
@@ -243,37 +186,37 @@ class OutcomeSimulation {
   /** Cuts the machine off from its peers. Clients still reach it. */
   #cutOff({ index, name }: Machine, direction: 'both' | 'inbound' | 'outbound'): void {
     this.#counts.partitions++;
-    this.#note(`${name} is cut off: ${direction}`);
+    this.note(`${name} is cut off: ${direction}`);
     for (const other of MEMBERS.filter((each) => each !== index)) {
-      if (direction !== 'inbound') this.#network.cut(index, other);
-      if (direction !== 'outbound') this.#network.cut(other, index);
+      if (direction !== 'inbound') this.network.cut(index, other);
+      if (direction !== 'outbound') this.network.cut(other, index);
     }
   }
 
   #isCutOff({ index }: Machine): boolean {
-    const network = this.#network;
+    const network = this.network;
     return MEMBERS.every((n) => n === index || network.isCut(index, n) || network.isCut(n, index));
   }
 
   #revive(machine: Machine): void {
     for (const other of MEMBERS) {
-      this.#network.join(machine.index, other);
-      this.#network.join(other, machine.index);
+      this.network.join(machine.index, other);
+      this.network.join(other, machine.index);
     }
     machine.resume();
     machine.start();
   }
 
   #calmDown(): void {
-    this.#note('calm');
+    this.note('calm');
     this.#isCalm = true;
-    this.#network.conditions = CALM_NETWORK;
+    this.network.conditions = CALM_NETWORK;
     for (const machine of this.#machines) this.#revive(machine);
   }
 
   async #application(name: string): Promise<Application> {
-    const [timeline, network, machines] = [this.#timeline, this.#network, this.#machines];
-    const [actor, chance] = [new Actor(name), this.#chance.fork()];
+    const [timeline, network, machines] = [this.timeline, this.network, this.#machines];
+    const [actor, chance] = [new Actor(name), this.chance.fork()];
     const isCalm = (): boolean => this.#isCalm;
     const parts = { timeline, network, chance, machines, client: actor, isCalm };
     const client = await this.#openClient({
@@ -298,11 +241,7 @@ class OutcomeSimulation {
       wait: (meanMs) => timeline.wait(chance.waitMs(meanMs), actor),
       isCutOff: (machine) => this.#isCutOff(machine),
       isCalm,
-      note: this.#note,
+      note: this.note,
     };
   }
-
-  readonly #note = (text: string): void => {
-    this.#trace.line(this.#timeline.nowMs, text);
-  };
 }

@@ -1,12 +1,9 @@
 /** Defects for the retry simulation. Each removes one premise of the safety argument in `member/src/requests/features/DESIGN.md`. */
 import { idempotencyKeys, KeptResults, ResultIndex } from '@kv/member/internals';
+import type { PlainDefect } from '../plain-cluster.js';
 import { replaced } from '../sabotage.js';
 
-export interface RetryDefect {
-  readonly name: string;
-  /** Plants the defect, and returns a function that removes it. */
-  readonly install: () => () => void;
-}
+export type RetryDefect = PlainDefect;
 
 export const retryDefects: readonly RetryDefect[] = [
   {

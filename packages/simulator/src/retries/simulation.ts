@@ -3,141 +3,84 @@
  * evicted, the feature is turned off and on, and the cluster is restored from a backup. No write may be applied twice. It uses the machines
  * and the network of the cluster simulator, but a checker of its own, because that simulator's model assumes one unbroken log.
  */
-import type { MemberConfig } from '@kv/member';
 import { idempotencyKeys } from '@kv/member/internals';
 import { Actor } from '@kv/member/testing';
 import { featuresService } from '@kv/proto/features';
-import { Chance } from '../chance.js';
-import { Connections } from '../connection.js';
-import { machineName, peerUrlOf, type Machine } from '../machine.js';
-import { CALM_NETWORK, Network } from '../network.js';
-import { plainMachine } from '../plain-machine.js';
-import { Timeline } from '../timeline.js';
-import { Trace } from '../trace.js';
-import { promised, Violation } from '../violation.js';
+import type { Machine } from '../machine.js';
+import { CALM_NETWORK } from '../network.js';
+import { PlainCluster, type PlainResult, type PlainSettings } from '../plain-cluster.js';
+import { promised } from '../violation.js';
 import { sumOfCounts, type RetryCounts } from './counts.js';
-import type { RetryDefect } from './defects.js';
 import { Ledger } from './ledger.js';
 import { RetryingClient } from './retrying-client.js';
 
 const FAULTS_MS = 7_000;
 const FAULT_EVERY_MS = 700;
-/** After the faults, every client must get a write with a key acknowledged within this time. */
-const RECOVERY_MS = 30_000;
 const CLIENTS = 4;
 const FEATURE = { name: idempotencyKeys.name };
 
-export interface RetrySettings {
-  readonly defect?: RetryDefect;
-  /** Receives each line of the trace as it is produced. */
-  readonly print?: (line: string) => void;
-}
+export type RetrySettings = PlainSettings;
 
-export interface RetryResult {
-  readonly traceHash: string;
-  readonly counts: RetryCounts;
-  /** The violation that the simulation found, or undefined if it passed. */
-  readonly violation: Violation | undefined;
-  /** The last lines of the trace. */
-  readonly lines: readonly string[];
-}
+export type RetryResult = PlainResult<RetryCounts>;
 
 /** Runs one retry simulation. A violation is returned in the result, and does not reject the promise. */
-export async function simulateRetries(
-  seed: number,
-  settings: RetrySettings = {},
-): Promise<RetryResult> {
-  const remove = settings.defect?.install();
-  try {
-    return await new RetrySimulation(seed, new Trace(settings.print)).run();
-  } finally {
-    remove?.();
-  }
+export function simulateRetries(seed: number, settings: RetrySettings = {}): Promise<RetryResult> {
+  return new RetrySimulation(seed, settings).run();
 }
 
-class RetrySimulation {
-  readonly #timeline = new Timeline();
+class RetrySimulation extends PlainCluster<RetryCounts> {
   readonly #operator = new Actor('operator');
   readonly #ledger = new Ledger();
   readonly #counts: RetryCounts = sumOfCounts();
-  readonly #trace: Trace;
-  readonly #chance: Chance;
-  readonly #network: Network;
-  readonly #connections: Connections;
   readonly #machines: readonly Machine[];
   #backup: { readonly bytes: Buffer; readonly revision: number } | undefined;
   #isRestoring = false;
   #isCalm = false;
 
-  constructor(seed: number, trace: Trace) {
-    const chance = new Chance(seed);
-    this.#chance = chance;
-    this.#trace = trace;
-    const conditions = {
-      ...CALM_NETWORK,
-      loss: chance.pick([0, 0.02]),
-      straggling: chance.pick([0, 0.02]),
-      reordering: chance.happens(0.5),
-    };
-    this.#network = new Network(this.#timeline, chance.fork(), trace, conditions, undefined);
-    this.#connections = new Connections(this.#timeline, this.#network, trace, undefined);
+  constructor(seed: number, settings: RetrySettings) {
+    super(seed, settings);
+    const { chance } = this;
     const indexes = chance.happens(0.1) ? [0] : [0, 1, 2];
     const config = {
-      initialCluster: indexes.map((n) => ({ name: machineName(n), peerUrls: [peerUrlOf(n)] })),
       snapshotCount: chance.pick([5, 20, 1000]),
-      snapshotCatchupEntries: 2,
-      // Idle heartbeats would take most of the CPU time of a seed.
-      heartbeatIntervalMs: 150,
-      electionTimeoutMs: 750,
       idempotencyRetentionMs: chance.pick([1_000, 3_000, 60_000]),
       idempotencyBytesMax: chance.pick([600, 3_000, 1_000_000]),
     };
-    this.#machines = indexes.map((index) => this.#machine(index, config));
+    this.#machines = this.found(indexes, config, (member, changes) => {
+      this.#ledger.applied(member, changes);
+    });
   }
 
-  async run(): Promise<RetryResult> {
-    let violation: Violation | undefined;
-    try {
-      await this.#phases();
-    } catch (error) {
-      if (!(error instanceof Violation)) throw error;
-      violation = error;
-    }
-    const snapshots = this.#network.snapshotCounts.arrived;
-    const counts = { ...this.#counts, applied: this.#ledger.size, snapshots };
-    return { traceHash: this.#trace.hash, counts, violation, lines: this.#trace.lines };
+  protected totals(): RetryCounts {
+    const snapshots = this.network.snapshotCounts.arrived;
+    return { ...this.#counts, applied: this.#ledger.size, snapshots };
   }
 
-  async #phases(): Promise<void> {
-    const timeline = this.#timeline;
+  protected async phases(): Promise<void> {
+    const timeline = this.timeline;
     const clients = Array.from({ length: CLIENTS }, (_, n) => this.#client(`c${n}`));
     for (const machine of this.#machines) machine.start();
     for (const client of clients) client.start();
     await timeline.run(1_200);
     while (timeline.nowMs < FAULTS_MS) {
       await this.#fault();
-      await timeline.run(timeline.nowMs + this.#chance.waitMs(FAULT_EVERY_MS));
+      await timeline.run(timeline.nowMs + this.chance.waitMs(FAULT_EVERY_MS));
     }
-    this.#note('calm');
+    this.note('calm');
     this.#isCalm = true;
-    this.#network.conditions = CALM_NETWORK;
-    this.#network.heal();
+    this.network.conditions = CALM_NETWORK;
+    this.network.heal();
     for (const machine of this.#machines) machine.start();
     this.#keepEnabling();
     const calmMs = timeline.nowMs;
-    await this.#await('a client gets no write with a key acknowledged', () =>
+    await this.until('a client gets no write with a key acknowledged', () =>
       clients.every(({ acknowledgedAtMs }) => acknowledgedAtMs > calmMs),
     );
     for (const client of clients) client.stop();
-    await this.#await('the members do not converge', () =>
+    await this.until('the members do not converge', () =>
       this.#machines.every(({ applied }) => applied === this.#machines[0]?.applied),
     );
     this.#compareResults();
-  }
-
-  async #await(failure: string, holds: () => boolean): Promise<void> {
-    await this.#timeline.run(this.#timeline.nowMs + RECOVERY_MS, holds);
-    if (!holds()) throw new Violation('liveness', 'progress', failure);
   }
 
   /** Checks that members which have applied the same entries store the same results, although they applied them in different batches. */
@@ -154,7 +97,7 @@ class RetrySimulation {
   }
 
   async #fault(): Promise<void> {
-    const chance = this.#chance;
+    const chance = this.chance;
     const leaders = this.#machines.filter(({ member }) => member?.backupSource().isLeader());
     const machine = chance.pick(
       leaders.length > 0 && chance.happens(0.5) ? leaders : this.#machines,
@@ -175,7 +118,7 @@ class RetrySimulation {
   }
 
   #later(meanMs: number, run: () => void): void {
-    this.#timeline.after(this.#chance.waitMs(meanMs), this.#operator, run);
+    this.timeline.after(this.chance.waitMs(meanMs), this.#operator, run);
   }
 
   #startLater(machine: Machine): void {
@@ -186,19 +129,19 @@ class RetrySimulation {
 
   #isolate({ index, name }: Machine): void {
     this.#counts.partitions++;
-    this.#note(`${name} is isolated`);
+    this.note(`${name} is isolated`);
     for (const other of this.#machines) {
       if (other.index === index) continue;
-      this.#network.cut(index, other.index);
-      this.#network.cut(other.index, index);
+      this.network.cut(index, other.index);
+      this.network.cut(other.index, index);
     }
     this.#later(1_200, () => {
-      this.#network.heal();
+      this.network.heal();
     });
   }
 
   #disable(machine: Machine): void {
-    const call = this.#connections.call(
+    const call = this.connections.call(
       this.#operator,
       machine,
       featuresService.disable,
@@ -206,7 +149,7 @@ class RetrySimulation {
       1_000,
     );
     void call.then((outcome) => {
-      this.#note(`disabling the feature: ${outcome.type}`);
+      this.note(`disabling the feature: ${outcome.type}`);
       if (outcome.type === 'ok') this.#counts.switches++;
       this.#later(300, () => {
         this.#keepEnabling();
@@ -216,8 +159,8 @@ class RetrySimulation {
 
   /** Allows the feature again. Once the faults have stopped it repeats that, because a request to disable it may still be on its way. */
   #keepEnabling(): void {
-    const machine = this.#chance.pick(this.#machines);
-    const call = this.#connections.call(
+    const machine = this.chance.pick(this.#machines);
+    const call = this.connections.call(
       this.#operator,
       machine,
       featuresService.enable,
@@ -242,7 +185,7 @@ class RetrySimulation {
       await image.close();
       if (restores !== this.#counts.restores) return;
       this.#backup = { bytes: Buffer.concat(chunks), revision: image.revision };
-      this.#note(`${name} is backed up at revision ${image.revision}`);
+      this.note(`${name} is backed up at revision ${image.revision}`);
     };
     // A backup fails if its member crashes or installs a snapshot meanwhile. The previous backup then stays.
     take().catch(() => undefined);
@@ -256,7 +199,7 @@ class RetrySimulation {
     readonly revision: number;
   }): Promise<void> {
     const token = `restored-${++this.#counts.restores}`;
-    this.#note(`the cluster is restored to revision ${revision}`);
+    this.note(`the cluster is restored to revision ${revision}`);
     this.#isRestoring = true;
     for (const machine of this.#machines) await machine.restore(bytes, token);
     this.#isRestoring = false;
@@ -269,33 +212,13 @@ class RetrySimulation {
   #client(name: string): RetryingClient {
     return new RetryingClient({
       name,
-      timeline: this.#timeline,
-      chance: this.#chance.fork(),
-      connections: this.#connections,
+      timeline: this.timeline,
+      chance: this.chance.fork(),
+      connections: this.connections,
       machines: this.#machines,
       ledger: this.#ledger,
       counts: this.#counts,
-      note: (text) => {
-        this.#note(text);
-      },
+      note: this.note,
     });
-  }
-
-  #machine(index: number, config: Partial<MemberConfig>): Machine {
-    return plainMachine(index, config, {
-      timeline: this.#timeline,
-      network: this.#network,
-      chance: this.#chance,
-      note: (text) => {
-        this.#note(text);
-      },
-      applied: (member, changes) => {
-        this.#ledger.applied(member, changes);
-      },
-    });
-  }
-
-  #note(text: string): void {
-    this.#trace.line(this.#timeline.nowMs, text);
   }
 }

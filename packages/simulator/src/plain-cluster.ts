@@ -1,0 +1,154 @@
+/** What the retry and outcome simulations share: a cluster whose membership is fixed, and in which no disk is damaged. */
+import type { MemberConfig } from '@kv/member';
+import type { RequestResult } from '@kv/mvcc';
+import { Chance } from './chance.js';
+import { Connections } from './connection.js';
+import { findingIn } from './findings.js';
+import { Machine, machineName, peerUrlOf } from './machine.js';
+import { CALM_NETWORK, Network } from './network.js';
+import { Timeline } from './timeline.js';
+import { Trace } from './trace.js';
+import { Violation } from './violation.js';
+
+/** After the faults, the cluster must make progress within this time. */
+const RECOVERY_MS = 30_000;
+
+export interface PlainDefect {
+  readonly name: string;
+  /** Plants the defect, and returns a function that removes it. */
+  readonly install: () => () => void;
+}
+
+export interface PlainSettings {
+  readonly defect?: PlainDefect;
+  /** Receives each line of the trace as it is produced. */
+  readonly print?: (line: string) => void;
+}
+
+export interface PlainResult<Counts> {
+  readonly traceHash: string;
+  readonly counts: Counts;
+  /** The violation that the simulation found, or undefined if it passed. */
+  readonly violation: Violation | undefined;
+  /** The last lines of the trace. */
+  readonly lines: readonly string[];
+}
+
+/** Receives the changes that a member has applied. It may throw a `Violation`. */
+type Applied = (member: string, changes: readonly RequestResult[]) => void;
+
+export abstract class PlainCluster<Counts> {
+  protected readonly timeline: Timeline = new Timeline();
+  protected readonly chance: Chance;
+  protected readonly network: Network;
+  protected readonly connections: Connections;
+  readonly #trace: Trace;
+  readonly #defect: PlainDefect | undefined;
+
+  constructor(seed: number, { defect, print }: PlainSettings) {
+    const chance = new Chance(seed);
+    this.chance = chance;
+    this.#trace = new Trace(print);
+    this.#defect = defect;
+    const conditions = {
+      ...CALM_NETWORK,
+      loss: chance.pick([0, 0.02]),
+      straggling: chance.pick([0, 0.02]),
+      reordering: chance.happens(0.5),
+    };
+    this.network = new Network(this.timeline, chance.fork(), this.#trace, conditions, undefined);
+    this.connections = new Connections(this.timeline, this.network, this.#trace, undefined);
+  }
+
+  async run(): Promise<PlainResult<Counts>> {
+    const remove = this.#defect?.install();
+    let violation: Violation | undefined;
+    try {
+      await this.phases();
+    } catch (error) {
+      if (!(error instanceof Violation)) throw error;
+      violation = error;
+    } finally {
+      remove?.();
+    }
+    const { hash: traceHash, lines } = this.#trace;
+    return { traceHash, counts: this.totals(), violation, lines };
+  }
+
+  protected abstract phases(): Promise<void>;
+  protected abstract totals(): Counts;
+
+  protected readonly note = (text: string): void => {
+    this.#trace.line(this.timeline.nowMs, text);
+  };
+
+  /** Runs the cluster until `holds`, and fails with the text `failure` if that takes too long. */
+  protected async until(failure: string, holds: () => boolean): Promise<void> {
+    await this.timeline.run(this.timeline.nowMs + RECOVERY_MS, holds);
+    if (!holds()) throw new Violation('liveness', 'progress', failure);
+  }
+
+  /** Returns the machines of the founders. A member fails the simulation if it exits or reports damage. */
+  protected found(
+    indexes: readonly number[],
+    given: Partial<MemberConfig>,
+    applied: Applied,
+  ): readonly Machine[] {
+    const config = {
+      initialCluster: indexes.map((n) => ({ name: machineName(n), peerUrls: [peerUrlOf(n)] })),
+      snapshotCatchupEntries: 2,
+      // Idle heartbeats would take most of the CPU time of a seed.
+      heartbeatIntervalMs: 150,
+      electionTimeoutMs: 750,
+      ...given,
+    };
+    return indexes.map((index) => this.#machine(index, config, applied));
+  }
+
+  #machine(index: number, config: Partial<MemberConfig>, applied: Applied): Machine {
+    const { timeline, network, chance, note } = this;
+    return new Machine({
+      index,
+      config,
+      timeline,
+      chance: chance.fork(),
+      clockRate: 1,
+      isOlder: false,
+      commitBatchesMax: chance.pick([1, 8]),
+      sabotage: undefined,
+      openStore: undefined,
+      listener: {
+        note,
+        logged: (_, __, message, fields) => {
+          const finding = findingIn(message, fields);
+          if (finding === undefined) return;
+          timeline.fail(new Violation('correctness', 'member-ended', finding.text));
+        },
+        gone: () => {
+          network.processGone(index);
+        },
+        ended: ({ name }, cause) => {
+          timeline.fail(
+            new Violation('crash', 'member-ended', `${name}: ${cause.message}`, { cause }),
+          );
+        },
+      },
+      transport: (process) => network.transport(process),
+      bootstrap: (process) => network.bootstrap(process),
+      toJoin: () => [],
+      witness: ({ machine, actor }) => ({
+        applied: (entries, changes) => {
+          if (actor.hasEnded) return;
+          machine.applied = entries.at(-1)?.index ?? machine.applied;
+          try {
+            applied(actor.name, changes);
+          } catch (error) {
+            // A witness must not throw.
+            if (!(error instanceof Violation)) throw error;
+            timeline.fail(error);
+          }
+        },
+      }),
+    });
+  }
+}
