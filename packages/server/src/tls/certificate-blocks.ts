@@ -1,5 +1,6 @@
 /** Handles PEM files with several certificates: finds the damaged ones, and marks each one as trusted for OpenSSL. */
 import { X509Certificate } from 'node:crypto';
+import { pemOf } from '@kv/rpc';
 
 interface Block {
   /** The position of the certificate among those in the file, starting at 1. */
@@ -49,10 +50,6 @@ const TRUSTED_FOR_ALL = Buffer.from('300830060604551d2500', 'hex');
 export function trustEach(pem: Uint8Array): string {
   return certificateBlocks(pem)
     .flatMap(({ certificate }) => certificate ?? [])
-    .map(({ raw }) => {
-      const base64 = Buffer.concat([raw, TRUSTED_FOR_ALL]).toString('base64');
-      const lines = base64.replaceAll(/(.{64})(?=.)/g, '$1\n');
-      return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}\n-----END TRUSTED CERTIFICATE-----\n`;
-    })
+    .map(({ raw }) => pemOf('TRUSTED CERTIFICATE', Buffer.concat([raw, TRUSTED_FOR_ALL])))
     .join('');
 }

@@ -2,8 +2,7 @@
  * Reads a certificate revocation list (RFC 5280 §5.1). Like etcd, it uses only the serial numbers
  * (client/pkg/transport/listener_tls.go).
  */
-import { Tag, readDer } from './der.js';
-import type { DerValue } from './der.js';
+import { readDer, Tag, type DerValue } from '@kv/rpc';
 
 /**
  * Normalizes a serial number to lower-case hex with an even number of digits and no leading zero bytes. Go prints it in

@@ -13,11 +13,10 @@ import { connect } from 'node:tls';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { LogFields, Logger } from '@kv/base';
-import type { Transport } from '@kv/rpc';
+import { der, Tag, type Transport } from '@kv/rpc';
 import { selfSigned, signedBy } from '@kv/rpc/testing';
 import { Listener, LISTENER_LIMITS } from './listener.js';
 import type { ListenerOptions } from './listener.js';
-import { Tag, der } from '../tls/der.js';
 import type { TlsSettings } from '../tls/tls-settings.js';
 
 const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';

@@ -3,7 +3,7 @@
  * revocation list.
  */
 
-/** The ASN.1 tags that this package uses. */
+/** The ASN.1 tags that certificates and revocation lists use. */
 export const Tag = {
   boolean: 0x01,
   integer: 0x02,
