@@ -3,6 +3,7 @@ export { hostNameOf } from './address.js';
 export { allocate, bufferOver, finished, textOf, utf8 } from './buffer.js';
 export { systemClock } from './clock.js';
 export type { Clock, Timer } from './clock.js';
+export { appendDigest, DIGEST_BYTES, stripDigest } from './digest.js';
 export { errorOf } from './errors.js';
 export {
   formatDuration,

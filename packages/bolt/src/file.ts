@@ -39,6 +39,18 @@ export class FileSource implements ByteSource {
   close(): void {
     closeSync(this.#file);
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+}
+
+/** Whether the file at `path` has these bytes at the offset `at`. BoltError `io`. */
+export function hasMark(path: string, mark: Uint8Array, at = 0): boolean {
+  using source = new FileSource(path);
+  return (
+    source.bytes >= at + mark.length && Buffer.compare(source.read(at, mark.length), mark) === 0
+  );
 }
 
 export class FileSink implements ByteSink {
@@ -61,6 +73,10 @@ export class FileSink implements ByteSink {
 
   close(): void {
     closeSync(this.#file);
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 }
 

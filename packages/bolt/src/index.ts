@@ -4,7 +4,7 @@ export { checkDatabase } from './check.js';
 export type { BoltCursor } from './cursor.js';
 export { BoltError } from './errors.js';
 export type { BoltErrorCode } from './errors.js';
-export { FileSink, FileSource } from './file.js';
+export { FileSink, FileSource, hasMark } from './file.js';
 export { MemoryFile } from './memory-file.js';
 export type { Meta } from './meta.js';
 export type { ByteSink, ByteSource } from './ports.js';

@@ -5,7 +5,7 @@
 import { existsSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { FileSink, FileSource } from '@kv/bolt';
+import { FileSink, FileSource, hasMark } from '@kv/bolt';
 import { fromText, type Progress } from '@kv/ctl/grammar';
 import { findEngine, openStore } from '@kv/engine';
 import { MvccError, StoreContents, type Backend } from '@kv/mvcc';
@@ -58,12 +58,8 @@ async function withSource<T>(
   work: (source: FileSource) => Promise<T>,
   progress?: Progress,
 ): Promise<T> {
-  const source = progress === undefined ? new FileSource(path) : new WatchedSource(path, progress);
-  try {
-    return await work(source);
-  } finally {
-    source.close();
-  }
+  using source = progress === undefined ? new FileSource(path) : new WatchedSource(path, progress);
+  return await work(source);
 }
 
 /** A file whose reader can be seen at work. */
@@ -91,13 +87,7 @@ export class WatchedSource extends FileSource {
 /** Whether it is a store of ours: a file, or on some engines a folder. */
 export function isStore(path: string): boolean {
   if (statSync(path).isDirectory()) return findEngine(path) !== undefined;
-  const source = new FileSource(path);
-  try {
-    if (source.bytes < STORE_MARK.length) return false;
-    return Buffer.compare(source.read(0, STORE_MARK.length), STORE_MARK) === 0;
-  } finally {
-    source.close();
-  }
+  return hasMark(path, STORE_MARK);
 }
 
 /** Opening a store changes its files, so commands that only read open a copy. */

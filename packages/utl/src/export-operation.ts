@@ -163,18 +163,14 @@ async function build(
 }
 
 function verify({ memberDir, copySnapDir, revision }: StagedExport): Exported {
-  const database = new FileSource(join(memberDir, 'snap', 'db'));
-  try {
-    const problems = checkDatabase(new BoltReader(database));
-    if (problems.length > 0) throw failure(problems.join('\n'));
-    const found = measureDatabase(database);
-    if (found.revision !== revision) {
-      throw failure(`the exported database has revision ${found.revision} instead of ${revision}`);
-    }
-    return { revision, logEnd: logEndOf(join(memberDir, 'wal'), copySnapDir) };
-  } finally {
-    database.close();
+  using database = new FileSource(join(memberDir, 'snap', 'db'));
+  const problems = checkDatabase(new BoltReader(database));
+  if (problems.length > 0) throw failure(problems.join('\n'));
+  const found = measureDatabase(database);
+  if (found.revision !== revision) {
+    throw failure(`the exported database has revision ${found.revision} instead of ${revision}`);
   }
+  return { revision, logEnd: logEndOf(join(memberDir, 'wal'), copySnapDir) };
 }
 
 /** Changes nothing, unlike `loadSnapshots`. */

@@ -97,13 +97,9 @@ const isFile = (path: string): boolean => existsSync(path) && statSync(path).isF
 
 function markOf(path: string): string {
   if (!isFile(path)) return '';
-  const file = new FileSource(path);
-  try {
-    const length = Math.min(DIGEST_BYTES, file.bytes);
-    return `${file.bytes} ${Buffer.from(file.read(file.bytes - length, length)).toString('hex')}`;
-  } finally {
-    file.close();
-  }
+  using file = new FileSource(path);
+  const length = Math.min(DIGEST_BYTES, file.bytes);
+  return `${file.bytes} ${Buffer.from(file.read(file.bytes - length, length)).toString('hex')}`;
 }
 
 async function check(request: RestoreRequest): Promise<readonly SpaceNeed[]> {
@@ -121,14 +117,10 @@ function bytesNeeded({ source, config }: RestoreRequest): number {
   if (!existsSync(source)) return 0;
   if (isStore(source)) return storeBytes(source);
   if (!isDatabase(source)) return unpackedBytes(source) ?? 0;
-  const database = new FileSource(source);
-  try {
-    // Most of a database may be free pages. Counting takes a pass over it, which is only needed if space is short.
-    const hasRoom = database.bytes < freeSpace(join(config.dataDir, 'member'));
-    return hasRoom ? database.bytes : importedBytes(database);
-  } finally {
-    database.close();
-  }
+  using database = new FileSource(source);
+  // Most of a database may be free pages. Counting takes a pass over it, which is only needed if space is short.
+  const hasRoom = database.bytes < freeSpace(join(config.dataDir, 'member'));
+  return hasRoom ? database.bytes : importedBytes(database);
 }
 
 async function build(request: RestoreRequest, stage: Stage): Promise<StagedMember> {

@@ -28,18 +28,19 @@ export async function rewriteDatabase(
     command: 'kvutl defrag or migrate',
     stage: `${real}.rewriting`,
     ownerLike: real,
-    check: () => [{ folder: dirname(real), bytes: read(new FileSource(real), importedBytes) }],
+    check: () => {
+      using source = new FileSource(real);
+      return [{ folder: dirname(real), bytes: importedBytes(source) }];
+    },
     build: (stage) => {
       const next = join(stage.path, 'db');
-      read(new WatchedSource(real, progress), (source) => {
-        write(source, next, changes);
-      });
+      using source = new WatchedSource(real, progress);
+      write(source, next, changes);
       return Promise.resolve(next);
     },
     verify: (next) => {
-      const problems = read(new FileSource(next), (source) =>
-        checkDatabase(new BoltReader(source)),
-      );
+      using source = new FileSource(next);
+      const problems = checkDatabase(new BoltReader(source));
       if (problems.length > 0) throw failure(problems.join('\n'));
       return Promise.resolve(true);
     },
@@ -49,29 +50,17 @@ export async function rewriteDatabase(
   });
 }
 
-function read<T>(source: FileSource, work: (source: FileSource) => T): T {
-  try {
-    return work(source);
-  } finally {
-    source.close();
-  }
-}
-
 function write(source: FileSource, path: string, changes: MetaChanges): void {
-  const sink = new FileSink(path);
-  try {
-    const writer = new BoltWriter(sink);
-    const { root } = new BoltReader(source);
-    for (const entry of root.entries()) {
-      writer.openBucket(entry.key);
-      const isMeta = Buffer.from(entry.key).toString('latin1') === 'meta';
-      copyPairs(root.open(entry), writer, isMeta ? changes : new Map());
-      writer.closeBucket();
-    }
-    writer.finish();
-  } finally {
-    sink.close();
+  using sink = new FileSink(path);
+  const writer = new BoltWriter(sink);
+  const { root } = new BoltReader(source);
+  for (const entry of root.entries()) {
+    writer.openBucket(entry.key);
+    const isMeta = Buffer.from(entry.key).toString('latin1') === 'meta';
+    copyPairs(root.open(entry), writer, isMeta ? changes : new Map());
+    writer.closeBucket();
   }
+  writer.finish();
 }
 
 function copyPairs(from: BoltBucket, writer: BoltWriter, changes: MetaChanges): void {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { crc32, createGunzip, createInflateRaw } from 'node:zlib';
-import { FileSource } from '@kv/bolt';
+import { FileSource, hasMark } from '@kv/bolt';
 import { isDatabase } from '@kv/snapshot';
 import { isStore } from './database-file.js';
 import { withScratch } from './scratch.js';
@@ -14,35 +14,23 @@ import { readZipDirectory, type ZipEntry } from './zip-directory.js';
 const MARKS = { gzip: '1f8b08', zip: '504b0304' } as const;
 type Packing = keyof typeof MARKS;
 
-function withSource<T>(path: string, work: (source: FileSource) => T): T {
-  const source = new FileSource(path);
-  try {
-    return work(source);
-  } finally {
-    source.close();
-  }
-}
-
 function packingOf(path: string): Packing | undefined {
   if (!existsSync(path) || !statSync(path).isFile()) return undefined;
-  const start = withSource(path, (source) =>
-    Buffer.from(source.read(0, Math.min(4, source.bytes))).toString('hex'),
+  return (['gzip', 'zip'] as const).find((packing) =>
+    hasMark(path, Buffer.from(MARKS[packing], 'hex')),
   );
-  return (['gzip', 'zip'] as const).find((packing) => start.startsWith(MARKS[packing]));
 }
 
 /** The size after unpacking, or a lower bound for it. Undefined for a file that is not compressed. */
 export function unpackedBytes(path: string): number | undefined {
   const packing = packingOf(path);
   if (packing === undefined) return undefined;
-  return withSource(path, (source) => {
-    if (packing === 'zip')
-      return Math.max(0, ...readZipDirectory(source).map(({ bytes }) => bytes));
-    // gzip ends with the size modulo 4 GiB. In a file that was cut short these bytes are arbitrary, so they count only if plausible.
-    const stated =
-      source.bytes < 4 ? 0 : Buffer.from(source.read(source.bytes - 4, 4)).readUInt32LE();
-    return stated % 32 === 0 && stated % 512 <= 32 ? stated : source.bytes;
-  });
+  using source = new FileSource(path);
+  if (packing === 'zip') return Math.max(0, ...readZipDirectory(source).map(({ bytes }) => bytes));
+  // gzip ends with the size modulo 4 GiB. In a file that was cut short these bytes are arbitrary, so they count only if plausible.
+  const stated =
+    source.bytes < 4 ? 0 : Buffer.from(source.read(source.bytes - 4, 4)).readUInt32LE();
+  return stated % 32 === 0 && stated % 512 <= 32 ? stated : source.bytes;
 }
 
 /** Runs `work` with `path`, or with the backup that is unpacked from it. `scratch`: the folder to unpack in. */
@@ -81,7 +69,8 @@ async function gunzip(path: string, folder: string): Promise<string> {
 /** RKE puts the state of its cluster beside the snapshot. Names in the archive are never used as paths. */
 async function unzip(path: string, folder: string): Promise<string> {
   const found: { readonly name: string; readonly file: string }[] = [];
-  for (const [index, entry] of withSource(path, readZipDirectory).entries()) {
+  using source = new FileSource(path);
+  for (const [index, entry] of readZipDirectory(source).entries()) {
     if (entry.bytes === 0) continue;
     const file = join(folder, `backup-${index}`);
     await extract(path, entry, file);

@@ -10,6 +10,7 @@
  * Snapshots to and from etcd members have no digest.
  */
 import { createHash, type Hash } from 'node:crypto';
+import { appendDigest, DIGEST_BYTES, stripDigest } from '@kv/base';
 import type { MsgSnap } from '@kv/raft';
 import { messageSize, writeMessage } from '@kv/raft/codec';
 import { PeerError } from '../ports/peer-errors.js';
@@ -22,7 +23,6 @@ import type { SnapshotImage } from '../ports/peer-transport.js';
  */
 const SNAPSHOT_MESSAGE_BYTES_MAX: number = 64 * 1024 * 1024;
 const LENGTH_BYTES = 8;
-const DIGEST_BYTES = 32;
 
 export interface SnapshotBody {
   readonly bytes: number;
@@ -40,12 +40,8 @@ export function encodeSnapshotBody(message: MsgSnap, image: SnapshotImage): Snap
 
 async function* chunksOf(head: Buffer, image: SnapshotImage): AsyncGenerator<Uint8Array> {
   yield head;
-  const hash = createHash('sha256').update(head);
-  for await (const chunk of image.chunks) {
-    hash.update(chunk);
-    yield chunk;
-  }
-  if (image.isDatabase !== true) yield hash.digest();
+  if (image.isDatabase === true) yield* image.chunks;
+  else yield* appendDigest(image.chunks, createHash('sha256').update(head));
 }
 
 /**
@@ -101,26 +97,15 @@ class BodyReader {
       yield chunk;
   }
 
-  /**
-   * Yields the rest of the body without its trailing SHA-256, and throws at the end if the digest does not match. The
-   * last 32 bytes received are always held back, because they may turn out to be the digest.
-   */
-  async *verifiedRest(): AsyncGenerator<Uint8Array> {
-    const hash = this.#hash;
-    for (;;) {
-      const end = Math.max(0, this.#held.length - DIGEST_BYTES);
-      const part = this.#held.subarray(0, end);
-      this.#held = this.#held.subarray(end);
-      hash.update(part);
-      if (end > 0) yield part;
-      const chunk = await this.#next();
-      if (chunk === undefined) break;
-      this.#held = Buffer.concat([this.#held, chunk]);
-    }
-    if (this.#held.length < DIGEST_BYTES) throw malformed('it ends too early');
-    if (!hash.digest().equals(this.#held)) {
-      throw malformed('its SHA-256 differs from the one that the sender computed');
-    }
+  /** Yields the rest of the body without its trailing SHA-256, and throws at the end if the digest does not match. */
+  verifiedRest(): AsyncGenerator<Uint8Array> {
+    return stripDigest(this.rest(), this.#hash, (isTooShort) =>
+      malformed(
+        isTooShort
+          ? 'it ends too early'
+          : 'its SHA-256 differs from the one that the sender computed',
+      ),
+    );
   }
 
   async #next(): Promise<Buffer | undefined> {

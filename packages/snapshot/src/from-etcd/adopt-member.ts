@@ -1,6 +1,6 @@
 /** Supplies the conversion from etcd's file format to the takeover of a data directory, which is an offline operation of `@kv/mvcc`. */
 import { statSync } from 'node:fs';
-import { FileSource } from '@kv/bolt';
+import { FileSource, hasMark } from '@kv/bolt';
 import { runTakeover } from '@kv/mvcc/offline';
 import type { AdoptedMember, AdoptOptions } from '@kv/mvcc/offline';
 import { importDatabase } from './import-database.js';
@@ -26,21 +26,10 @@ export function adoptMember(
 
 /** Whether the file is a database in etcd's format. */
 export function isDatabase(path: string): boolean {
-  if (statSync(path).isDirectory()) return false;
-  const source = new FileSource(path);
-  try {
-    if (source.bytes < MAGIC_AT + MAGIC.length) return false;
-    return Buffer.compare(source.read(MAGIC_AT, MAGIC.length), MAGIC) === 0;
-  } finally {
-    source.close();
-  }
+  return !statSync(path).isDirectory() && hasMark(path, MAGIC, MAGIC_AT);
 }
 
 function storeBytes(path: string): number {
-  const source = new FileSource(path);
-  try {
-    return importedBytes(source);
-  } finally {
-    source.close();
-  }
+  using source = new FileSource(path);
+  return importedBytes(source);
 }

@@ -14,16 +14,12 @@ export interface ImportTask {
 export type ImportResult = { readonly code: string; readonly message: string } | undefined;
 
 async function run({ path, target, changes }: ImportTask): Promise<void> {
-  const source = new FileSource(path);
+  using source = new FileSource(path);
+  const backend = await SqliteBackend.open(target, { locked: false, isDraft: true });
   try {
-    const backend = await SqliteBackend.open(target, { locked: false, isDraft: true });
-    try {
-      await readDatabase(source, backend, changes);
-    } finally {
-      await backend.close();
-    }
+    await readDatabase(source, backend, changes);
   } finally {
-    source.close();
+    await backend.close();
   }
 }
 

@@ -6,12 +6,8 @@ import { streamContents } from './stream-database.js';
 import { writeDatabase } from './write-database.js';
 
 export const copyDatabase: CopyDatabase = function* (database, target) {
-  const sink = new FileSink(target);
-  try {
-    yield* writeDatabase(new StoreContents(SqliteSource.of(database)), sink);
-  } finally {
-    sink.close();
-  }
+  using sink = new FileSink(target);
+  yield* writeDatabase(new StoreContents(SqliteSource.of(database)), sink);
 };
 
 export const streamDatabase: StreamDatabase = (live, skeleton) =>

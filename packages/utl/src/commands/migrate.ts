@@ -102,16 +102,12 @@ async function setVersion(io: Io, path: string, version: string | undefined): Pr
 }
 
 function currentVersion(path: string): Version {
-  const source = new FileSource(path);
-  try {
-    const meta = new BoltReader(source).root.bucket(utf8Encoder.encode('meta'));
-    const stored = meta?.get(utf8Encoder.encode(VERSION_KEY));
-    if (stored !== undefined) return parseVersion(Buffer.from(stored).toString('latin1'));
-    if (meta?.get(utf8Encoder.encode('term')) !== undefined) return OLDEST;
-    throw failure('missing term information');
-  } finally {
-    source.close();
-  }
+  using source = new FileSource(path);
+  const meta = new BoltReader(source).root.bucket(utf8Encoder.encode('meta'));
+  const stored = meta?.get(utf8Encoder.encode(VERSION_KEY));
+  if (stored !== undefined) return parseVersion(Buffer.from(stored).toString('latin1'));
+  if (meta?.get(utf8Encoder.encode('term')) !== undefined) return OLDEST;
+  throw failure('missing term information');
 }
 
 function parseVersion(text: string): Version {

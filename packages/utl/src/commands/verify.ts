@@ -78,14 +78,10 @@ async function checkDatabaseFile(
   return withScratch(async (folder) => {
     const backend = await SqliteBackend.open(join(folder, 'db'), { locked: false, isDraft: true });
     await readDatabase(database, backend, { keepsTables: true });
-    const store = await MvccStore.open(backend);
-    try {
-      const wrong = [...store.verify(), ...unknownLeases(store)];
-      if (wrong.length > 0) throw failure(wrong.join('\n'));
-      return { revision: store.revision, liveKeys: store.counts.liveKeys };
-    } finally {
-      await store.close();
-    }
+    await using store = await MvccStore.open(backend);
+    const wrong = [...store.verify(), ...unknownLeases(store)];
+    if (wrong.length > 0) throw failure(wrong.join('\n'));
+    return { revision: store.revision, liveKeys: store.counts.liveKeys };
   }, placeToImport(database));
 }
 

@@ -2,9 +2,8 @@
  * Replaces the `Checkpointer` for a draft database (a new file that is useless until it is complete, as in a restore),
  * which has no WAL. Commits go straight to the database file, so one sync makes them durable.
  */
-import { open } from 'node:fs/promises';
 import type { Checkpointer } from './checkpointer.js';
-import { engineError } from './sqlite-errors.js';
+import { flush } from './large-copies.js';
 
 export class FileSync implements Pick<Checkpointer, 'run' | 'gate' | 'close' | 'release'> {
   readonly #path: string;
@@ -18,13 +17,8 @@ export class FileSync implements Pick<Checkpointer, 'run' | 'gate' | 'close' | '
    * 0.
    */
   async run(): Promise<number> {
-    try {
-      await using file = await open(this.#path, 'r+');
-      await file.datasync();
-      return 0;
-    } catch (error) {
-      throw engineError(error, this.#path, 'sync');
-    }
+    await flush(this.#path, 'sync');
+    return 0;
   }
 
   release(): void {

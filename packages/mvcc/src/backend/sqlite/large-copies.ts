@@ -28,7 +28,7 @@ export class Flusher {
    */
   async next(): Promise<void> {
     await this.#running;
-    this.#running = flush(this.#path);
+    this.#running = flush(this.#path, 'writing a copy');
     // Avoid an unhandled rejection. The next call of `next` or `finish` reports the error.
     this.#running.catch(() => undefined);
   }
@@ -39,12 +39,13 @@ export class Flusher {
   }
 }
 
-async function flush(path: string): Promise<void> {
+/** Syncs the data of a file that something else writes. An error names `operation`. */
+export async function flush(path: string, operation: string): Promise<void> {
   try {
     await using file = await open(path, 'r+');
     await file.datasync();
   } catch (error) {
-    throw engineError(error, path, 'writing a copy');
+    throw engineError(error, path, operation);
   }
 }
 
