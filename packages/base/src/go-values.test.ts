@@ -1,13 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  formatDuration,
-  parseBool,
-  parseDuration,
-  parseInteger,
-  quote,
-  toMs,
-} from './go-values.js';
+import { editDistance, formatDuration, parseBool, parseDuration, parseInteger, quote, toMs } from './go-values.js';
 
 const valueOf = <T>(
   parsed:
@@ -112,4 +105,9 @@ it('refuses a unit of duration that is the name of a property of every object', 
 
 it('quotes a lone surrogate from U+DC80 to U+DCFF as the byte that it stands for', () => {
   expect(quote('a\udc80\udcff\u{1f4a9}')).toBe('"a\\x80\\xff\u{1f4a9}"');
+});
+
+it('counts the edits that turn one name into another', () => {
+  expect(editDistance('kitten', 'sitting')).toBe(3);
+  expect(editDistance('', 'abc')).toBe(3);
 });

@@ -173,3 +173,17 @@ export function formatDuration(ns: bigint): string {
 export function toMs(ns: bigint): number {
   return ns <= 0n ? Number(ns / 1_000_000n) : Number((ns + 999_999n) / 1_000_000n);
 }
+
+/** Computes the Levenshtein distance, by which cobra suggests a name for a mistyped one. It keeps only one row of the matrix. */
+export function editDistance(a: string, b: string): number {
+  let row = Array.from({ length: b.length + 1 }, (_, index) => index);
+  for (let i = 1; i <= a.length; i += 1) {
+    const next = [i];
+    for (let j = 1; j <= b.length; j += 1) {
+      const substitute = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
+      next.push(Math.min(substitute, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1));
+    }
+    row = next;
+  }
+  return row[b.length] ?? 0;
+}

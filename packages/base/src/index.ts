@@ -6,6 +6,7 @@ export type { Clock, Timer } from './clock.js';
 export { appendDigest, DIGEST_BYTES, stripDigest } from './digest.js';
 export { errorOf } from './errors.js';
 export {
+  editDistance,
   formatDuration,
   parseBool,
   parsed,

@@ -2,7 +2,7 @@
 import { BaseClient } from './base-client.js';
 import { CacheableKeys } from './cache/cacheable-keys.js';
 import { checkRecord, wrongArgument } from './calls/arguments.js';
-import { KvError } from './calls/errors.js';
+import { configError } from './calls/errors.js';
 import type { ClientOptions as NodeOptions } from './calls/options.js';
 import { RawClient } from './calls/raw.js';
 import { bytes, type Codec } from './data/codec.js';
@@ -109,8 +109,4 @@ function originOf(endpoint: unknown, paths: Map<string, string>): unknown {
   if ((paths.get(origin) ?? path) !== path) throw configError(`${origin} is given with two paths`);
   paths.set(origin, path);
   return origin;
-}
-
-function configError(message: string): KvError {
-  return new KvError('config', message, { outcome: 'definite' });
 }

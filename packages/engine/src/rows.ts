@@ -3,6 +3,7 @@
  * The engine only persists them.
  */
 import type { BackendRow } from '@kv/mvcc';
+import { partitionPoint } from '@kv/wire';
 import { bytesOf, textOf } from './keys.js';
 
 const SEPARATOR = '\0';
@@ -151,13 +152,6 @@ class SortedRows {
   }
 
   #placeAbove(key: string): number {
-    let low = 0;
-    let high = this.#order.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#order[middle] ?? '') <= key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#order.length, (at) => (this.#order[at] ?? '') <= key);
   }
 }

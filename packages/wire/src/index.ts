@@ -6,6 +6,7 @@ export type { HeapItem } from './heap.js';
 export { assertNever, brokenFact, invariant, InvariantError, unreachable } from './invariant.js';
 export { LinkedList } from './linked-list.js';
 export type { Link } from './linked-list.js';
+export { partitionPoint } from './partition-point.js';
 export { prefixEnd } from './prefix-end.js';
 export { messagesNestedMax, WireReader } from './reader.js';
 export { isSecretName, redactUrls } from './redact.js';

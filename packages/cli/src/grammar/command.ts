@@ -1,4 +1,5 @@
 /** Commands as data, and how the words of a command line lead to one (cobra 1.10's search, prefixes and suggestions). */
+import { editDistance } from '@kv/base/go';
 import type { ByteString } from '../bytes.js';
 import { quote } from '../go/values.js';
 import { FlagSet } from './flags.js';
@@ -167,18 +168,4 @@ function suggestions(spec: CommandSpec, word: ByteString): string {
   return names.length === 0
     ? ''
     : `\n\nDid you mean this?\n${names.map((name) => `\t${name}\n`).join('')}`;
-}
-
-/** Levenshtein's. */
-export function editDistance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, j) => j);
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const substituted = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      next.push(Math.min(substituted, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1));
-    }
-    row = next;
-  }
-  return row[b.length] ?? 0;
 }

@@ -1,6 +1,5 @@
 /** How flags are parsed, by the rules of pflag. */
 import { describe, expect, test } from 'vitest';
-import { editDistance } from './command.js';
 import { FlagSet } from './flags.js';
 
 const specs = [
@@ -76,9 +75,4 @@ describe('flags', () => {
   ])('%j: %s', (args, message) => {
     expect(() => parsed(...args)).toThrow(message);
   });
-});
-
-test('edit distance', () => {
-  expect(editDistance('kitten', 'sitting')).toBe(3);
-  expect(editDistance('', 'abc')).toBe(3);
 });

@@ -5,6 +5,7 @@
  * `#keys` is always sorted and has exactly the keys of `#kvs`. `revision` decreases only when a restored store is
  * listed. After a method has thrown, the contents must not be used.
  */
+import { partitionPoint } from '@kv/wire';
 import { isSameBytes, latin1 } from '../calls/bytes.js';
 import { KvError } from '../calls/errors.js';
 import type { KeyValue } from '../data/key-value.js';
@@ -159,12 +160,5 @@ function sizeOf({ key, bytes }: KeyValue<unknown>): number {
 
 /** Returns the index of the first element of the sorted `keys` that is not less than `key`. */
 function placeOf(keys: readonly string[], key: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] ?? '') < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(keys.length, (at) => (keys[at] ?? '') < key);
 }

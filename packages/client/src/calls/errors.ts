@@ -216,3 +216,11 @@ export function fromStatus(error: StatusError, methodPath: string): KvError {
     }),
   });
 }
+
+/** Returns the error for an option that is invalid. No request has been sent. */
+export function configError(message: string, cause?: unknown): KvError {
+  return new KvError('config', message, {
+    outcome: 'definite',
+    ...(cause !== undefined && { cause }),
+  });
+}

@@ -9,7 +9,7 @@ import {
 } from './arguments.js';
 import { systemClock, type Clock } from './clock.js';
 import { parseEndpoint } from './endpoint.js';
-import { KvError } from './errors.js';
+import { configError } from './errors.js';
 import { refuseForeignNames } from './foreign-names.js';
 import type { ClientHooks } from './hooks.js';
 import { platform } from './platform.js';
@@ -280,8 +280,4 @@ export function checkTimeout(name: string, value: unknown): number {
 function checkBytes(name: string, value: unknown): number {
   if (typeof value === 'number' && value > 0) return value;
   throw new TypeError(`${name} must be a positive number of bytes, is ${String(value)}`);
-}
-
-function configError(message: string): KvError {
-  return new KvError('config', message, { outcome: 'definite' });
 }

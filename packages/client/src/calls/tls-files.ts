@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import type { TlsOptions } from '@kv/rpc/client';
-import { KvError } from './errors.js';
+import { configError } from './errors.js';
 
 /** The option `tls` of a client. Certificates and keys are given in PEM format, either directly or as file paths. */
 export interface ClientTlsOptions extends TlsOptions {
@@ -56,8 +56,4 @@ function lastContents(name: string, path: string): () => Uint8Array {
     }
     return contents;
   };
-}
-
-function configError(message: string, cause?: unknown): KvError {
-  return new KvError('config', message, { outcome: 'definite', cause });
 }

@@ -5,6 +5,7 @@
  * logarithmic number of merges.
  */
 import type { Key, KeyRange } from '@kv/mvcc';
+import { partitionPoint } from '@kv/wire';
 
 interface Interval {
   /** The first key of the interval (inclusive). */
@@ -80,13 +81,7 @@ function runOf(intervals: Interval[]): Run {
 }
 
 function covers(run: Run, key: Key): boolean {
-  let low = 0;
-  let high = run.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((run[middle]?.end ?? '') <= key) low = middle + 1;
-    else high = middle;
-  }
-  const found = run[low];
+  const place = partitionPoint(run.length, (at) => (run[at]?.end ?? '') <= key);
+  const found = run[place];
   return found !== undefined && found.start <= key;
 }

@@ -3,6 +3,7 @@
  * that has an inverse, which makes rollback possible.
  */
 import { Buffer } from 'node:buffer';
+import { partitionPoint } from '@kv/wire';
 import type { RevisionTime } from '../backend/format-port.js';
 import { firstFormat } from '../formats/formats.js';
 
@@ -166,13 +167,6 @@ export class MemoryContents {
   }
 
   #lowerBound(seq: number): number {
-    let low = 0;
-    let high = this.#seqs.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#seqs[middle] ?? 0) < seq) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#seqs.length, (at) => (this.#seqs[at] ?? 0) < seq);
   }
 }

@@ -1,5 +1,5 @@
 /** Parses the command line by the rules of Go's `flag` package. */
-import { parseBool, quote } from '@kv/base';
+import { editDistance, parseBool, quote } from '@kv/base';
 import { FLAG_BY_NAME, IGNORED_FLAGS } from './flags/table.js';
 import { FORMER_BY_NAME } from './flags/former.js';
 import { isSwitch } from './settings.js';
@@ -66,18 +66,4 @@ export function nearestFlag(
     }
   }
   return best?.name;
-}
-
-/** Computes the Levenshtein distance, keeping only one row of the matrix. */
-function editDistance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, index) => index);
-  for (let i = 1; i <= a.length; i += 1) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j += 1) {
-      const substitute = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      next.push(Math.min(substitute, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1));
-    }
-    row = next;
-  }
-  return row[b.length] ?? 0;
 }

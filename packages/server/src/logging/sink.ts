@@ -4,6 +4,7 @@
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { systemClock, type LogLevel } from '@kv/base';
+import { systemCode } from '@kv/base/files';
 import { JOURNAL_SOCKET, Journal } from './journal.js';
 import { RotatingFile } from './rotating-file.js';
 import type { LogRotation } from './rotation.js';
@@ -34,14 +35,10 @@ function writeAll(descriptor: number, line: string): void {
     try {
       rest = rest.subarray(writeSync(descriptor, rest));
     } catch (error) {
-      if (!isAgain(error)) return;
+      if (systemCode(error) !== 'EAGAIN') return;
       retries += 1;
     }
   }
-}
-
-function isAgain(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'EAGAIN';
 }
 
 /**

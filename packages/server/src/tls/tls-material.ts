@@ -7,7 +7,7 @@ import type { KeyObject } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import type { SecureContextOptions } from 'node:tls';
-import type { Logger } from '@kv/base';
+import { errorOf, type Logger } from '@kv/base';
 import { systemText } from '../logging/sink.js';
 import { certificateBlocks, trustEach } from './certificate-blocks.js';
 import { readRevocationList } from './revocation-list.js';
@@ -51,8 +51,6 @@ function checkBlocks(pem: Buffer, path: string): void {
 
 const pemOf = (pem: Buffer, label: RegExp): boolean => label.test(pem.toString('latin1'));
 const CERTIFICATE_LABEL = /-----BEGIN CERTIFICATE-----/;
-const reasonOf = (error: unknown): string =>
-  error instanceof Error ? error.message : String(error);
 
 function certificateOf(pem: Buffer, path: string): X509Certificate {
   const hint = `check the certificate in ${path}`;
@@ -66,7 +64,7 @@ function certificateOf(pem: Buffer, path: string): X509Certificate {
   try {
     return new X509Certificate(pem);
   } catch (error) {
-    const text = `tls: failed to parse certificate: ${reasonOf(error)}`;
+    const text = `tls: failed to parse certificate: ${errorOf(error).message}`;
     throw new TlsError('malformed', text, hint, { cause: error });
   }
 }
@@ -82,7 +80,7 @@ function keyOf(pem: Buffer, path: string): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch (error) {
-    const text = `tls: failed to parse private key: ${reasonOf(error)}`;
+    const text = `tls: failed to parse private key: ${errorOf(error).message}`;
     const hint = `check the key in ${path}; it must not be encrypted`;
     throw new TlsError('malformed', text, hint, { cause: error });
   }
@@ -148,7 +146,7 @@ function checkStrength(context: SecureContextOptions, leaf: X509Certificate, pat
   } catch (error) {
     const bits = leaf.publicKey.asymmetricKeyDetails?.modulusLength;
     const isShort = bits !== undefined && bits < RSA_BITS_MIN;
-    const text = `tls: ${reasonOf(error)}: ${path}${isShort ? ` (RSA, ${String(bits)} bits)` : ''}`;
+    const text = `tls: ${errorOf(error).message}: ${path}${isShort ? ` (RSA, ${String(bits)} bits)` : ''}`;
     const hint = `make a new key of at least ${String(RSA_BITS_MIN)} bits (RSA) or 256 bits (ECDSA), and a certificate for it that is signed with SHA-256 or better`;
     throw new TlsError('malformed', text, hint, { cause: error });
   }
@@ -214,7 +212,7 @@ export class TlsMaterial {
       this.#logger.log('warn', 'failed to reload certificates; the previous ones stay in use', {
         'cert-file': this.#settings.certFile,
         'key-file': this.#settings.keyFile,
-        error: reasonOf(error),
+        error: errorOf(error).message,
       });
       return false;
     }
@@ -234,6 +232,6 @@ function stateOfFile(path: string): string {
     const { ino, size, ctimeNs } = statSync(path, { bigint: true });
     return `${String(ino)}/${String(size)}/${String(ctimeNs)}`;
   } catch (error) {
-    return reasonOf(error);
+    return errorOf(error).message;
   }
 }

@@ -2,6 +2,7 @@
  * Computes the highest revision that any client had seen before a given time. A linearizable request that starts at
  * that time must not be placed before that revision.
  */
+import { partitionPoint } from '@kv/wire';
 import type { History } from '../history.js';
 
 export class RevisionFloor {
@@ -37,13 +38,7 @@ export class RevisionFloor {
 
   /** Returns the highest revision that a client saw strictly before `atMs`. */
   before(atMs: number): number {
-    let low = 0;
-    let high = this.#times.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#times[middle] ?? 0) < atMs) low = middle + 1;
-      else high = middle;
-    }
-    return this.#revisions[low - 1] ?? 1;
+    const place = partitionPoint(this.#times.length, (at) => (this.#times[at] ?? 0) < atMs);
+    return this.#revisions[place - 1] ?? 1;
   }
 }

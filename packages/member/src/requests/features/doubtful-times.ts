@@ -9,6 +9,7 @@
 import { bufferOver, CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS, utf8 } from '@kv/base';
 import { doubtfulTimesKey, type BucketReader, type BucketWriter } from '@kv/mvcc';
 import type { RevisionTimes } from '@kv/mvcc';
+import { partitionPoint } from '@kv/wire';
 
 /** Beyond this number, the two oldest periods are merged. */
 const PERIODS_MAX = 64;
@@ -125,12 +126,5 @@ export const hasRowAfter = (times: RevisionTimes, timeMs: number): boolean =>
 export function timeOf(times: RevisionTimes, revision: number): number {
   const isReached = (timeMs: number): boolean => (times.revisionAt(timeMs) ?? 0) >= revision;
   if (!isReached(TIME_MS_MAX)) return 0;
-  let low = 0;
-  let high = TIME_MS_MAX;
-  while (low < high) {
-    const middle = Math.floor((low + high) / 2);
-    if (isReached(middle)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
+  return partitionPoint(TIME_MS_MAX, (timeMs) => !isReached(timeMs));
 }
