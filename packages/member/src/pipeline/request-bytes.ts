@@ -1,5 +1,5 @@
 /** Helpers that decode a request, and fail the call with gRPC's usual error if the request is malformed. */
-import type { RpcError } from '@kv/rpc';
+import type { RpcError, UnaryCall, UnaryHandler } from '@kv/rpc';
 import type { RequestField } from '../requests/entry-codec.js';
 import type { Draft, Proposer } from '../replication/proposer.js';
 import type { Identifiable } from './caller.js';
@@ -32,4 +32,15 @@ export function draftRequest(
   field: RequestField,
 ): Draft | undefined {
   return readRequest(call, () => proposer.draft(field, call.request, call.caller));
+}
+
+/** Returns a handler that decodes its request with `type` for `serve`, and fails the call if the request is malformed. */
+export function decoding<Request>(
+  type: { readonly decode: (bytes: Uint8Array) => Request },
+  serve: (call: UnaryCall, request: Request) => void,
+): UnaryHandler {
+  return (call) => {
+    const request = readRequest(call, () => type.decode(call.request));
+    if (request !== undefined) serve(call, request);
+  };
 }

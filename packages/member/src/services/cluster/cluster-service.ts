@@ -16,7 +16,7 @@ import {
 import type { Member, ResponseHeader } from '@kv/proto';
 import { provesNoEffect } from '@kv/proto/errors';
 import type { ConfChange } from '@kv/raft';
-import { RpcCode, RpcError, type UnaryCall } from '@kv/rpc';
+import { RpcCode, RpcError, type UnaryCall, type UnaryHandler } from '@kv/rpc';
 import { addedMemberId } from '../../startup/identity.js';
 import { memberToJson, type MemberRecord } from '../../ports/member-record.js';
 import type { Membership } from '../../state/membership.js';
@@ -30,7 +30,7 @@ import type { Identifiable } from '../../pipeline/caller.js';
 import { tokenOf } from '../../pipeline/access/identities.js';
 import { CallReader } from '../../pipeline/call-waiter.js';
 import type { ResponseHeaders } from '../../context/header.js';
-import { readRequest } from '../../pipeline/request-bytes.js';
+import { decoding, readRequest } from '../../pipeline/request-bytes.js';
 import { rpcErrorOf, type CallProblem } from '../../pipeline/status.js';
 
 export interface ClusterServiceParts {
@@ -70,9 +70,7 @@ export class ClusterService {
     this.#parts = parts;
   }
 
-  readonly list = (call: UnaryCall): void => {
-    const request = readRequest(call, () => MemberListRequest.decode(call.request));
-    if (request === undefined) return;
+  readonly list: UnaryHandler = decoding(MemberListRequest, (call, request) => {
     const respond = (): undefined => {
       call.reply(MemberListResponse.encode(this.#commonFields()).finish());
     };
@@ -80,11 +78,9 @@ export class ClusterService {
     else {
       this.#parts.readIndex.join(new CallReader(this.#parts.scheduler, call, request, 0, respond));
     }
-  };
+  });
 
-  readonly add = (call: UnaryCall): void => {
-    const request = readRequest(call, () => MemberAddRequest.decode(call.request));
-    if (request === undefined) return;
+  readonly add: UnaryHandler = decoding(MemberAddRequest, (call, request) => {
     const peerUrls = peerUrlsOf(request.peerURLs);
     if (peerUrls === undefined) {
       call.fail(rpcErrorOf('memberBadUrls'));
@@ -105,11 +101,9 @@ export class ClusterService {
       const response = { ...this.#commonFields(), member: wireMemberOf(record) };
       return MemberAddResponse.encode(response).finish();
     });
-  };
+  });
 
-  readonly remove = (call: UnaryCall): void => {
-    const request = readRequest(call, () => MemberRemoveRequest.decode(call.request));
-    if (request === undefined) return;
+  readonly remove: UnaryHandler = decoding(MemberRemoveRequest, (call, request) => {
     const id = request.ID as MemberId;
     const view = this.#parts.strictView();
     const problem = view === undefined ? undefined : mayRemove(view, id);
@@ -120,15 +114,13 @@ export class ClusterService {
     this.#change(call, { type: 'removeNode', nodeId: id, context: NO_CONTEXT }, () =>
       MemberRemoveResponse.encode(this.#commonFields()).finish(),
     );
-  };
+  });
 
   /**
    * Updates a member's peer URLs. They are validated like those of a new member. etcd does not validate them, and
    * invalid ones can break it.
    */
-  readonly update = (call: UnaryCall): void => {
-    const request = readRequest(call, () => MemberUpdateRequest.decode(call.request));
-    if (request === undefined) return;
+  readonly update: UnaryHandler = decoding(MemberUpdateRequest, (call, request) => {
     if (peerUrlsOf(request.peerURLs) === undefined) {
       call.fail(rpcErrorOf('memberBadUrls'));
       return;
@@ -138,7 +130,7 @@ export class ClusterService {
     this.#change(call, { type: 'updateNode', nodeId: id, context }, () =>
       MemberUpdateResponse.encode(this.#commonFields()).finish(),
     );
-  };
+  });
 
   readonly promote = (call: UnaryCall & Identifiable): void => {
     const request = readRequest(call, () => MemberPromoteRequest.decode(call.request));

@@ -28,7 +28,7 @@ import {
 import { FEATURE_SWITCH_FIELD } from '../../requests/features/feature-switches.js';
 import { CallWaiter } from '../../pipeline/call-waiter.js';
 import type { ResponseHeaders } from '../../context/header.js';
-import { readRequest } from '../../pipeline/request-bytes.js';
+import { decoding } from '../../pipeline/request-bytes.js';
 import { rpcErrorOf } from '../../pipeline/status.js';
 import type { LogPurge } from '../../tasks/features/log-purge.js';
 
@@ -69,12 +69,10 @@ export class FeaturesService {
 
   /** Every method starts with a linearizable read, so that it sees the newest set of features and of members. */
   #handler<Request>(
-    { decode }: { readonly decode: (bytes: Uint8Array) => Request },
+    type: { readonly decode: (bytes: Uint8Array) => Request },
     serve: (call: UnaryCall, request: Request) => void,
   ): UnaryHandler {
-    return (call) => {
-      const request = readRequest(call, () => decode(call.request));
-      if (request === undefined) return;
+    return decoding(type, (call, request) => {
       this.#parts.readIndex.join({
         ready: () => {
           if (!call.cancelled) serve(call, request);
@@ -83,7 +81,7 @@ export class FeaturesService {
           call.fail(rpcErrorOf(failure));
         },
       });
-    };
+    });
   }
 
   #list(call: UnaryCall): void {

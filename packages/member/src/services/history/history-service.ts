@@ -7,7 +7,7 @@ import { timeOf } from '../../requests/features/doubtful-times.js';
 import type { AuthParts } from '../../pipeline/access/assemble.js';
 import type { MemberContext } from '../../context/context.js';
 import type { FairnessParts } from '../../pipeline/fairness/assemble.js';
-import { readRequest } from '../../pipeline/request-bytes.js';
+import { decoding } from '../../pipeline/request-bytes.js';
 import { isReplaced, rpcErrorOf } from '../../pipeline/status.js';
 import { lookUpRevision, lookUpTime } from './revision-lookup.js';
 
@@ -95,12 +95,10 @@ export class HistoryService {
 
   /** Returns a handler that calls `serve` after a linearizable read. */
   #read<Request>(
-    { decode }: { readonly decode: (bytes: Uint8Array) => Request },
+    type: { readonly decode: (bytes: Uint8Array) => Request },
     serve: (call: UnaryCall, request: Request) => Uint8Array | RpcError,
   ): UnaryHandler {
-    return (call) => {
-      const request = readRequest(call, () => decode(call.request));
-      if (request === undefined) return;
+    return decoding(type, (call, request) => {
       this.#parts.replica.readIndex.join({
         // One round can confirm thousands of calls, so each waits for its client's turn.
         ready: () => {
@@ -112,7 +110,7 @@ export class HistoryService {
           call.fail(rpcErrorOf(failure));
         },
       });
-    };
+    });
   }
 
   #respond(call: UnaryCall, serve: () => Uint8Array | RpcError): void {

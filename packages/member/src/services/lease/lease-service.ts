@@ -15,7 +15,7 @@ import {
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
 } from '@kv/proto';
-import type { StreamCall, UnaryCall } from '@kv/rpc';
+import type { StreamCall, UnaryCall, UnaryHandler } from '@kv/rpc';
 import { unreachable } from '@kv/wire';
 import { RequestField } from '../../requests/entry-codec.js';
 import type { Quota } from '../../state/quota.js';
@@ -30,7 +30,7 @@ import type { RequestIds } from '../../requests/request-id.js';
 import { CallWaiter, type AnswerOutcome } from '../../pipeline/call-waiter.js';
 import type { ResponseHeaders } from '../../context/header.js';
 import type { KeyedWrites } from '../../pipeline/keyed-writes.js';
-import { readRequest } from '../../pipeline/request-bytes.js';
+import { decoding, readRequest } from '../../pipeline/request-bytes.js';
 import { responseTooLarge, quotaError, rpcErrorOf } from '../../pipeline/status.js';
 
 export interface LeaseServiceParts extends KeepAliveParts {
@@ -105,9 +105,7 @@ export class LeaseService {
     } else unreachable('a request of the Lease service has an outcome of it', { ...outcome });
   };
 
-  readonly timeToLive = (call: UnaryCall): void => {
-    const request = readRequest(call, () => LeaseTimeToLiveRequest.decode(call.request));
-    if (request === undefined) return;
+  readonly timeToLive: UnaryHandler = decoding(LeaseTimeToLiveRequest, (call, request) => {
     const id = request.ID as LeaseId;
     const cancel = this.#parts.questions.timeToLive(id, request.keys, (result) => {
       switch (result.type) {
@@ -125,7 +123,7 @@ export class LeaseService {
       }
     });
     call.onCancel(cancel);
-  };
+  });
 
   #header(): ReturnType<ResponseHeaders['message']> {
     return this.#parts.headers.message(this.#parts.store.revision);
@@ -154,8 +152,7 @@ export class LeaseService {
     );
   }
 
-  readonly leases = (call: UnaryCall): void => {
-    if (readRequest(call, () => LeaseLeasesRequest.decode(call.request)) === undefined) return;
+  readonly leases: UnaryHandler = decoding(LeaseLeasesRequest, (call) => {
     const { access, engine, headers, store } = this.#parts;
     const leases = engine.list();
     const problem = access.leases(call, leases);
@@ -169,5 +166,5 @@ export class LeaseService {
         leases: leases.map((ID) => ({ ID })),
       }).finish(),
     );
-  };
+  });
 }

@@ -12,7 +12,7 @@ import {
   UnlockResponse,
 } from '@kv/proto';
 import { RpcCode, RpcError, type InProcessCalls, type UnaryHandler } from '@kv/rpc';
-import { readRequest } from '../../pipeline/request-bytes.js';
+import { decoding } from '../../pipeline/request-bytes.js';
 import type { AbandonedPositions } from './abandoned-positions.js';
 import { respondWith, CallerClient } from './caller-client.js';
 import { waitQueueOf } from './wait-queue.js';
@@ -43,19 +43,16 @@ export function lockHandlers({
   }
 
   return {
-    lock: (call) => {
-      const request = readRequest(call, () => LockRequest.decode(call.request));
-      if (request === undefined) return;
+    lock: decoding(LockRequest, (call, request) => {
       const client = new CallerClient(calls, call);
       respondWith(
         call,
         client.counted(budget, call.request.length, () => lock(client, request)),
       );
-    },
-    unlock: (call) => {
-      const request = readRequest(call, () => UnlockRequest.decode(call.request));
-      if (request !== undefined) respondWith(call, unlock(new CallerClient(calls, call), request));
-    },
+    }),
+    unlock: decoding(UnlockRequest, (call, request) => {
+      respondWith(call, unlock(new CallerClient(calls, call), request));
+    }),
   };
 }
 

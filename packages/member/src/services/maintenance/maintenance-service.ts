@@ -22,7 +22,7 @@ import {
   StatusRequest,
   StatusResponse,
 } from '@kv/proto';
-import { RpcCode, RpcError, type StreamCall, type UnaryCall } from '@kv/rpc';
+import { RpcCode, RpcError, type StreamCall, type UnaryCall, type UnaryHandler } from '@kv/rpc';
 import { unreachable } from '@kv/wire';
 import { automaticAlarmId, type Alarms } from '../../state/alarms.js';
 import type { StoredAlarm } from '../../requests/command.js';
@@ -40,7 +40,7 @@ import { downgrade } from './downgrade.js';
 import type { ResponseHeaders } from '../../context/header.js';
 import type { CompactionDriver } from '../../tasks/compaction/driver.js';
 import type { MaintenanceMetrics } from './maintenance-metrics.js';
-import { draftRequest, readRequest } from '../../pipeline/request-bytes.js';
+import { decoding, draftRequest, readRequest } from '../../pipeline/request-bytes.js';
 import { CallLimit } from './call-limit.js';
 import { streamSnapshot, type SnapshotSource } from './snapshot-stream.js';
 import { isReplaced, rpcErrorOf } from '../../pipeline/status.js';
@@ -98,9 +98,7 @@ export class MaintenanceService {
     this.#parts = parts;
   }
 
-  readonly alarm = (call: UnaryCall): void => {
-    const request = readRequest(call, () => AlarmRequest.decode(call.request));
-    if (request === undefined) return;
+  readonly alarm: UnaryHandler = decoding(AlarmRequest, (call, request) => {
     // Refuse an unknown action before it reaches the log. etcd proposes it, crashes when it applies the entry, and
     // crashes again at every replay.
     const action: number = request.action;
@@ -118,7 +116,7 @@ export class MaintenanceService {
       ? this.#disarmAutomatic(request.memberID as MemberId, type)
       : this.#respond;
     this.#parts.proposer.propose(draft, new CallWaiter(call, respond));
-  };
+  });
 
   /**
    * Clients see a member's automatic alarm under the member's id, so disarming that id must remove it too. That takes a second entry,
@@ -154,8 +152,7 @@ export class MaintenanceService {
     );
   };
 
-  readonly status = (call: UnaryCall): void => {
-    if (readRequest(call, () => StatusRequest.decode(call.request)) === undefined) return;
+  readonly status: UnaryHandler = decoding(StatusRequest, (call) => {
     const { store, alarms, membership, headers, quota, memberId } = this.#parts;
     const raft = this.#parts.raft();
     const { bytes, inUseBytes } = store.size();
@@ -177,10 +174,9 @@ export class MaintenanceService {
         downgradeInfo: { ...membership.downgrade },
       }).finish(),
     );
-  };
+  });
 
-  readonly defragment = (call: UnaryCall): void => {
-    if (readRequest(call, () => DefragmentRequest.decode(call.request)) === undefined) return;
+  readonly defragment: UnaryHandler = decoding(DefragmentRequest, (call) => {
     const { store, signal, metrics, onError, alarms, compaction } = this.#parts;
     const run = async (): Promise<void> => {
       const measured = metrics.defragment(() => store.size());
@@ -204,10 +200,9 @@ export class MaintenanceService {
       if (alarms.inForce('nospace')) compaction.whenIdle(start);
       else start();
     });
-  };
+  });
 
-  readonly hash = (call: UnaryCall): void => {
-    if (readRequest(call, () => HashRequest.decode(call.request)) === undefined) return;
+  readonly hash: UnaryHandler = decoding(HashRequest, (call) => {
     const { store, headers } = this.#parts;
     this.#runHash(call, () => {
       const measured = this.#parts.metrics.hash();
@@ -219,11 +214,9 @@ export class MaintenanceService {
         },
       ];
     });
-  };
+  });
 
-  readonly hashKv = (call: UnaryCall): void => {
-    const request = readRequest(call, () => HashKVRequest.decode(call.request));
-    if (request === undefined) return;
+  readonly hashKv: UnaryHandler = decoding(HashKVRequest, (call, request) => {
     const { store, headers } = this.#parts;
     const revision = counterFromInt64(request.revision);
     this.#runHash(call, () => {
@@ -247,7 +240,7 @@ export class MaintenanceService {
         },
       ];
     });
-  };
+  });
 
   /**
    * Whether the store has kept the KV hash of a compaction at revision 0. After `Compact(0)`, etcd responds to
@@ -335,9 +328,7 @@ export class MaintenanceService {
     });
   };
 
-  readonly moveLeader = (call: UnaryCall): void => {
-    const request = readRequest(call, () => MoveLeaderRequest.decode(call.request));
-    if (request === undefined) return;
+  readonly moveLeader: UnaryHandler = decoding(MoveLeaderRequest, (call, request) => {
     const { membership, raft, transferLeadership } = this.#parts;
     const target = request.targetID as MemberId;
     const { isLeader, leaderId } = raft();
@@ -355,14 +346,12 @@ export class MaintenanceService {
     };
     if (leaderId === target) respond();
     else call.onCancel(transferLeadership(target, respond));
-  };
+  });
 
-  readonly downgrade = (call: UnaryCall): void => {
-    const request = readRequest(call, () => DowngradeRequest.decode(call.request));
-    if (request === undefined) return;
+  readonly downgrade: UnaryHandler = decoding(DowngradeRequest, (call, request) => {
     const { store } = this.#parts;
     downgrade(call, request, { ...this.#parts, currentRevision: () => store.revision });
-  };
+  });
 }
 
 /** Formats an alarm in protobuf's text format, as etcd does in the errors of a `Status` response. */
