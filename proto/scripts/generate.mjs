@@ -1,13 +1,14 @@
 // Turns the .proto files into src/gen: buf compiles, ts-proto (local, no network) writes TypeScript. Two runs, because proto2
 // and proto3 need different options (see the two templates).
 import { spawnSync } from 'node:child_process';
-import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { asGo } from './as-go.mjs';
 import { descriptorTables } from './descriptors.mjs';
 import { jsonSchema } from './json-schema.mjs';
+import { serviceModules } from './services.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const require = createRequire(import.meta.url);
@@ -60,3 +61,7 @@ for (const path of filesBelow('src/gen', '.ts')) {
 const image = JSON.parse(run(['build', '-o', '-#format=json'], 'pipe').toString());
 writeFileSync(join(root, 'src/gen/descriptors.ts'), descriptorTables(image));
 writeFileSync(join(root, 'src/gen/json-schema.ts'), jsonSchema(image));
+mkdirSync(join(root, 'src/gen/services'));
+for (const [subject, text] of serviceModules(image)) {
+  writeFileSync(join(root, 'src/gen/services', `${subject}.ts`), text);
+}

@@ -2,12 +2,12 @@
  * The services that this project adds to etcd's API. Their protobuf package is `kv.admin.v1`, so they cannot collide with a service that
  * etcd adds later. They are not exported from the index, which holds only etcd's API.
  */
-import { featuresService } from './features.js';
-import { historyService } from './history.js';
+import { featuresService } from './gen/services/features.js';
+import { historyService } from './gen/services/history.js';
 import { idempotencyService } from './idempotency.js';
-import { identityService } from './identity.js';
-import { membersService } from './members.js';
-import { topService } from './top.js';
+import { identityService } from './gen/services/identity.js';
+import { membersService } from './gen/services/members.js';
+import { topService } from './gen/services/top.js';
 
 /** Our own services by subject, as `services` lists etcd's. A member serves every service that is listed here. */
 export const adminServices: {

@@ -3,7 +3,7 @@ import { AuthenticateRequest, AuthenticateResponse } from './gen/etcdserverpb/au
 import { method } from './method.js';
 import type { UnaryMethod } from './method.js';
 
-/** The same as `authService.authenticate`. */
+/** Equal to `authService.authenticate`. */
 export const authenticateMethod: UnaryMethod<AuthenticateRequest, AuthenticateResponse> = method(
   'unary',
   'etcdserverpb.Auth',

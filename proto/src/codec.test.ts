@@ -3,13 +3,19 @@
  * where doubles, signs and lengths go wrong, one by one.
  */
 import { describe, expect, it } from 'vitest';
-import { AuthenticateRequest } from './auth.js';
+import { AuthenticateRequest } from './gen/services/auth.js';
 import { decodeMessage, encodeMessage, isKnownEnum } from './codec.js';
 import { ProtoError } from './proto-error.js';
 import { HardState } from './internal.js';
-import { PutRequest, RangeRequest, RangeRequest_SortOrder, RequestOp, TxnRequest } from './kv.js';
-import { MemberRemoveRequest } from './cluster.js';
-import { HashResponse } from './maintenance.js';
+import {
+  PutRequest,
+  RangeRequest,
+  RangeRequest_SortOrder,
+  RequestOp,
+  TxnRequest,
+} from './gen/services/kv.js';
+import { MemberRemoveRequest } from './gen/services/cluster.js';
+import { HashResponse } from './gen/services/maintenance.js';
 
 const bytes = (hex: string): Uint8Array => new Uint8Array(Buffer.from(hex, 'hex'));
 const hex = (data: Uint8Array): string => Buffer.from(data).toString('hex');

@@ -3,25 +3,12 @@
  * it. It is not part of etcd's API, so the index omits it.
  */
 import type { WireError } from './errors.js';
-import { IdempotencySinceRequest, IdempotencySinceResponse } from './gen/admin/v1/idempotency.js';
-import { method } from './method.js';
-import type { UnaryMethod } from './method.js';
 
-export { IdempotencySinceRequest, IdempotencySinceResponse };
-
-/** The methods of `kv.admin.v1.Idempotency`. */
-export const idempotencyService: {
-  /** Returns the value for the metadata `idempotency-since`, which is empty while the feature is off. */
-  readonly since: UnaryMethod<IdempotencySinceRequest, IdempotencySinceResponse>;
-} = {
-  since: method(
-    'unary',
-    'kv.admin.v1.Idempotency',
-    'Since',
-    IdempotencySinceRequest,
-    IdempotencySinceResponse,
-  ),
-};
+export {
+  IdempotencySinceRequest,
+  IdempotencySinceResponse,
+  idempotencyService,
+} from './gen/services/idempotency.js';
 
 /** The metadata that identifies a write. All attempts of the write carry the same value. */
 export const IDEMPOTENCY_KEY: string = 'idempotency-key';

@@ -22,7 +22,7 @@ export {
   TxnRequest,
   TxnResponse,
   kvService,
-} from './kv.js';
+} from './gen/services/kv.js';
 export {
   Event,
   Event_EventType,
@@ -33,7 +33,7 @@ export {
   WatchRequest,
   WatchResponse,
   watchService,
-} from './watch.js';
+} from './gen/services/watch.js';
 export {
   LeaseGrantRequest,
   LeaseGrantResponse,
@@ -47,7 +47,7 @@ export {
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
   leaseService,
-} from './lease.js';
+} from './gen/services/lease.js';
 export {
   Member,
   MemberAddRequest,
@@ -61,7 +61,7 @@ export {
   MemberUpdateRequest,
   MemberUpdateResponse,
   clusterService,
-} from './cluster.js';
+} from './gen/services/cluster.js';
 export {
   AlarmMember,
   AlarmRequest,
@@ -85,7 +85,7 @@ export {
   StatusRequest,
   StatusResponse,
   maintenanceService,
-} from './maintenance.js';
+} from './gen/services/maintenance.js';
 export {
   AuthDisableRequest,
   AuthDisableResponse,
@@ -125,8 +125,14 @@ export {
   Permission_Type,
   UserAddOptions,
   authService,
-} from './auth.js';
-export { LockRequest, LockResponse, UnlockRequest, UnlockResponse, lockService } from './lock.js';
+} from './gen/services/auth.js';
+export {
+  LockRequest,
+  LockResponse,
+  UnlockRequest,
+  UnlockResponse,
+  lockService,
+} from './gen/services/lock.js';
 export {
   CampaignRequest,
   CampaignResponse,
@@ -138,7 +144,7 @@ export {
   ResignRequest,
   ResignResponse,
   electionService,
-} from './election.js';
+} from './gen/services/election.js';
 export {
   HealthCheckRequest,
   HealthCheckResponse,
@@ -146,7 +152,7 @@ export {
   HealthListRequest,
   HealthListResponse,
   healthService,
-} from './health.js';
+} from './gen/services/health.js';
 
 // How messages become bytes.
 export { codecOf, decodeMessage, encodeMessage, isKnownEnum } from './codec.js';

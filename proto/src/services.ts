@@ -1,13 +1,13 @@
 /** All services of the client API, by subject. */
-import { kvService } from './kv.js';
-import { watchService } from './watch.js';
-import { leaseService } from './lease.js';
-import { clusterService } from './cluster.js';
-import { maintenanceService } from './maintenance.js';
-import { authService } from './auth.js';
-import { lockService } from './lock.js';
-import { electionService } from './election.js';
-import { healthService } from './health.js';
+import { kvService } from './gen/services/kv.js';
+import { watchService } from './gen/services/watch.js';
+import { leaseService } from './gen/services/lease.js';
+import { clusterService } from './gen/services/cluster.js';
+import { maintenanceService } from './gen/services/maintenance.js';
+import { authService } from './gen/services/auth.js';
+import { lockService } from './gen/services/lock.js';
+import { electionService } from './gen/services/election.js';
+import { healthService } from './gen/services/health.js';
 import type { MethodDescriptor, ServiceDescriptor } from './method.js';
 
 /** `services.kv.put.path` is `/etcdserverpb.KV/Put`. */

@@ -27,10 +27,13 @@ function loadedBy(path: string, seen: Set<string> = new Set()): Set<string> {
 }
 
 it('loads the messages of keys alone for @kv/proto/kv', () => {
-  expect([...loadedBy('kv.ts')].filter((path) => path.startsWith('gen/')).sort()).toEqual([
+  expect(
+    [...loadedBy('gen/services/kv.ts')].filter((path) => path.startsWith('gen/')).sort(),
+  ).toEqual([
     'gen/etcdserverpb/header.ts',
     'gen/etcdserverpb/kv.ts',
     'gen/mvccpb/kv.ts',
+    'gen/services/kv.ts',
   ]);
 });
 

@@ -1,7 +1,7 @@
 /** Goal: the README's example is true. Method: what it shows, run with the values that it names. */
 import { expect, it } from 'vitest';
 import { findWireErrorKey } from '../src/errors.js';
-import { PutRequest, kvService } from '../src/kv.js';
+import { PutRequest, kvService } from '../src/gen/services/kv.js';
 
 it('does what the README says', () => {
   const request = PutRequest.create({
