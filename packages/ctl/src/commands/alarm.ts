@@ -9,28 +9,26 @@ import {
 } from '@kv/proto/maintenance';
 import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
-import { noArguments, orFail } from './shared/calls.js';
+import { ask, noArguments } from './shared/calls.js';
 
 /** `alarm list`: alarms of all members. */
 export async function list(context: CommandContext): Promise<ExitCode> {
   if (context.args.length > 0) throw badArgs('alarm list command accepts no arguments');
-  const { client, config, printer } = await context.open();
+  const session = await context.open();
   const request = AlarmRequest.create({
     action: AlarmRequest_AlarmAction.GET,
     alarm: AlarmType.NONE,
   });
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  printer.alarms(await orFail(client.call(maintenanceService.alarm, request, settings)));
+  session.printer.alarms(await ask(session, maintenanceService.alarm, request));
   return ExitCode.success;
 }
 
 /** `alarm disarm`: clears every active alarm, one after the other. */
 export async function disarm(context: CommandContext): Promise<ExitCode> {
   noArguments(context.args, 'alarm disarm command accepts no arguments');
-  const { client, config, printer } = await context.open();
-  const settings = { timeoutMs: config.commandTimeoutMs };
+  const session = await context.open();
   const alarm = (request: AlarmRequest): Promise<AlarmResponse> =>
-    orFail(client.call(maintenanceService.alarm, request, settings));
+    ask(session, maintenanceService.alarm, request);
   const raised = await alarm(
     AlarmRequest.create({ action: AlarmRequest_AlarmAction.GET, alarm: AlarmType.NONE }),
   );
@@ -46,6 +44,6 @@ export async function disarm(context: CommandContext): Promise<ExitCode> {
     disarmed.push(...alarms);
   }
   // The result has no header, because it combines several responses.
-  printer.alarms(AlarmResponse.create({ alarms: disarmed }));
+  session.printer.alarms(AlarmResponse.create({ alarms: disarmed }));
   return ExitCode.success;
 }

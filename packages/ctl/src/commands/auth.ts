@@ -6,7 +6,7 @@ import type { CommandContext } from '../context.js';
 import { ExitCode } from '../exit.js';
 import { unlessEmpty } from '../print/json-value.js';
 import { sentenceReport } from '../print/reports.js';
-import { noArguments, orFail } from './shared/calls.js';
+import { ask, noArguments, orFail } from './shared/calls.js';
 
 const ROOT = 'root';
 
@@ -41,9 +41,8 @@ function lacksRole(error: unknown): boolean {
 /** `auth disable`: requests no longer need a user. */
 export async function disable(context: CommandContext): Promise<ExitCode> {
   noArguments(context.args, 'auth disable command does not accept any arguments');
-  const { client, config } = await context.open();
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  await orFail(client.call(authService.authDisable, {}, settings));
+  const session = await context.open();
+  await ask(session, authService.authDisable, {});
   context.io.stdout('Authentication Disabled\n');
   return ExitCode.success;
 }
@@ -51,11 +50,10 @@ export async function disable(context: CommandContext): Promise<ExitCode> {
 /** `auth status`: whether authentication is enabled, and the revision of the auth store. */
 export async function status(context: CommandContext): Promise<ExitCode> {
   noArguments(context.args, 'auth status command does not accept any arguments');
-  const { client, config, printer } = await context.open();
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  const answer = await orFail(client.call(authService.authStatus, {}, settings));
+  const session = await context.open();
+  const answer = await ask(session, authService.authStatus, {});
   const { enabled, authRevision } = answer;
-  printer.report(
+  session.printer.report(
     sentenceReport(
       authService.authStatus,
       answer,

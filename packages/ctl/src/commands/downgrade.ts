@@ -12,7 +12,7 @@ import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
 import { unlessEmpty } from '../print/json-value.js';
 import { sentenceReport } from '../print/reports.js';
-import { orFail } from './shared/calls.js';
+import { ask } from './shared/calls.js';
 
 const GRPC_UNIMPLEMENTED = 12;
 const STORE_WARNING: string =
@@ -53,14 +53,12 @@ export async function downgrade(
   target: ByteString,
 ): Promise<ExitCode> {
   const session = await context.open();
-  const { client, config, printer } = session;
   const method = maintenanceService.downgrade;
   const request = DowngradeRequest.create({ action, version: toText(target) });
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  const answer = await orFail(client.call(method, request, settings));
+  const answer = await ask(session, method, request);
   const version = fromText(answer.version);
   const sentence = `Downgrade ${verb} success, cluster version ${version}`;
-  printer.report(sentenceReport(method, answer, sentence, unlessEmpty('version', version)));
+  session.printer.report(sentenceReport(method, answer, sentence, unlessEmpty('version', version)));
   if (verb !== 'cancel' && (await isOurs(session))) context.io.stderr(STORE_WARNING);
   return ExitCode.success;
 }

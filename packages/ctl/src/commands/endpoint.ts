@@ -16,7 +16,7 @@ import type { Configuration } from '../connect/session.js';
 import type { CommandContext } from '../context.js';
 import { ExitCode, ExitError } from '../exit.js';
 import type { EndpointHashKV, EndpointHealth, EndpointStatus } from '../print/printer.js';
-import { Stopwatch, orFail } from './shared/calls.js';
+import { ask, Stopwatch } from './shared/calls.js';
 
 /** `endpoint health`: whether each endpoint can read linearizably and has no alarm. All are asked at once. */
 export async function health(context: CommandContext): Promise<ExitCode> {
@@ -192,10 +192,10 @@ export async function endpointsOf(
   if (!context.flags.bool('cluster')) return givenEndpoints(context.flags);
   const client = await connect(config.endpoints);
   const request = MemberListRequest.create({ linearizable: true });
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  const answer = await orFail(
-    client.call(clusterService.memberList, request, settings),
-    ExitCode.error,
+  const answer = await ask(
+    { client, config },
+    clusterService.memberList,
+    request,
     (reason) => `failed to fetch endpoints from etcd cluster member list: ${reason}`,
   );
   return answer.members.flatMap(({ clientURLs }) => clientURLs.map(fromText));

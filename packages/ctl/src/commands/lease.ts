@@ -1,16 +1,11 @@
 /** `lease`: grants, renews, inspects and revokes leases. */
 import { parseInt64, type ByteString } from '@kv/cli';
 import { keepAliveMessages, renewOnce } from '@kv/client/lease-messages';
-import {
-  LeaseGrantRequest,
-  LeaseRevokeRequest,
-  LeaseTimeToLiveRequest,
-  leaseService,
-} from '@kv/proto/lease';
+import { LeaseGrantRequest, LeaseTimeToLiveRequest, leaseService } from '@kv/proto/lease';
 import type { CommandContext } from '../context.js';
 import { ExitCode } from '../exit.js';
 import { leaseHex } from '../print/rows.js';
-import { idArgument, numberArgument, oneArgument, orFail } from './shared/calls.js';
+import { ask, idArgument, numberArgument, oneArgument, orFail } from './shared/calls.js';
 
 /** `lease grant`: makes a lease. */
 export async function grant(context: CommandContext): Promise<ExitCode> {
@@ -20,13 +15,9 @@ export async function grant(context: CommandContext): Promise<ExitCode> {
     (reason) => `bad TTL (${reason})`,
   );
   const request = LeaseGrantRequest.create({ TTL });
-  const { client, config, printer } = await context.open();
-  const call = client.call(leaseService.leaseGrant, request, {
-    timeoutMs: config.commandTimeoutMs,
-  });
-  printer.leaseGrant(
-    await orFail(call, ExitCode.error, (reason) => `failed to grant lease (${reason})`),
-  );
+  const session = await context.open();
+  const failure = (reason: ByteString): ByteString => `failed to grant lease (${reason})`;
+  session.printer.leaseGrant(await ask(session, leaseService.leaseGrant, request, failure));
   return ExitCode.success;
 }
 
@@ -34,13 +25,9 @@ export async function grant(context: CommandContext): Promise<ExitCode> {
 export async function revoke(context: CommandContext): Promise<ExitCode> {
   const text = oneArgument(context.args, 'lease revoke command needs 1 argument');
   const ID = parseLeaseId(text);
-  const { client, config, printer } = await context.open();
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  const call = client.call(leaseService.leaseRevoke, LeaseRevokeRequest.create({ ID }), settings);
-  printer.leaseRevoke(
-    ID,
-    await orFail(call, ExitCode.error, (reason) => `failed to revoke lease (${reason})`),
-  );
+  const session = await context.open();
+  const failure = (reason: ByteString): ByteString => `failed to revoke lease (${reason})`;
+  session.printer.leaseRevoke(ID, await ask(session, leaseService.leaseRevoke, { ID }, failure));
   return ExitCode.success;
 }
 

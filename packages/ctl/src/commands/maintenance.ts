@@ -1,7 +1,7 @@
 /** `compaction`, `defrag` and `move-leader`. */
 import { parseInt64, parseUint64 } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
-import { CompactionRequest, kvService } from '@kv/proto/kv';
+import { kvService } from '@kv/proto/kv';
 import { MoveLeaderRequest, maintenanceService } from '@kv/proto/maintenance';
 import { errorText } from '../connect/error-text.js';
 import type { Configuration } from '../connect/session.js';
@@ -10,18 +10,15 @@ import { ExitCode, badArgs } from '../exit.js';
 import { sentenceReport } from '../print/reports.js';
 import { hexId } from '../print/rows.js';
 import { endpointsOf } from './endpoint.js';
-import { numberArgument, oneArgument, orFail, Stopwatch } from './shared/calls.js';
+import { ask, numberArgument, oneArgument, orFail, Stopwatch } from './shared/calls.js';
 
 /** `compaction`: discards the history before a revision. */
 export async function compaction(context: CommandContext): Promise<ExitCode> {
   const text = oneArgument(context.args, 'compaction command needs 1 argument');
   const revision = parseInt64(text, 10);
   const physical = context.flags.bool('physical');
-  const { client, config } = await context.open();
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  await orFail(
-    client.call(kvService.compact, CompactionRequest.create({ revision, physical }), settings),
-  );
+  const session = await context.open();
+  await ask(session, kvService.compact, { revision, physical });
   context.io.stdout(`compacted revision ${revision}\n`);
   return ExitCode.success;
 }

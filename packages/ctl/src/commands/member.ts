@@ -17,17 +17,16 @@ import * as shapes from '../print/json-shapes.js';
 import { always, unlessEmpty } from '../print/json-value.js';
 import type { AnswerOf, Report } from '../print/reports.js';
 import { requirePeerUrls, splitPeerUrls } from './peer-urls.js';
-import { idArgument, oneArgument, orFail } from './shared/calls.js';
+import { ask, idArgument, oneArgument } from './shared/calls.js';
 import { isSerializable } from './shared/range.js';
 
 /** `member list`: the members of the cluster. */
 export async function list(context: CommandContext): Promise<ExitCode> {
   // etcdctl's message names the flag of `get`, whose value here is always its default.
   const serializable = isSerializable(context.flags.string('consistency'), 'l');
-  const { client, config, printer } = await context.open();
+  const session = await context.open();
   const request = MemberListRequest.create({ linearizable: !serializable });
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  printer.memberList(await orFail(client.call(clusterService.memberList, request, settings)));
+  session.printer.memberList(await ask(session, clusterService.memberList, request));
   return ExitCode.success;
 }
 
@@ -36,14 +35,13 @@ export async function add(context: CommandContext): Promise<ExitCode> {
   const { args, flags } = context;
   const name = nameOf(args);
   const peerUrls = requirePeerUrls(flags.string('peer-urls'));
-  const { client, config, printer } = await context.open();
+  const session = await context.open();
   const request = MemberAddRequest.create({
     peerURLs: splitPeerUrls(peerUrls),
     isLearner: flags.bool('learner'),
   });
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  const answer = await orFail(client.call(clusterService.memberAdd, request, settings));
-  printer.report(
+  const answer = await ask(session, clusterService.memberAdd, request);
+  session.printer.report(
     membershipReport(clusterService.memberAdd, answer, instructions(answer, name, peerUrls)),
   );
   return ExitCode.success;
@@ -81,12 +79,11 @@ function instructions(
 /** `member remove`: removes a member from the cluster. */
 export async function remove(context: CommandContext): Promise<ExitCode> {
   const ID = memberIdArgument(context.args);
-  const { client, config, printer } = await context.open();
+  const session = await context.open();
   const method = clusterService.memberRemove;
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  const answer = await orFail(client.call(method, MemberRemoveRequest.create({ ID }), settings));
+  const answer = await ask(session, method, MemberRemoveRequest.create({ ID }));
   const sentence = memberSentence(ID, 'removed from', answer.header);
-  printer.report(membershipReport(method, answer, sentence));
+  session.printer.report(membershipReport(method, answer, sentence));
   return ExitCode.success;
 }
 
@@ -94,25 +91,23 @@ export async function remove(context: CommandContext): Promise<ExitCode> {
 export async function update(context: CommandContext): Promise<ExitCode> {
   const ID = memberIdArgument(context.args);
   const peerUrls = requirePeerUrls(context.flags.string('peer-urls'));
-  const { client, config, printer } = await context.open();
+  const session = await context.open();
   const method = clusterService.memberUpdate;
   const request = MemberUpdateRequest.create({ ID, peerURLs: splitPeerUrls(peerUrls) });
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  const answer = await orFail(client.call(method, request, settings));
+  const answer = await ask(session, method, request);
   const sentence = memberSentence(ID, 'updated in', answer.header);
-  printer.report(membershipReport(method, answer, sentence));
+  session.printer.report(membershipReport(method, answer, sentence));
   return ExitCode.success;
 }
 
 /** `member promote`: makes a learner a voting member. */
 export async function promote(context: CommandContext): Promise<ExitCode> {
   const ID = memberIdArgument(context.args);
-  const { client, config, printer } = await context.open();
+  const session = await context.open();
   const method = clusterService.memberPromote;
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  const answer = await orFail(client.call(method, MemberPromoteRequest.create({ ID }), settings));
+  const answer = await ask(session, method, MemberPromoteRequest.create({ ID }));
   const sentence = memberSentence(ID, 'promoted in', answer.header);
-  printer.report(membershipReport(method, answer, sentence));
+  session.printer.report(membershipReport(method, answer, sentence));
   return ExitCode.success;
 }
 

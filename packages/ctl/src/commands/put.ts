@@ -4,15 +4,14 @@ import { PutRequest, kvService } from '@kv/proto/kv';
 import type { CommandContext } from '../context.js';
 import { ExitCode, badArgs } from '../exit.js';
 import type { Io } from '../io.js';
-import { idArgument, orFail } from './shared/calls.js';
+import { ask, idArgument } from './shared/calls.js';
 
 const WRONG_ARGUMENTS = 'put command needs 1 argument and input from stdin or 2 arguments';
 
 export async function put(context: CommandContext): Promise<ExitCode> {
   const request = putRequest(context.flags, context.args, context.io);
-  const { client, config, printer } = await context.open();
-  const settings = { timeoutMs: config.commandTimeoutMs };
-  printer.put(await orFail(client.call(kvService.put, request, settings)));
+  const session = await context.open();
+  session.printer.put(await ask(session, kvService.put, request));
   return ExitCode.success;
 }
 

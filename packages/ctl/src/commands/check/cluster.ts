@@ -14,34 +14,37 @@ import type { CommandContext } from '../../context.js';
 import { ExitCode, ExitError } from '../../exit.js';
 import { orFail } from '../shared/calls.js';
 import { prefixEnd, range } from '../shared/range.js';
+import { loadModel } from './load.js';
 
 /** The time limit of each step of the cleanup. */
 const TIDY_MS_MAX = 30_000;
 
-/** Opens `count` clients, each with its own connection. */
-export async function openClients(
-  { config, connect }: Configuration,
-  count: number,
-): Promise<readonly [RawClient, ...RawClient[]]> {
-  const first = await connect(config.endpoints);
-  const others: RawClient[] = [];
-  while (others.length + 1 < count) others.push(await connect(config.endpoints));
-  return [first, ...others];
-}
-
 /**
- * Throws `ExitError` if there are keys below the prefix. `hint` is the quotation mark around the command in that
- * message.
+ * Looks up the model that `--load` names, and opens its clients, each with its own connection. Throws `ExitError` if there are keys
+ * below `--prefix`. `hint` is the quotation mark around the command in that message.
  */
-export async function requireEmpty(
-  client: RawClient,
-  prefix: ByteString,
+export async function prepare<Model extends { readonly clients: number }>(
+  context: CommandContext,
+  models: Readonly<Record<'s' | 'm' | 'l' | 'xl', Model>>,
   hint: '' | "'",
   timeoutMs: number,
-): Promise<void> {
+): Promise<{
+  model: Model;
+  prefix: ByteString;
+  configuration: Configuration;
+  clients: readonly [RawClient, ...RawClient[]];
+}> {
+  const name = context.flags.string('load');
+  const model = loadModel(models, name);
+  if (model === undefined) throw new ExitError(ExitCode.badFeature, `unknown load option ${name}`);
+  const prefix = context.flags.string('prefix');
+  const configuration = await context.configure();
+  const open = (): Promise<RawClient> => configuration.connect(configuration.config.endpoints);
+  const clients: [RawClient, ...RawClient[]] = [await open()];
+  while (clients.length < model.clients) clients.push(await open());
   const request = RangeRequest.create({ ...range(prefix, prefixEnd(prefix)), limit: 1n });
-  const { kvs } = await orFail(client.call(kvService.range, request, { timeoutMs }));
-  if (kvs.length === 0) return;
+  const { kvs } = await orFail(clients[0].call(kvService.range, request, { timeoutMs }));
+  if (kvs.length === 0) return { model, prefix, configuration, clients };
   throw new ExitError(
     ExitCode.invalidInput,
     `prefix ${quote(prefix)} has keys. Delete with ${hint}etcdctl del --prefix ${prefix}${hint} first`,

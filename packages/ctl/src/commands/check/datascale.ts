@@ -3,18 +3,10 @@ import type { ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import { kvService } from '@kv/proto/kv';
 import type { CommandContext } from '../../context.js';
-import { ExitCode, ExitError } from '../../exit.js';
+import { ExitCode } from '../../exit.js';
 import { errorText } from '../../connect/error-text.js';
-import {
-  compact,
-  defragmentAll,
-  deleteKeys,
-  drawProgress,
-  openClients,
-  putMaker,
-  requireEmpty,
-} from './cluster.js';
-import { LoadMeter, errorLines, loadModel } from './load.js';
+import { compact, defragmentAll, deleteKeys, drawProgress, prepare, putMaker } from './cluster.js';
+import { LoadMeter, errorLines } from './load.js';
 import { orFail } from '../shared/calls.js';
 import { residentBytes } from './memory-metric.js';
 
@@ -35,13 +27,12 @@ const BYTES_PER_MEGABYTE = 1024 * 1024;
 
 export async function datascale(context: CommandContext): Promise<ExitCode> {
   const { flags, io } = context;
-  const name = flags.string('load');
-  const model = loadModel<Model>(MODELS, name);
-  if (model === undefined) throw new ExitError(ExitCode.badFeature, `unknown load option ${name}`);
-  const prefix = flags.string('prefix');
-  const configuration = await context.configure();
-  const clients = await openClients(configuration, model.clients);
-  await requireEmpty(clients[0], prefix, '', Infinity);
+  const { model, prefix, configuration, clients } = await prepare<Model>(
+    context,
+    MODELS,
+    '',
+    Infinity,
+  );
   const memory = (): Promise<number | undefined> => residentBytes(configuration.config, io);
   const before = await memory();
   if (before === undefined) return unreadable(context, 'before');

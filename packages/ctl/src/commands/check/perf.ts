@@ -3,18 +3,10 @@ import type { ByteString } from '@kv/cli';
 import type { RawClient } from '@kv/client/raw';
 import { kvService } from '@kv/proto/kv';
 import type { CommandContext } from '../../context.js';
-import { ExitCode, ExitError } from '../../exit.js';
+import { ExitCode } from '../../exit.js';
 import { errorText } from '../../connect/error-text.js';
-import {
-  compact,
-  defragmentAll,
-  deleteKeys,
-  drawProgress,
-  openClients,
-  putMaker,
-  requireEmpty,
-} from './cluster.js';
-import { LoadMeter, Pacer, loadModel, perfReport, type LoadStats } from './load.js';
+import { compact, defragmentAll, deleteKeys, drawProgress, prepare, putMaker } from './cluster.js';
+import { LoadMeter, Pacer, perfReport, type LoadStats } from './load.js';
 
 interface Model {
   readonly perSecond: number;
@@ -35,13 +27,12 @@ const VALUE_BYTES = 1_024;
 
 export async function perf(context: CommandContext): Promise<ExitCode> {
   const { flags, io } = context;
-  const name = flags.string('load');
-  const model = loadModel<Model>(MODELS, name);
-  if (model === undefined) throw new ExitError(ExitCode.badFeature, `unknown load option ${name}`);
-  const prefix = flags.string('prefix');
-  const configuration = await context.configure();
-  const clients = await openClients(configuration, model.clients);
-  await requireEmpty(clients[0], prefix, "'", DURATION_MS);
+  const { model, prefix, configuration, clients } = await prepare<Model>(
+    context,
+    MODELS,
+    "'",
+    DURATION_MS,
+  );
   const stats = await measure(context, clients, model, prefix);
   await cleanUp(context, clients[0], prefix);
   if (flags.bool('auto-defrag')) await defragmentAll(context, configuration);

@@ -1,7 +1,9 @@
 /** Helpers that most commands use to check their arguments, report failures, and limit and measure time. */
 import { formatDuration, NumError, type ByteString, type FlagSet, type parseInt64 } from '@kv/cli';
+import type { UnaryMethod } from '@kv/proto';
 import type { ClientConfig } from '../../connect/config.js';
 import { errorText } from '../../connect/error-text.js';
+import type { Session } from '../../connect/session.js';
 import { ExitCode, ExitError, badArgs } from '../../exit.js';
 
 /** Throws `ExitError` with etcdctl's message if there are any arguments. */
@@ -36,6 +38,17 @@ export async function orFail<T>(
     if (error instanceof ExitError) throw error;
     throw new ExitError(code, wrap(errorText(error)), { cause: error });
   }
+}
+
+/** Makes one call within `--command-timeout`. A failure becomes an `ExitError`, as in {@link orFail}. */
+export function ask<Request, Response>(
+  { client, config }: Pick<Session, 'client' | 'config'>,
+  method: UnaryMethod<Request, Response>,
+  request: Request,
+  wrap?: (text: ByteString) => ByteString,
+): Promise<Response> {
+  const call = client.call(method, request, { timeoutMs: config.commandTimeoutMs });
+  return orFail(call, ExitCode.error, wrap);
 }
 
 /** `--command-timeout` when it was given, by flag or variable, and no limit otherwise. (etcdctl ignores it here.) */
