@@ -27,6 +27,7 @@ export {
 } from './int64.js';
 export { fieldsOf, parseJson, textIn, textsIn } from './json.js';
 export { silentLogger } from './logger.js';
+export { joinHostPort, listenFailure } from './listen-address.js';
 export type { LogFields, Logger, LogLevel, LogValue } from './logger.js';
 export { doublingBuckets, noMetrics, SeriesByOutcome } from './metrics.js';
 export type { Counter, Gauge, Histogram, Line, Metrics } from './metrics.js';

@@ -1,4 +1,4 @@
-/** Parses and formats `host:port` as Go does, with brackets around a host that contains colons. */
+/** Parses `host:port` as Go does, with brackets around a host that contains colons. */
 import { ProxyError } from './errors.js';
 
 export interface HostPort {
@@ -12,10 +12,6 @@ export function splitHostPort(text: string): HostPort | undefined {
   const parts = /^(?:\[([^[\]]*)\]|([^:[\]]*)):([^:[\]]*)$/.exec(text);
   if (parts === null) return undefined;
   return { host: parts[1] ?? parts[2] ?? '', port: parts[3] ?? '' };
-}
-
-export function joinHostPort(host: string, port: number): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port.toString()}`;
 }
 
 /** Returns the authority of a URL. Any other text is returned unchanged. */

@@ -1,10 +1,10 @@
 /** Endpoints of a cluster from DNS: SRV records of `_etcd-client-ssl._tcp` (https) and `_etcd-client._tcp` (http). */
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:tls';
-import type { Logger } from '@kv/base';
+import { joinHostPort, type Logger } from '@kv/base';
 import { withLookup } from '@kv/rpc/network';
 import { systemAuthorities } from '@kv/rpc';
-import { joinHostPort, splitHostPort } from './addresses.js';
+import { splitHostPort } from './addresses.js';
 import { ProxyError } from './errors.js';
 
 export interface SrvRecord {

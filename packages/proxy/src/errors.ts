@@ -1,4 +1,5 @@
 /** The errors that keep a proxy from starting. Each names the output stream on which etcd prints it. */
+import { listenFailure } from '@kv/base';
 import { brandError, CodedError } from '@kv/wire';
 
 export type ProxyErrorCode =
@@ -29,15 +30,7 @@ export class ProxyError extends CodedError<ProxyErrorCode> {
   }
 }
 
-const REASONS: Readonly<Record<string, string>> = {
-  EADDRINUSE: 'bind: address already in use',
-  EADDRNOTAVAIL: 'bind: cannot assign requested address',
-  EACCES: 'bind: permission denied',
-};
-
 /** Returns the error with Go's text, such as `listen tcp 127.0.0.1:23790: bind: address already in use`. */
 export function listenError(address: string, cause: unknown): ProxyError {
-  const code = cause instanceof Error && 'code' in cause ? String(cause.code) : '';
-  const said = cause instanceof Error ? cause.message : String(cause);
-  return new ProxyError('listen', `listen tcp ${address}: ${REASONS[code] ?? said}`, { cause });
+  return new ProxyError('listen', listenFailure('tcp', address, cause), { cause });
 }

@@ -1,6 +1,7 @@
 /** Reads the flags of `etcd grpc-proxy start`, and checks them in etcd's order and with its messages. */
+import { joinHostPort } from '@kv/base';
 import type { FlagSet } from '@kv/cli';
-import { joinHostPort, listenAddress } from '../addresses.js';
+import { listenAddress } from '../addresses.js';
 import { ProxyError } from '../errors.js';
 
 const NANOSECONDS_PER_MS = 1_000_000n;

@@ -1,6 +1,5 @@
 /** The endpoints of a TCP proxy: which one serves the next connection (RFC 2782, as etcd's tcpproxy reads it). */
-import type { Random } from '@kv/base';
-import { joinHostPort } from '../addresses.js';
+import { joinHostPort, type Random } from '@kv/base';
 import type { SrvRecord } from '../discovery.js';
 
 export class Remote {

@@ -3,7 +3,8 @@
  * reported at once.
  */
 import { isIP } from 'node:net';
-import type { EtcdUrl, Logger } from '@kv/base';
+import { isSecure, joinHostPort, listenFailure, type EtcdUrl, type Logger } from '@kv/base';
+import { systemCode } from '@kv/base/files';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { descriptorsMax } from '../http/process-metrics.js';
 import { ThreadedListener } from '../threads/threaded-listener.js';
@@ -57,27 +58,8 @@ function connectionsMax(): number {
 }
 
 /** Formats an address as Go does in error messages: `127.0.0.1:2379`. */
-function addressText(url: EtcdUrl): string {
-  if (url.port === undefined) return url.socketPath;
-  const host = url.host.includes(':') ? `[${url.host}]` : url.host;
-  return `${host}:${url.port.toString()}`;
-}
-
-function systemReason(error: unknown): string {
-  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  switch (code) {
-    case 'EADDRINUSE':
-      return 'bind: address already in use';
-    case 'EACCES':
-      return 'bind: permission denied';
-    case 'EADDRNOTAVAIL':
-      return 'bind: cannot assign requested address';
-    case 'ERR_SOCKET_BAD_PORT':
-      return 'invalid port';
-    default:
-      return error instanceof Error ? error.message : String(error);
-  }
-}
+const addressText = (url: EtcdUrl): string =>
+  url.port === undefined ? url.socketPath : joinHostPort(url.host, url.port);
 
 const BUSY_HINTS: Readonly<Record<string, string>> = {
   EADDRINUSE:
@@ -87,8 +69,6 @@ const BUSY_HINTS: Readonly<Record<string, string>> = {
 };
 
 type Common = Omit<ListenerOptions, 'address' | 'tls'>;
-
-const isSecure = ({ scheme }: EtcdUrl): boolean => scheme === 'https' || scheme === 'unixs';
 
 /** Listens on one URL. `tls` is used only if the scheme is https or unixs. */
 async function open<T>(
@@ -104,13 +84,12 @@ async function open<T>(
   } catch (error) {
     if (error instanceof TlsError) throw tlsStartError(error);
     const network = url.port === undefined ? 'unix' : 'tcp';
-    const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-    const hint = BUSY_HINTS[code];
-    throw new StartError(
-      'discovery failed',
-      `listen ${network} ${addressText(url)}: ${systemReason(error)}`,
-      { code: 'listen', cause: error, ...(hint === undefined ? {} : { hint }) },
-    );
+    const hint = BUSY_HINTS[systemCode(error) ?? ''];
+    throw new StartError('discovery failed', listenFailure(network, addressText(url), error), {
+      code: 'listen',
+      cause: error,
+      ...(hint === undefined ? {} : { hint }),
+    });
   }
 }
 

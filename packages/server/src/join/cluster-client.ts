@@ -1,5 +1,5 @@
 /** Sends the membership requests of a joining member, and classifies their failures. */
-import { errorOf, isSecure, systemClock } from '@kv/base';
+import { errorOf, isSecure, joinHostPort, systemClock } from '@kv/base';
 import type { ClusterId, MemberId } from '@kv/member';
 import { MemberAddRequest, MemberListRequest, clusterService, type UnaryMethod } from '@kv/proto';
 import { ConnectionError, explainFailure } from '@kv/rpc/client';
@@ -173,6 +173,6 @@ function endpointOf(text: string): Endpoint {
   if (port === undefined) {
     return { ...common, address: { kind: 'unix', path }, authority: 'localhost' };
   }
-  const authority = `${host.includes(':') ? `[${host}]` : host}:${port}`;
+  const authority = joinHostPort(host, port);
   return { ...common, address: { kind: 'tcp', host, port }, authority };
 }
