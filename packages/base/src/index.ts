@@ -23,7 +23,6 @@ export {
   hexOf,
   int64FromCounter,
   signedFromHalves,
-  unsignedFromHalves,
 } from './int64.js';
 export { fieldsOf, parseJson, textIn, textsIn } from './json.js';
 export { silentLogger } from './logger.js';

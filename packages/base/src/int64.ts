@@ -36,11 +36,6 @@ export function signedFromHalves(low: number, high: number): bigint {
   return (BigInt(high | 0) << 32n) | BigInt(low);
 }
 
-/** Combines two unsigned 32-bit halves into an unsigned 64-bit id. */
-export function unsignedFromHalves(low: number, high: number): bigint {
-  return high === 0 ? BigInt(low) : (BigInt(high) << 32n) | BigInt(low);
-}
-
 /** Formats an id as etcd does: in lower-case hex, without leading zeros. */
 export function hexOf(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16);

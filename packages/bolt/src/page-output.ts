@@ -2,7 +2,7 @@
  * Gives out pages one after the other and writes them in that order, many at a time. What is written is never read back, and only the two
  * meta pages are written out of order, at the end.
  */
-import { META_PAGES, PAGE_HEADER_BYTES } from './layout.js';
+import { META_PAGES } from './layout.js';
 import type { ByteSink } from './ports.js';
 
 /** Written at once. */
@@ -72,9 +72,4 @@ export function writePageHeader(
   bytes.writeUInt16LE(type, start + 8);
   bytes.writeUInt16LE(count, start + 10);
   bytes.writeUInt32LE(overflow, start + 12);
-}
-
-/** Where the elements of a page begin. */
-export function elementsOf({ start }: NewPage): number {
-  return start + PAGE_HEADER_BYTES;
 }

@@ -66,11 +66,10 @@ async function withSource<T>(
 export class WatchedSource extends FileSource {
   readonly #progress: Progress;
 
-  /** `passes`: how often all of it will be read. */
-  constructor(path: string, progress: Progress, passes = 1) {
+  constructor(path: string, progress: Progress) {
     super(path);
     this.#progress = progress;
-    progress.begin(`reading ${fromText(path)}`, passes * this.bytes);
+    progress.begin(`reading ${fromText(path)}`, this.bytes);
   }
 
   override read(at: number, length: number): Uint8Array {

@@ -204,11 +204,6 @@ export function nameTooLong(bytes: number, bytesMax: number): RpcError {
   );
 }
 
-/** Returns gRPC's standard error for a method that this version does not implement. */
-export function unimplemented(method: string): RpcError {
-  return new RpcError(RpcCode.unimplemented, `method ${method} not implemented`);
-}
-
 /** Converts an error from an injected dependency, such as the password hasher, into a gRPC error. */
 export function failedWith(cause: Error): RpcError {
   return cause instanceof RpcError

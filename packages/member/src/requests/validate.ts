@@ -3,7 +3,7 @@
  * that the same error is returned (etcd v3.7.1 server/etcdserver/api/v3rpc/key.go). Each function is pure, and returns
  * `undefined` for a valid request.
  */
-import type { Key, KeyRange } from '@kv/mvcc';
+import { rangeStart, type Key, type KeyRange } from '@kv/mvcc';
 import { assertNever } from '@kv/wire';
 import type { DeleteRangeCommand, PutCommand, RangeCommand, TxnCommand, TxnOp } from './command.js';
 import { KeyIntervals } from './key-intervals.js';
@@ -19,22 +19,8 @@ export type RequestProblem =
   | 'streamSort'
   | 'streamFilters';
 
-function firstKey(range: KeyRange): Key | undefined {
-  switch (range.type) {
-    case 'single':
-      return range.key;
-    case 'range':
-    case 'from':
-      return range.start;
-    case 'all':
-      return undefined;
-    default:
-      return assertNever(range, 'a range has a known type');
-  }
-}
-
 function lacksKey(range: KeyRange): boolean {
-  return firstKey(range) === '';
+  return range.type !== 'all' && rangeStart(range) === '';
 }
 
 export function checkRange(range: RangeCommand): RequestProblem | undefined {

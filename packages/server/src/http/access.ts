@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import { hostNameOf, type Logger } from '@kv/base';
 import { isLoopback } from '../config/loopback.js';
 import { replyText } from './answers.js';
-import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';
+import type { HttpReply, HttpRequest } from './exchange.js';
 import { normalizedOrigin } from './origins.js';
 import { ReplyWithFields } from './reply-with-fields.js';
 
@@ -186,13 +186,4 @@ function refuseOrigin(reply: HttpReply, origin: string | undefined): void {
   const example = canBeNamed ? origin : 'https://app.example';
   const text = `pages of ${who} may not use this server: name their origin with --cors, as in --cors=${example}\n`;
   replyText(reply, 403, text, VARY);
-}
-
-/** Wraps a handler in the access rules that apply to etcd's own routes. */
-export function guarded(rules: AccessRules, next: HttpHandler): HttpHandler {
-  const access = new Access(rules);
-  return (request, reply) => {
-    const allowed = access.admit('etcd', request, reply);
-    return allowed && next(request, allowed);
-  };
 }

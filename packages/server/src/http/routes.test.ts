@@ -5,7 +5,7 @@
 import { HTTP_SLICE_MS } from '@kv/load';
 import { expect, it } from 'vitest';
 import { noMetrics, silentLogger } from '@kv/base';
-import { guarded } from './access.js';
+import { Access } from './access.js';
 import type { HttpHandler } from './exchange.js';
 import { Health } from './health.js';
 import { PrometheusMetrics } from './prometheus.js';
@@ -147,7 +147,11 @@ it('a flood of scrapes is served a few at a time, and a health check passes it',
 
 it('--host-whitelist counts without TLS, --cors says which pages read replies', async () => {
   const rules = { hostWhitelist: ['good'], corsOrigins: ['http://a:80'], logger: silentLogger };
-  const handler = guarded(rules, echo);
+  const access = new Access(rules);
+  const handler: typeof echo = (request, reply) => {
+    const allowed = access.admit('etcd', request, reply);
+    return allowed && echo(request, allowed);
+  };
   const from = (host: string, origin = ''): { headers: Record<string, string> } => ({
     headers: { host, origin },
   });

@@ -20,7 +20,6 @@ import {
   kvService,
   type KeyValue,
   type RangeResponse,
-  type ResponseHeader,
 } from '@kv/proto/kv';
 import { LeaseGrantRequest, leaseService } from '@kv/proto/lease';
 import { Event_EventType, WatchCreateRequest } from '@kv/proto/watch';
@@ -32,8 +31,6 @@ export interface Place {
   readonly key: ByteString;
   /** The revision at which the position was taken. */
   readonly createRevision: bigint;
-  /** The header of the response that created or found the position. */
-  readonly header: ResponseHeader | undefined;
 }
 
 /** Keys of the queue `name` begin with this. */
@@ -61,7 +58,7 @@ export async function takePlace(
   const { header } = answer;
   const [op] = answer.responses;
   const found = op?.response?.$case === 'responseRange' ? op.response.value.kvs[0] : undefined;
-  return { key, createRevision: found?.createRevision ?? header?.revision ?? 0n, header };
+  return { key, createRevision: found?.createRevision ?? header?.revision ?? 0n };
 }
 
 /** Waits until all earlier positions are gone. Rejects with the signal's reason. */
