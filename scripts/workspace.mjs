@@ -51,68 +51,45 @@ function start(args) {
   become(join(root, 'bin', 'etcd'), [...defaults, ...args], env);
 }
 
-/** The test runner builds by itself, so that it can report a failed build in its summary. */
-function test(args) {
-  ensureToolchain();
-  become(nodeBin, [join(root, 'scripts', 'test', 'main.mjs'), ...args], toolchainEnv());
-}
+/** Runs a script with the toolchain's Node, after `prepare` has checked the arguments and installed or built what the script needs. */
+const script = (path, prepare) => (args) => {
+  prepare(args);
+  become(nodeBin, [join(root, path), ...args], toolchainEnv());
+};
 
-const [command, ...args] = process.argv.slice(2);
-switch (command) {
-  case 'start':
-    start(args);
-    break;
-  case 'test':
-    test(args);
-    break;
-  case 'build':
-    build();
-    break;
-  case 'bench':
-    build();
-    become(nodeBin, [join(root, 'bench', 'dist', 'main.js'), ...args], toolchainEnv());
-    break;
-  case 'sim':
-    build();
-    become(nodeBin, [join(root, 'apps', 'sim', 'dist', 'main.js'), ...args], toolchainEnv());
-    break;
-  case 'operator':
-    build();
-    become(nodeBin, [join(root, 'apps/etcd/e2e/operator/main.ts'), ...args], toolchainEnv());
-    break;
-  case 'package':
-    packageOptions(args);
-    build();
-    become(nodeBin, [join(root, 'scripts', 'package', 'main.mjs'), ...args], toolchainEnv());
-    break;
-  case 'site':
-    siteOptions(args);
-    build();
-    become(nodeBin, [join(root, 'site', 'main.mjs'), ...args], toolchainEnv());
-    break;
-  case 'check-artifacts':
-    checkOptions(args);
-    build();
-    become(nodeBin, [join(root, 'scripts', 'package', 'artifacts.mjs'), ...args], toolchainEnv());
-    break;
-  case 'check-arm64':
-    if (arm64Options(args).from === undefined) build();
-    else ensureToolchain();
-    become(nodeBin, [join(root, 'scripts', 'emulation', 'arm64.mjs'), ...args], toolchainEnv());
-    break;
-  case 'check-systemd':
-    if (systemdOptions(args).from === undefined) build();
-    else ensureToolchain();
-    become(nodeBin, [join(root, 'scripts', 'emulation', 'systemd.mjs'), ...args], toolchainEnv());
-    break;
-  case 'release':
+/** Checks the arguments before it builds, so that a mistake is reported at once. */
+const built = (check) => (args) => {
+  check?.(args);
+  build();
+};
+
+/** With `--from`, the artifacts exist already and nothing is built. */
+const emulated = (options) => (args) =>
+  options(args).from === undefined ? build() : ensureToolchain();
+
+const COMMANDS = {
+  start,
+  // The test runner builds by itself, so that it can report a failed build in its summary.
+  test: script('scripts/test/main.mjs', () => ensureToolchain()),
+  build: built(),
+  bench: script('bench/dist/main.js', built()),
+  sim: script('apps/sim/dist/main.js', built()),
+  operator: script('apps/etcd/e2e/operator/main.ts', built()),
+  package: script('scripts/package/main.mjs', built(packageOptions)),
+  site: script('site/main.mjs', built(siteOptions)),
+  'check-artifacts': script('scripts/package/artifacts.mjs', built(checkOptions)),
+  'check-arm64': script('scripts/emulation/arm64.mjs', emulated(arm64Options)),
+  'check-systemd': script('scripts/emulation/systemd.mjs', emulated(systemdOptions)),
+  release: script('scripts/release/main.mjs', (args) => {
     releaseOptions(args);
     ensureToolchain();
-    become(nodeBin, [join(root, 'scripts', 'release', 'main.mjs'), ...args], toolchainEnv());
-    break;
-  default:
-    process.stderr.write(
-      'usage: node scripts/workspace.mjs start|test|build|bench|sim|operator|package|site|check-artifacts|check-arm64|check-systemd|release [arguments]\n',
-    );
-    process.exit(2);
+  }),
+};
+
+const [command, ...args] = process.argv.slice(2);
+if (!Object.hasOwn(COMMANDS, command)) {
+  const names = Object.keys(COMMANDS).join('|');
+  process.stderr.write(`usage: node scripts/workspace.mjs ${names} [arguments]\n`);
+  process.exit(2);
 }
+COMMANDS[command](args);
