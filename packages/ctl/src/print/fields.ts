@@ -20,13 +20,12 @@ import type {
 import type { AlarmResponse } from '@kv/proto/maintenance';
 import type { WatchResponse } from '@kv/proto/watch';
 import {
+  OptionsPrinter,
   unsupported,
   type EndpointHashKV,
   type EndpointHealth,
   type EndpointStatus,
-  type Output,
   type Printer,
-  type PrintOptions,
 } from './printer.js';
 import { writeInPieces } from './pieces.js';
 import type { Report } from './reports.js';
@@ -37,26 +36,15 @@ type Field = readonly [name: string, value: ByteString | bigint | number | boole
 const linesOf = (fields: readonly Field[]): ByteString =>
   fields.map(([name, value]) => `"${name}" : ${value}\n`).join('');
 
-export function fieldsPrinter(options: PrintOptions, output: Output): Printer {
-  return new FieldsPrinter(options, output);
-}
-
-class FieldsPrinter implements Printer {
+export class FieldsPrinter extends OptionsPrinter implements Printer {
   readonly format = 'fields';
-  readonly #hex: boolean;
-  readonly #output: Output;
-
-  constructor(options: PrintOptions, output: Output) {
-    this.#hex = options.hex;
-    this.#output = output;
-  }
 
   #print(...fields: readonly Field[]): void {
-    this.#output.stdout(linesOf(fields));
+    this.output.stdout(linesOf(fields));
   }
 
   #printPairs(prefix: '' | 'Prev', kvs: readonly KeyValue[]): void {
-    writeInPieces(this.#output, (add) => {
+    writeInPieces(this.output, (add) => {
       for (const kv of kvs) add(linesOf(this.#pair(prefix, kv)));
     });
   }
@@ -64,15 +52,15 @@ class FieldsPrinter implements Printer {
   /** The fields of one item of a list, which an empty line ends. */
   #printItem(...fields: readonly Field[]): void {
     this.#print(...fields);
-    this.#output.stdout('\n');
+    this.output.stdout('\n');
   }
 
   #member(id: bigint): ByteString {
-    return this.#hex ? hexId(id) : String(id);
+    return this.hex ? hexId(id) : String(id);
   }
 
   #lease(id: bigint): ByteString {
-    return this.#hex ? leaseHex(id) : String(id);
+    return this.hex ? leaseHex(id) : String(id);
   }
 
   #header(header: ResponseHeader | undefined): readonly Field[] {
@@ -241,7 +229,7 @@ class FieldsPrinter implements Printer {
   report({ header, fields }: Report): void {
     if (fields === undefined) unsupported('fields');
     this.#print(...this.#header(header));
-    this.#output.stdout(fields);
+    this.output.stdout(fields);
   }
 }
 

@@ -14,35 +14,23 @@ import type { WatchResponse } from '@kv/proto/watch';
 import * as shapes from './json-shapes.js';
 import { addJson, always, unlessEmpty, type Json } from './json-value.js';
 import { writeInPieces } from './pieces.js';
-import type {
-  EndpointHashKV,
-  EndpointHealth,
-  EndpointStatus,
-  Output,
-  PrintOptions,
-  Printer,
+import {
+  OptionsPrinter,
+  type EndpointHashKV,
+  type EndpointHealth,
+  type EndpointStatus,
+  type Printer,
 } from './printer.js';
 import type { Report } from './reports.js';
 
 const { object } = shapes;
 
-export function jsonPrinter(options: PrintOptions, output: Output): Printer {
-  return new JsonPrinter(options, output);
-}
-
-class JsonPrinter implements Printer {
+/** Only responses about members use `hex`, and then print their IDs as hexadecimal strings. */
+export class JsonPrinter extends OptionsPrinter implements Printer {
   readonly format = 'json';
-  /** Only responses about members use this, and then print their IDs as hexadecimal strings. */
-  readonly #hex: boolean;
-  readonly #output: Output;
-
-  constructor(options: PrintOptions, output: Output) {
-    this.#hex = options.hex;
-    this.#output = output;
-  }
 
   #print(value: Json): void {
-    writeInPieces(this.#output, (add) => {
+    writeInPieces(this.output, (add) => {
       addJson(value, add);
       add('\n');
     });
@@ -109,7 +97,7 @@ class JsonPrinter implements Printer {
 
   memberList({ header, members }: MemberListResponse): void {
     this.#print(
-      this.#hex
+      this.hex
         ? object(
             always('header', shapes.hexHeader(header)),
             always('members', members.map(shapes.hexMember)),
@@ -152,7 +140,7 @@ class JsonPrinter implements Printer {
   }
 
   report({ json }: Report): void {
-    this.#print(json({ hex: this.#hex }));
+    this.#print(json({ hex: this.hex }));
   }
 }
 

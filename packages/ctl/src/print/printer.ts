@@ -99,6 +99,17 @@ export function refusingPrinter(format: Format): Printer {
   };
 }
 
+/** The base of the printers that have a hexadecimal form. */
+export abstract class OptionsPrinter {
+  protected readonly hex: boolean;
+  protected readonly output: Output;
+
+  constructor(options: PrintOptions, output: Output) {
+    this.hex = options.hex;
+    this.output = output;
+  }
+}
+
 /** Loads the printer of a format. Resolves with undefined for an unknown name. */
 export async function openPrinter(
   format: ByteString,
@@ -107,11 +118,11 @@ export async function openPrinter(
 ): Promise<Printer | undefined> {
   switch (format) {
     case 'simple':
-      return (await import('./simple.js')).simplePrinter(options, output);
+      return new (await import('./simple.js')).SimplePrinter(options, output);
     case 'json':
-      return (await import('./json.js')).jsonPrinter(options, output);
+      return new (await import('./json.js')).JsonPrinter(options, output);
     case 'fields':
-      return (await import('./fields.js')).fieldsPrinter(options, output);
+      return new (await import('./fields.js')).FieldsPrinter(options, output);
     case 'protobuf':
       return (await import('./protobuf.js')).protobufPrinter(output);
     case 'table':

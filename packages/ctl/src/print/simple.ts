@@ -29,40 +29,28 @@ import {
   hexBytes,
   leaseHex,
 } from './rows.js';
-import type {
-  EndpointHashKV,
-  EndpointHealth,
-  EndpointStatus,
-  Output,
-  Printer,
-  PrintOptions,
+import {
+  OptionsPrinter,
+  type EndpointHashKV,
+  type EndpointHealth,
+  type EndpointStatus,
+  type Printer,
 } from './printer.js';
 
-export function simplePrinter(options: PrintOptions, output: Output): Printer {
-  return new SimplePrinter(options, output);
-}
-
-class SimplePrinter implements Printer {
+export class SimplePrinter extends OptionsPrinter implements Printer {
   readonly format = 'simple';
-  readonly #hex: boolean;
-  readonly #output: Output;
-
-  constructor(options: PrintOptions, output: Output) {
-    this.#hex = options.hex;
-    this.#output = output;
-  }
 
   #line(text: ByteString): void {
-    this.#output.stdout(`${text}\n`);
+    this.output.stdout(`${text}\n`);
   }
 
   #rows({ rows }: Rows): void {
-    this.#output.stdout(rows.map((cells) => `${cells.join(', ')}\n`).join(''));
+    this.output.stdout(rows.map((cells) => `${cells.join(', ')}\n`).join(''));
   }
 
   #bytes(value: Uint8Array | undefined): ByteString {
     if (value === undefined) return '';
-    return this.#hex ? hexBytes(value) : fromBytes(value);
+    return this.hex ? hexBytes(value) : fromBytes(value);
   }
 
   #pair(kv: KeyValue | undefined, valueOnly = false): ByteString {
@@ -71,17 +59,17 @@ class SimplePrinter implements Printer {
   }
 
   get(answer: RangeResponse, valueOnly: boolean): void {
-    writeInPieces(this.#output, (add) => {
+    writeInPieces(this.output, (add) => {
       for (const kv of answer.kvs) add(this.#pair(kv, valueOnly));
     });
   }
 
   put(answer: PutResponse): void {
-    this.#output.stdout(answer.prevKv === undefined ? 'OK\n' : `OK\n${this.#pair(answer.prevKv)}`);
+    this.output.stdout(answer.prevKv === undefined ? 'OK\n' : `OK\n${this.#pair(answer.prevKv)}`);
   }
 
   del(answer: DeleteRangeResponse): void {
-    writeInPieces(this.#output, (add) => {
+    writeInPieces(this.output, (add) => {
       add(`${answer.deleted}\n`);
       for (const kv of answer.prevKvs) add(this.#pair(kv));
     });
@@ -116,7 +104,7 @@ class SimplePrinter implements Printer {
   watch(answer: WatchResponse): void {
     for (const { type, kv, prevKv } of answer.events) {
       const before = prevKv === undefined ? '' : this.#pair(prevKv);
-      this.#output.stdout(`${eventName(type)}\n${before}${this.#pair(kv)}`);
+      this.output.stdout(`${eventName(type)}\n${before}${this.#pair(kv)}`);
     }
   }
 
@@ -144,7 +132,7 @@ class SimplePrinter implements Printer {
 
   leaseList(answer: LeaseLeasesResponse): void {
     const ids = answer.leases.map(({ ID }) => `${leaseHex(ID)}\n`).join('');
-    this.#output.stdout(`found ${answer.leases.length} leases\n${ids}`);
+    this.output.stdout(`found ${answer.leases.length} leases\n${ids}`);
   }
 
   memberList(answer: MemberListResponse): void {
@@ -162,7 +150,7 @@ class SimplePrinter implements Printer {
       if (error === '') {
         this.#line(`${endpoint} is healthy: successfully committed proposal: took = ${took}`);
       } else {
-        this.#output.stderr(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`);
+        this.output.stderr(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`);
       }
     }
   }
@@ -176,6 +164,6 @@ class SimplePrinter implements Printer {
   }
 
   report({ text }: Report): void {
-    this.#output.stdout(text);
+    this.output.stdout(text);
   }
 }
