@@ -38,6 +38,13 @@ function create(parts: Dependencies): ClusterService {
   });
 }
 
+const CHANGES_MEMBERSHIP = {
+  access: 'root',
+  admission: 'voters',
+  work: 'short',
+  audit: { record: 'all', subjects: 'none' },
+} as const;
+
 export const CLUSTER_SERVICE: DeclaredService<Dependencies> = declareService({
   methods: clusterService,
   create,
@@ -53,34 +60,22 @@ export const CLUSTER_SERVICE: DeclaredService<Dependencies> = declareService({
     },
     memberAdd: {
       handler: (cluster) => cluster.add,
-      access: 'root',
-      admission: 'voters',
-      work: 'short',
-      audit: { record: 'all', subjects: 'none' },
+      ...CHANGES_MEMBERSHIP,
       routes: ['/v3/cluster/member/add'],
     },
     memberRemove: {
       handler: (cluster) => cluster.remove,
-      access: 'root',
-      admission: 'voters',
-      work: 'short',
-      audit: { record: 'all', subjects: 'none' },
+      ...CHANGES_MEMBERSHIP,
       routes: ['/v3/cluster/member/remove'],
     },
     memberUpdate: {
       handler: (cluster) => cluster.update,
-      access: 'root',
-      admission: 'voters',
-      work: 'short',
-      audit: { record: 'all', subjects: 'none' },
+      ...CHANGES_MEMBERSHIP,
       routes: ['/v3/cluster/member/update'],
     },
     memberPromote: {
       handler: (cluster) => cluster.promote,
-      access: 'root',
-      admission: 'voters',
-      work: 'short',
-      audit: { record: 'all', subjects: 'none' },
+      ...CHANGES_MEMBERSHIP,
       routes: ['/v3/cluster/member/promote'],
     },
   },

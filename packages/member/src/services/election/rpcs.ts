@@ -1,9 +1,7 @@
-/**
- * Declares the methods of `v3electionpb.Election`. They call the KV, Lease and Watch services with the client's credentials. Those calls
- * are checked and audited with their keys, so these methods need no access check and no audit record of their own.
- */
+/** Declares the methods of `v3electionpb.Election`. */
 import { electionService } from '@kv/proto';
 import { declareService, type DeclaredService } from '../../pipeline/declare-service.js';
+import { CALLS_OTHER_SERVICES } from '../lock/rpcs.js';
 import { electionHandlers, type ElectionServiceParts } from './election-service.js';
 
 export const ELECTION_SERVICE: DeclaredService<ElectionServiceParts> = declareService({
@@ -12,43 +10,33 @@ export const ELECTION_SERVICE: DeclaredService<ElectionServiceParts> = declareSe
   rpcs: {
     campaign: {
       handler: (elections) => elections.campaign,
-      access: 'nothing',
-      admission: 'voters',
+      ...CALLS_OTHER_SERVICES,
       work: 'write',
-      audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/election/campaign'],
       waitsForOtherCalls: true,
     },
     proclaim: {
       handler: (elections) => elections.proclaim,
-      access: 'nothing',
-      admission: 'voters',
+      ...CALLS_OTHER_SERVICES,
       work: 'write',
-      audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/election/proclaim'],
     },
     leader: {
       handler: (elections) => elections.leader,
-      access: 'nothing',
-      admission: 'voters',
+      ...CALLS_OTHER_SERVICES,
       work: 'short',
-      audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/election/leader'],
     },
     observe: {
       handler: (elections) => elections.observe,
-      access: 'nothing',
-      admission: 'voters',
+      ...CALLS_OTHER_SERVICES,
       work: 'short',
-      audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/election/observe'],
     },
     resign: {
       handler: (elections) => elections.resign,
-      access: 'nothing',
-      admission: 'voters',
+      ...CALLS_OTHER_SERVICES,
       work: 'write',
-      audit: { record: 'refusals', subjects: 'none' },
       routes: ['/v3/election/resign'],
     },
   },
