@@ -17,7 +17,6 @@ export type { RestorePoint, RestoreRequest } from './restore-point.js';
 export type { Run } from './runs.js';
 export type { BackupStatus, MomentStatus } from './status.js';
 export { openPlace, openTarget } from './target/open-target.js';
-export type { TargetPlace } from './target/open-target.js';
 export type { BackupTarget, StoredFile } from './target/target.js';
 export { runTrial } from './verification/restore-and-hash.js';
 export type { TrialResult, TrialTask } from './verification/restore-and-hash.js';

@@ -80,7 +80,6 @@ export {
   checkVersion as checkClusterVersion,
   isCompatible as isCompatibleCluster,
 } from './startup/version-window.js';
-export type { VersionVerdict } from './startup/version-window.js';
 export { findDifference } from './startup/same-urls.js';
 export type { ResolvingPorts } from './startup/same-urls.js';
 export { Replay } from './startup/replay.js';

@@ -49,11 +49,6 @@ export class Contents<Value> {
     return this.#keys.length;
   }
 
-  /** Estimate of the memory held. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   /** A pair with the highest mod revision. */
   newest(): KeyValue<Value> | undefined {
     let newest: KeyValue<Value> | undefined;

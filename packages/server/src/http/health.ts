@@ -2,7 +2,7 @@
  * The health endpoints `/health`, `/livez` and `/readyz`. They are answered from the member's local state and from
  * linearizable reads.
  */
-import type { Counter, Gauge, Logger, Metrics } from '@kv/base';
+import { errorOf, type Counter, type Gauge, type Logger, type Metrics } from '@kv/base';
 import { replyText } from './answers.js';
 import type { HttpHandler, HttpReply, HttpRequest } from './exchange.js';
 
@@ -31,8 +31,6 @@ type CheckName =
 
 /** A health check. It resolves with the reason for its failure, or with undefined if it passed. */
 type Check = (source: HealthSource, signal: AbortSignal) => Promise<string | undefined>;
-
-const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 const CHECKS: Readonly<Record<CheckName, Check>> = {
   data_corruption: (source) =>
@@ -176,7 +174,7 @@ async function runCheck(
   try {
     return await check(source, signal);
   } catch (error) {
-    return textOf(error);
+    return errorOf(error).message;
   }
 }
 
