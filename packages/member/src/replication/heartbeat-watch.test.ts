@@ -40,9 +40,16 @@ it('counts and names each member whose heartbeat leaves more than two intervals 
         'heartbeat-interval': '100ms',
         'expected-duration': '200ms',
         'exceeded-duration': '51.5ms',
+        hint: expect.stringContaining('CPU limit') as unknown,
       },
     ],
   ]);
+});
+
+it('counts every late heartbeat, but rations the warnings', () => {
+  const { seen, beat } = watched();
+  for (let n = 0; n <= 400; n++) beat(250, 1n);
+  expect([seen.late, seen.lines.length]).toEqual([400, 119]);
 });
 
 it('begins anew with each change of leader or role', () => {

@@ -6,6 +6,7 @@ import { formatDuration, hexOf, type Clock, type Logger } from '@kv/base';
 import type { Message } from '@kv/raft';
 import type { MemberId } from '../ports/ids.js';
 import type { PeerTransport } from '../ports/peer-transport.js';
+import { SlowLog } from '../state/slow-log.js';
 import type { ReplicaMetrics } from './replica-metrics.js';
 
 /**
@@ -22,12 +23,18 @@ export interface HeartbeatPorts {
 export class HeartbeatWatch {
   readonly #intervalMs: number;
   readonly #ports: HeartbeatPorts;
+  readonly #log: SlowLog;
   /** The monotonic time at which the last heartbeat was sent to each member. */
   readonly #sentMs = new Map<MemberId, number>();
 
   constructor(intervalMs: number, ports: HeartbeatPorts) {
     this.#intervalMs = intervalMs;
     this.#ports = ports;
+    this.#log = new SlowLog(
+      ports.clock,
+      ports.logger,
+      'leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk',
+    );
   }
 
   /** Checks the heartbeats among these messages, which are about to be sent. */
@@ -54,23 +61,20 @@ export class HeartbeatWatch {
   }
 
   #sendingTo(to: MemberId): void {
-    const { clock, logger, metrics } = this.#ports;
+    const { clock, metrics } = this.#ports;
     const nowMs = clock.monotonicMs();
     const beforeMs = this.#sentMs.get(to);
     this.#sentMs.set(to, nowMs);
     const expectedMs = INTERVALS_MAX * this.#intervalMs;
     if (beforeMs === undefined || nowMs - beforeMs <= expectedMs) return;
     metrics.heartbeatLate();
-    logger.log(
-      'warn',
-      'leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk',
-      {
-        to: hexOf(to),
-        'heartbeat-interval': durationText(this.#intervalMs),
-        'expected-duration': durationText(expectedMs),
-        'exceeded-duration': durationText(nowMs - beforeMs - expectedMs),
-      },
-    );
+    this.#log.warn(() => ({
+      to: hexOf(to),
+      'heartbeat-interval': durationText(this.#intervalMs),
+      'expected-duration': durationText(expectedMs),
+      'exceeded-duration': durationText(nowMs - beforeMs - expectedMs),
+      hint: 'a lack of CPU time, as under a low CPU limit, has the same effect as a slow disk',
+    }));
   }
 }
 

@@ -31,4 +31,5 @@ it('allows one burst again after a quiet time, however long that was', () => {
   clock.nowMs += 3_600_000;
   flood();
   expect(lines).toHaveLength(40);
+  expect(lines[20]).toEqual({ n: 0, omitted: 80, 'omitted-ago': '3600s' });
 });

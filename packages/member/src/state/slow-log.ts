@@ -15,6 +15,7 @@ export class SlowLog {
   /** The time at which a whole burst is allowed again. */
   #restedMs = -Infinity;
   #omitted = 0;
+  #omittedAtMs = 0;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, logger: Logger, message: string) {
     this.#clock = clock;
@@ -22,17 +23,23 @@ export class SlowLog {
     this.#message = message;
   }
 
-  /** Calls `fields` only if the line is logged. The line says how many were left out before it. */
+  /** Calls `fields` only if the line is logged. The line says how many were left out before it, and when, unless that was just now. */
   warn(fields: () => LogFields): void {
     const nowMs = this.#clock.monotonicMs();
     const restedMs = Math.max(this.#restedMs, nowMs) + INTERVAL_MS;
     if (restedMs - nowMs > BURST * INTERVAL_MS) {
       this.#omitted++;
+      this.#omittedAtMs = nowMs;
       return;
     }
     this.#restedMs = restedMs;
     const omitted = this.#omitted;
     this.#omitted = 0;
-    this.#logger.log('warn', this.#message, { ...fields(), ...(omitted > 0 && { omitted }) });
+    const agoSeconds = Math.round((nowMs - this.#omittedAtMs) / 1000);
+    const when = agoSeconds > 1 && { 'omitted-ago': `${agoSeconds}s` };
+    this.#logger.log('warn', this.#message, {
+      ...fields(),
+      ...(omitted > 0 && { omitted, ...when }),
+    });
   }
 }
