@@ -2,6 +2,7 @@
  * The clock interface. A member reads the time and starts timers only through it, so that tests and the simulator can
  * control time.
  */
+import { AlignedTimers } from './aligned-timers.js';
 
 /** A handle to a running timer. */
 export interface Timer {
@@ -28,35 +29,49 @@ export interface Clock {
   yieldCore?(): void;
   /** Calls `callback` once, no earlier than `delayMs` from now. The timer does not keep the process alive. */
   after(delayMs: number, callback: () => void): Timer;
-  /** Calls `callback` every `periodMs`. The timer does not keep the process alive. */
+  /**
+   * Calls `callback` every `periodMs`. The first period may be up to a quarter of a second shorter or longer, so that timers can share their
+   * wake-ups. The timer does not keep the process alive.
+   */
   every(periodMs: number, callback: () => void): Timer;
   /** Calls `callback` after the event loop has processed pending I/O, like `setImmediate`. */
   soon(callback: () => void): void;
+  /** Calls `callback` as soon as the current callback has returned, before any further I/O. It must not throw. */
+  next?(callback: () => void): void;
 }
 
 /** Nothing notifies this cell, so a wait on it lasts until its timeout. */
 const NEVER = new Int32Array(new SharedArrayBuffer(4));
 
+/** `queueMicrotask` would create an async resource for each call. */
+const RESOLVED: Promise<void> = Promise.resolve();
+
+const monotonicMs = (): number => performance.now();
+
+function after(delayMs: number, callback: () => void): Timer {
+  const timer = setTimeout(callback, delayMs).unref();
+  return {
+    cancel: () => {
+      clearTimeout(timer);
+    },
+  };
+}
+
+const aligned = new AlignedTimers({ monotonicMs, after });
+
 /** The real clock, backed by Node's timers. */
 export const systemClock: Clock = Object.freeze({
-  monotonicMs: () => performance.now(),
+  monotonicMs,
   wallMs: () => Date.now(),
   idleMs: () => performance.nodeTiming.idleTime,
   yieldCore(): void {
     Atomics.wait(NEVER, 0, 0, 0.01);
   },
-  after(delayMs: number, callback: () => void): Timer {
-    const timer = setTimeout(callback, delayMs);
-    timer.unref();
-    return {
-      cancel: () => {
-        clearTimeout(timer);
-      },
-    };
-  },
+  after,
   every(periodMs: number, callback: () => void): Timer {
-    const timer = setInterval(callback, periodMs);
-    timer.unref();
+    const shared = aligned.every(periodMs, callback);
+    if (shared !== undefined) return shared;
+    const timer = setInterval(callback, periodMs).unref();
     return {
       cancel: () => {
         clearInterval(timer);
@@ -65,5 +80,8 @@ export const systemClock: Clock = Object.freeze({
   },
   soon(callback: () => void): void {
     setImmediate(callback);
+  },
+  next(callback: () => void): void {
+    void RESOLVED.then(callback);
   },
 });
