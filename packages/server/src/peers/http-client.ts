@@ -11,6 +11,7 @@ import { httpAgent } from '@kv/rpc/network';
 import { explainRefusal } from './certificate-refusal.js';
 import { collect } from './collect-body.js';
 import { ConnectionPools, type Pool } from './connection-pools.js';
+import { StreamReader, type BodyListener } from './stream-reader.js';
 import { afterReading, watchSilence } from './timeouts.js';
 import type { ConnectingTls } from '../tls/connecting-tls.js';
 import {
@@ -186,11 +187,9 @@ export class HttpClient {
    * in either case.
    */
   open(url: string, headers: Headers, listener: HttpStreamListener): () => void {
-    const outgoing = this.#request(url, {
-      method: 'GET',
-      agent: httpAgent(isSecure(url)),
-      headers,
-    });
+    const reader = new StreamReader((bytes) => outgoing.socket?.emit('data', bytes));
+    const options = { method: 'GET', headers, onread: reader.onread };
+    const outgoing = this.#request(url, { ...options, agent: httpAgent(isSecure(url)) });
     // The idle timeout also applies while the socket is connecting.
     const silence = watchSilence(this.#clock, STREAM_IDLE_MS_MAX, () => {
       outgoing.destroy(new Error(`no data was received for ${STREAM_IDLE_MS_MAX} ms`));
@@ -215,8 +214,17 @@ export class HttpClient {
         refuse(outgoing, response, listener);
         return;
       }
-      follow(outgoing, response, listener, ended);
-      response.on('data', silence.heard);
+      listener.opened(response.headers);
+      follow(response, reader, {
+        chunk: (bytes) => {
+          silence.heard();
+          listener.chunk(bytes);
+        },
+        ended: (error) => {
+          ended(error);
+          outgoing.destroy();
+        },
+      });
     });
     outgoing.end();
     return () => {
@@ -247,23 +255,17 @@ async function unlessResponded(error: unknown, responded: Promise<unknown>): Pro
   });
 }
 
-function follow(
-  outgoing: ClientRequest,
-  response: IncomingMessage,
-  listener: HttpStreamListener,
-  ended: (error: Error | undefined) => void,
-): void {
-  listener.opened(response.headers);
-  response.on('data', (chunk: Uint8Array) => {
-    listener.chunk(chunk);
-  });
+function follow(response: IncomingMessage, reader: StreamReader, body: BodyListener): void {
+  // This also reports a connection that breaks while the reader has the body.
   response.once('error', (error: Error) => {
-    ended(error);
-    outgoing.destroy();
+    body.ended(error);
+  });
+  if (response.headers['transfer-encoding'] === 'chunked' && reader.takeOver(body)) return;
+  response.on('data', (chunk: Buffer) => {
+    body.chunk(chunk);
   });
   response.once('end', () => {
-    ended(undefined);
-    outgoing.destroy();
+    body.ended(undefined);
   });
 }
 
