@@ -151,7 +151,7 @@ export class Http2Transport implements Transport {
     clearTimeout(this.#deadlineTimer);
     const { nextMs } = this.#deadlines;
     if (nextMs === Infinity) return;
-    const waitMs = Math.min(Math.max(0, nextMs - performance.now()), TIMER_MS_MAX);
+    const waitMs = Math.min(Math.max(0, Math.ceil(nextMs - performance.now())), TIMER_MS_MAX);
     this.#deadlineTimer = setTimeout(() => {
       this.#deadlines.expire(performance.now());
       this.#armDeadlines();

@@ -216,6 +216,30 @@ it('the answer to a ping waits for a while, not for ever, and not at all without
   session.cut();
 });
 
+it('responds to pings at once after a delay was in vain, until other output follows such a response closely', async () => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  const { socket, session, patient } = open();
+  const push = async (bytes: Buffer): Promise<void> => {
+    socket.push(bytes);
+    await turn();
+    await turn();
+    await letAllGo(socket);
+  };
+  await turn();
+  await letAllGo(socket);
+  await push(Buffer.concat([ping, begun]));
+  session.writeLate(Infinity);
+  await letAllGo(socket);
+  const before = socket.written.length;
+  await push(ping);
+  expect([patient(), socket.written.length]).toEqual([1, before + 1]);
+  await push(frame(FrameType.headers, Flag.endHeaders | Flag.endStream, 3, Buffer.from([0x83])));
+  await push(ping);
+  now.mockRestore();
+  expect([patient(), socket.written.length]).toEqual([2, before + 2]);
+  session.cut();
+});
+
 it('the answer to a ping leaves although the call that it waited for was cancelled', async () => {
   const { socket, session } = open();
   await turn();

@@ -33,6 +33,8 @@ const CLOSE_MS = 1000;
 const BURST_STREAM_IDS = 2 * 32;
 /** A connection that sends this much in one read waits while the handlers' thread is far behind. */
 const UPLOAD_BYTES = 8 * 1024;
+/** Output that follows an acknowledgement this soon shows that delaying it would have saved a write. */
+const FOLLOWED_MS_MAX = 10;
 const NOTHING = new Uint8Array(0);
 
 export class SocketSession implements ConnectionHost {
@@ -48,7 +50,9 @@ export class SocketSession implements ConnectionHost {
   readonly #flush = (): void => {
     const { connection } = this;
     connection.beforeFlush();
-    if (connection.patient && this.#events.onPatient !== undefined) {
+    const { patient } = connection;
+    if (this.#wroteAloneMs !== undefined) this.#reconsiderPatience(patient, this.#wroteAloneMs);
+    if (patient && this.#wroteAloneMs === undefined && this.#events.onPatient !== undefined) {
       this.#heldSinceMs = connection.nowMs;
       this.#events.onPatient(this);
     } else if (connection.calm) {
@@ -66,6 +70,11 @@ export class SocketSession implements ConnectionHost {
   };
   /** Since when the output has been delayed, so that more can join it. */
   #heldSinceMs: number | undefined;
+  /**
+   * Set while delaying has been in vain, as on a watch with a few events a second: the time at which output that could have waited was last
+   * written. Such a delay saves no write, and costs wake-ups.
+   */
+  #wroteAloneMs: number | undefined;
 
   /** Takes the socket over: it is ended or destroyed here, and its errors are handled. */
   constructor(
@@ -126,8 +135,15 @@ export class SocketSession implements ConnectionHost {
   writeLate(latestMs: number): boolean {
     if (this.#heldSinceMs === undefined || this.connection.ended) return false;
     if (this.#heldSinceMs > latestMs && this.connection.patient) return true;
+    if (this.connection.patient) this.#wroteAloneMs = -Infinity;
     this.#write();
     return false;
+  }
+
+  #reconsiderPatience(isPatient: boolean, wroteAloneMs: number): void {
+    const nowMs = performance.now();
+    if (isPatient) this.#wroteAloneMs = nowMs;
+    else if (nowMs - wroteAloneMs < FOLLOWED_MS_MAX) this.#wroteAloneMs = undefined;
   }
 
   onRoom(): void {
