@@ -4,7 +4,7 @@ import * as v8 from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it, vi } from 'vitest';
 import { countBuffers, letHeapGrow, postponeReducer, restoreReducerDelaysLater } from './heap.js';
-import { memoryGauge } from './memory.js';
+import { floodMeter, memoryGauge } from './memory.js';
 
 vi.mock('node:v8', async (original) => {
   const real = await original<typeof v8>();
@@ -46,6 +46,16 @@ it('looks at the size after each collection of the whole heap', async () => {
     expect(given).toHaveBeenCalledWith(expect.stringMatching(/^--heap-growing-percent=/));
     expect(given).toHaveBeenCalledWith(expect.stringMatching(/external-memory-accounted/));
   });
+});
+
+it('counts as flooded only while collections follow each other closely', () => {
+  const isFlooded = floodMeter();
+  const every = (ms: number, fromMs: number) =>
+    Array.from({ length: 16 }, (_, n) => ({ startTime: fromMs + n * ms }));
+  expect(isFlooded(every(1, 0).slice(0, 15))).toBe(false);
+  expect(isFlooded(every(100, 1000))).toBe(false);
+  expect(isFlooded(every(50, 3000))).toBe(true);
+  expect(isFlooded([{ startTime: 9000 }])).toBe(false);
 });
 
 it('postpones the memory reducer while the process is starved, but not during the start', () => {

@@ -71,21 +71,32 @@ if (HAS_LITTLE_MEMORY && Number.parseInt(process.versions.node, 10) >= NODE_WITH
 }
 
 /**
- * The size of both semi-spaces together. V8 would let them grow to 64 MiB, whatever the limit of the old generation.
+ * Limits on the size of both semi-spaces together. V8 would let them grow to 64 MiB, whatever the limit of the old generation, and already
+ * while the modules are loaded. That size saves CPU time only in a flood of requests.
  */
+const CALM_YOUNG_BYTES = 8 * 1024 * 1024;
 const LITTLE_YOUNG_BYTES = 16 * 1024 * 1024;
-let mayYoungGrow = true;
+let youngBytesMax = CALM_YOUNG_BYTES;
+let mayYoungGrow = false;
+setFlagsFromString('--semi-space-growth-factor=1');
 
-/** With little memory, stops the young generation from growing beyond {@link LITTLE_YOUNG_BYTES}. Its limit cannot be set after the start. */
+/** Stops the young generation from growing beyond its limit, which V8 does not let us set after the start. Call it after each collection. */
 export function limitYoungGeneration(): void {
-  if (!HAS_LITTLE_MEMORY) return;
-  const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');
-  const capacity = (young?.space_used_size ?? 0) + (young?.space_available_size ?? 0);
-  // `capacity` covers one of the two semi-spaces and excludes its page headers, so the threshold is a little below half
-  // of `LITTLE_YOUNG_BYTES`.
-  const mayGrow = capacity < 0.4 * LITTLE_YOUNG_BYTES;
+  let mayGrow = youngBytesMax === Infinity;
+  if (!mayGrow) {
+    const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');
+    // This covers one of the two semi-spaces and excludes its page headers, so the threshold is a little below half of the limit.
+    const capacity = (young?.space_used_size ?? 0) + (young?.space_available_size ?? 0);
+    mayGrow = capacity < 0.4 * youngBytesMax;
+  }
   if (mayGrow !== mayYoungGrow) setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
   mayYoungGrow = mayGrow;
+}
+
+/** Lets the young generation grow while the process is flooded. V8 shrinks it again when little is allocated. */
+export function letYoungGenerationGrow(isFlooded: boolean): void {
+  const floodedBytes = HAS_LITTLE_MEMORY ? LITTLE_YOUNG_BYTES : Infinity;
+  youngBytesMax = isFlooded ? floodedBytes : CALM_YOUNG_BYTES;
 }
 
 /** The time after it is ready within which an idle member has released the garbage from its start. */

@@ -11,7 +11,13 @@ import { getHeapStatistics } from 'node:v8';
 import { limitDeadBuffers, type MemoryGauge } from '@kv/server';
 import { heapLimit, nearestLimit, provokeCollection } from '@kv/server/daemon';
 import { findAllocator, keepSpareMemory, limitFreedMemory } from './allocator.js';
-import { countBuffers, HAS_LITTLE_MEMORY, letHeapGrow, limitYoungGeneration } from './heap.js';
+import {
+  countBuffers,
+  HAS_LITTLE_MEMORY,
+  letHeapGrow,
+  letYoungGenerationGrow,
+  limitYoungGeneration,
+} from './heap.js';
 import { followMemoryLimit } from './memory-limit.js';
 
 /**
@@ -44,13 +50,31 @@ function bufferMeter(): () => number {
   };
 }
 
+/** The process is flooded while it has this many garbage collections within this time. Their durations would depend on the machine's load. */
+const FLOOD_COLLECTIONS = 16;
+const FLOOD_MS = 1000;
+
+/** Returns a function that takes the newest garbage collections, and returns whether a larger young generation is worth its memory. */
+export function floodMeter(): (collections: readonly { readonly startTime: number }[]) => boolean {
+  let timesMs: readonly number[] = [];
+  return (collections) => {
+    timesMs = [...timesMs, ...collections.map(({ startTime }) => startTime)].slice(
+      -FLOOD_COLLECTIONS,
+    );
+    const spanMs = (timesMs.at(-1) ?? Infinity) - (timesMs[0] ?? 0);
+    return timesMs.length === FLOOD_COLLECTIONS && spanMs < FLOOD_MS;
+  };
+}
+
 /**
  * Creates the memory gauge of this process. It observes garbage collections until the process exits, and also adjusts
  * the heap flags after them.
  */
 export function memoryGauge(): MemoryGauge {
   let heapBytes = 0;
+  const isFlooded = floodMeter();
   new PerformanceObserver((list) => {
+    letYoungGenerationGrow(isFlooded(list.getEntries()));
     limitYoungGeneration();
     const isFull = list.getEntries().some((entry) => {
       const { detail } = entry as { readonly detail?: { readonly kind: number } };

@@ -16,7 +16,7 @@ import { processMemoryLimit, warnOfLowMemory } from './memory-limit.js';
 import { memoryGauge } from './memory.js';
 import { nodeProblem } from './node-version.js';
 import { notifyServiceManager } from './notify.js';
-import { optimizeLessWhileStarved } from './starvation.js';
+import { paceCompilers } from './starvation.js';
 import { printVersion } from './version.js';
 
 const { env } = process;
@@ -90,7 +90,7 @@ async function run({
   }
   warnOfLowMemory(processMemoryLimit(), logger);
   prepareCompiler();
-  optimizeLessWhileStarved(postponeReducer);
+  paceCompilers(postponeReducer);
   const transport = env['KV_TRANSPORT'] === 'grpc-js' ? 'grpc-js' : 'http2';
   const signals = new Signals(logger);
   const options: DaemonOptions = {

@@ -1,7 +1,7 @@
-// Goal: V8 compiles less only while the process is starved. Method: feed the meter with times, and record the V8 flags that are set.
+// Goal: V8 compiles less only while the process is quiet or starved. Method: feed the meter with times, and record the V8 flags that are set.
 import { setFlagsFromString } from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
-import { SAMPLE_MS, optimizeLessWhileStarved } from './starvation.js';
+import { SAMPLE_MS, paceCompilers } from './starvation.js';
 
 vi.mock('node:v8', () => ({ setFlagsFromString: vi.fn() }));
 const changed = vi.fn();
@@ -11,27 +11,42 @@ afterEach(() => {
 });
 
 /** Starts the watch, and returns a function that runs samples and then returns all flags that have been set. */
-function watch(): (samples: number, lateMs: number, coreShare: number) => unknown[] {
+function watch(
+  flag = 'minimum-invocations',
+): (samples: number, lateMs: number, coreShare: number) => unknown[] {
   vi.useFakeTimers();
   let now = { monotonicMs: 0, cpuMs: 0 };
-  optimizeLessWhileStarved(changed, () => now);
+  paceCompilers(changed, () => now);
   return (samples, lateMs, coreShare) => {
     const passedMs = SAMPLE_MS + lateMs;
     for (let n = 0; n < samples; n++) {
       now = { monotonicMs: now.monotonicMs + passedMs, cpuMs: now.cpuMs + coreShare * passedMs };
       vi.advanceTimersByTime(SAMPLE_MS);
     }
-    return vi.mocked(setFlagsFromString).mock.calls.flat();
+    return vi
+      .mocked(setFlagsFromString)
+      .mock.calls.flat()
+      .filter((set) => set.includes(flag));
   };
 }
 
 const LESS = '--minimum-invocations-before-optimization=20000';
 const USUAL = '--minimum-invocations-before-optimization=2';
 
-it('changes nothing in a process that is idle, or late because it is busy', () => {
+it('does not count a process as starved that is idle, or late because it is busy', () => {
   const run = watch();
   expect(run(100, 1, 0.01)).toEqual([]);
+  // The timers of an idle process are this late on a busy host.
+  expect(run(100, 8, 0.01)).toEqual([]);
   expect(run(100, 80, 0.9)).toEqual([]);
+});
+
+it('gives TurboFan one sample in twenty while the process is quiet, and all while it is busy', () => {
+  const run = watch('battery');
+  const [off, on] = ['--battery-saver-mode', '--no-battery-saver-mode'];
+  expect(run(19, 0, 0.01)).toEqual([off]);
+  expect(run(2, 0, 0.01)).toEqual([off, on, off]);
+  expect(run(100, 0, 0.5)).toEqual([off, on, off, on]);
 });
 
 it('holds the compilers back within a second, and not only for the samples that are late', () => {
