@@ -195,7 +195,6 @@ describe('the comparison', () => {
     await cluster.clock.advance(2 * ROUNDS_MS);
     const requests = asked.mock.calls.map(([, request]) => request);
     expect(requests).toContainEqual(expect.objectContaining({ path: INTEGRITY_PATH }));
-    expect(requests).toContainEqual(expect.objectContaining({ path: '/version' }));
     for (const request of requests) expect(request).toMatchObject({ isBackground: true });
   });
 

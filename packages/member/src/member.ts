@@ -17,6 +17,7 @@ import type { StartProgress } from './ports/start-progress.js';
 import type { MemberHandle, MemberView, Withdrawal } from './member-handle.js';
 import { WITHDRAWN_HINT } from './autopilot/founding-and-repair/member-machine/texts.js';
 import { progressOf, withdrawnProgress } from './member-progress.js';
+import { Housekeeping } from './housekeeping.js';
 import { LogPresence } from './tasks/integrity/log-presence.js';
 import { withDefaults, type MemberPorts, type ResolvedPorts } from './member-ports.js';
 import { AfterApply } from './after-apply.js';
@@ -55,6 +56,7 @@ export class Member implements MemberHandle, RevisionSource {
    */
   #lifecycles: readonly Lifecycle[];
   readonly #presence: LogPresence;
+  readonly #housekeeping: Housekeeping;
   /** Set once the member has withdrawn. `quiet` resolves when the parts that it no longer runs are closed, and never rejects. */
   #withdrawal: { readonly loss: DamageError; readonly quiet: Promise<unknown> } | undefined;
   #onWithdrawn: ((withdrawal: Withdrawal) => void) | undefined;
@@ -107,6 +109,10 @@ export class Member implements MemberHandle, RevisionSource {
     this.#ports = ports;
     this.#storage = storage;
     this.#presence = new LogPresence(storage);
+    this.#housekeeping = new Housekeeping(storage.wal, () => {
+      const { quota, repair, state } = this.#parts;
+      return quota.isNear || state.alarms.isAny || repair.isBusy();
+    });
     this.ready = new Promise((resolve) => {
       this.#published = resolve;
     });
@@ -339,10 +345,12 @@ export class Member implements MemberHandle, RevisionSource {
       this.#withdraw(loss);
       return;
     }
-    this.#parts.quota.tick();
-    this.#parts.space.tick(nowMs);
-    this.#parts.repair.tick(nowMs);
-    this.#parts.snapshotter.tick();
+    if (this.#housekeeping.take(nowMs)) {
+      this.#parts.quota.tick();
+      this.#parts.space.tick(nowMs);
+      this.#parts.repair.tick(nowMs);
+      this.#parts.snapshotter.tick();
+    }
     this.#parts.replica.tick();
   }
 

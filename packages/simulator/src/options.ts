@@ -205,7 +205,8 @@ function drawCluster(seed: number, chance: Chance): SimulationOptions {
     ]),
     clockRates: Array.from({ length: machines }, () => (drifts ? chance.pick(CLOCK_RATES) : 1)),
     faultEveryMs: drawFaults(chance),
-    config: drawConfig(chance),
+    // The window follows from the seed alone, so that it changes no other choice.
+    config: { ...drawConfig(chance), commitWindowMs: seed % 4 === 3 ? 40 : 0 },
   };
   // The following options are drawn after the others, so that they do not change the seed's earlier choices.
   const faultEveryMs = new Map(options.faultEveryMs);

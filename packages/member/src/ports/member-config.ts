@@ -120,6 +120,8 @@ export interface MemberConfig {
   readonly compactHashCheckIntervalMs: number;
   /** The interval at which the member reads and verifies its whole store in the background. The default is a day, and 0 disables it. */
   readonly scrubIntervalMs?: number;
+  /** While several clients write, the leader begins a batch of writes at most this often. The default is 0, which holds no write back. */
+  readonly commitWindowMs?: number;
 
   /**
    * *Cluster-wide.* The minimum interval between two records of the time at which a revision was written. If absent or

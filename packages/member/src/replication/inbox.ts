@@ -62,6 +62,10 @@ export class Inbox {
     return this.#next < this.#proposals.length;
   }
 
+  get waitingProposals(): { readonly count: number; readonly bytes: number } {
+    return { count: this.#proposals.length - this.#next, bytes: this.#bytes };
+  }
+
   get hasMessages(): boolean {
     return this.#messages.length > 0;
   }

@@ -47,6 +47,21 @@ describe('syncs on the thread of the loop', () => {
     expect(syncs.allow(1, bytes)).toBe(true);
   });
 
+  it('are for a slower disk too while they are rare, until one is slow or they become frequent', () => {
+    const rare = (): InlineSyncs => {
+      const syncs = new InlineSyncs();
+      for (let i = 0; i < 50; i++) syncs.observe(4, false, 60_000);
+      return syncs;
+    };
+    expect([rare().allow(8, bytes), rare().allow(9, bytes)]).toEqual([true, false]);
+    const slowed = rare();
+    slowed.observe(11, true, 60_000);
+    expect(slowed.allow(1, bytes)).toBe(false);
+    const busy = rare();
+    for (let i = 0; i < 10; i++) busy.observe(4, true, 5);
+    expect(busy.allow(1, bytes)).toBe(false);
+  });
+
   it('end with the first slow one, and begin again only after as many quick ones', () => {
     const syncs = afterQuick(10 * QUICK_SYNCS_MIN);
     syncs.observe(QUICK_SYNC_MS + 0.1, true);

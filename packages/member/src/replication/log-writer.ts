@@ -58,6 +58,7 @@ export class LogWriter {
   /** The writes that have been appended to the WAL but are not covered by the sync in progress. */
   #waiting: Written[] = [];
   #waitingBytes = 0;
+  #syncedMs = -Infinity;
   #currentSync: { readonly covered: readonly Written[]; readonly startedMs: number } | undefined;
 
   constructor(parts: LogWriterParts) {
@@ -150,9 +151,10 @@ export class LogWriter {
 
   #finish(done: readonly Written[], startedMs: number, wasInline: boolean): void {
     const { clock, metrics } = this.#parts;
-    const tookMs = clock.monotonicMs() - startedMs;
-    metrics.synced(tookMs);
-    this.#inlineSyncs.observe(tookMs, wasInline);
+    const nowMs = clock.monotonicMs();
+    metrics.synced(nowMs - startedMs);
+    this.#inlineSyncs.observe(nowMs - startedMs, wasInline, nowMs - this.#syncedMs);
+    this.#syncedMs = nowMs;
     for (const { append } of done) this.#complete(append);
   }
 

@@ -32,6 +32,8 @@ export interface LoopParts {
   readonly snapshots: Pick<SnapshotExchange, 'install' | 'inbox'>;
   readonly clock: Clock;
   readonly heartbeatIntervalMs: number;
+  /** See `CommitWindow`. Without it, or with 0, no write is held back. */
+  readonly commitWindowMs?: number;
   readonly logger: Logger;
   readonly metrics: ReplicaMetrics;
   readonly requests: RequestMetrics;

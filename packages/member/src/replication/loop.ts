@@ -33,10 +33,12 @@ import { WalError } from '@kv/wal';
 import type { AppliedBatch } from '../state/applier.js';
 import type { Proposal } from '../requests/proposal.js';
 import { ApplyQueue } from './apply-queue.js';
+import { CommitWindow, type Waiting } from './commit-window.js';
 import { CommitHistory } from './conflict/commit-history.js';
 import { DeferredCommitIndex } from './deferred-commit-index.js';
 import type { LoopListener, LoopParts } from './loop-parts.js';
 import { deliver, LogWriter } from './log-writer.js';
+import { RepeatedAcks } from './repeated-acks.js';
 import { NOT_STARTED, type StateFollower } from './state-follower.js';
 
 /**
@@ -55,6 +57,11 @@ const NO_WORK: StorageAppend = {
   snapshot: undefined,
   responses: [],
 };
+
+const NO_WRITES: Waiting = { count: 0, bytes: 0 };
+
+/** After the thread has been idle for this long, the loop runs as soon as it gets work. */
+const RESTED_MS = 2;
 
 /** A leader repeats a refused heartbeat many times a second, so each kind of refusal is logged at most this often. */
 const REFUSAL_LOG_INTERVAL_MS = 60_000;
@@ -75,9 +82,13 @@ export class ReplicaLoop {
   #follower: StateFollower = NOT_STARTED;
   readonly #writer: LogWriter;
   readonly #deferredCommit: DeferredCommitIndex;
+  readonly #repeatedAcks = new RepeatedAcks();
+  readonly #window: CommitWindow | undefined;
   readonly #applying: ApplyQueue;
   #state: State = 'running';
   #scheduled = false;
+  /** The thread's total idle time at the last iteration. */
+  #idleAtIterationMs = Infinity;
   #tickDue = false;
   /** Whether Raft has been ticked since the current WAL sync began. */
   #tickedInSync = false;
@@ -108,6 +119,8 @@ export class ReplicaLoop {
       this.wake();
     };
     this.#deferredCommit = new DeferredCommitIndex(parts.clock, wake);
+    const { commitWindowMs = 0 } = parts;
+    if (commitWindowMs > 0) this.#window = new CommitWindow(commitWindowMs, parts.clock, wake);
     this.#applying = new ApplyQueue({
       applier: parts.applier,
       store: parts.store,
@@ -126,7 +139,8 @@ export class ReplicaLoop {
     this.#writer = new LogWriter({
       ...parts,
       send: (messages) => {
-        parts.peers.send(messages);
+        const needed = this.#repeatedAcks.filter(messages);
+        if (needed.length > 0) parts.peers.send(needed);
       },
     });
   }
@@ -146,11 +160,24 @@ export class ReplicaLoop {
   wake(): void {
     if (this.#scheduled || this.#state !== 'running') return;
     this.#scheduled = true;
-    this.#parts.clock.soon(() => {
-      this.#scheduled = false;
-      this.#iterate();
-    });
+    const { clock } = this.#parts;
+    // Waiting for the other sockets makes batches larger. After a pause they are unlikely to have input, and the wait costs more than it saves.
+    const isRested = (clock.idleMs?.() ?? 0) - this.#idleAtIterationMs >= RESTED_MS;
+    if (isRested && clock.next !== undefined) clock.next(this.#runAtOnce);
+    else clock.soon(this.#runScheduled);
   }
+
+  readonly #runAtOnce = (): void => {
+    // A follower must read the heartbeats that arrived during a stall before it counts a tick.
+    if (this.#tickDue && this.#parts.node.role !== 'leader')
+      this.#parts.clock.soon(this.#runScheduled);
+    else this.#runScheduled();
+  };
+
+  readonly #runScheduled = (): void => {
+    this.#scheduled = false;
+    this.#iterate();
+  };
 
   /**
    * Called once per heartbeat interval. Ticks that accumulate while the loop is stalled count as one. Otherwise a
@@ -222,11 +249,13 @@ export class ReplicaLoop {
     this.#state = 'ended';
     this.#applying.close();
     this.#deferredCommit.close();
+    this.#window?.close();
     await Promise.all([this.#syncing, this.#waiting]);
   }
 
   #iterate(): void {
     if (this.#state !== 'running') return;
+    this.#idleAtIterationMs = this.#parts.clock.idleMs?.() ?? 0;
     this.#tickIfOverdue();
     this.#guarded(() => {
       const gate = this.#applying.isBusy ? undefined : this.#parts.store.gate();
@@ -254,7 +283,7 @@ export class ReplicaLoop {
     if (inbox.hasMessages && !this.#writer.isFull) return true;
     // Queued proposals count as work only if they can be proposed now. Otherwise the loop would spin while it waits for
     // a leader or a sync.
-    return inbox.hasProposals && this.#canPropose();
+    return inbox.hasProposals && this.#canPropose() && this.#window?.isHolding !== true;
   }
 
   /**
@@ -292,7 +321,12 @@ export class ReplicaLoop {
   #takeInput(): void {
     const { node, inbox, readIndex, clock, fastFailover } = this.#parts;
     if (node.applied < this.#replayTo || this.#isSyncStalled()) return;
-    if (!this.#writer.isFull) for (const message of inbox.takeMessages()) this.#step(message);
+    if (!this.#writer.isFull) {
+      for (const message of inbox.takeMessages()) {
+        if (this.#window !== undefined && message.type === 'MsgProp') this.#window.add(message);
+        else this.#step(message);
+      }
+    }
     if (this.#tickDue) {
       this.#tickDue = false;
       this.#tickedInSync = this.#writer.isSyncing;
@@ -300,14 +334,26 @@ export class ReplicaLoop {
     }
     // Drain the inbox first: a queued message from the dead leader would undo `forgetLeader`.
     if (fastFailover.isDue && !inbox.hasMessages) fastFailover.run(node);
+    const isBatchDue = this.#passWindow();
     if (this.#canPropose()) {
       for (const { change, dropped, onlyInTerm } of this.#confChanges.splice(0)) {
         const mayPropose = this.#leads(onlyInTerm);
         if (!mayPropose || node.proposeConfChange(change).outcome === 'dropped') dropped();
       }
-      this.#propose(inbox.takeProposals());
+      if (isBatchDue) this.#propose(inbox.takeProposals());
     }
     if (readIndex.wantsRound) readIndex.begin(clock.monotonicMs());
+  }
+
+  /** Returns whether a batch of writes may begin, and if so passes the forwarded ones to Raft. */
+  #passWindow(): boolean {
+    if (this.#window === undefined) return true;
+    const { node, inbox } = this.#parts;
+    const isCommitting = node.commit < node.lastIndex;
+    const own = this.#canPropose() ? inbox.waitingProposals : NO_WRITES;
+    const forwarded = this.#window.release(own, node.role === 'leader', isCommitting);
+    for (const message of forwarded ?? []) this.#step(message);
+    return forwarded !== undefined;
   }
 
   /**
@@ -330,6 +376,7 @@ export class ReplicaLoop {
     if (message.type === 'MsgProp' || message.type === 'MsgReadIndex') {
       this.#deferredCommit.awaitedBy(message.from);
     }
+    this.#repeatedAcks.received(message, this.#parts.node.commit);
     try {
       this.#parts.node.step(message);
     } catch (error) {

@@ -20,6 +20,8 @@ export interface NoteFileParts {
 export class NoteFile {
   readonly #parts: NoteFileParts;
   #isFailing = false;
+  /** Whether the last write succeeded. That saves listing the directory before the next one. */
+  #exists = false;
 
   constructor(parts: NoteFileParts) {
     this.#parts = parts;
@@ -41,7 +43,8 @@ export class NoteFile {
   write(line: string): boolean {
     const { fileSystem, path } = this.#parts;
     try {
-      const file = fileSystem.open(path, hasFile(fileSystem, path) ? 'update' : 'create');
+      const exists = this.#exists || hasFile(fileSystem, path);
+      const file = fileSystem.open(path, exists ? 'update' : 'create');
       try {
         // The end of a longer text may remain behind these two lines, where it is never read.
         writeText(file, `${line}\n${this.#checksum(line)}\n`);
@@ -53,7 +56,8 @@ export class NoteFile {
       if (!this.#isFailing) this.#warn('save', error);
       this.#isFailing = true;
     }
-    return !this.#isFailing;
+    this.#exists = !this.#isFailing;
+    return this.#exists;
   }
 
   /** The checksum covers the ids, so a file that was copied from another member is ignored. */

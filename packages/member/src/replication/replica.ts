@@ -41,6 +41,7 @@ import { ReplicaLoop } from './loop.js';
 import type { LoopListener } from './loop-parts.js';
 import type { StateFollower } from './state-follower.js';
 import { FastFailover } from './fast-failover.js';
+import { withoutSpareHeartbeats } from './spare-heartbeats.js';
 import { raftConfigOf } from './raft-config.js';
 import { ConflictGuard } from './conflict/conflict-guard.js';
 import { HistoryFile } from './conflict/history-file.js';
@@ -202,6 +203,11 @@ export class Replica {
     this.#snapshots = this.#makeSnapshots(storage, state, ports, listener);
     this.retention = this.#makeRetention(config, ports);
     storage.log.snapshotFrom(() => this.#snapshot());
+    const transport = withoutSpareHeartbeats(this.#snapshots, {
+      clock,
+      intervalMs: config.heartbeatIntervalMs,
+      electionTicks: electionTicksOf(config),
+    });
     this.#loop = new ReplicaLoop(
       {
         node: this.#node,
@@ -214,11 +220,12 @@ export class Replica {
         applier: this.#makeApplier(state, quota, ports),
         appliedIndex: this.appliedIndex,
         retention: this.retention,
-        peers: this.conflicts.wrap(this.rollback.wrap(heartbeats.wrap(this.#snapshots))),
+        peers: this.conflicts.wrap(this.rollback.wrap(heartbeats.wrap(transport))),
         fastFailover: this.#fastFailover,
         snapshots: this.#snapshots,
         clock,
         heartbeatIntervalMs: config.heartbeatIntervalMs,
+        commitWindowMs: Math.min(config.commitWindowMs ?? 0, config.heartbeatIntervalMs),
         logger,
         metrics,
         requests,

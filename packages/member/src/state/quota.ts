@@ -77,7 +77,12 @@ export class Quota {
     return this.#fullMemory;
   }
 
-  /** Measures the size of the store and the memory usage again. Called once per tick. */
+  /** Whether the store could reach its quota within a tick, or the member uses more than half of the memory that it may. */
+  get isNear(): boolean {
+    return this.#sizeBytes + NEAR_BYTES >= this.limitBytes || this.memoryPart > 0.5;
+  }
+
+  /** Measures the size of the store and the memory usage again. Called once per tick, and less often in a quiet member. */
   tick(): void {
     this.#updateSize();
     const use = this.#measureMemory?.();

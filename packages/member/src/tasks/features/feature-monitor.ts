@@ -79,6 +79,7 @@ export class FeatureMonitor {
     const term = leaderTerm();
     const next = wanted.find(
       (feature) =>
+        term !== undefined &&
         feature.storeFormat <= store.newestFormat &&
         (feature.needsPeers !== true || others().length > 0) &&
         !isReadyFor(store, feature) &&

@@ -1,12 +1,13 @@
 /**
  * Compares this member's store with those of its peers, in rounds. Each member asks for itself and judges only itself, so no request from
  * outside can make it stop. A round costs one small request to each peer, however large the store is. An idle cluster that has agreed
- * sends nothing.
+ * sends nothing, and one with only a few writes a second skips most rounds.
  */
 import type { ContentSummary, MvccStore } from '@kv/mvcc';
 import type { MemberId } from '../../ports/ids.js';
 import type { PeerTransport } from '../../ports/peer-transport.js';
 import type { ConflictGuard } from '../../replication/conflict/conflict-guard.js';
+import { MARK_ENTRIES } from '../../state/applier.js';
 import type { DigestMarks } from './digest-marks.js';
 import type { Findings } from './findings.js';
 import { exchangeReports, findingFields, findingOf, type Report } from './report.js';
@@ -27,12 +28,18 @@ export interface ComparisonParts {
   readonly isMember: (id: MemberId) => boolean;
 }
 
+/** At a few writes a second, a round costs as much CPU time as a second of those writes. */
+const SKIPPED_ROUNDS_MAX = 4;
+
 export class Comparison {
   readonly #parts: ComparisonParts;
   /** The newest mark at the previous round. A peer that lags by less than a round has reached it by now. */
   #earlierMark: ContentSummary | undefined;
   /** Describes this member and its connections at the last round in which all peers agreed with its current state. */
   #settled: string | undefined;
+  /** The connections at the last round, if a majority agreed in it, and the number of rounds that were skipped since. */
+  #calm: { readonly connections: string; skipped: number } | undefined;
+  #previousIndex = 0;
 
   constructor(parts: ComparisonParts) {
     this.#parts = parts;
@@ -43,12 +50,11 @@ export class Comparison {
     const { self, store, marks, findings, conflicts, peers, voters, partners } = this.#parts;
     const asked = partners().filter((id) => peers.connectedSinceMs(id) !== undefined);
     const current = store.summarize();
-    const situation = [
-      JSON.stringify(current),
-      ...asked.map((id) => `${id}@${peers.connectedSinceMs(id) ?? 0}`),
-    ].join();
+    const connections = asked.map((id) => `${id}@${peers.connectedSinceMs(id) ?? 0}`).join();
+    const situation = `${JSON.stringify(current)},${connections}`;
     const hasFindings = [self, ...asked].some((id) => findings.of(id) !== undefined);
-    if (asked.length === 0 || (situation === this.#settled && !hasFindings)) {
+    const canWait = this.#canWait(current?.index ?? 0, connections) || situation === this.#settled;
+    if (asked.length === 0 || (canWait && !hasFindings)) {
       return { type: 'unknown' };
     }
     // The earlier mark is looked up again, because a snapshot may have replaced the store that it described.
@@ -64,7 +70,21 @@ export class Comparison {
     const reports = await Promise.all(asked.map((id) => this.#ask(id, own)));
     const isUnanimous = reports.every((report) => current !== undefined && has(report, current));
     this.#settled = isUnanimous ? situation : undefined;
-    return judge(own, [own, ...reports.filter((report) => report !== undefined)], voters());
+    const verdict = judge(own, [own, ...reports.filter((each) => each !== undefined)], voters());
+    this.#calm = verdict.type === 'agrees' ? { connections, skipped: 0 } : undefined;
+    return verdict;
+  }
+
+  hurry(): void {
+    this.#calm = undefined;
+  }
+
+  /** A round can wait while entries trickle in after an agreement. The first one after the last entry runs, and so does one after a burst. */
+  #canWait(index: number, connections: string): boolean {
+    const entries = index - this.#previousIndex;
+    this.#previousIndex = index;
+    if (this.#calm?.connections !== connections) return false;
+    return entries > 0 && entries < MARK_ENTRIES && ++this.#calm.skipped <= SKIPPED_ROUNDS_MAX;
   }
 
   /** Notifies all peers of this member's finding. Never rejects. */

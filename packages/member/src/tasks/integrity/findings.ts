@@ -27,6 +27,10 @@ export class Findings {
     for (const kind of Object.keys(FINDING_TEXTS)) this.#gauge.set(0, hexOf(self), kind);
   }
 
+  get isAny(): boolean {
+    return this.#findings.size > 0;
+  }
+
   get own(): Finding | undefined {
     return this.of(this.#self);
   }

@@ -75,16 +75,12 @@ export class IntegrityMonitor {
       conflicts.resume(evidence);
       findings.add(self, { kind: 'conflict', evidence });
     }
-    this.#scheduleRound();
+    this.#task.every(ROUND_MS, () => this.#round().catch(this.#parts.fail));
   }
 
-  #scheduleRound(): void {
-    if (this.#state !== 'watching') return;
-    this.#task.after(ROUND_MS, () => {
-      this.#round().then(() => {
-        this.#scheduleRound();
-      }, this.#parts.fail);
-    });
+  /** Makes the next round ask the peers, even if it would have been skipped. */
+  hurry(): void {
+    this.#parts.comparison.hurry();
   }
 
   /** Returns a promise only if a finding is being written to disk. */
@@ -127,6 +123,7 @@ export class IntegrityMonitor {
 
   storeReplaced(): void {
     this.#generation++;
+    this.hurry();
     this.#agreedIndex = 0;
     this.#rounds = { differs: 0, disputed: 0 };
     const { findings, self } = this.#parts;

@@ -1,7 +1,7 @@
 /**
  * On the leader, sets the cluster version to the lowest version among the members. The cluster version never falls
- * unless a downgrade was enabled. Each check asks all other members for their versions, and the cluster version does
- * not rise while one of them fails to respond.
+ * unless a downgrade was enabled. While it is below this member's, each check asks all other members for their versions, and
+ * it does not rise while one of them fails to respond.
  */
 import { PeriodicTask, type Clock, type Logger } from '@kv/base';
 import { RequestField } from '../../requests/entry-codec.js';
@@ -56,7 +56,8 @@ export class VersionMonitor {
     const { isLeader, ownVersion, others, versionOf } = this.#parts;
     if (!isLeader() || this.#proposed || this.#task.isBusy) return;
     const ids = others();
-    if (ids.length === 0) {
+    // No response could raise the cluster version above this member's own.
+    if (ids.length === 0 || this.#parts.membership.clusterVersion === ownVersion) {
       this.#propose(ownVersion);
       return;
     }

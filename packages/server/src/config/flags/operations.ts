@@ -165,6 +165,16 @@ export const FEATURE_FLAGS = [
     allowsZero: true,
   },
   {
+    name: 'commit-window',
+    type: 'duration',
+    default: '0s',
+    text: 'While several clients write, the leader gathers their writes for up to this long, but at most one heartbeat interval, and commits them together. That saves CPU time and syncs, and adds half of it to the mean latency of writes. A lone client is not delayed. With 0, no write is held back.',
+    isOwn: true,
+    fields: { member: 'commitWindowMs' },
+    min: '1ms',
+    allowsZero: true,
+  },
+  {
     name: 'revision-times',
     type: 'duration',
     default: '0s',

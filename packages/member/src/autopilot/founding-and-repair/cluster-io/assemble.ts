@@ -25,6 +25,8 @@ export interface RepairApi {
 
 export interface RepairParts extends RepairApi {
   tick(nowMs: number): void;
+  /** Whether a repair was in progress at the last tick, or something has happened since that may start one. */
+  isBusy(): boolean;
   /** Calls back at once, unless this member is a learner that a repair is about to promote. */
   whenPromoted(then: () => void): void;
   close(): Promise<void> | undefined;
@@ -53,19 +55,28 @@ export function assembleRepair(
     ['server_id'],
   );
   let shown: readonly MemberId[] = [];
+  let wasAsked = false;
   let promoted: (() => void) | undefined;
   const awaitsPromotion = (): boolean => {
     const { current } = log.state;
     return current?.memberId === self && current.promotes && state.membership.isLearner(self);
   };
   return {
-    answer: (request, isVerified) => repairer.answer(request, isVerified),
+    answer: (request, isVerified) => {
+      // A repair waits until a majority has agreed with the leader's store.
+      integrity.monitor.hurry();
+      wasAsked = isOn;
+      return repairer.answer(request, isVerified);
+    },
+    isBusy: () =>
+      wasAsked || shown.length > 0 || promoted !== undefined || (isOn && integrity.findings.isAny),
     part: (request) => {
       repairer.notify('partRequested');
       return offer.part(request);
     },
     tick: (nowMs) => {
       if (!isOn) return;
+      wasAsked = false;
       const { current } = log.state;
       const ids = [current?.memberId, current?.replacedId].filter((id) => id !== undefined);
       for (const id of shown) inProgress.set(0, hexOf(id));
