@@ -123,7 +123,7 @@ export const SKIP_REASONS = [
     ['apps/etcd/e2e/join/releases.test.ts', /^joins release/],
     ['apps/etcd/e2e/identity.test.ts', /^a cluster of the last release/],
     guidesNeeding('previous'),
-    'apps/etcd/e2e/{backup-histories,compression,feature-switches,features,formats}.test.ts',
+    'apps/etcd/e2e/{backup-histories,compression,dictionary,feature-switches,features,formats}.test.ts',
     'apps/etcd/e2e/{integrity/mixed,promotion-token,repair/upgrade,starting-state,upgrade}.test.ts',
     'packages/client/test/recipes/released.test.ts',
   ),

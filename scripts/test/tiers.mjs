@@ -27,6 +27,7 @@ export const TIERS = [
   ['apps/etcd/e2e/operator/defects.test.ts', 'release', 230],
   ['apps/etcd/e2e/repair/at-scale.test.ts', 'release', 450],
   ['apps/etcd/e2e/repair/{joined,refusals,room}.test.ts', 'release', 80],
+  ['apps/etcd/e2e/dictionary.test.ts', 'release', 40],
   ['apps/etcd/e2e/repair/upgrade.test.ts', 'release', 70],
   ['apps/etcd/e2e/snapshot.test.ts', 'release', 100],
   ['apps/etcd/e2e/starting-state.test.ts', 'release', 75],

@@ -28,6 +28,8 @@ export interface OpenStoreOptions {
   readonly engine?: EngineName | undefined;
   /** As in `SqliteBackendOptions`. */
   readonly locked?: boolean;
+  /** As in `SqliteBackendOptions`. */
+  readonly expectsCompression?: boolean;
   readonly load?: LoadEngine;
 }
 
@@ -37,7 +39,7 @@ export interface OpenStoreOptions {
  * @throws `StorageEngineError` with `otherEngine` or `notInstalled`, or `MvccError` as `SqliteBackend.open` does.
  */
 export async function openStore(path: string, options: OpenStoreOptions = {}): Promise<Backend> {
-  const { locked = true, load = loadEngine } = options;
+  const { locked = true, expectsCompression = false, load = loadEngine } = options;
   if (locked) finishConversion(path);
   const found = findEngine(path);
   const engine = options.engine ?? found ?? 'sqlite';
@@ -51,7 +53,7 @@ export async function openStore(path: string, options: OpenStoreOptions = {}): P
   }
   const backend =
     engine === 'sqlite'
-      ? await SqliteBackend.open(path, { locked })
+      ? await SqliteBackend.open(path, { locked, expectsCompression })
       : await openEngineBackend(path, engine, await load(engine), { locked });
   // The lock is held, so any copy is left over from an interrupted conversion.
   if (locked) removeCopies(path);

@@ -38,7 +38,13 @@ export type { BackendFormats, RevisionTime } from './backend/format-port.js';
 export { doubtfulTimesKey } from './formats/doubtful-times.js';
 export { decodeFeatureSet, encodeFeatureSet, featureSetKey } from './formats/feature-set.js';
 export type { FeatureSet } from './formats/feature-set.js';
-export { featureSetFormat, firstFormat, releaseOf, usersFormat } from './formats/formats.js';
+export {
+  dictionaryFormat,
+  featureSetFormat,
+  firstFormat,
+  releaseOf,
+  usersFormat,
+} from './formats/formats.js';
 export { findIdentityRow, recordIdentityRow, type IdentityRow } from './state/cluster-identity.js';
 export { emptyFingerprint, findFingerprint, recordFingerprint } from './state/fingerprint.js';
 export { describeDamage, MvccError } from './errors.js';
@@ -92,5 +98,10 @@ export { isTableName } from './api/tables.js';
 export type { RowReplacer, RowStamp, TableName, TableReader, TableWriter } from './api/tables.js';
 export { verifyStore } from './state/verification.js';
 export { valueOf } from './codec/record.js';
-export { HAS_ZSTD } from './backend/sqlite/zstd.js';
-export { COMPRESSION_FEATURE, followCompression } from './state/compression.js';
+export { HAS_ZSTD, hasZstdDictionaries } from './backend/sqlite/zstd.js';
+export {
+  COMPRESSION_FEATURE,
+  DICTIONARY_FEATURE,
+  followCompression,
+  formatForFeatures,
+} from './state/compression.js';

@@ -1,8 +1,8 @@
 /** A seeded workload with leases, compactions, and values of all sizes that compress well, badly or not at all. */
 import { createHash } from 'node:crypto';
-import { COMPRESSION_FEATURE } from '../src/state/compression.js';
+import { COMPRESSION_FEATURE, DICTIONARY_FEATURE } from '../src/state/compression.js';
 import { encodeFeatureSet, featureSetKey } from '../src/formats/feature-set.js';
-import { featureSetFormat } from '../src/formats/formats.js';
+import { dictionaryFormat, featureSetFormat } from '../src/formats/formats.js';
 import type { LeaseId } from '../src/model.js';
 import type { MvccStore } from '../src/store.js';
 import type { RandomBelow } from '../src/testing/damage.js';
@@ -19,8 +19,15 @@ export function mixedValue(random: RandomBelow): Buffer {
     .update(`${random(2 ** 30)}`)
     .digest()
     .copy(value);
+  if (random(2) === 0) value.write(POD_START, 'latin1');
   return value;
 }
+
+/** A value that begins like this is compressed with the dictionary, and refers to it. */
+export const POD_START =
+  'k8s\0\n\t\n\x02v1\x12\x03Pod"f:terminationMessagePath":{},"f:terminationMessagePolicy":{}';
+
+export type Compression = 'off' | 'plain' | 'dictionary';
 
 /** Applies the next `count` entries in one batch. An entry depends only on the seed and its index, so it can be replayed after a crash. */
 export function applyMixed(store: MvccStore, seed: number, count: number): void {
@@ -42,11 +49,17 @@ export function applyMixed(store: MvccStore, seed: number, count: number): void 
 }
 
 /** The switch takes effect with the backend's next transaction, which this function begins by a checkpoint. */
-export async function switchCompression(store: MvccStore, isOn: boolean): Promise<void> {
+export async function switchCompression(store: MvccStore, to: Compression): Promise<void> {
   const txn = store.begin();
-  const enabled = isOn ? [COMPRESSION_FEATURE] : [];
+  const enabled = {
+    off: [],
+    plain: [COMPRESSION_FEATURE],
+    dictionary: [COMPRESSION_FEATURE, DICTIONARY_FEATURE],
+  }[to];
   txn.bucket('meta').put(featureSetKey, encodeFeatureSet({ enabled, disabled: [], purgeIndex: 0 }));
-  store.raiseFormat(featureSetFormat);
+  store.raiseFormat(
+    Math.max(store.format, to === 'dictionary' ? dictionaryFormat : featureSetFormat),
+  );
   txn.end();
   await store.checkpoint();
 }

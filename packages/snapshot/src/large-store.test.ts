@@ -1,9 +1,16 @@
 /** A large store in etcd's format: it is streamed with the bytes that a copy would have, and a compressed one is restored compressed. */
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { MemoryFile } from '@kv/bolt';
-import { COMPRESSION_FEATURE, encodeFeatureSet, featureSetFormat, featureSetKey } from '@kv/mvcc';
+import {
+  COMPRESSION_FEATURE,
+  DICTIONARY_FEATURE,
+  dictionaryFormat,
+  encodeFeatureSet,
+  featureSetFormat,
+  featureSetKey,
+} from '@kv/mvcc';
 import { keyFromBytes, MvccStore, SqliteBackend, type LeaseId, type StoreImage } from '@kv/mvcc';
 import { damageStore } from '@kv/mvcc/testing';
 import { afterAll, expect, it } from 'vitest';
@@ -87,6 +94,27 @@ it.each(['a bit of a value', 'a lost record'] as const)(
   },
 );
 
+it('restores a store with the dictionary in the data format that the dictionary needs', async () => {
+  await using store = (await openCompressed('dictionary')).store;
+  const txn = store.begin();
+  const enabled = [COMPRESSION_FEATURE, DICTIONARY_FEATURE];
+  txn.bucket('meta').put(featureSetKey, encodeFeatureSet({ enabled, disabled: [], purgeIndex: 0 }));
+  store.raiseFormat(dictionaryFormat);
+  txn.end();
+  write(store, 10);
+  const snapshot = await readAll(await store.exportImage(undefined, databaseImage));
+  // A database that comes from a member of etcd has no feature enabled.
+  for (const [keepsTables, format] of [
+    [true, dictionaryFormat],
+    [false, featureSetFormat],
+  ] as const) {
+    const backend = await SqliteBackend.open(join(folder, `format-${format}`), { isDraft: true });
+    await readDatabase(new MemoryFile(snapshot), backend, { keepsTables });
+    expect(backend.formats.current).toBe(format);
+    await backend.close();
+  }
+});
+
 it('restores a compressed store compressed, so that it still fits its quota', async () => {
   await using store = (await openCompressed('source')).store;
   write(store, 1000);
@@ -97,6 +125,8 @@ it('restores a compressed store compressed, so that it still fits its quota', as
   await readDatabase(new MemoryFile(snapshot), backend, { keepsTables: true });
   await backend.close();
   expect(statSync(path).size).toBeLessThan(snapshot.length / 10);
+  // This is the page size in SQLite's header.
+  expect(readFileSync(path).readUInt16BE(16)).toBe(8192);
   await using restored = await MvccStore.open(await SqliteBackend.open(path));
   expect(restored.summarize()).toEqual(store.summarize());
 });

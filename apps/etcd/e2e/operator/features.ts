@@ -75,7 +75,12 @@ const TABLE = {
         '--backup-verify-interval=0',
       ),
   },
-  compression: { chance: 0.25, flags: (_, machine) => ours(machine, '--compression') },
+  compression: {
+    chance: 0.25,
+    // A founder that is alone turns the dictionary on, and the previous release could then not join it.
+    flags: (site, machine): readonly string[] =>
+      site.has('join') && site.has('previous-release') ? [] : ours(machine, '--compression'),
+  },
   rocksdb: { chance: 0.25, excludes: ['compression'], flags: engine('rocksdb') },
   leveldb: { chance: 0.35, excludes: ['compression', 'rocksdb'], flags: engine('leveldb') },
   // Neither program can say that it is empty, which a strict founding waits for.

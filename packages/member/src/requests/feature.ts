@@ -42,6 +42,11 @@ export interface SwitchableFeature extends Feature {
   readonly isWanted: (config: MemberConfig) => boolean;
   /** Whether the feature stays off while the cluster has one member, which would only lose its way back to older releases. */
   readonly needsPeers?: boolean;
+  /**
+   * A later addition with a data format of its own. It is turned on and off together with the feature, if every member supports it when
+   * the feature is turned on. It is never added to a feature that is already on, because an upgrade alone must not raise the data format.
+   */
+  readonly extension?: Feature;
   /** The field number of the log entry that turns the feature on. */
   readonly turnOnField: FeatureField;
   /** The tables that the feature owns. Disabling the feature deletes their rows. */

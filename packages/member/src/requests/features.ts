@@ -17,7 +17,7 @@ import { requestIn } from './entry-codec.js';
 import { featureSet, featureSwitches } from './features/feature-switches.js';
 import type { Feature, StoreTraits, SwitchableFeature } from './feature.js';
 import { FEATURES } from './features/list.js';
-import { featureOfField, switchableFeatures } from './features/lookup.js';
+import { EXTENSIONS, featureOfField, switchableFeatures } from './features/lookup.js';
 import { revisionTimes } from './features/revision-times.js';
 import { usersAndRoles } from './features/users-and-roles.js';
 
@@ -49,7 +49,7 @@ export function featuresUpTo(storeFormat: number): readonly string[] {
  * release left in this state would all refuse each other.
  */
 export function featuresToAnnounce(store: FeatureSource, newestFormat: number): readonly string[] {
-  const used = storedFeatures(store)?.enabled ?? [];
+  const used = storedFeatures(store) === undefined ? [] : featuresUsedIn(store);
   const missing = FEATURES.filter(
     ({ name, needs }) => needs?.isPresent === false && !used.includes(name),
   );
@@ -73,7 +73,13 @@ export function impliedFeatures(traits: StoreTraits): readonly string[] {
 /** Names of the features that are in use, so that every member must know them. */
 export function featuresUsedIn(store: FeatureSource): readonly string[] {
   const stored = storedFeatures(store);
-  if (stored !== undefined) return [...stored.enabled, featureSet.name];
+  if (stored !== undefined) {
+    // What an extension has written outlives its feature, so the data format decides and not the set.
+    const extensions = EXTENSIONS.filter(({ storeFormat }) => storeFormat <= store.format);
+    return [
+      ...new Set([...stored.enabled, featureSet.name, ...extensions.map(({ name }) => name)]),
+    ];
+  }
   const hasRevisionTimes = store.revisionTimes.revisionAt(Infinity) !== undefined;
   return impliedFeatures({ format: store.format, hasRevisionTimes });
 }
@@ -119,8 +125,7 @@ export function snapshotFormsOf(known: readonly string[]): readonly string[] {
 export function releaseWith(lacking: readonly string[]): string {
   const newest = FEATURES.findLast(({ name }) => lacking.includes(name));
   if (newest === undefined) return 'the release that the other members run';
-  const needed = FEATURES.flatMap(({ name, needs }) =>
-    needs !== undefined && lacking.includes(name) ? [` on ${needs.what}`] : [],
-  );
-  return `release ${newest.release} or newer${needed.join(',')}`;
+  // A later feature needs at least what the earlier ones need.
+  const needs = FEATURES.findLast(({ name, needs }) => needs && lacking.includes(name))?.needs;
+  return `release ${newest.release} or newer${needs ? ` on ${needs.what}` : ''}`;
 }

@@ -29,6 +29,7 @@ import {
   switchableFeatures,
 } from '../requests/features.js';
 import type { ApplyContext, FeatureEntry, SwitchableFeature } from '../requests/feature.js';
+import { EXTENSIONS } from '../requests/features/lookup.js';
 import { DONE, type Outcome } from '../requests/outcome.js';
 
 export type FeatureEffect =
@@ -88,7 +89,8 @@ export function raiseFormat(store: MvccStore, format: number): readonly FeatureE
  * would neither maintain the feature's tables nor be able to apply its entries.
  */
 export function refuseUnknownFeatures(store: MvccStore): void {
-  const unknown = storedFeatures(store)?.enabled.filter((name) => findFeature(name) === undefined);
+  const known = new Set([...switchableFeatures, ...EXTENSIONS].map(({ name }) => name));
+  const unknown = storedFeatures(store)?.enabled.filter((name) => !known.has(name));
   if (unknown === undefined || unknown.length === 0) return;
   throw new MemberError(
     'unsupported_data',
@@ -112,12 +114,24 @@ function applyEntry(
 
 function turnOn(scope: FeatureScope, { feature, format }: FeatureOnCommand): void {
   const set = setGoverning(feature, scope.store);
-  // An entry that names a different data format than this release has for the feature comes from a newer release.
+  // The entry asks for the feature's extension by naming the extension's data format.
+  const extension = format === feature.extension?.storeFormat ? feature.extension : undefined;
+  // An entry that names any other data format than this release has for the feature comes from a newer release.
   // Raising the format then fails with an error that names that release.
-  if (set === undefined || format !== feature.storeFormat) {
+  if (set === undefined || format !== (extension ?? feature).storeFormat) {
     scope.effects.push(...raiseFormat(scope.store, format));
-  } else if (set.disabled.includes(feature.name)) ignoreEntry(scope, set);
-  else save(scope, { ...set, enabled: including(set.enabled, feature.name) });
+    return;
+  }
+  // The format rises even if the entry has no effect, which keeps away the members that cannot apply the entry.
+  if (set.disabled.includes(feature.name)) save(scope, { ...set, purgeIndex: scope.index }, format);
+  else {
+    const enabled = including(set.enabled, feature.name);
+    save(
+      scope,
+      { ...set, enabled: extension ? including(enabled, extension.name) : enabled },
+      format,
+    );
+  }
 }
 
 function applySwitch(scope: FeatureScope, { name, isAllowed }: FeatureSwitchCommand): void {
@@ -135,7 +149,7 @@ function applySwitch(scope: FeatureScope, { name, isAllowed }: FeatureSwitchComm
     return;
   }
   save(scope, {
-    enabled: excluding(enabled, name),
+    enabled: enabled.filter((each) => each !== name && each !== feature.extension?.name),
     disabled: including(disabled, name),
     purgeIndex: index,
   });
@@ -160,17 +174,17 @@ export function ignoreCommand(scope: FeatureScope): void {
 }
 
 /**
- * Stores the set of enabled and disabled features, and raises the store's data format to the first one that has such a
- * set.
+ * Stores the set of enabled and disabled features, and raises the store's data format to `format`, and at least to the
+ * first one that has such a set.
  */
-function save({ store, txn, effects }: FeatureScope, after: FeatureSet): void {
+function save({ store, txn, effects }: FeatureScope, after: FeatureSet, format = 0): void {
   const before = storedFeatures(store);
   // Write the row with the feature set before raising the data format, because a store of that format must always
   // contain the row.
   txn.bucket('meta').put(featureSetKey, encodeFeatureSet(after));
   effects.push(
     { type: 'featuresChanged', before, after },
-    ...raiseFormat(store, featureSet.storeFormat),
+    ...raiseFormat(store, Math.max(format, featureSet.storeFormat)),
   );
 }
 

@@ -97,10 +97,10 @@ export interface Backend {
    */
   appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void;
   /**
-   * Sets whether later transactions store their values compressed, which needs data format 4. Reads always return the
-   * bytes that were appended. A backend omits this method if it cannot compress, or decides that by itself.
+   * Sets whether later transactions store their values compressed, which needs data format 4, and whether they may use the
+   * dictionary, which needs format 5. Reads always return the bytes that were appended. A backend omits this method if it cannot compress, or decides that by itself.
    */
-  compressValues?(isOn: boolean): void;
+  compressValues?(isOn: boolean, usesDictionary?: boolean): void;
   /**
    * Starts a bulk load, or returns undefined if the backend has nothing faster than `appendRecord`. Call it only
    * between transactions, on a store without records. No other method may be called until the loader is closed.

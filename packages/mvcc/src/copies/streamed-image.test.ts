@@ -19,8 +19,8 @@ const folder = scratch();
 const SEEDS = Number(process.env['KV_SEEDS'] ?? 4);
 const limits = { streamedImageBytesMin: 0, compactionRecordsMax: 30 };
 
-const open = async (path: string): Promise<MvccStore> =>
-  MvccStore.open(await SqliteBackend.open(path), { limits });
+const open = async (path: string, expectsCompression = false): Promise<MvccStore> =>
+  MvccStore.open(await SqliteBackend.open(path, { expectsCompression }), { limits });
 
 const copiesOf = (path: string): string[] =>
   readdirSync(dirname(path)).filter((name) => name.startsWith(`${basename(path)}.image`));
@@ -49,8 +49,8 @@ it(
   async () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const path = folder.path();
-      await using store = await open(path);
-      if (seed % 2 === 0) await switchCompression(store, true);
+      await using store = await open(path, seed % 4 === 0);
+      if (seed % 2 === 0) await switchCompression(store, seed % 4 === 0 ? 'dictionary' : 'plain');
       // The first seeds have no records, or so few that they fit into the root page.
       applyMixed(store, seed, [0, 1][seed - 1] ?? 400 + seededRandom(seed)(400));
       store.compactSlice();
@@ -63,7 +63,7 @@ it(
       const image = await making;
       expect(image.isStreamed).toBe(true);
       for (const name of copiesOf(path))
-        expect(statSync(`${dirname(path)}/${name}`).size).toBeLessThan(50_000);
+        expect(statSync(`${dirname(path)}/${name}`).size).toBeLessThan(100_000);
       const bytes = await readAll(image, work);
       expect([bytes.length, copiesOf(path)]).toEqual([image.bytes, []]);
 

@@ -24,6 +24,11 @@ export const DATA_FORMATS: readonly DataFormat[] = [
     release: '0.3.0',
     what: 'the stored set of features, replicated tables, and compressed values',
   },
+  {
+    number: 5,
+    release: '0.4.0',
+    what: 'values that are compressed with the dictionary for Kubernetes',
+  },
 ];
 
 /** The data format of a new store. */
@@ -43,6 +48,9 @@ export const usersFormat = 3;
  * features from the format number.
  */
 export const featureSetFormat = 4;
+
+/** From this format on a value may be compressed with the dictionary. Older releases would report such a value as damage. */
+export const dictionaryFormat = 5;
 
 /** The oldest release that opens a store of this format. */
 export function releaseOf(format: number): string {

@@ -38,6 +38,12 @@ export const migrations: readonly Migration[] = [
     what: 'has the set of features, a row in a bucket that every format has: nothing to make',
     run: () => undefined,
   },
+  {
+    from: 4,
+    to: 5,
+    what: 'has values that are compressed with the dictionary, which comes with the program: nothing to make',
+    run: () => undefined,
+  },
 ];
 
 /**

@@ -8,13 +8,15 @@ import {
   applyMixed,
   describeStore,
   mixedValue,
+  POD_START,
   switchCompression,
 } from '../../test/mixed-workload.js';
 import { copyDatabase, key, NO_LEASE, request, scratch, viewOf } from '../../test/scratch.js';
 import { seededRandom } from '../../test/seeded-random.js';
+import { KUBERNETES_DICTIONARY } from '../backend/sqlite/kubernetes-dictionary.js';
 import { SqliteBackend } from '../backend/sqlite/sqlite-backend.js';
 import { StoreFile } from '../backend/sqlite/store-file.js';
-import { frameBytesMax, Zstd } from '../backend/sqlite/zstd.js';
+import { frameBytesMax, unpackDictionary, Zstd } from '../backend/sqlite/zstd.js';
 import { valueOf } from '../codec/record.js';
 import { MvccStore } from '../store.js';
 import { MemoryBackend } from '../testing/memory-backend.js';
@@ -22,6 +24,7 @@ import { runToCompletion, verifyStore } from './verification.js';
 
 const folder = scratch();
 const SEEDS = Number(process.env['KV_SEEDS'] ?? 4);
+const SWITCHES = ['plain', 'dictionary', 'off', 'dictionary'] as const;
 // Without a cache, every read expands its value.
 const limits = { recordCacheBytesMax: 4, commitBatchesMax: 3, compactionRecordsMax: 30 };
 
@@ -40,10 +43,13 @@ it(
       const model = await MvccStore.open(new MemoryBackend());
       let path = folder.path();
       for (let life = 0; life < 3; life++) {
-        const backend = await SqliteBackend.open(path, { threadBytesMin: random(2) * 2 ** 40 });
+        const backend = await SqliteBackend.open(path, {
+          threadBytesMin: random(2) * 2 ** 40,
+          expectsCompression: seed > 2,
+        });
         await using store = await MvccStore.open(backend, { limits });
         applyMixed(store, seed, model.consistentIndex.index - store.consistentIndex.index);
-        await switchCompression(store, life !== 1 || random(2) === 0);
+        await switchCompression(store, SWITCHES[(seed + life) % SWITCHES.length] ?? 'off');
         for (let batch = 0; batch < 8; batch++) {
           const count = 1 + random(15);
           for (const each of [store, model]) applyMixed(each, seed, count);
@@ -68,7 +74,7 @@ it.each([0, Infinity])(
     const path = folder.path();
     const backend = await SqliteBackend.open(path, { threadBytesMin });
     const store = await MvccStore.open(backend, { limits });
-    await switchCompression(store, true);
+    await switchCompression(store, 'plain');
     putAll(
       store,
       Array.from({ length: 50 }, () => new Uint8Array(400_000)),
@@ -84,64 +90,81 @@ it.each([0, Infinity])(
   },
 );
 
-it('reports a damaged record as corrupt or returns it unchanged, and reads its neighbour', async () => {
-  const path = folder.path();
-  const random = seededRandom(1);
-  const value = Buffer.concat([mixedValue(random), Buffer.from('some text, '.repeat(200))]);
-  const backend = await SqliteBackend.open(path);
-  await using store = await MvccStore.open(backend, { limits });
-  await switchCompression(store, true);
-  putAll(store, [value, value, new Uint8Array(1)]);
-  await store.checkpoint();
-  using database = Object.assign(new Database(path), { [Symbol.dispose]: () => database.close() });
-  const stored = database.prepare('SELECT head, tail FROM record WHERE seq = 1').get() as Record<
-    'head' | 'tail',
-    Buffer
-  >;
-  expect(stored.tail.length).toBeLessThan(value.length);
-  const read = (name: string): Uint8Array => {
-    const cursor = viewOf(store.read()).cursor(
-      { type: 'range', start: key(name), end: key(`${name}0`) },
-      { keysOnly: false },
-    );
-    return Buffer.concat(cursor.next(1).map(valueOf));
-  };
-  let found = 0;
-  for (let n = 0; n < 300; n++) {
-    const [head, tail] = [Buffer.from(stored.head), Buffer.from(stored.tail)];
-    const bytes = n % 3 === 0 ? head : tail;
-    const at = random(n % 3 === 1 ? 16 : bytes.length);
-    bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << random(8)), at);
-    database.prepare('UPDATE record SET head = ?, tail = ? WHERE seq = 1').run(head, tail);
-    // This ends the read transaction of the store.
-    backend.reclaim(1);
-    try {
-      expect(read('k0')).toEqual(value);
-    } catch (error) {
-      expect(error).toMatchObject({ code: 'corrupt' });
-      found++;
+it.each(['plain', 'dictionary'] as const)(
+  'reports a damaged record as corrupt or returns it unchanged, and reads its neighbour (%s)',
+  async (compression) => {
+    const path = folder.path();
+    const random = seededRandom(1);
+    const value = Buffer.concat([
+      Buffer.from(POD_START),
+      mixedValue(random),
+      Buffer.from('some text, '.repeat(200)),
+    ]);
+    const backend = await SqliteBackend.open(path);
+    await using store = await MvccStore.open(backend, { limits });
+    await switchCompression(store, compression);
+    putAll(store, [value, value, new Uint8Array(1)]);
+    await store.checkpoint();
+    using database = Object.assign(new Database(path), {
+      [Symbol.dispose]: () => database.close(),
+    });
+    const stored = database.prepare('SELECT head, tail FROM record WHERE seq = 1').get() as Record<
+      'head' | 'tail',
+      Buffer
+    >;
+    expect(stored.tail.length).toBeLessThan(value.length);
+    const read = (name: string): Uint8Array => {
+      const cursor = viewOf(store.read()).cursor(
+        { type: 'range', start: key(name), end: key(`${name}0`) },
+        { keysOnly: false },
+      );
+      return Buffer.concat(cursor.next(1).map(valueOf));
+    };
+    let found = 0;
+    for (let n = 0; n < 300; n++) {
+      const [head, tail] = [Buffer.from(stored.head), Buffer.from(stored.tail)];
+      const bytes = n % 3 === 0 ? head : tail;
+      const at = random(n % 3 === 1 ? 16 : bytes.length);
+      bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << random(8)), at);
+      database.prepare('UPDATE record SET head = ?, tail = ? WHERE seq = 1').run(head, tail);
+      // This ends the read transaction of the store.
+      backend.reclaim(1);
+      try {
+        expect(read('k0')).toEqual(value);
+      } catch (error) {
+        expect(error).toMatchObject({ code: 'corrupt' });
+        found++;
+      }
+      expect(read('k1')).toEqual(value);
     }
-    expect(read('k1')).toEqual(value);
-  }
-  expect(found).toBeGreaterThan(270);
-});
+    expect(found).toBeGreaterThan(270);
+  },
+);
 
-it('gives the same results with and without the native handle of zstd', () => {
-  const random = seededRandom(1);
-  const pairs = [true, false].map(
-    (usesHandle) => [new Zstd('compress', usesHandle), new Zstd('expand', !usesHandle)] as const,
-  );
-  for (let n = 0; n < 40; n++) {
-    const value = Buffer.concat([mixedValue(random), Buffer.of(1, 2)]);
-    for (const [compressor, expander] of pairs) {
-      const [frame, plain] = [
-        Buffer.alloc(frameBytesMax(value.length)),
-        Buffer.alloc(value.length),
-      ];
-      const bytes = compressor.convert(value, 0, value.length, frame, 0, frame.length) ?? 0;
-      expect(expander.convert(frame, 0, bytes - 1, plain, 0, plain.length)).toBeUndefined();
-      expect(expander.convert(frame, 0, bytes, plain, 0, plain.length)).toBe(value.length);
-      expect(plain.equals(value)).toBe(true);
+it.each([false, true])(
+  'gives the same results with and without the native handle of zstd (dictionary: %s)',
+  (hasDictionary) => {
+    const dictionary = hasDictionary ? unpackDictionary(KUBERNETES_DICTIONARY) : undefined;
+    const random = seededRandom(1);
+    const pairs = [true, false].map(
+      (usesHandle) =>
+        [
+          new Zstd('compress', usesHandle, dictionary),
+          new Zstd('expand', !usesHandle, dictionary),
+        ] as const,
+    );
+    for (let n = 0; n < 40; n++) {
+      const value = Buffer.concat([mixedValue(random), Buffer.of(1, 2)]);
+      for (const [compressor, expander] of pairs) {
+        const [frame, plain] = [
+          Buffer.alloc(frameBytesMax(value.length)),
+          Buffer.alloc(value.length),
+        ];
+        const bytes = compressor.convert(value, 0, value.length, frame, 0, frame.length) ?? 0;
+        expect(expander.convert(frame, 0, bytes - 1, plain, 0, plain.length)).toBeUndefined();
+        expect(expander.convert(frame, 0, bytes, plain, 0, plain.length)).toBe(value.length);
+        expect(plain.equals(value)).toBe(true);
+      }
     }
-  }
-});
+  },
+);

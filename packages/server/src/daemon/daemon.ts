@@ -214,7 +214,11 @@ export class Daemon {
         memory: options.memory,
         budget,
         ...(collectYoungGarbage && { collectYoungGarbage }),
-        openBackend: (path) => openStore(path, { engine: engineFor(path, options) }),
+        openBackend: (path) =>
+          openStore(path, {
+            engine: engineFor(path, options),
+            expectsCompression: options.member.compression === true,
+          }),
       });
       if (isStandalone) await refuseCluster(member, config.dataDir);
       const cluster = clusterRoutes(member.peerApi);

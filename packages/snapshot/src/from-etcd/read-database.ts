@@ -1,6 +1,6 @@
 /** Converts from etcd's file format: builds a store from an etcd database, or from a snapshot, which is a database followed by a digest. */
 import { BoltError, BoltReader, type BoltBucket, type BoltCursor, type ByteSource } from '@kv/bolt';
-import { buildStore, featureSetFormat, featureSetKey, firstFormat, usersFormat } from '@kv/mvcc';
+import { buildStore, formatForFeatures, featureSetKey, firstFormat, usersFormat } from '@kv/mvcc';
 import type { Backend, BucketName, KvHashBuilder, RecordCursor, StorePosition } from '@kv/mvcc';
 import { WireError } from '@kv/wire';
 import { importedFeatures } from './imported-features.js';
@@ -59,7 +59,7 @@ export function readDatabase(
   const features = importedFeatures(featureRow, isNewCluster, source.name, keepsTables);
   const impliedFormat = hasUsers(bucketOf) ? usersFormat : firstFormat;
   return buildStore(backend, {
-    format: features === undefined ? impliedFormat : featureSetFormat,
+    format: features === undefined ? impliedFormat : formatForFeatures(features, source.name),
     rows: rowsOf(bucketOf, changes, features),
     tableRows:
       keepsTables && features !== undefined ? keptRows(database, source.name, changes) : [],

@@ -2,9 +2,36 @@
  * The feature `compression`: each member compresses the values that it stores from now on. It has no entries of its own, because the
  * store follows its set of features by itself. It is a feature so that no member is sent a snapshot that it cannot read.
  */
-import { COMPRESSION_FEATURE, featureSetFormat, HAS_ZSTD, releaseOf } from '@kv/mvcc';
+import {
+  COMPRESSION_FEATURE,
+  DICTIONARY_FEATURE,
+  dictionaryFormat,
+  featureSetFormat,
+  HAS_ZSTD,
+  hasZstdDictionaries,
+  releaseOf,
+} from '@kv/mvcc';
 import { defineFeature, type Decoders } from './define.js';
-import type { SwitchableFeature } from '../feature.js';
+import type { Feature, SwitchableFeature } from '../feature.js';
+
+/**
+ * The ability to read values that are compressed with the dictionary for Kubernetes. Such values stay in a store after compression is
+ * disabled, so a member of data format 5 requires this of its peers for good. A member of etcd is sent plain values, and is accepted.
+ */
+export const compressionDictionary: Feature & Decoders = {
+  name: DICTIONARY_FEATURE,
+  release: releaseOf(dictionaryFormat),
+  storeFormat: dictionaryFormat,
+  needs: {
+    what: 'Node 22.19, 24.6 or newer',
+    get isPresent() {
+      return HAS_ZSTD && hasZstdDictionaries();
+    },
+  },
+  isInEtcd: true,
+  isImpliedBy: () => false,
+  decoders: new Map(),
+};
 
 export const compression: SwitchableFeature & Decoders = defineFeature({
   name: COMPRESSION_FEATURE,
@@ -12,6 +39,7 @@ export const compression: SwitchableFeature & Decoders = defineFeature({
   flag: '--compression',
   needs: { what: 'Node 22.15, 23.8 or newer', isPresent: HAS_ZSTD },
   isWanted: (config) => config.compression === true,
+  extension: compressionDictionary,
   turnOnField: 20_030,
   entries: [],
   tables: [],

@@ -23,6 +23,7 @@ export interface FeatureDeclaration extends Pick<
   | 'isWanted'
   | 'needs'
   | 'needsPeers'
+  | 'extension'
   | 'tables'
   | 'tablesNotRestored'
   | 'turnOff'

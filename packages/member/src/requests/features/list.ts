@@ -1,5 +1,5 @@
 /** Lists every feature that this release has. */
-import { compression } from './compression.js';
+import { compression, compressionDictionary } from './compression.js';
 import { featureSet, featureSwitches } from './feature-switches.js';
 import type { Feature } from '../feature.js';
 import type { Decoders } from './define.js';
@@ -17,4 +17,5 @@ export const FEATURES: readonly (Feature & Decoders)[] = [
   idempotencyKeys,
   repair,
   compression,
+  compressionDictionary,
 ];

@@ -9,6 +9,10 @@ export const switchableFeatures: readonly SwitchableFeature[] = FEATURES.filter(
   (feature): feature is SwitchableFeature & Decoders => 'turnOnField' in feature,
 );
 
+export const EXTENSIONS: readonly Feature[] = switchableFeatures.flatMap(
+  ({ extension }) => extension ?? [],
+);
+
 const FEATURES_BY_FIELD: ReadonlyMap<number, Feature & Decoders> = new Map(
   FEATURES.flatMap((feature) => Array.from(feature.decoders.keys(), (field) => [field, feature])),
 );

@@ -1,6 +1,12 @@
 /** Builds the background tasks that turn features on, purge a disabled feature's log entries, and record the times of revisions. */
 import type { Term } from '@kv/raft';
-import { isReadyFor, revisionTimes, switchableFeatures } from '../../requests/features.js';
+import {
+  featuresUsedIn,
+  isReadyFor,
+  revisionTimes,
+  switchableFeatures,
+} from '../../requests/features.js';
+import { EXTENSIONS } from '../../requests/features/lookup.js';
 import { FeatureMonitor } from './feature-monitor.js';
 import type { MemberContext } from '../../context/context.js';
 import { RevisionMarks } from './revision-marks.js';
@@ -19,10 +25,13 @@ export function assembleFeatures(context: MemberContext): FeatureParts {
   const { proposer } = replica;
   const intervalMs = config.revisionTimesIntervalMs ?? 0;
   const leaderTerm = (): Term | undefined => replica.leaderTerm;
-  for (const feature of switchableFeatures) {
-    const { name, needs } = feature;
-    if (needs?.isPresent !== false || !(feature.isWanted(config) || isReadyFor(store, feature)))
-      continue;
+  const used = featuresUsedIn(store);
+  const needed = [
+    ...switchableFeatures.filter((each) => each.isWanted(config) || isReadyFor(store, each)),
+    ...EXTENSIONS.filter(({ name }) => used.includes(name)),
+  ];
+  for (const { name, needs } of needed) {
+    if (needs?.isPresent !== false) continue;
     logger.log('warn', 'this member cannot use a feature', {
       feature: name,
       hint: `start it on ${needs.what}`,

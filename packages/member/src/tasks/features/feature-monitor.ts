@@ -122,8 +122,15 @@ export class FeatureMonitor {
     this.#task.close();
   }
 
-  #turnOn({ turnOnField, storeFormat }: SwitchableFeature, term: Term): void {
+  #isSupportedByAll(feature: Feature): boolean {
+    const isHere = feature.storeFormat <= this.#parts.store.newestFormat;
+    return isHere && feature.needs?.isPresent !== false && this.lacking(feature).length === 0;
+  }
+
+  #turnOn(feature: SwitchableFeature, term: Term): void {
     const { proposer } = this.#parts;
+    const { turnOnField, extension } = feature;
+    const { storeFormat } = extension && this.#isSupportedByAll(extension) ? extension : feature;
     this.#proposed = true;
     const ended = (): void => {
       this.#proposed = false;

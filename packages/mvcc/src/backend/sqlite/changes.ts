@@ -29,6 +29,8 @@ export interface SharedChanges {
   readonly times: readonly RevisionTime[];
   /** Whether the values of the records are to be stored compressed. */
   readonly compresses?: boolean;
+  /** Whether that compression may use the dictionary. */
+  readonly usesDictionary?: boolean;
 }
 
 export class Changes {
@@ -37,6 +39,7 @@ export class Changes {
   /** The total size of the appended records and the changed rows. */
   bytes = 0;
   compresses = false;
+  usesDictionary = false;
   /** `#deletedFrom` and `#deletedTo` are the lowest and the highest sequence number that this transaction deletes. */
   #deletedFrom = Infinity;
   #deletedTo = -1;
@@ -99,8 +102,14 @@ export class Changes {
   }
 
   share(): SharedChanges {
-    const { times, compresses } = this;
-    return { steps: this.#steps, rows: [...this.#rows.values()], times, compresses };
+    const { times, compresses, usesDictionary } = this;
+    return {
+      steps: this.#steps,
+      rows: [...this.#rows.values()],
+      times,
+      compresses,
+      usesDictionary,
+    };
   }
 }
 

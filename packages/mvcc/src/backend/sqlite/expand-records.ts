@@ -9,13 +9,25 @@ import { readUint32 } from '../../codec/fixed-integers.js';
 import { HeadReader } from '../../codec/record.js';
 import { MvccError } from '../../errors.js';
 import { copyBytes } from './copy-bytes.js';
-import { COMPRESSED_MARK, FRAME_AT, HAS_ZSTD, Zstd } from './zstd.js';
+import { KUBERNETES_DICTIONARY } from './kubernetes-dictionary.js';
+import {
+  COMPRESSED_MARK,
+  FRAME_AT,
+  HAS_ZSTD,
+  hasZstdDictionaries,
+  unpackDictionary,
+  Zstd,
+} from './zstd.js';
 
 /** A scan of a store with compressed tails reads this part of its limit in stored bytes, so that it seldom reads more than it can return. */
 export const STORED_PART: number = 1 / 4;
 
 const head = new HeadReader();
-const zstd = new Zstd('expand');
+const withoutDictionary = new Zstd('expand');
+let withDictionary: Zstd | undefined;
+
+/** The id that the dictionary has, and that each frame names which was compressed with it. */
+const KUBERNETES_DICTIONARY_ID = 40_001;
 
 /**
  * `run` holds whole records, one after another. The result has at most `bytesMax` bytes, but at least the first record. `where` names the
@@ -90,10 +102,30 @@ export function expandTail(
   plainEnd: number,
   where: string,
 ): void {
-  if (!HAS_ZSTD) {
-    const what = `${where} has compressed values, which need Node 22.15, 23.8 or newer; this is Node ${process.versions.node}`;
-    throw new MvccError('old-engine', what);
-  }
+  const zstd = zstdFor(run, start + FRAME_AT, where);
   const bytes = zstd.convert(run, start + FRAME_AT, end, plain, plainStart, plainEnd - plainStart);
   if (bytes === undefined) plain.fill(0, plainStart, plainEnd);
+}
+
+function zstdFor(run: Uint8Array, frameAt: number, where: string): Zstd {
+  if (!needsDictionary(run, frameAt)) {
+    if (!HAS_ZSTD) throw oldNodeError(where, 'Node 22.15, 23.8 or newer');
+    return withoutDictionary;
+  }
+  if (!hasZstdDictionaries()) throw oldNodeError(where, 'Node 22.19, 24.6 or newer');
+  return (withDictionary ??= new Zstd('expand', true, unpackDictionary(KUBERNETES_DICTIONARY)));
+}
+
+/** Whether the frame's header (RFC 8878, section 3.1.1.1) names the dictionary, in an id of two bytes. */
+function needsDictionary(run: Uint8Array, frameAt: number): boolean {
+  const descriptor = run[frameAt + 4] ?? 0;
+  const hasWindowByte = (descriptor & 0x20) === 0;
+  const idAt = frameAt + (hasWindowByte ? 6 : 5);
+  const id = (run[idAt] ?? 0) | ((run[idAt + 1] ?? 0) << 8);
+  return (descriptor & 3) === 2 && id === KUBERNETES_DICTIONARY_ID;
+}
+
+function oldNodeError(where: string, needed: string): MvccError {
+  const what = `${where} has compressed values, which need ${needed}; this is Node ${process.versions.node}`;
+  return new MvccError('old-engine', what);
 }

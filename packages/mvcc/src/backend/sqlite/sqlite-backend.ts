@@ -22,6 +22,7 @@ import { checkEngineVersion } from './engine-version.js';
 import { headsAhead } from './heads-ahead.js';
 import { checkIdentity } from './identity.js';
 import type { ImageCheck, ImageForm } from '../image-form.js';
+import { KUBERNETES_DICTIONARY } from './kubernetes-dictionary.js';
 import { LockFile } from './lock-file.js';
 import { verifyCopy } from './sqlite-image.js';
 import { SqliteRecordLoader } from './record-loader.js';
@@ -34,8 +35,10 @@ import { prepareStatements } from './statements.js';
 import { TailCompressor } from './zstd.js';
 
 export interface SqliteBackendOptions {
-  /** The page size of a new database in bytes. Default 4096. */
+  /** The page size of a new database in bytes. Default 4096, or 8192 with `expectsCompression`. */
   readonly pageBytes?: number;
+  /** Set this if the values of a new database will be compressed. It has no effect on an existing one. Default false. */
+  readonly expectsCompression?: boolean;
   /** The size of SQLite's page cache in bytes. Default 16 MiB. */
   readonly cacheBytes?: number;
   /** The size that SQLite's WAL may reach before `gate` asks the caller to pause its writes. Default 64 MiB. */
@@ -65,6 +68,8 @@ export interface SqliteBackendOptions {
 }
 
 const DEFAULT_PAGE_BYTES = 4096;
+/** A compressed pod has about 1.6 kB. SQLite does not split such a row, so a fifth of each smaller page would stay empty. */
+const COMPRESSED_PAGE_BYTES = 8192;
 const DEFAULT_CACHE_BYTES = 16 * 1024 * 1024;
 const DEFAULT_LOG_BYTES_MAX = 64 * 1024 * 1024;
 const DEFAULT_THREAD_BYTES_MIN = 4 * 1024 * 1024;
@@ -168,7 +173,9 @@ export class SqliteBackend extends SqliteContents implements Backend {
     const database = new Database(path, { timeout: 1000 });
     try {
       checkEngineVersion(String(database.prepare('SELECT sqlite_version()').pluck().get()));
-      configureNewFile(database, options.pageBytes ?? DEFAULT_PAGE_BYTES);
+      const pageBytes =
+        options.expectsCompression === true ? COMPRESSED_PAGE_BYTES : DEFAULT_PAGE_BYTES;
+      configureNewFile(database, options.pageBytes ?? pageBytes);
       configureConnection(
         database,
         options.cacheBytes ?? DEFAULT_CACHE_BYTES,
@@ -181,13 +188,25 @@ export class SqliteBackend extends SqliteContents implements Backend {
         database,
         prepareStatements(database),
         (error, doing) => engineError(error, path, doing),
-        new TailCompressor(),
+        new TailCompressor(KUBERNETES_DICTIONARY),
       );
       return new SqliteBackend(connection, lock, options, copies);
     } catch (error) {
       database.close();
       throw error;
     }
+  }
+
+  /** A restore learns only from the rows that its store is compressed. A draft without records can still change its page size. */
+  override compressValues(isOn: boolean, usesDictionary?: boolean): void {
+    super.compressValues(isOn, usesDictionary);
+    const { connection } = this;
+    const { isDraft = false, pageBytes } = this.#options;
+    if (!isOn || !isDraft || pageBytes !== undefined || connection.isWriting) return;
+    if (connection.pageBytes === COMPRESSED_PAGE_BYTES || this.scanHeads(0, 1, 1).length > 0)
+      return;
+    this.lookAgain();
+    connection.changePageSize(COMPRESSED_PAGE_BYTES);
   }
 
   loadRecords(): SqliteRecordLoader | undefined {

@@ -9,13 +9,15 @@ import type { TailCompressor } from './zstd.js';
 
 export class SqliteConnection {
   readonly name: string;
-  readonly pageBytes: number;
+  pageBytes: number;
   /** Whether a write transaction is open. */
   isWriting = false;
   /** If false, each read is a transaction of its own, so that this connection holds back no checkpoint. */
   holdsReads = true;
   /** Whether appended records are stored with compressed values. */
   compresses = false;
+  /** Whether that compression may use the dictionary. */
+  usesDictionary = false;
   readonly database: Database;
   readonly #compressor: TailCompressor | undefined;
   readonly #statements: Statements;
@@ -76,7 +78,7 @@ export class SqliteConnection {
   appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void {
     if (this.#pending.length === 0) this.#compressor?.reset();
     const compressor = this.compresses ? this.#compressor : undefined;
-    this.#pending.push(seq, head, compressor?.compress(tail) ?? tail);
+    this.#pending.push(seq, head, compressor?.compress(tail, this.usesDictionary) ?? tail);
     if (this.#pending.length === 3 * this.#statements.insertRecords.length) {
       this.attempt('insert', () => {
         this.#flush();
@@ -85,8 +87,9 @@ export class SqliteConnection {
   }
 
   /** Applies changes that were collected in memory to the open transaction. */
-  write({ steps, rows, times, compresses = false }: SharedChanges): void {
+  write({ steps, rows, times, compresses = false, usesDictionary = false }: SharedChanges): void {
     this.compresses = compresses;
+    this.usesDictionary = usesDictionary;
     for (const step of steps) {
       if (step.type === 'append') this.#appendRecords(step);
       else this.change('deleteRecords', step.first, step.last);
@@ -158,6 +161,14 @@ export class SqliteConnection {
       () => this.#statements.logState.get() as number[],
     );
     return Math.max(0, frames - moved);
+  }
+
+  /** Rewrites the whole database. SQLite keeps the page size of a database that has a WAL or is in memory. */
+  changePageSize(pageBytes: number): void {
+    this.attempt('changing the page size', () => {
+      this.database.exec(`PRAGMA page_size = ${pageBytes}; VACUUM`);
+      this.pageBytes = Number(this.database.pragma('page_size', { simple: true }));
+    });
   }
 
   /** Runs `work` and converts its errors. `doing` describes the operation in the error message. */

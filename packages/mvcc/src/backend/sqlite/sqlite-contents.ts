@@ -77,11 +77,15 @@ export class SqliteContents {
     this.#knownSize = undefined;
     this.#changes = this.writer?.begin();
     if (this.#changes === undefined) this.connection.begin();
-    else this.#changes.compresses = this.connection.compresses;
+    else {
+      this.#changes.compresses = this.connection.compresses;
+      this.#changes.usesDictionary = this.connection.usesDictionary;
+    }
   }
 
-  compressValues(isOn: boolean): void {
+  compressValues(isOn: boolean, usesDictionary: boolean = false): void {
     this.connection.compresses = isOn;
+    this.connection.usesDictionary = usesDictionary;
   }
 
   commit(): void {

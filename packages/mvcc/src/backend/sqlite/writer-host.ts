@@ -8,6 +8,7 @@ import type { MessagePort } from 'node:worker_threads';
 import { decodeError, RequestThread, type EncodedError } from '@kv/threads';
 import { MvccError } from '../../errors.js';
 import { Changes } from './changes.js';
+import { KUBERNETES_DICTIONARY } from './kubernetes-dictionary.js';
 import { SpareBlocks } from './spare-blocks.js';
 import { engineError } from './sqlite-errors.js';
 import { Unwritten } from './unwritten.js';
@@ -67,6 +68,7 @@ export class WriterHost {
         statements: addressOf('statements'),
         zstd: addressOf('zstd'),
       },
+      dictionary: KUBERNETES_DICTIONARY,
       settings,
       left: this.#left,
       failedLeft: FAILED_LEFT,

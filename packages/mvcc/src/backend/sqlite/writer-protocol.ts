@@ -8,6 +8,8 @@ export interface WriterInput {
   readonly engine: string;
   /** The URLs of the modules of this package that the writer thread imports. */
   readonly modules: Readonly<Record<'connection' | 'statements' | 'zstd', string>>;
+  /** The text of the dictionary for compression. */
+  readonly dictionary: string;
   /** The pragmas of the writer thread's connection. */
   readonly settings: readonly string[];
   /**

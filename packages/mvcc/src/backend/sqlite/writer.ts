@@ -18,7 +18,8 @@ type Engine = new (
   options: { readonly fileMustExist: boolean; readonly timeout: number },
 ) => Database;
 
-const { path, engine, modules, settings, left, failedLeft, failures } = workerData as WriterInput;
+const { path, engine, modules, dictionary, settings, left, failedLeft, failures } =
+  workerData as WriterInput;
 const SqliteEngine = createRequire(import.meta.url)(engine) as Engine;
 const { prepareStatements } = (await import(modules.statements)) as typeof sql;
 const { SqliteConnection } = (await import(modules.connection)) as typeof connections;
@@ -30,7 +31,7 @@ const connection = new SqliteConnection(
   database,
   prepareStatements(database),
   (error) => error,
-  new TailCompressor(),
+  new TailCompressor(dictionary),
 );
 let hasFailed = false;
 

@@ -10,6 +10,8 @@ import zlib from 'node:zlib';
 
 /** Levels from -2 up take twice as long, and save a fifth more of text. */
 const LEVEL = -3;
+/** With the dictionary, most of a value is matches and its tables are ready, so a higher level costs little. */
+const DICTIONARY_LEVEL = 3;
 
 interface NativeStream {
   readonly destroyed: boolean;
@@ -33,15 +35,36 @@ interface NativeStream {
 /** Node has zstd from versions 22.15 and 23.8 on. */
 export const HAS_ZSTD: boolean = 'createZstdCompress' in zlib;
 
+let hasDictionaries: boolean | undefined;
+
+/** Node's zstd takes a dictionary from versions 22.19 and 24.6 on. Earlier ones ignore the option, so this tries a frame that needs one. */
+export function hasZstdDictionaries(): boolean {
+  if (hasDictionaries !== undefined) return hasDictionaries;
+  try {
+    const frame = Buffer.from('28b52ffd2028550000086102003769b8645e01', 'hex');
+    zlib.zstdDecompressSync(frame, { dictionary: Buffer.from('a dictionary of zstd') });
+    return (hasDictionaries = true);
+  } catch {
+    return (hasDictionaries = false);
+  }
+}
+
+/** Returns the bytes of a dictionary from the text in which its module holds it. */
+export function unpackDictionary(text: string): Buffer {
+  return zlib.zstdDecompressSync(Buffer.from(text, 'base64'));
+}
+
 /** The most bytes that compressing `bytes` bytes can produce. */
 export const frameBytesMax = (bytes: number): number => bytes + (bytes >>> 7) + 128;
 
 export class Zstd {
   readonly #isCompressing: boolean;
   readonly #usesHandle: boolean;
+  readonly #dictionary: Buffer | undefined;
   #stream: NativeStream | undefined;
 
-  constructor(direction: 'compress' | 'expand', usesHandle: boolean = true) {
+  constructor(direction: 'compress' | 'expand', usesHandle: boolean = true, dictionary?: Buffer) {
+    this.#dictionary = dictionary;
     this.#isCompressing = direction === 'compress';
     this.#usesHandle = usesHandle;
   }
@@ -84,8 +107,8 @@ export class Zstd {
 
   #open(): NativeStream {
     const stream: NativeStream = this.#isCompressing
-      ? zlib.createZstdCompress(compressionOptions())
-      : zlib.createZstdDecompress();
+      ? zlib.createZstdCompress(this.#options())
+      : zlib.createZstdDecompress(this.#options());
     // `convert` reports the failure.
     stream.on('error', () => undefined);
     return stream;
@@ -99,8 +122,8 @@ export class Zstd {
   ): number | undefined {
     try {
       const result = this.#isCompressing
-        ? zlib.zstdCompressSync(input, compressionOptions())
-        : zlib.zstdDecompressSync(input, { maxOutputLength: room });
+        ? zlib.zstdCompressSync(input, this.#options())
+        : zlib.zstdDecompressSync(input, { ...this.#options(), maxOutputLength: room });
       if (this.#isCompressing ? result.length >= room : result.length !== room) return undefined;
       output.set(result, at);
       return result.length;
@@ -108,10 +131,15 @@ export class Zstd {
       return undefined;
     }
   }
-}
 
-function compressionOptions(): zlib.ZstdOptions {
-  return { params: { [zlib.constants.ZSTD_c_compressionLevel]: LEVEL } };
+  #options(): zlib.ZstdOptions {
+    const dictionary = this.#dictionary;
+    const level = dictionary === undefined ? LEVEL : DICTIONARY_LEVEL;
+    return {
+      ...(dictionary && { dictionary }),
+      ...(this.#isCompressing && { params: { [zlib.constants.ZSTD_c_compressionLevel]: level } }),
+    };
+  }
 }
 
 /**
@@ -123,26 +151,49 @@ export const FRAME_AT = 5;
 
 /** Smaller tails would save too few bytes for the time that compressing takes. */
 const TAIL_BYTES_MIN = 384;
+const DICTIONARY_TAIL_BYTES_MIN = 192;
 /** A tail stays plain unless it shrinks to this part, because each read has to expand it. */
 const KEPT_PART_MAX = 7 / 8;
 const SCRATCH_BYTES = 128 * 1024;
 
+/** How the API server of Kubernetes begins a value: a built-in resource in protobuf, and a custom resource in JSON. */
+const KUBERNETES_STARTS = ['k8s\0', '{"apiVersion":'];
+
+/** Whether the value in a tail is an object of Kubernetes. Other values, and encrypted objects, would gain nothing from the dictionary. */
+function isKubernetesObject(tail: Uint8Array): boolean {
+  // The value follows its tag and its length, which is a varint.
+  let at = 1;
+  while ((tail[at++] ?? 0) >= 0x80);
+  return KUBERNETES_STARTS.some((start) => {
+    for (let i = 0; i < start.length; i++) if (tail[at + i] !== start.charCodeAt(i)) return false;
+    return true;
+  });
+}
+
 /** Compresses the tails of records for their insertion. */
 export class TailCompressor {
   readonly #zstd = new Zstd('compress');
+  readonly #dictionaryText: string;
+  #withDictionary: Zstd | undefined;
   #scratch: Buffer | undefined;
   #used = 0;
 
+  /** `dictionaryText` is `KUBERNETES_DICTIONARY`, which this file cannot import. */
+  constructor(dictionaryText: string) {
+    this.#dictionaryText = dictionaryText;
+  }
+
   /** Returns the form in which the tail is stored. It is valid until `reset`. */
-  compress(tail: Uint8Array): Uint8Array {
-    if (tail.length < TAIL_BYTES_MIN || !HAS_ZSTD) return tail;
+  compress(tail: Uint8Array, mayUseDictionary: boolean): Uint8Array {
+    const zstd = this.#zstdFor(tail, mayUseDictionary);
+    if (zstd === undefined) return tail;
     const room = frameBytesMax(tail.length);
     const fits = this.#used + FRAME_AT + room <= SCRATCH_BYTES;
     const into = fits
       ? (this.#scratch ??= Buffer.allocUnsafeSlow(SCRATCH_BYTES))
       : Buffer.allocUnsafeSlow(FRAME_AT + room);
     const at = fits ? this.#used : 0;
-    const bytes = this.#zstd.convert(tail, 0, tail.length, into, at + FRAME_AT, room);
+    const bytes = zstd.convert(tail, 0, tail.length, into, at + FRAME_AT, room);
     if (bytes === undefined || FRAME_AT + bytes > KEPT_PART_MAX * tail.length) return tail;
     into[at] = COMPRESSED_MARK;
     into.writeUInt32BE(bytes, at + 1);
@@ -153,5 +204,14 @@ export class TailCompressor {
   /** Allows the memory of all earlier results to be reused. */
   reset(): void {
     this.#used = 0;
+  }
+
+  #zstdFor(tail: Uint8Array, mayUseDictionary: boolean): Zstd | undefined {
+    if (tail.length < DICTIONARY_TAIL_BYTES_MIN || !HAS_ZSTD) return undefined;
+    if (mayUseDictionary && isKubernetesObject(tail) && hasZstdDictionaries()) {
+      this.#withDictionary ??= new Zstd('compress', true, unpackDictionary(this.#dictionaryText));
+      return this.#withDictionary;
+    }
+    return tail.length < TAIL_BYTES_MIN ? undefined : this.#zstd;
   }
 }
