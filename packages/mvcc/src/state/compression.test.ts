@@ -2,8 +2,9 @@
  * Goal: compression changes nothing but the size of the database, and damage of a compressed value is never served. Method: a seed applies
  * the same entries to a store in memory and to one in SQLite, whose compression is switched on and off and which is killed in between.
  */
+import zlib from 'node:zlib';
 import Database from 'better-sqlite3';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import {
   applyMixed,
   describeStore,
@@ -168,3 +169,32 @@ it.each([false, true])(
     }
   },
 );
+
+it('keeps its zstd context for intact frames, and lets no flipped bit spoil the next value', () => {
+  const value = Buffer.from(`${POD_START}${'some text, '.repeat(100)}`);
+  const compress = (plain: Buffer): Buffer => {
+    const room = Buffer.alloc(frameBytesMax(plain.length));
+    const bytes = new Zstd('compress').convert(plain, 0, plain.length, room, 0, room.length);
+    return room.subarray(0, bytes);
+  };
+  const expander = new Zstd('expand');
+  const expand = (frame: Buffer, bytes: number): Buffer => {
+    const plain = Buffer.alloc(bytes);
+    expander.convert(frame, 0, frame.length, plain, 0, bytes);
+    return plain;
+  };
+  const opened = vi.spyOn(zlib, 'createZstdDecompress');
+  for (const plain of [Buffer.alloc(200), value, Buffer.alloc(3_000_000), value]) {
+    expect(expand(compress(plain), plain.length).equals(plain)).toBe(true);
+  }
+  expect(opened).toHaveBeenCalledOnce();
+  opened.mockRestore();
+
+  const frame = compress(value);
+  for (let bit = 0; bit < 8 * frame.length; bit++) {
+    const damaged = Buffer.from(frame);
+    damaged.writeUInt8(damaged.readUInt8(bit >> 3) ^ (1 << (bit & 7)), bit >> 3);
+    expand(damaged, value.length);
+    expect(expand(frame, value.length).equals(value), `bit ${bit}`).toBe(true);
+  }
+});

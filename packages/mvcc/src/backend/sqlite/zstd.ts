@@ -57,6 +57,35 @@ export function unpackDictionary(text: string): Buffer {
 /** The most bytes that compressing `bytes` bytes can produce. */
 export const frameBytesMax = (bytes: number): number => bytes + (bytes >>> 7) + 128;
 
+const DICTIONARY_ID_BYTES = [0, 1, 2, 4];
+
+function littleEndian(bytes: Uint8Array, at: number, length: number): number {
+  let value = 0;
+  for (let i = length - 1; i >= 0; i--) value = 256 * value + (bytes[at + i] ?? 0);
+  return value;
+}
+
+/**
+ * Whether `input[start, end)` is laid out as one whole frame for `plainBytes` bytes (RFC 8878, section 3.1.1). Node does not report whether
+ * zstd has reached the end of a frame. A damaged one can give all its bytes and still wait for another block, or for a checksum.
+ */
+function isWholeFrame(input: Uint8Array, start: number, end: number, plainBytes: number): boolean {
+  const descriptor = input[start + 4] ?? 0;
+  const hasChecksum = (descriptor & 4) !== 0;
+  const hasWindowByte = (descriptor & 0x20) === 0;
+  const sizeAt = start + (hasWindowByte ? 6 : 5) + (DICTIONARY_ID_BYTES[descriptor & 3] ?? 0);
+  const sizeBytes = hasWindowByte && descriptor < 0x40 ? 0 : 1 << (descriptor >> 6);
+  const size = littleEndian(input, sizeAt, sizeBytes) + (sizeBytes === 2 ? 256 : 0);
+  if (hasChecksum || size !== plainBytes) return false;
+  for (let at = sizeAt + sizeBytes; at < end;) {
+    const header = littleEndian(input, at, 3);
+    const isRepeatedByte = (header & 6) === 2;
+    at += 3 + (isRepeatedByte ? 1 : header >> 3);
+    if ((header & 1) === 1) return at === end;
+  }
+  return false;
+}
+
 export class Zstd {
   readonly #isCompressing: boolean;
   readonly #usesHandle: boolean;
@@ -98,11 +127,14 @@ export class Zstd {
     );
     // A compressed frame is complete only if room is left, and an expanded value only if it fills its room.
     const isComplete = this.#isCompressing ? left[0] !== 0 : left[0] === 0;
-    if (!stream.destroyed && isComplete && left[1] === 0) return room - (left[0] ?? 0);
-    // The context may be in the middle of a frame.
+    const bytes =
+      !stream.destroyed && isComplete && left[1] === 0 ? room - (left[0] ?? 0) : undefined;
+    if (bytes !== undefined && (this.#isCompressing || isWholeFrame(input, start, end, room)))
+      return bytes;
+    // The context may be in the middle of a frame, and would then spoil the next value, which may belong to another store.
     stream.close();
     this.#stream = undefined;
-    return undefined;
+    return bytes;
   }
 
   #open(): NativeStream {
