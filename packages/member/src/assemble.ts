@@ -17,6 +17,7 @@ import { assembleIntegrity, type IntegrityParts } from './tasks/integrity/assemb
 import { assembleLeases, type LeaseParts } from './tasks/leases/assemble.js';
 import { assembleCompaction, type CompactionTasks } from './tasks/compaction/assemble.js';
 import { IndexKeeper } from './tasks/index-keeper.js';
+import { MemoryTrimmer } from './tasks/memory-trimmer.js';
 import { assembleHashChecks, type HashChecks } from './tasks/integrity/hashes/assemble.js';
 import {
   assembleRepair,
@@ -119,6 +120,7 @@ export function lifecyclesOf(parts: MemberParts, follower: StateFollower): reado
     storage.store,
     // It closes last before the store, so that it saves the index of the store's final state.
     parts.indexKeeper,
+    new MemoryTrimmer(storage.store, parts.ports.clock),
     {
       close: () => {
         storage.logLock.release();

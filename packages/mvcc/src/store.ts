@@ -459,6 +459,18 @@ export class MvccStore {
     return durable;
   }
 
+  /**
+   * Frees the cached records, and the backend's memory, that have not been used since the previous call. The store has no clock, so its
+   * owner calls this periodically. The caches then hold what the current load needs, instead of staying at their limits.
+   */
+  trimMemory(): void {
+    const core = this.#core;
+    if (core.failure !== undefined || this.#installing !== undefined) return;
+    core.recent.trim();
+    core.cache.trim();
+    core.backend.trimMemory?.();
+  }
+
   /** Whether the store's file was deleted or moved while it is open. */
   static isGone(store: MvccStore): boolean {
     return store.#core.backend.isGone?.() === true;

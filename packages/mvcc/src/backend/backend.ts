@@ -169,6 +169,8 @@ export interface Backend {
    */
   gate(): Promise<void> | undefined;
   size(): BackendSize;
+  /** Frees the memory that the load since the previous call has not needed. It may be called at any time, also in a transaction. */
+  trimMemory?(): void;
   /** Whether the database was deleted or moved while it is open. A backend that implements this stays readable then. */
   isGone?(): boolean;
   /** Returns up to `pagesMax` free pages to the file system. The result is `done` when no free pages are left. */

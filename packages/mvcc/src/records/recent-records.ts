@@ -60,6 +60,8 @@ export class RecentRecords {
   /** The cache's blocks, oldest first. None is empty. */
   #blocks: Block[] = [];
   #bytes = 0;
+  /** The sequence number after the newest record at the last `trim`. */
+  #trimmedBelow = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -109,6 +111,20 @@ export class RecentRecords {
     let count = 0;
     for (const block of this.#blocks) count += block.ends.length;
     return count;
+  }
+
+  /** Drops the blocks that have received no record since the previous call. */
+  trim(): void {
+    const endOf = (block: Block): number => block.firstSeq + block.ends.length;
+    const below = this.#trimmedBelow;
+    const newest = this.#blocks.at(-1);
+    if (newest !== undefined) this.#trimmedBelow = endOf(newest);
+    for (let block = this.#blocks[0]; block && endOf(block) <= below; block = this.#blocks[0]) {
+      this.#blocks.shift();
+      this.#bytes -= block.bytes.length;
+      // A block is in V8's old generation, and a quiet member may not collect that for hours.
+      (block.bytes.buffer as ArrayBuffer).transfer(0);
+    }
   }
 
   clear(): void {

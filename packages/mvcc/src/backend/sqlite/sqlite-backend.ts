@@ -39,7 +39,7 @@ export interface SqliteBackendOptions {
   readonly pageBytes?: number;
   /** Set this if the values of a new database will be compressed. It has no effect on an existing one. Default false. */
   readonly expectsCompression?: boolean;
-  /** The size of SQLite's page cache in bytes. Default 16 MiB. */
+  /** The size of SQLite's page cache in bytes. Default 4 MiB. */
   readonly cacheBytes?: number;
   /** The size that SQLite's WAL may reach before `gate` asks the caller to pause its writes. Default 64 MiB. */
   readonly logBytesMax?: number;
@@ -70,7 +70,7 @@ export interface SqliteBackendOptions {
 const DEFAULT_PAGE_BYTES = 4096;
 /** A compressed pod has about 1.6 kB. SQLite does not split such a row, so a fifth of each smaller page would stay empty. */
 const COMPRESSED_PAGE_BYTES = 8192;
-const DEFAULT_CACHE_BYTES = 16 * 1024 * 1024;
+const DEFAULT_CACHE_BYTES = 4 * 1024 * 1024;
 const DEFAULT_LOG_BYTES_MAX = 64 * 1024 * 1024;
 const DEFAULT_THREAD_BYTES_MIN = 4 * 1024 * 1024;
 const PROBLEMS_MAX = 100;
@@ -288,7 +288,7 @@ export class SqliteBackend extends SqliteContents implements Backend {
     await this.#copies.stop(
       new MvccError('replaced', `${this.name}: the store was replaced while it was copied`),
     );
-    await this.writer?.close();
+    await this.closeWriter();
     await this.#checkpointer.close();
     await this.#freeing;
     this.#held ??= await holdFile(this.name);
@@ -343,7 +343,7 @@ export class SqliteBackend extends SqliteContents implements Backend {
   async #closeOnce(): Promise<void> {
     try {
       await this.#copies.stop(new MvccError('closed', `${this.name}: the store was closed`));
-      await this.writer?.close();
+      await this.closeWriter();
       await this.#checkpointer.close();
       this.connection.close();
       this.#checkpointer.release();

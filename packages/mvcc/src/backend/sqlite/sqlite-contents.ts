@@ -41,8 +41,12 @@ export class SqliteContents {
    * ended its read transaction to see the newest commit.
    */
   #seenForgotten = 0;
-  /** What the main thread has written itself. Undefined once it has tried to start the writer thread. */
+  /** What has been written since the last writer thread stopped. Undefined if the operating system has refused a thread. */
   #load: WriteLoad | undefined;
+  /** Whether the writer thread should stop as soon as it has written everything. */
+  #isWriterSpare = false;
+  /** Resolves when the writer threads that were stopped have exited. Never rejects. */
+  #stoppedWriters: Promise<unknown> | undefined;
   #knownSize: BackendSize | undefined;
   /**
    * The WAL frames that were not yet checkpointed at the last check. SQLite reports the number only outside a
@@ -75,6 +79,7 @@ export class SqliteContents {
 
   begin(): void {
     this.#knownSize = undefined;
+    if (this.#isWriterSpare) this.#stopSpareWriter();
     this.#changes = this.writer?.begin();
     if (this.#changes === undefined) this.connection.begin();
     else {
@@ -89,6 +94,8 @@ export class SqliteContents {
   }
 
   commit(): void {
+    const isBusy = this.#load?.committed(performance.now()) === true;
+    if (isBusy) this.#isWriterSpare = false;
     if (this.#changes !== undefined) {
       this.#changes = undefined;
       // End the read transaction: SQLite can restart its WAL only while no connection reads an older state.
@@ -98,7 +105,7 @@ export class SqliteContents {
     }
     this.connection.commit();
     if (this.#isLookDue) this.#lookAtLog();
-    if (this.#load?.committed(performance.now()) === true) this.#startWriter();
+    if (isBusy && this.writer === undefined) this.#startWriter();
   }
 
   rollback(): void {
@@ -109,11 +116,8 @@ export class SqliteContents {
   }
 
   appendRecord(seq: number, head: Uint8Array, tail: Uint8Array): void {
-    if (this.#changes !== undefined) this.#changes.appendRecord(seq, head, tail);
-    else {
-      this.#load?.written(head.length + tail.length);
-      this.connection.appendRecord(seq, head, tail);
-    }
+    this.#load?.written(head.length + tail.length);
+    (this.#changes ?? this.connection).appendRecord(seq, head, tail);
   }
 
   deleteRecords(first: number, last: number): void {
@@ -200,6 +204,21 @@ export class SqliteContents {
       inUseBytes: size.inUseBytes + unwritten,
       logBytes: size.logBytes + unwritten,
     };
+  }
+
+  trimMemory(): void {
+    const { connection } = this;
+    connection.attempt('freeing its cache', () => connection.database.pragma('shrink_memory'));
+    this.#isWriterSpare = this.#load?.isCalm() === true && this.writer !== undefined;
+    if (this.#isWriterSpare) this.#stopSpareWriter();
+  }
+
+  /** Waits until the writer thread has written everything, and until every writer thread has exited. */
+  protected async closeWriter(): Promise<void> {
+    this.#load = undefined;
+    this.#isWriterSpare = false;
+    await this.writer?.close();
+    await this.#stoppedWriters;
   }
 
   /**
@@ -305,11 +324,26 @@ export class SqliteContents {
   }
 
   #startWriter(): void {
-    this.#load = undefined;
     try {
       this.writer = new WriterHost(this.name, this.#plan.settings);
     } catch {
       // The operating system refused a new thread, so the main thread goes on writing and does not try again.
+      this.#load = undefined;
     }
+  }
+
+  /** Stops the writer thread, which frees its heap, its page cache and the shared blocks, unless it still has something to write. */
+  #stopSpareWriter(): void {
+    this.stored();
+    const { writer } = this;
+    // An open transaction counts as unwritten, and so does one whose write has failed.
+    if (writer?.unwritten.isEmpty !== true) return;
+    this.writer = undefined;
+    this.#isWriterSpare = false;
+    this.#seenForgotten = 0;
+    this.#load = new WriteLoad(this.#plan.bytesMin);
+    this.#stoppedWriters = Promise.allSettled([this.#stoppedWriters, writer.close()]).then(
+      () => undefined,
+    );
   }
 }

@@ -25,3 +25,19 @@ it('wants a thread for many small transactions, once enough has been written', (
 it('wants a thread for few large transactions', () => {
   expect(bytesUntilThread(0.5, MIB)).toBe(4 * MIB);
 });
+
+it('is calm only after a period with few transactions and few bytes', () => {
+  const load = new WriteLoad(4 * MIB);
+  const isCalmAfter = (commits: number, bytesPerCommit: number): boolean => {
+    for (let n = 0; n < commits; n++) {
+      load.written(bytesPerCommit);
+      load.committed(n);
+    }
+    return load.isCalm();
+  };
+  expect([isCalmAfter(1000, 10), isCalmAfter(10, MIB), isCalmAfter(10, 8192)]).toEqual([
+    false,
+    false,
+    true,
+  ]);
+});

@@ -8,11 +8,16 @@ const WINDOW_MS = 1000;
 const BUSY_COMMITS = 100;
 const BUSY_SHARE = 1 / 8;
 
+/** Between two calls of `isCalm`, a calm store commits fewer transactions than this, and writes less than this share of `bytesMin`. */
+const CALM_COMMITS = 300;
+const CALM_SHARE = 1 / 2;
+
 export class WriteLoad {
   readonly #bytesMin: number;
   #bytes = 0;
   #window = { startMs: -Infinity, bytesBefore: 0, commits: 0 };
   #committedBytes = 0;
+  #period = { bytesBefore: 0, commits: 0 };
 
   /** No thread is wanted before `bytesMin` bytes of records have been written. */
   constructor(bytesMin: number) {
@@ -29,9 +34,17 @@ export class WriteLoad {
       this.#window = { startMs: nowMs, bytesBefore: this.#committedBytes, commits: 0 };
     }
     this.#committedBytes = this.#bytes;
+    this.#period.commits++;
     const commits = ++this.#window.commits;
     const bytes = this.#bytes - this.#window.bytesBefore;
     const isBusy = commits >= BUSY_COMMITS || bytes >= BUSY_SHARE * this.#bytesMin;
     return isBusy && this.#bytes >= this.#bytesMin;
+  }
+
+  /** Returns whether so little was written since the previous call that the writer thread should stop. */
+  isCalm(): boolean {
+    const { bytesBefore, commits } = this.#period;
+    this.#period = { bytesBefore: this.#bytes, commits: 0 };
+    return commits < CALM_COMMITS && this.#bytes - bytesBefore < CALM_SHARE * this.#bytesMin;
   }
 }
