@@ -76,14 +76,15 @@ async function startPods() {
 async function history() {
   const post = (path, body) => fetch(store + path, { method: 'POST', body: JSON.stringify(body) });
   const { header } = await (await post('/v3/maintenance/status', {})).json();
-  const range = { key: btoa('/registry/'), range_end: btoa('/registry0'), start_revision: 1 };
+  const base64 = (text) => Buffer.from(text).toString('base64');
+  const range = { key: base64('/registry/'), range_end: base64('/registry0'), start_revision: 1 };
   const watch = await post('/v3/watch', { create_request: range });
   const input = Readable.fromWeb(watch.body);
   const resources = new Map();
   for await (const line of createInterface({ input })) {
     const events = JSON.parse(line).result.events ?? [];
     for (const { kv } of events.filter((event) => event.kv.value !== undefined)) {
-      const resource = atob(kv.key).split('/')[2];
+      const resource = Buffer.from(kv.key, 'base64').toString().split('/')[2];
       if (!resources.has(resource)) resources.set(resource, []);
       resources.get(resource).push(Buffer.from(kv.value, 'base64'));
     }

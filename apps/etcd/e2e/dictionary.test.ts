@@ -46,6 +46,19 @@ async function restartAs(member: ClusterMember, program: string | undefined): Pr
   await member.process.line(READY);
 }
 
+async function catchUpBySnapshot(
+  cluster: Cluster,
+  member: ClusterMember,
+  leader: ClusterMember,
+): Promise<void> {
+  await cluster.lead(leader);
+  // The leader keeps its whole log for a member until it has heard that the member takes snapshots.
+  await vi.waitFor(() => member.client.put('connected', POD), WAIT);
+  await cluster.miss(member, leader, POD, 1500);
+  await member.process.line('received and saved database snapshot');
+  await cluster.expectAgreement();
+}
+
 it.skipIf(released === undefined)(
   'uses the dictionary only when asked after an upgrade, and then keeps release 0.3.0 away from the data',
   { timeout: 900_000 },
@@ -58,9 +71,7 @@ it.skipIf(released === undefined)(
         const raised = await process.line('raised the data format of the store');
         expect(raised['data-format']).toBe(4);
       }
-      await cluster.miss(c, a, POD);
-      await c.process.line('received and saved database snapshot');
-      await cluster.expectAgreement();
+      await catchUpBySnapshot(cluster, c, a);
 
       await restartAs(c, undefined);
       await vi.waitFor(() => a.client.put('upgraded', POD), WAIT);
@@ -69,13 +80,12 @@ it.skipIf(released === undefined)(
       expect(await vi.waitFor(() => c.client.get('upgraded'), WAIT)).toBe(POD);
       await restartAs(c, undefined);
 
-      // The leader refuses the command until it has heard from the member that was restarted.
       await vi.waitFor(() => kvctl(a, 'feature', 'disable', 'compression'), WAIT);
       await vi.waitFor(() => kvctl(a, 'feature', 'enable', 'compression'), WAIT);
       await vi.waitUntil(() => a.process.lines.some((line) => line['data-format'] === 5), WAIT);
-      await cluster.miss(c, a, POD, 1500);
-      await c.process.line('received and saved database snapshot');
-      await cluster.expectAgreement();
+      // A member that has recently sent a snapshot keeps its log for the receiver, and would need to send none now.
+      await restartAs(a, undefined);
+      await catchUpBySnapshot(cluster, c, a);
       await vi.waitFor(() => kvctl(a, 'feature', 'disable', 'compression'), WAIT);
 
       await stop(c);
