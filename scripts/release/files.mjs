@@ -1,6 +1,15 @@
 // Makes, signs and verifies the files in release/. One signature covers them all, because it signs the list of their checksums.
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { run } from '../package/run.mjs';
 import { nodeBin, pnpmScript, root, toolchainEnv } from '../toolchain.mjs';
@@ -18,15 +27,19 @@ const COMMIT = 'COMMIT';
 const inRoot = { cwd: root, env: toolchainEnv() };
 const pnpm = (...args) => run(nodeBin, [pnpmScript, ...args], inRoot);
 
+const digestOf = (name) =>
+  createHash('sha256')
+    .update(readFileSync(join(OUT, name)))
+    .digest('hex');
+
 /** Returns one line for each file, in the format of `sha256sum`. */
 function checksums() {
-  const digestOf = (name) => createHash('sha256').update(readFileSync(join(OUT, name)));
   return readdirSync(OUT, { recursive: true, withFileTypes: true })
     .filter((entry) => !entry.isDirectory())
     .map((entry) => relative(OUT, join(entry.parentPath, entry.name)))
     .filter((name) => name !== SUMS && name !== SIGNATURE)
     .sort()
-    .map((name) => `${digestOf(name).digest('hex')}  ${name}`);
+    .map((name) => `${digestOf(name)}  ${name}`);
 }
 
 function packPackages() {
@@ -50,9 +63,14 @@ export function packFiles(commit, architectures) {
   writeFileSync(join(OUT, SUMS), `${checksums().join('\n')}\n`);
 }
 
+/** Throws unless the step pack has finished. It writes the checksums last. */
+export function checkPacked(remedy = 'Run the step pack first.') {
+  if (!existsSync(OUT)) throw new Error(`The folder release/ does not exist. ${remedy}`);
+  if (!existsSync(join(OUT, SUMS))) throw new Error(`release/${SUMS} does not exist. ${remedy}`);
+}
+
 /** Throws unless the folder has exactly the files that the checksums describe. */
 function checkSums() {
-  if (!existsSync(join(OUT, SUMS))) throw new Error(`release/${SUMS} does not exist.`);
   const listed = new Set(readFileSync(join(OUT, SUMS), 'utf8').trimEnd().split('\n'));
   const differing = listed.symmetricDifference(new Set(checksums()));
   const names = new Set([...differing].map((line) => line.replace(/^\S+ +/, '')));
@@ -63,6 +81,7 @@ function checkSums() {
 
 /** Throws unless the files are unchanged, and were packed from `commit`. */
 export function checkPackedFrom(commit) {
+  checkPacked();
   checkSums();
   const packed = readFileSync(join(OUT, COMMIT), 'utf8').trim();
   if (packed !== commit) {
@@ -74,14 +93,37 @@ export function checkPackedFrom(commit) {
 
 export const isSigned = () => existsSync(join(OUT, SIGNATURE));
 
-/** minisign asks on the terminal for the key's password. */
-export function signFiles(key) {
-  const comment = `kv ${currentVersion()}`;
-  run('minisign', ['-S', '-s', key, '-m', SUMS, '-t', comment], { cwd: OUT, stdio: 'inherit' });
+/** Returns the ID of the key that made a signature, as minisign prints it. */
+function keyIdOf(signature) {
+  // The second line holds two bytes for the algorithm, and then the ID.
+  const bytes = Buffer.from(signature.split('\n')[1] ?? '', 'base64');
+  return bytes.subarray(2, 10).reverse().toString('hex').toUpperCase();
+}
+
+/** Returns the lines by which a tag names the files of its release, and the key that signed them. */
+export function recordOf(signature = readFileSync(join(OUT, SIGNATURE), 'utf8')) {
+  return { files: `${SUMS}: ${digestOf(SUMS)}`, key: `Key: ${keyIdOf(signature)}` };
+}
+
+/** Signs the files, unless `check` throws when it is given the new signature. minisign asks on the terminal for the key's password. */
+export function signFiles(key, check) {
+  const folder = mkdtempSync(join(tmpdir(), 'kv-signature-'));
+  try {
+    const path = join(folder, SIGNATURE);
+    const args = ['-S', '-s', key, '-m', SUMS, '-x', path, '-t', `kv ${currentVersion()}`];
+    run('minisign', args, { cwd: OUT, stdio: 'inherit' });
+    check(readFileSync(path, 'utf8'));
+    cpSync(path, join(OUT, SIGNATURE));
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
 }
 
 /** Throws unless the owner of the key has signed exactly these files. */
 export function verifyFiles(publicKey) {
+  checkPacked('Put the files of the signed release into release/.');
+  if (!isSigned())
+    throw new Error(`release/${SIGNATURE} does not exist, so the files are not signed.`);
   try {
     run('minisign', ['-V', '-q', '-p', publicKey, '-m', join(OUT, SUMS)]);
   } catch (cause) {

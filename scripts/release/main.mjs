@@ -7,9 +7,19 @@ import { has } from '../package/programs.mjs';
 import { run } from '../package/run.mjs';
 import { nodeBin, root, toolchainEnv } from '../toolchain.mjs';
 import { readManifest } from '../workspace-state.mjs';
-import { checkPackedFrom, isSigned, OUT, packFiles, signFiles, verifyFiles } from './files.mjs';
+import {
+  checkPacked,
+  checkPackedFrom,
+  isSigned,
+  OUT,
+  packFiles,
+  recordOf,
+  signFiles,
+  verifyFiles,
+} from './files.mjs';
+import { catchInterruptions, isInterrupted, throwIfInterrupted } from './interruption.mjs';
 import { publishPackages } from './publish.mjs';
-import { currentVersion, pendingChangesets, raiseVersion } from './version.mjs';
+import { commitVersion, currentVersion, pendingChangesets } from './version.mjs';
 
 const options = releaseOptions(process.argv.slice(2));
 
@@ -30,7 +40,7 @@ function throwIfFailed(failure) {
   if (failure !== undefined) throw new Error(`${failure.output}\n${failure.problem}.`);
 }
 
-/** A version that has a tag must never get a second set of signed files. */
+/** A version that has a tag must never be released from another commit. */
 function refuseSecondRelease() {
   const tagged = taggedCommit();
   if (tagged === '' || tagged === commit()) return;
@@ -39,27 +49,28 @@ function refuseSecondRelease() {
   );
 }
 
-/** Raises the version in one commit, or leaves the clone as it was. The changesets are the only source of the changelog's text. */
-function commitVersion() {
-  // Ctrl+C then ends only the program that is running, and this process lives to undo its changes.
-  const survive = () => undefined;
-  process.on('SIGINT', survive);
-  try {
-    const version = raiseVersion();
-    git('commit', '--quiet', '--all', `--message=Release ${version}`);
-  } catch (error) {
-    git('restore', '--staged', '--worktree', '.');
-    throw error;
-  } finally {
-    process.off('SIGINT', survive);
+/** Nor must it get a second set of signed files, or a second key. To sign the same files with the same key again does no harm. */
+function refuseSecondSignature(signature) {
+  if (taggedCommit() === '') return;
+  const recorded = git('tag', '--list', '--format=%(contents)', tagName()).split('\n');
+  const { files, key } = recordOf(signature);
+  if (!recorded.includes(files)) {
+    throw new Error(
+      `${tagName()} is already the release of other files than those in release/. To release these, add a changeset and run all steps.`,
+    );
+  }
+  if (!recorded.includes(key)) {
+    throw new Error(
+      `${tagName()} is already signed with another key. Sign with the key that "git show ${tagName()}" names.`,
+    );
   }
 }
 
 const STEPS = {
-  version() {
+  async version() {
     if (pendingChangesets().length > 0) {
       throwIfFailed(install());
-      commitVersion();
+      await commitVersion();
     } else if (taggedCommit() !== '') {
       throw new Error(`There is nothing to release: ${tagName()} exists, and no changeset does.`);
     }
@@ -74,25 +85,29 @@ const STEPS = {
     packFiles(commit(), options.arch);
   },
   check() {
+    checkPacked();
     script('scripts/package/artifacts.mjs', `--from=${OUT}`);
   },
   sign() {
     refuseSecondRelease();
     checkPackedFrom(commit());
-    signFiles(pathOf('key'));
+    signFiles(pathOf('key'), refuseSecondSignature);
   },
   tag() {
     refuseSecondRelease();
     checkPackedFrom(commit());
     if (!isSigned()) throw new Error('The files are not signed. Run the step sign first.');
+    refuseSecondSignature();
     if (taggedCommit() === commit()) return;
-    git('tag', '--annotate', `--message=Release ${currentVersion()}`, tagName());
+    const { files, key } = recordOf();
+    const message = `Release ${currentVersion()}\n\n${files}\n${key}`;
+    git('tag', '--annotate', `--message=${message}`, tagName());
   },
   verify() {
     verifyFiles(pathOf('public-key'));
   },
-  publish() {
-    publishPackages(options.registry);
+  async publish() {
+    await publishPackages(options.registry);
   },
 };
 
@@ -121,10 +136,10 @@ function checkTree() {
   const { version } = readManifest(root, 'apps/etcd');
   if (version !== currentVersion()) {
     const remedy = isModified()
-      ? 'Discard its changes with "git restore ."'
-      : 'Revert the commit that holds its changes';
+      ? 'Set the changes aside with "git stash"'
+      : 'Revert the commit that changed the version';
     throw new Error(
-      `The packages have version ${version}, but the root has ${currentVersion()}, as when the step version was killed. ${remedy}, and run the command again.`,
+      `The packages have version ${version}, but the root has ${currentVersion()}. Only the step version may change them. ${remedy}, and run the command again.`,
     );
   }
   if (options['dry-run'] || !isModified()) return;
@@ -133,16 +148,34 @@ function checkTree() {
   );
 }
 
+function describeClone() {
+  const changes = isModified() ? 'changes that are not committed' : 'no other changes';
+  return `The clone is at commit ${git('log', '-1', '--format=%h (%s)')}, with version ${currentVersion()} and ${changes}.`;
+}
+
 let current = 'The release';
+let remaining = options.steps;
+catchInterruptions();
 try {
   checkConditions();
   for (const step of options.steps) {
     current = `The step ${step}`;
+    await throwIfInterrupted();
     const startMs = performance.now();
-    STEPS[step]();
+    await STEPS[step]();
+    remaining = remaining.slice(1);
     process.stdout.write(`ok   ${step} (${Math.round((performance.now() - startMs) / 1000)} s)\n`);
   }
 } catch (error) {
-  process.stderr.write(`${current} failed. ${error.message}\n`);
-  process.exitCode = 1;
+  if (await isInterrupted()) {
+    // The whole command cannot always be repeated, because pack does not replace signed files.
+    const only = remaining.map((step) => `--only=${step}`).join(' ');
+    process.stderr.write(
+      `${current} was interrupted. ${describeClone()} The step can be run again: to continue, run the command with the steps ${only}\n`,
+    );
+    process.exitCode = 130;
+  } else {
+    process.stderr.write(`${current} failed. ${error.message}\n`);
+    process.exitCode = 1;
+  }
 }

@@ -5,6 +5,7 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../package/run.mjs';
 import { PACKAGES } from './files.mjs';
+import { throwIfInterrupted } from './interruption.mjs';
 
 /** Returns the tarballs, each after those that it depends on, so that an interrupted publication leaves nothing that cannot be installed. */
 function inOrderOfDependencies() {
@@ -36,7 +37,7 @@ function isPublished({ path, manifest: { name, version } }, flags) {
   return stdout.trim() === `sha512-${digest}`;
 }
 
-export function publishPackages(registry) {
+export async function publishPackages(registry) {
   // In npm, a registry that the user has configured for the scope overrides `--registry`.
   const flags = [`--registry=${registry}`, `--@kv:registry=${registry}`, '--loglevel=error'];
   // npm's own retries would take minutes to report a registry that is down.
@@ -45,6 +46,7 @@ export function publishPackages(registry) {
   let isResuming = true;
   for (const tarball of inOrderOfDependencies()) {
     isResuming &&= isPublished(tarball, flags);
+    await throwIfInterrupted();
     // npm may ask for a one-time password.
     const publish = () =>
       spawnSync('npm', ['publish', tarball.path, ...flags], { stdio: 'inherit' });

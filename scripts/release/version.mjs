@@ -1,9 +1,10 @@
 // The version has one source, the package.json in the root. This module raises it, and writes its copies and the changelog.
-import { globSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { run } from '../package/run.mjs';
-import { nodeBin, pnpmScript, root, toolchainEnv } from '../toolchain.mjs';
+import { root, toolchainEnv } from '../toolchain.mjs';
 import { readManifest } from '../workspace-state.mjs';
+import { throwIfInterrupted } from './interruption.mjs';
 
 /**
  * The forms in which a file names the current version. A bare version is never one of them: it is a statement about that release, such as
@@ -24,7 +25,7 @@ const HISTORY = ['CHANGELOG.md', '.changeset', 'compatibility', 'docs/guides/upg
 /** The headings of the changelog by the kind of a change. A changeset belongs to the first kind that it names. */
 const HEADINGS = { major: 'Breaking changes', minor: 'Features', patch: 'Fixes' };
 
-const read = (path) => readFileSync(join(root, path), 'utf8');
+const read = (tree, path) => readFileSync(join(tree, path), 'utf8');
 
 /** @returns {string} */
 export const currentVersion = () => readManifest(root, '.').version;
@@ -42,14 +43,15 @@ export function withVersion(text, version) {
 /**
  * Returns the files that name another version than `version` as the current one.
  * @param {string} version
+ * @param {string} tree The folder of a working tree.
  * @returns {string[]}
  */
-export function outdatedFiles(version) {
+export function outdatedFiles(version, tree = root) {
   const paths = [...COPYING_FILES, ...HISTORY.map((path) => `:!${path}`)];
   // Unlike `git ls-files`, this leaves out a file that has been deleted but is still in the index.
-  return run('git', ['grep', '-lzE', '[0-9]+[.][0-9]+[.][0-9]+', '--', ...paths], { cwd: root })
+  return run('git', ['grep', '-lzE', '[0-9]+[.][0-9]+[.][0-9]+', '--', ...paths], { cwd: tree })
     .split('\0')
-    .filter((path) => path !== '' && withVersion(read(path), version) !== read(path));
+    .filter((path) => path !== '' && withVersion(read(tree, path), version) !== read(tree, path));
 }
 
 /**
@@ -75,26 +77,49 @@ export function withSection(changelog, version, changesets) {
 }
 
 /** Returns the contents of the changesets that no release has consumed yet. */
-export function pendingChangesets() {
-  return globSync('.changeset/*.md', { cwd: root, exclude: ['**/README.md'] })
+export function pendingChangesets(tree = root) {
+  return globSync('.changeset/*.md', { cwd: tree, exclude: ['**/README.md'] })
     .sort()
-    .map(read);
+    .map((path) => read(tree, path));
 }
 
-/** Raises the version in the working tree as the changesets ask, and deletes them. Returns the new version. */
-export function raiseVersion() {
-  const pnpm = (...args) => run(nodeBin, [pnpmScript, ...args], { cwd: root, env: toolchainEnv() });
-  const changesets = pendingChangesets();
+/** Raises the version in a working tree as the changesets ask, and deletes them. Returns the new version. */
+function raiseVersion(tree) {
+  const tool = (name, ...args) =>
+    run(join(root, 'node_modules', '.bin', name), args, { cwd: tree, env: toolchainEnv() });
+  const changesets = pendingChangesets(tree);
   // Changesets raises all packages together, but it does not know the root.
-  pnpm('exec', 'changeset', 'version');
-  const { version } = readManifest(root, 'apps/etcd');
+  tool('changeset', 'version');
+  const { version } = readManifest(tree, 'apps/etcd');
   if (version === currentVersion()) throw new Error('No changeset asks for a new version.');
-  const rewrite = (path, change) => writeFileSync(join(root, path), change(read(path)));
+  const rewrite = (path, change) => writeFileSync(join(tree, path), change(read(tree, path)));
   rewrite('package.json', (text) => text.replace(/(?<="version": ")[^"]+/, version));
   rewrite('CHANGELOG.md', (text) => withSection(text, version, changesets));
-  const copying = outdatedFiles(version);
+  const copying = outdatedFiles(version, tree);
   for (const path of copying) rewrite(path, (text) => withVersion(text, version));
   // A longer version changes the width of tables.
-  pnpm('exec', 'prettier', '--write', '--ignore-unknown', ...copying);
+  tool('prettier', '--write', '--ignore-unknown', ...copying);
   return version;
+}
+
+/**
+ * Raises the version in one commit. The commit is made in a temporary working tree, and the clone changes only by the final fast-forward.
+ * So a run that fails or is killed has nothing to undo, and the changesets, the only source of the changelog's text, are never lost.
+ */
+export async function commitVersion() {
+  const git = (cwd, ...args) => run('git', args, { cwd }).trim();
+  const tree = resolve(root, git(root, 'rev-parse', '--git-path', 'release-version'));
+  // A killed run leaves its tree behind. The two flags --force make git reuse the place even if it is still registered and locked.
+  rmSync(tree, { recursive: true, force: true });
+  git(root, 'worktree', 'add', '--quiet', '--force', '--force', '--detach', tree, 'HEAD');
+  try {
+    const version = raiseVersion(tree);
+    git(tree, 'commit', '--quiet', '--all', `--message=Release ${version}`);
+    const merge = ['merge', '--quiet', '--ff-only', git(tree, 'rev-parse', 'HEAD')];
+    await throwIfInterrupted();
+    // In a session of its own, git gets no signal from the terminal, and finishes even if this process is killed.
+    run('git', merge, { cwd: root, detached: true });
+  } finally {
+    git(root, 'worktree', 'remove', '--force', tree);
+  }
 }

@@ -104,6 +104,7 @@ export const TIERS = [
   ['packages/snapshot/src/snapshot.test.ts', 'slow', 4],
   ['packages/wal/test/etcd.test.ts', 'slow', 20],
   ['tidy/src/workflows.test.ts', 'slow', 1],
+  ['tidy/src/release-steps.test.ts', 'slow', 8],
 
   ['packages/mvcc/src/**/{power-loss,store.model,backend.contract}.test.ts', 'quick', 35],
   ['packages/mvcc/src/**/{kill,replace,sqlite-backend}.test.ts', 'quick', 20],
