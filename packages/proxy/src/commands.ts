@@ -158,7 +158,7 @@ const listenerFlags: readonly FlagSpec[] = [
 const serviceFlags: readonly FlagSpec[] = [
   stringFlag(
     'advertise-client-url',
-    'advertise address to register (must be reachable by client)',
+    'advertise address to register (must be reachable by client). If it is not set, /proxy/health uses --listen-addr',
     '127.0.0.1:23790',
   ),
   stringFlag(

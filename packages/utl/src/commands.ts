@@ -136,7 +136,7 @@ const snapshot: CommandSpec<UtilityCommand> = {
       load: async () => (await import('./commands/status.js')).status,
     },
     {
-      use: 'verify <filename>',
+      use: 'verify <filename, folder or bucket>',
       short: 'Checks each page, revision, lease and permission of a snapshot',
       group: BEYOND,
       flags: [

@@ -73,7 +73,7 @@ export const LOGGING_FLAGS = [
     name: 'warning-unary-request-duration',
     type: 'duration',
     default: '300ms',
-    text: 'Log a warning for each unary request that takes longer than this. With 0, the default is used.',
+    text: 'Log a warning for a unary request that takes longer than this. After 20 warnings in quick succession, one a second is logged. With 0, the default is used.',
     fields: { member: 'warningUnaryRequestDurationMs' },
     convert: (ns: bigint): number => toMs(ns) || 300,
   },
@@ -238,7 +238,7 @@ export const FEATURE_FLAGS = [
     name: 'warning-apply-duration',
     type: 'duration',
     default: '100ms',
-    text: 'Log a warning for each log entry that takes longer than this to apply.',
+    text: 'Log a warning for a log entry that takes longer than this to apply. After 20 warnings in quick succession, one a second is logged.',
     fields: { member: 'warningApplyDurationMs' },
   },
   {
