@@ -463,9 +463,9 @@ export class MvccStore {
    * Frees the cached records, and the backend's memory, that have not been used since the previous call. The store has no clock, so its
    * owner calls this periodically. The caches then hold what the current load needs, instead of staying at their limits.
    */
-  trimMemory(): void {
-    const core = this.#core;
-    if (core.failure !== undefined || this.#installing !== undefined) return;
+  static trimMemory(store: MvccStore): void {
+    const core = store.#core;
+    if (core.failure !== undefined || store.#installing !== undefined) return;
     core.recent.trim();
     core.cache.trim();
     core.backend.trimMemory?.();

@@ -1,6 +1,6 @@
 /** Lets the store's caches and its writer thread go when the load that needed them is over. */
 import { PeriodicTask, type Clock } from '@kv/base';
-import type { MvccStore } from '@kv/mvcc';
+import { MvccStore } from '@kv/mvcc';
 
 /**
  * A record stays cached for one to two periods. That covers the previous version of a Kubernetes lease, which is renewed every ten seconds
@@ -9,17 +9,17 @@ import type { MvccStore } from '@kv/mvcc';
 const PERIOD_MS = 20_000;
 
 export class MemoryTrimmer {
-  readonly #store: Pick<MvccStore, 'trimMemory'>;
+  readonly #store: MvccStore;
   readonly #task: PeriodicTask;
 
-  constructor(store: Pick<MvccStore, 'trimMemory'>, clock: Clock) {
+  constructor(store: MvccStore, clock: Clock) {
     this.#store = store;
     this.#task = new PeriodicTask(clock);
   }
 
   start(): void {
     this.#task.every(PERIOD_MS, () => {
-      this.#store.trimMemory();
+      MvccStore.trimMemory(this.#store);
     });
   }
 

@@ -226,9 +226,9 @@ export class FixedView {
   }
 
   /** Reads several records from the backend, for a response that is too large for the caches. The cost includes writing the run. */
-  loadRun(group: IndexMatches, meter: WorkMeter): StoredRun {
-    this.#assertUsable();
-    const run = new StoredRun(this.#core, group);
+  static loadRun(view: FixedView, group: IndexMatches, meter: WorkMeter): StoredRun {
+    view.#assertUsable();
+    const run = new StoredRun(view.#core, group);
     meter.spend(run.count * COST_US.record + run.fieldBytes * COST_US.byte);
     return run;
   }
