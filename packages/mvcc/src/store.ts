@@ -49,6 +49,8 @@ import { visitRecordSizes, type SizeVisitor } from './reads/record-sizes.js';
 import { recover, hasRecords } from './recovery/recovery.js';
 import { StoreScrub, type ScrubPass } from './maintenance/scrub.js';
 import { confStateKey, StoreCore } from './core/store-core.js';
+import { RecentRecords } from './records/recent-records.js';
+import { RecordCache } from './records/record-cache.js';
 import { StoreContents } from './state/store-contents.js';
 import { exportStoreImage } from './copies/store-image.js';
 import type { TableName, TableReader } from './api/tables.js';
@@ -466,8 +468,8 @@ export class MvccStore {
   static trimMemory(store: MvccStore): void {
     const core = store.#core;
     if (core.failure !== undefined || store.#installing !== undefined) return;
-    core.recent.trim();
-    core.cache.trim();
+    RecentRecords.trim(core.recent);
+    RecordCache.trim(core.cache);
     core.backend.trimMemory?.();
   }
 

@@ -138,8 +138,14 @@ export class KeyIndex {
   }
 
   /** Whether the entry's key is `bytes[start, end)`. Unlike `key`, it creates no string. */
-  hasKey(entry: number, bytes: Uint8Array, start: number, end: number): boolean {
-    return this.#entries.hasKey(entry, bytes, start, end);
+  static hasKey(
+    index: KeyIndex,
+    entry: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+  ): boolean {
+    return index.#entries.hasKey(entry, bytes, start, end);
   }
 
   /** Returns the main revision of the key's newest record. */

@@ -114,14 +114,14 @@ export class RecentRecords {
   }
 
   /** Drops the blocks that have received no record since the previous call. */
-  trim(): void {
+  static trim(recent: RecentRecords): void {
     const endOf = (block: Block): number => block.firstSeq + block.ends.length;
-    const below = this.#trimmedBelow;
-    const newest = this.#blocks.at(-1);
-    if (newest !== undefined) this.#trimmedBelow = endOf(newest);
-    for (let block = this.#blocks[0]; block && endOf(block) <= below; block = this.#blocks[0]) {
-      this.#blocks.shift();
-      this.#bytes -= block.bytes.length;
+    const below = recent.#trimmedBelow;
+    const newest = recent.#blocks.at(-1);
+    if (newest !== undefined) recent.#trimmedBelow = endOf(newest);
+    for (let block = recent.#blocks[0]; block && endOf(block) <= below; block = recent.#blocks[0]) {
+      recent.#blocks.shift();
+      recent.#bytes -= block.bytes.length;
       // A block is in V8's old generation, and a quiet member may not collect that for hours.
       (block.bytes.buffer as ArrayBuffer).transfer(0);
     }
