@@ -95,7 +95,8 @@ class Drill {
     await this.#checkAddresses();
     const pods = await this.#podUids();
     await delay(holdMs);
-    assert.deepEqual(await observe(this.#plane, this.#collections), before);
+    // A workload's status may lag behind its pods, so this waits. A pod that was added or replaced meanwhile fails the next check.
+    await this.#untilSettled(before);
     assert.deepEqual(await this.#podUids(), pods);
     assert.match(await this.#undo(from), /Nothing to change/);
     log(
