@@ -220,6 +220,7 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     'assemble.ts',
     'after-apply.ts',
     'member-progress.ts',
+    'housekeeping.ts',
     'member-services.ts',
     'member.ts',
     'scratch-member.ts',

@@ -92,7 +92,6 @@ describe.skipIf(!existsSync('/proc/self/io'))('three members with --autopilot', 
   afterAll(() => cluster.close());
 
   it('do little for each heartbeat while they are idle', () => {
-    console.log('IDLE', idle.callbacks / idle.ticks, idle.writes / idle.ticks);
     expect(idle.callbacks / idle.ticks).toBeLessThan(18);
     expect(idle.writes / idle.ticks).toBeLessThan(13);
   });
@@ -103,7 +102,6 @@ describe.skipIf(!existsSync('/proc/self/io'))('three members with --autopilot', 
       for (let n = 0; n < WRITES; n++) await leader.client.put('key', 'value');
     });
     const share = busy.ticks / idle.ticks;
-    console.log(
       'WRITE',
       (busy.callbacks - share * idle.callbacks) / WRITES,
       (busy.writes - share * idle.writes) / WRITES,
@@ -114,7 +112,6 @@ describe.skipIf(!existsSync('/proc/self/io'))('three members with --autopilot', 
 
   it('load few modules', async () => {
     const { modules } = await countsOf(await cluster.leader());
-    console.log('MODULES', modules);
     expect(modules).toBeGreaterThan(0);
     expect(modules).toBeLessThan(1350);
   });
