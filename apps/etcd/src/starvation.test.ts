@@ -49,9 +49,9 @@ it('gives TurboFan one sample in twenty while the process is quiet, and all whil
   expect(run(100, 0, 0.5)).toEqual([off, on, off, on]);
 });
 
-it('holds the compilers back within a second, and not only for the samples that are late', () => {
+it('holds the compilers back within two seconds, and not only for the samples that are late', () => {
   const run = watch();
-  expect(run(3, 40, 0.04)).toEqual([LESS]);
+  expect(run(6, 40, 0.04)).toEqual([LESS]);
   expect(run(3, 0, 0.04)).toEqual([LESS]);
   expect(run(30, 0, 0.04)).toEqual([LESS, USUAL]);
   expect(changed.mock.calls).toEqual([[true], [false]]);

@@ -12,7 +12,8 @@ import { collectionsOf, observe, type Observation } from './observe.js';
 import { APPS, CORE, createShop, get, list, NODE_PORT, patch, SHOP, WIDGETS } from './shop.js';
 
 const KVCTL = fileURLToPath(new URL('../../../../bin/kvctl', import.meta.url));
-const PODS_PER_NODE = 80;
+/** The scheduler does not spread pods evenly, and a node that is full has no room for the pod of the DaemonSet. */
+const PODS_PER_NODE = 20;
 
 export interface Round {
   readonly source: 'history' | 'backup';
