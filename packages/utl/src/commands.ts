@@ -156,6 +156,10 @@ const snapshot: CommandSpec<UtilityCommand> = {
           'at',
           'Write the keys at this revision. A continuous backup also takes a time such as 2030-01-31T12:00:00Z or 2h-ago, or entry:INDEX (default: the newest state)',
         ),
+        text(
+          'versions-of',
+          'Instead of an export, list the versions of this key from --at back to the last compaction, each with its first and last revision',
+        ),
         text('history', 'From a continuous backup with several histories, read this one'),
         yes('skip-hash-check', 'Accept a file without an integrity hash'),
       ],

@@ -60,7 +60,7 @@ export function addressConflict(
   for (const address of addressesOf(service)) {
     const holder = held.get(address);
     if (holder === undefined || holder === holderOf(service)) continue;
-    return `its ${address} now belongs to ${holder}. Create it again with kubectl, which gives it a free one`;
+    return `its ${address} now belongs to ${holder}. Create it again with kubectl, from a manifest without the fields clusterIP, clusterIPs, nodePort and healthCheckNodePort, so that it gets free addresses`;
   }
   return undefined;
 }

@@ -4,9 +4,13 @@ import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { readExport } from '../changes/export-format.js';
-import { parseLine, readBytes } from '../changes/json-lines.js';
+import { parseLine, readBytes, type JsonRecord } from '../changes/json-lines.js';
+import { refusalOfPoint, type Window } from './deletion.js';
 import { objectOf, Refusal, type KubeObject, type State } from './objects.js';
-import { belongsTo, SYSTEM_NAMESPACE_PATH } from './paths.js';
+import { belongsTo, NAMESPACES, SYSTEM_NAMESPACE_PATH } from './paths.js';
+import { isIntact } from './plan.js';
+
+const POINT_TEXT = 'The restore point is revision';
 
 /** Where kvutl is, seen from this file: in the archive, the image or an npm install, and in the workspace. */
 const KVUTL_PLACES = ['../../../etcdutl/dist/main.js', '../../../../apps/etcdutl/dist/main.js'];
@@ -30,18 +34,78 @@ export interface BackupRequest {
   readonly prefix: string;
   /** A folder, URL or file. */
   readonly place: string;
+  /** A revision, or a time with its zone. The default is the newest state. */
+  readonly at: string | undefined;
   /** Further flags of `kvutl snapshot dump`. */
   readonly flags: readonly string[];
-  /** Receives what kvutl writes to its standard error. */
+  /** Receives lines for the standard error. */
   readonly log: (bytes: string) => void;
 }
 
+/** Throws `Refusal` unless the backup has the namespace at that point, and its deletion had not begun. */
 export async function readBackup(request: BackupRequest): Promise<State> {
-  const { namespace, prefix, place, flags, log } = request;
+  const { namespace, prefix, log } = request;
+  // The dump has the whole cluster, so the other namespaces are dropped as they arrive.
+  const lines = await dump(request, `--prefix=${prefix}`, (line) =>
+    isWanted(line, prefix, namespace),
+  );
+  const past = new Map<string, KubeObject>();
+  for (const [key, { value }] of readExport(lines)) {
+    const object = objectOf(key.slice(prefix.length), value, 0n);
+    if (object !== undefined) past.set(object.path, object);
+  }
+  if (isIntact(past, namespace)) return past;
+  log('Searching the backup for the deletion of the namespace.\n');
+  throw await refusalOfPoint(namespace, (revision) =>
+    readWindow({
+      ...request,
+      at: revision?.toString() ?? request.at,
+      log: (line) => {
+        if (!line.startsWith(POINT_TEXT)) log(line);
+      },
+    }),
+  );
+}
+
+async function readWindow(request: BackupRequest): Promise<Window> {
+  const key = `${request.prefix}${NAMESPACES}/${request.namespace}`;
+  const [header = {}, ...versions] = (await dump(request, `--versions-of=${key}`)).map(parseLine);
+  const spanOf = (record: JsonRecord): { from: bigint; to: bigint } => ({
+    from: BigInt(readBytes(record, 'from')),
+    to: BigInt(readBytes(record, 'to')),
+  });
+  return {
+    first: BigInt(readBytes(header, 'first')),
+    ...spanOf(header),
+    versions: versions.map((record) => ({ ...spanOf(record), value: readBytes(record, 'value') })),
+  };
+}
+
+/** Turns a line of kvutl's standard error into one of kvctl, which has no log columns and says `--to` for `--at`. */
+export function reworded(line: string): string {
+  const [, level, message = '', fields = ''] =
+    /^\S+\t(\w+)\tkvutl\t([^\t]*)\t?(.*)$/.exec(line) ?? [];
+  if (level === undefined) return line.replace(/--at\b/g, '--to');
+  const [, history, revision = ''] = /"history": "([^"]*)".*"revision": (\d+)/.exec(fields) ?? [];
+  if (level === 'info' && history !== undefined) {
+    return `${POINT_TEXT} ${revision} of the backup's history ${history}.`;
+  }
+  return `${level === 'info' ? '' : 'Warning: '}kvutl: ${message} ${fields}`.trimEnd();
+}
+
+/** Runs `kvutl snapshot dump`, and returns the lines of its output that `keeps` accepts. */
+async function dump(
+  { place, at, flags, log }: BackupRequest,
+  selection: string,
+  keeps: (line: string) => boolean = () => true,
+): Promise<readonly string[]> {
   const [program, ...first] = kvutlCommand();
-  const args = [...first, 'snapshot', 'dump', `--prefix=${prefix}`, ...flags, '--', place];
+  const point = at === undefined ? [] : [`--at=${at}`];
+  const args = [...first, 'snapshot', 'dump', selection, ...point, ...flags, '--', place];
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
-  child.stderr.setEncoding('latin1').on('data', log);
+  createInterface({ input: child.stderr.setEncoding('latin1') }).on('line', (line) => {
+    log(`${reworded(line)}\n`);
+  });
   const failure = new Promise<string | undefined>((resolve) => {
     child.on('error', (error) => {
       resolve(`--backup needs kvutl, which could not be started: ${error.message}`);
@@ -50,19 +114,13 @@ export async function readBackup(request: BackupRequest): Promise<State> {
       resolve(code === 0 ? undefined : '`kvutl snapshot dump` could not read the backup');
     });
   });
-  // The dump has the whole cluster, so the other namespaces are dropped as they arrive.
   const lines: string[] = [];
   for await (const line of createInterface({ input: child.stdout.setEncoding('latin1') })) {
-    if (isWanted(line, prefix, namespace)) lines.push(line);
+    if (keeps(line)) lines.push(line);
   }
   const message = await failure;
   if (message !== undefined) throw new Refusal(message);
-  const past = new Map<string, KubeObject>();
-  for (const [key, { value }] of readExport(lines)) {
-    const object = objectOf(key.slice(prefix.length), value, 0n);
-    if (object !== undefined) past.set(object.path, object);
-  }
-  return past;
+  return lines;
 }
 
 /** Keeps every line that is no key too, so that `readExport` notices a dump that was cut off. */

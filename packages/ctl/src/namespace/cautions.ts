@@ -1,4 +1,5 @@
 /** What the user has to know about the objects that a plan creates, because a write to the store cannot take care of it. */
+import { hasEnded } from './jobs.js';
 import { labelOf, listOf, type KubeObject, type State } from './objects.js';
 import { groupOf, OwnerIndex, ownersOf } from './owners.js';
 import { isCustom, SERVICES } from './paths.js';
@@ -15,11 +16,6 @@ const HARMLESS_FINALIZERS: ReadonlySet<string> = new Set([
 /** Their controllers create dependents, even if the past had none. */
 const OWNING = ['deployments', 'statefulsets', 'daemonsets', 'cronjobs'];
 
-const hasFinished = ({ body }: KubeObject): boolean =>
-  (body?.status?.conditions ?? []).some(
-    ({ type, status }) => (type === 'Complete' || type === 'Failed') && status === 'True',
-  );
-
 /** Each rule selects objects, and has the sentences that precede their list. */
 const RULES: readonly (readonly [applies: (object: KubeObject) => boolean, text: string])[] = [
   [
@@ -35,7 +31,7 @@ const RULES: readonly (readonly [applies: (object: KubeObject) => boolean, text:
     'The load balancers of these Services were released, so their external addresses may change',
   ],
   [
-    (object) => object.resource === 'jobs' && !hasFinished(object),
+    (object) => object.resource === 'jobs' && !hasEnded(object),
     'These Jobs had not finished, so they run again, even if they finished later. Leave one out with --exclude Job/NAME',
   ],
   [

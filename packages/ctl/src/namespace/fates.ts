@@ -1,5 +1,6 @@
 /** Decides for each object of the past whether it is created again, and with which owners. */
 import { addressConflict, heldAddresses } from './addresses.js';
+import { hasEnded, hasExpired, lostRunOf } from './jobs.js';
 import {
   isBeingDeleted,
   labelOf,
@@ -8,7 +9,7 @@ import {
   type OwnerReference,
   type State,
 } from './objects.js';
-import { isBuiltIn, isNeededBy, isRecreated, OwnerIndex, ownersOf } from './owners.js';
+import { groupOf, isBuiltIn, isNeededBy, isRecreated, OwnerIndex, ownersOf } from './owners.js';
 import { CLAIMS, definitionNameOf, definitionPathOf, isCustom, SERVICES } from './paths.js';
 
 export type Fate =
@@ -30,12 +31,17 @@ const RECREATED: Fate = { type: 'recreated' };
 const ADOPTED: Fate = { type: 'create', owners: [], after: [] };
 const leftOut = (reason: string): Fate => ({ type: 'leftOut', reason });
 
-/** `exclusion` is a kind or resource in any case, which may be followed by `/NAME`. */
+/** `exclusion` is a kind or resource in any case, which may be followed by `.GROUP` and by `/NAME`. */
 export function isExcludedBy(exclusion: string, object: KubeObject): boolean {
   const [kind = '', name = object.name] = exclusion.split('/');
-  const spellings = [object.kind, object.body?.kind, definitionNameOf(object.resource)];
+  const resource = object.resource === SERVICES ? 'services' : definitionNameOf(object.resource);
+  const group = groupOf(object.body?.apiVersion);
+  const spellings = [object.kind, object.body?.kind ?? object.kind, resource].flatMap((each) => [
+    each,
+    `${each}.${group}`,
+  ]);
   return (
-    name === object.name && spellings.some((each) => each?.toLowerCase() === kind.toLowerCase())
+    name === object.name && spellings.some((each) => each.toLowerCase() === kind.toLowerCase())
   );
 }
 
@@ -43,12 +49,14 @@ export class Fates {
   readonly #past: State;
   readonly #present: State;
   readonly #exclusions: readonly string[];
+  readonly #nowMs: number;
   readonly #pastOwners: OwnerIndex;
   readonly #presentOwners: OwnerIndex;
   readonly #fates = new Map<KubeObject, Fate>();
   #held: ReadonlyMap<string, string> | undefined;
 
-  constructor(past: State, present: State, exclusions: readonly string[]) {
+  constructor(past: State, present: State, exclusions: readonly string[], nowMs: number) {
+    this.#nowMs = nowMs;
     this.#past = past;
     this.#present = present;
     this.#exclusions = exclusions;
@@ -67,12 +75,22 @@ export class Fates {
     return fate;
   }
 
+  /** Whether a controller will act on a `recreated` object. None does below an owner that is left out, or below a finished Job. */
+  hasController(object: KubeObject, seen: readonly KubeObject[] = []): boolean {
+    const reference = ownersOf(object).find(({ controller }) => controller);
+    const owner = reference && this.#pastOwners.find(reference);
+    if (owner === undefined || seen.includes(owner)) return true;
+    if (hasEnded(owner) || this.of(owner).type === 'leftOut') return false;
+    return this.hasController(owner, [...seen, object]);
+  }
+
   #decide(object: KubeObject): Fate {
     if (this.#exclusions.some((each) => isExcludedBy(each, object))) {
       return leftOut('--exclude names it');
     }
     const present = this.#present.get(object.path);
     if (isRecreated(object, this.#past)) {
+      if (object.resource === 'jobs' && present === undefined) return leftOut(lostRunOf(object));
       // Written before its owner and without the reference, it is safe from the garbage collector, and the owner adopts it at once.
       return present === undefined && this.#isNeeded(object) ? ADOPTED : RECREATED;
     }
@@ -96,6 +114,12 @@ export class Fates {
       this.#held ??= heldAddresses(this.#present);
       return addressConflict(object, this.#held);
     }
+    if (object.resource === 'jobs' && hasExpired(object, this.#nowMs)) {
+      return 'it has finished and its ttlSecondsAfterFinished has passed, so Kubernetes would delete it';
+    }
+    if (object.resource === 'secrets' && this.#isOrphanedToken(object)) {
+      return 'it is the token of a ServiceAccount that is gone or has another UID, so Kubernetes would delete it';
+    }
     if (!isCustom(object.resource)) return undefined;
     const name = definitionNameOf(object.resource);
     const definition = this.#present.get(definitionPathOf(object.resource));
@@ -108,6 +132,18 @@ export class Fates {
     const version = object.body?.apiVersion.split('/')[1] ?? '';
     if (scope === 'Namespaced' && versions.some((each) => each.name === version)) return undefined;
     return `the CustomResourceDefinition ${name} no longer has the namespaced version ${version}`;
+  }
+
+  #isOrphanedToken({ body, namespace = '' }: KubeObject): boolean {
+    if (body?.type !== 'kubernetes.io/service-account-token') return false;
+    const annotation = (name: string): string =>
+      body.metadata?.annotations?.[`kubernetes.io/service-account.${name}`] ?? '';
+    const path = `serviceaccounts/${namespace}/${annotation('name')}`;
+    const past = this.#past.get(path);
+    const account = past && this.of(past).type === 'create' ? past : this.#present.get(path);
+    if (account === undefined) return true;
+    const uid = account.body?.metadata?.uid;
+    return uid !== undefined && ![uid, ''].includes(annotation('uid'));
   }
 
   /** The garbage collector deletes an object as soon as it finds none of its owners. */

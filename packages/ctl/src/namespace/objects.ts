@@ -48,6 +48,9 @@ export type Body = Readonly<{
     paused?: boolean;
     suspend?: boolean;
     nodeName?: string;
+    // Job and Pod
+    activeDeadlineSeconds?: number;
+    ttlSecondsAfterFinished?: number;
     // CustomResourceDefinition
     scope?: string;
     versions?: readonly Readonly<{ name?: string }>[];
@@ -55,9 +58,16 @@ export type Body = Readonly<{
   status?: Readonly<{
     currentRevision?: string;
     updateRevision?: string;
-    conditions?: readonly Readonly<{ type?: string; status?: string }>[];
+    phase?: string;
+    conditions?: readonly Readonly<{
+      type?: string;
+      status?: string;
+      lastTransitionTime?: string;
+    }>[];
   }>;
   immutable?: boolean;
+  // Secret
+  type?: string;
   // RangeAllocation
   range?: string;
   data?: string;

@@ -4,6 +4,7 @@ import { cautionsOf, versionCautions } from './cautions.js';
 import { checkKeys, isAnotherCluster, type KeysInUse } from './encryption.js';
 import { canOverwrite, differenceOf, overwritten } from './existing.js';
 import { Fates, isExcludedBy } from './fates.js';
+import { deadlineChanges } from './jobs.js';
 import {
   isBeingDeleted,
   labelOf,
@@ -18,7 +19,8 @@ import {
 import { inOrder } from './order.js';
 import { isRecreated, ownersOf } from './owners.js';
 import { belongsTo, CLAIMS, NAMESPACES, SERVICES } from './paths.js';
-import { bindingOf, volumeNameOf } from './volumes.js';
+import { replacementOf } from './replaced.js';
+import { bindingOf } from './volumes.js';
 
 export interface PlanOptions {
   readonly namespace: string;
@@ -66,37 +68,36 @@ export interface Plan {
   readonly warnings: readonly string[];
 }
 
-/** Throws `Refusal` unless the past holds the namespace as it was before its deletion began. */
-export function checkPast(past: State, namespace: string): void {
+/** Whether the past holds the namespace, and its deletion has not begun. Throws `Refusal` if the Namespace object cannot be read. */
+export function isIntact(past: State, namespace: string): boolean {
   const object = past.get(`${NAMESPACES}/${namespace}`);
-  if (object === undefined) {
-    throw new Refusal(
-      `the namespace ${namespace} is not in the backup at that point. Give --to an earlier revision or time`,
-    );
-  }
+  if (object === undefined) return false;
   if (object.body === undefined) throw unreadable(object);
-  if (!isBeingDeleted(object)) return;
-  const began = object.body.metadata?.deletionTimestamp ?? '';
-  throw new Refusal(
-    `the namespace ${namespace} was already being deleted at that point, so objects may be missing. Give --to a point before ${began}, when its deletion began`,
-  );
+  return !isBeingDeleted(object);
 }
 
 /** Throws `Refusal` if writing would do harm. No step deletes an object, because that would bypass its finalizers. */
-export function planNamespace(past: State, present: Present, options: PlanOptions): Plan {
+export function planNamespace(
+  past: State,
+  present: Present,
+  options: PlanOptions,
+  nowMs: number,
+): Plan {
   const { namespace, exclusions } = options;
-  checkPast(past, namespace);
+  if (!isIntact(past, namespace)) {
+    throw new Refusal(`the namespace ${namespace} was missing or being deleted at that point`);
+  }
   checkPresent(present.objects, namespace);
   const objects = [...past.values()].filter(({ path }) => belongsTo(path, namespace));
   checkExclusions(objects, exclusions);
-  const fates = new Fates(past, present.objects, exclusions);
+  const fates = new Fates(past, present.objects, exclusions, nowMs);
   const draft = new Draft();
   for (const object of objects) {
     const fate = fates.of(object);
     switch (fate.type) {
       case 'create': {
         const binding = object.resource === CLAIMS ? bindingOf(object, present.objects) : {};
-        const changes: FieldChange[] = [...(binding.changes ?? [])];
+        const changes: FieldChange[] = [...(binding.changes ?? []), ...deadlineChanges(object)];
         if (fate.owners.length < ownersOf(object).length) {
           changes.push([
             ['metadata', 'ownerReferences'],
@@ -108,9 +109,10 @@ export function planNamespace(past: State, present: Present, options: PlanOption
         break;
       }
       case 'exists':
-        planExisting(draft, object, fate.present, options.overwrites);
+        planExisting(draft, object, fate.present, present.objects, options.overwrites);
         break;
       case 'recreated':
+        if (!fates.hasController(object)) break;
         draft.recreated.set(object.kind, (draft.recreated.get(object.kind) ?? 0) + 1);
         break;
       case 'leftOut':
@@ -127,6 +129,7 @@ export function planNamespace(past: State, present: Present, options: PlanOption
           'The backup is from another Kubernetes cluster, whose API versions, Service addresses and nodes may not fit this one.',
         ]
       : []),
+    ...draft.warnings,
     ...versionCautions(written, present.versionsInUse),
     ...cautionsOf(created, past),
     ...newcomersOf(past, present.objects, namespace),
@@ -142,6 +145,7 @@ class Draft {
   readonly omissions: Omission[] = [];
   readonly recreated = new Map<string, number>();
   readonly losses: string[] = [];
+  readonly warnings: string[] = [];
 
   omit(object: KubeObject, reason: string): void {
     this.omissions.push({ path: object.path, label: labelOf(object), reason });
@@ -180,6 +184,7 @@ function planExisting(
   draft: Draft,
   past: KubeObject,
   present: KubeObject,
+  cluster: State,
   overwrites: boolean,
 ): void {
   switch (differenceOf(past, present)) {
@@ -198,13 +203,10 @@ function planExisting(
       draft.omit(past, 'it exists, and has been written since. It cannot be read, so it is kept');
       return;
     case 'replaced': {
-      draft.omit(past, 'a new object has its name, and is kept');
-      const volume = past.resource === CLAIMS ? volumeNameOf(past) : '';
-      if (volume !== '' && volume !== volumeNameOf(present)) {
-        draft.losses.push(
-          `${labelOf(past)} was created again, and does not use its old volume ${volume}.`,
-        );
-      }
+      const { reason, loss, warnings = [] } = replacementOf(past, present, cluster);
+      draft.omit(past, reason);
+      if (loss !== undefined) draft.losses.push(loss);
+      draft.warnings.push(...warnings);
       return;
     }
     case 'changed':

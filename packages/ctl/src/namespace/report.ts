@@ -21,6 +21,10 @@ const count = (steps: readonly ObjectStep[], action: ObjectStep['action']): numb
 const summaryOf = (steps: readonly ObjectStep[]): string =>
   `create ${count(steps, 'create')}, change ${count(steps, 'overwrite')}`;
 
+/** A reason is written for one object. */
+const forEach = (reason: string): string =>
+  reason.startsWith('it ') ? `each ${reason.slice('it '.length)}` : `for each, ${reason}`;
+
 export function planLines({
   steps,
   omissions,
@@ -40,7 +44,10 @@ export function planLines({
     ...(steps.length > 0 && kinds.length > 0
       ? [`Left to Kubernetes' controllers: ${kinds.join(', ')}.`]
       : []),
-    ...[...labelsByReason].map(([reason, labels]) => `Not restored: ${listOf(labels)}: ${reason}.`),
+    ...[...labelsByReason].map(
+      ([reason, labels]) =>
+        `Not restored: ${listOf(labels)}: ${labels.length > 1 ? forEach(reason) : reason}.`,
+    ),
     ...[...losses, ...warnings].map((warning) => `Warning: ${warning}`),
     steps.length === 0
       ? 'Nothing to change.'

@@ -14,6 +14,13 @@ const BIND_COMPLETED = 'pv.kubernetes.io/bind-completed';
 
 export const volumeNameOf = ({ body }: KubeObject): string => body?.spec?.volumeName ?? '';
 
+/** Whether the claim's volume still exists and names the claim. */
+export function isVolumeWaiting(claim: KubeObject, present: State): boolean {
+  const volume = present.get(`${VOLUMES}/${volumeNameOf(claim)}`);
+  if (volume === undefined || isBeingDeleted(volume)) return false;
+  return volume.body?.spec?.claimRef?.uid === claim.body?.metadata?.uid;
+}
+
 export interface Binding {
   /** What the claim needs in order to bind. */
   readonly changes?: readonly FieldChange[];

@@ -101,8 +101,13 @@ export async function planOf(
   };
   const then = await readPast(registry, 'shop', 1n);
   const defaults = { namespace: 'shop', exclusions: [], overwrites: false, knownKeys: [] };
-  return planNamespace(then, await readPresent(registry, 'shop', 2n, then), {
-    ...defaults,
-    ...options,
-  });
+  return planNamespace(
+    then,
+    await readPresent(registry, 'shop', 2n, then),
+    {
+      ...defaults,
+      ...options,
+    },
+    Date.parse('2030-01-31T13:00:00Z'),
+  );
 }

@@ -79,7 +79,6 @@ describe('what is restored', () => {
         inShop('Endpoints', 's'),
         inShop('EndpointSlice', 's-1', ownedBy('Service:s')),
         inShop('CronJob', 'c'),
-        inShop('Job', 'c-1', ownedBy('CronJob:c')),
       ],
       [definition()],
     );
@@ -172,6 +171,111 @@ describe('what is restored', () => {
   });
 });
 
+describe('Jobs', () => {
+  const finished = (type: string) => ({
+    conditions: [{ type, status: 'True', lastTransitionTime: '2030-01-31T12:00:00Z' }],
+  });
+
+  it("names a CronJob's Jobs as not restored, and does not promise their pods", async () => {
+    const past = [
+      inShop('CronJob', 'c'),
+      inShop('Job', 'running', ownedBy('CronJob:c')),
+      inShop('Job', 'done', { ...ownedBy('CronJob:c'), status: finished('Complete') }),
+      inShop('Pod', 'p', ownedBy('Job:running')),
+    ];
+    const plan = await planOf(past);
+    expect([labelsOf(plan), plan.recreated.size]).toEqual([['CronJob c'], 0]);
+    expect(textOf(plan)).toMatch(
+      /Not restored: Job running: it had not finished.*--from=cronjob\/c/,
+    );
+    expect(textOf(plan)).toContain('Not restored: Job done: it is a finished run');
+    expect((await planOf(past, [SHOP, ...past])).omissions).toEqual([]);
+  });
+
+  it.each([
+    ['Job', {}, false],
+    ['Job', finished('Failed'), true],
+    ['Job', finished('FailureTarget'), true],
+    ['Pod', { phase: 'Running' }, false],
+    ['Pod', { phase: 'Succeeded' }, true],
+  ])('restarts the deadline of a %s with %j only if it runs again', async (kind, status, keeps) => {
+    const old = { ...status, startTime: '2030-01-31T11:00:00Z' };
+    const plan = await planOf([
+      inShop(kind, 'x', { spec: { activeDeadlineSeconds: 60 }, status: old }),
+    ]);
+    expect(writtenAs(plan, `${kind} x`)).toHaveProperty('status', keeps ? old : status);
+  });
+
+  it('leaves out a finished Job whose time to live has passed', async () => {
+    const job = (name: string, ttlSecondsAfterFinished: number, status: object): Entry =>
+      inShop('Job', name, { spec: { ttlSecondsAfterFinished }, status });
+    const plan = await planOf([
+      job('a', 3600, finished('Complete')),
+      job('b', 0, finished('Failed')),
+      job('recent', 3601, finished('Complete')),
+      job('running', 0, {}),
+    ]);
+    expect(labelsOf(plan)).toEqual(['Job recent', 'Job running']);
+    expect(textOf(plan)).toContain(
+      'Job a, Job b: each has finished and its ttlSecondsAfterFinished',
+    );
+  });
+});
+
+describe('objects that were created again', () => {
+  const fresh = { metadata: { uid: 'new' } };
+
+  it('advises to delete a new claim only while the old volume waits, and warns of its data', async () => {
+    const past = [inShop('PersistentVolumeClaim', 'c', { spec: { volumeName: 'v' } })];
+    const present = [SHOP, inShop('PersistentVolumeClaim', 'c', fresh)];
+    const volume = stored('PersistentVolume', 'v', {
+      spec: { claimRef: { uid: 'PersistentVolumeClaim:c' } },
+    });
+    expect(textOf(await planOf(past, [...present, volume]))).toMatch(
+      /first copy what you need.*delete the claim/,
+    );
+    expect(textOf(await planOf(past, present))).not.toMatch(/delete/i);
+  });
+
+  it('names the labels that a new namespace lacks, and never advises to delete it', async () => {
+    const labels = { 'pod-security.kubernetes.io/enforce': 'restricted', same: 'yes' };
+    const plan = await planOf(
+      [stored('Namespace', 'shop', { metadata: { labels, annotations: { team: 'a' } } })],
+      [stored('Namespace', 'shop', { metadata: { uid: 'new', labels: { same: 'yes' } } })],
+    );
+    expect(textOf(plan)).toContain('namespace shop pod-security.kubernetes.io/enforce=restricted`');
+    expect(textOf(plan)).toContain('do not get their old values: team.');
+    expect(textOf(plan)).not.toMatch(/delete/i);
+  });
+
+  it('leaves out the token of an account that has another UID', async () => {
+    const annotations = {
+      'kubernetes.io/service-account.name': 'a',
+      'kubernetes.io/service-account.uid': 'ServiceAccount:a',
+    };
+    const past = [
+      inShop('ServiceAccount', 'a'),
+      inShop('Secret', 't', {
+        type: 'kubernetes.io/service-account-token',
+        metadata: { annotations },
+      }),
+    ];
+    expect(labelsOf(await planOf(past))).toEqual(['ServiceAccount a', 'Secret t']);
+    const plan = await planOf(past, [inShop('ServiceAccount', 'a', fresh)]);
+    expect(labelsOf(plan)).toEqual([]);
+    expect(textOf(plan)).toContain('delete it with kubectl and run this command again');
+  });
+});
+
+it.each([
+  ['deployment.apps/web', 'Service web'],
+  ['deployments.apps', 'Service web'],
+  ['services/web', 'Deployment web'],
+])("understands kubectl's name %s in --exclude", async (exclusion, rest) => {
+  const past = [inShop('Deployment', 'web', { apiVersion: 'apps/v1' }), inShop('Service', 'web')];
+  expect(labelsOf(await planOf(past, [], { exclusions: [exclusion] }))).toEqual([rest]);
+});
+
 describe('owners', () => {
   it('writes each object after its owners, and tells the user to stop the operator', async () => {
     const plan = await planOf(
@@ -237,7 +341,7 @@ describe('the namespace', () => {
 
   it('refuses a point in the middle of its deletion, and finds the revision before', async () => {
     const terminating = stored('Namespace', 'shop', DELETING);
-    await expect(planOf([terminating])).rejects.toThrow('a point before 2030-01-31T12:00:00Z');
+    await expect(planOf([terminating])).rejects.toThrow('missing or being deleted');
     const registry = {
       store: storeOf([SHOP], [SHOP], [terminating], [terminating], []),
       prefix: '/registry/',

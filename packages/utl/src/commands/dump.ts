@@ -21,6 +21,10 @@ export const dump: UtilityCommand = async (utility) => {
   const { args, flags, io } = utility;
   const [path = ''] = args;
   const prefix = flags.string('prefix');
+  const key = flags.string('versions-of');
+  if (flags.isSet('versions-of') && (key === '' || flags.isSet('prefix'))) {
+    throw failure('--versions-of needs a key, and cannot be combined with --prefix');
+  }
   const at = queryOf(utility);
   const history = historyOf(utility);
   if (history !== undefined) assertContinuous(path, '--history');
@@ -32,7 +36,15 @@ export const dump: UtilityCommand = async (utility) => {
         }
         const { history: id, index: entry, revision } = point;
         logTo(io, 'info', 'chose a restore point', { history: id, entry, revision });
-        return dumpDatabase(database, { prefix, io });
+        const starts = backup.catalogue.histories
+          .filter((each) => history === undefined || each.id === id)
+          .flatMap((each) => each.spans().map(({ from }) => from.revision));
+        const first = Math.max(1, Math.min(revision, ...starts));
+        return dumpDatabase(database, {
+          prefix,
+          io,
+          versions: key === '' ? undefined : { key, first },
+        });
       }),
     );
     return ExitCode.success;
@@ -46,6 +58,7 @@ export const dump: UtilityCommand = async (utility) => {
           prefix,
           io,
           revision,
+          versions: key === '' ? undefined : { key },
           verify: () => digest.passed(),
         }),
       ),

@@ -12,6 +12,7 @@ import { readDatabase } from '@kv/snapshot';
 import { withScratch } from '../scratch.js';
 import { placeToImport } from '../space.js';
 import { failure } from '../utility.js';
+import { writeVersions, type VersionsRequest } from './versions.js';
 
 const KEYS_PER_STEP = 1024;
 const PIECE_BYTES: number = 64 * 1024;
@@ -22,6 +23,8 @@ export interface DumpOptions {
   readonly io: Io;
   /** The default is the newest revision. */
   readonly revision?: number | undefined;
+  /** If this is set, the versions of one key are written instead of an export. */
+  readonly versions?: VersionsRequest | undefined;
   /** Called after the database was read and before anything is printed. It rejects if the source is damaged. */
   readonly verify?: () => Promise<void>;
 }
@@ -52,7 +55,7 @@ async function exportTo(
   path: string,
   storePath: string,
   database: ByteSource,
-  { prefix, revision, verify }: DumpOptions,
+  { prefix, revision, versions, verify }: DumpOptions,
 ): Promise<void> {
   const backend = await SqliteBackend.open(storePath, { locked: false, isDraft: true });
   try {
@@ -64,9 +67,11 @@ async function exportTo(
       const held = `${Math.max(1, store.compactRevision)} to ${store.revision}`;
       throw failure(`the snapshot holds revisions ${held}, not revision ${view.requested}`);
     }
-    await writeExport(prefix, BigInt(view.revision), pairsOf(view, prefix), (bytes) => {
+    const write = (bytes: string): void => {
       appendFileSync(path, bytes, 'latin1');
-    });
+    };
+    if (versions !== undefined) await writeVersions(store, view.revision, versions, write);
+    else await writeExport(prefix, BigInt(view.revision), pairsOf(view, prefix), write);
   } finally {
     await backend.close();
   }

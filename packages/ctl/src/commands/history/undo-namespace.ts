@@ -1,4 +1,5 @@
 /** `undo --namespace`: brings back a Kubernetes namespace from the history or from a backup. The planning is in `namespace/`. */
+import { statSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { quote, toText } from '@kv/cli';
 import { applyPlan } from '../../changes/apply.js';
@@ -11,7 +12,7 @@ import { badArgs, ExitError, type ExitCode } from '../../exit.js';
 import { readBackup } from '../../namespace/backup.js';
 import { Refusal, type State } from '../../namespace/objects.js';
 import { NAMESPACES, SYSTEM_NAMESPACE_PATH } from '../../namespace/paths.js';
-import { checkPast, planNamespace } from '../../namespace/plan.js';
+import { planNamespace } from '../../namespace/plan.js';
 import type { ObjectStep, Plan, PlanOptions } from '../../namespace/plan.js';
 import { readPast, readPresent, revisionBeforeDeletion } from '../../namespace/read.js';
 import type { Registry } from '../../namespace/read.js';
@@ -41,6 +42,9 @@ const FLAGS_FOR_BACKUPS = ['history', 'skip-hash-check'];
 const BACKUP_HINT =
   'Hint: The cluster no longer has that part of its history. Add --backup with a continuous backup or a snapshot.';
 
+const TIME_HINT =
+  'Hint: If you have a continuous backup, add --backup with its folder or URL. It records times.';
+
 const objectsText = (count: number): string => `${count} ${count === 1 ? 'object' : 'objects'}`;
 
 interface Target extends Registry {
@@ -62,7 +66,12 @@ export async function undoNamespace(context: CommandContext): Promise<ExitCode> 
         : await fromHistory(context, session, target, point);
     const plan = async (): Promise<Plan> => {
       const { revision } = await target.store.head(target.prefix);
-      return planNamespace(past, await readPresent(target, namespace, revision, past), options);
+      return planNamespace(
+        past,
+        await readPresent(target, namespace, revision, past),
+        options,
+        Date.now(),
+      );
     };
     return await carryOut(context, target, plan);
   } catch (error) {
@@ -115,7 +124,8 @@ async function fromHistory(
 ): Promise<State> {
   const { namespace } = target;
   const { revision } = await revisionsOf(point, session, context.io).catch((error: unknown) => {
-    if (!(error instanceof ExitError && error.message.includes('compacted'))) throw error;
+    if (!(error instanceof ExitError) || error.message.includes('future')) throw error;
+    if (!error.message.includes('compacted')) throw failure(`${error.message}\n${TIME_HINT}`);
     throw failure(`${error.message.split('\n')[0] ?? ''}\n${BACKUP_HINT}`);
   });
   let past: State;
@@ -144,22 +154,25 @@ async function fromBackup(
 ): Promise<State> {
   // A relative time is resolved here, so that it means the same with and without a backup.
   const at = point && ('revision' in point ? String(point.revision) : timeText(point.timeMs));
-  const past = await readBackup({
+  const place = toText(flags.string('backup'));
+  if (point && 'timeMs' in point && statSync(place, { throwIfNoEntry: false })?.isFile()) {
+    throw new Refusal(
+      'a snapshot records no times, so --to must be a revision. To find the last one before the deletion, run the command with --dry-run and without --to',
+    );
+  }
+  return readBackup({
     namespace,
     prefix,
-    place: toText(flags.string('backup')),
+    place,
+    at,
     flags: [
-      ...(at === undefined ? [] : [`--at=${at}`]),
       ...(flags.isSet('history') ? [`--history=${toText(flags.string('history'))}`] : []),
       ...(flags.bool('skip-hash-check') ? ['--skip-hash-check'] : []),
     ],
     log: (bytes) => {
-      // kvutl's name for --to is --at.
-      io.stderr(bytes.replace(/--at\b/g, '--to'));
+      io.stderr(bytes);
     },
   });
-  checkPast(past, namespace);
-  return past;
 }
 
 async function carryOut(
